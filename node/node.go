@@ -76,6 +76,7 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	n.apply(now, ev)
 	n.keeper.Settle(now)
 	n.callBack(now)
+	n.agenda.lookAgain(now, n)
 	n.former.settle(now)
 	n.agenda.prolong(now, n, ev)
 	n.agenda.spare(now, ev)

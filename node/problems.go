@@ -541,7 +541,7 @@ func (v view) missing(told []health.Problem) []health.Problem {
 		absent := status.Absent(name, p.witness, p.report.Leaving, v.n.cfg.Mode == arbiter.ModeQuorum)
 		if v.renews(name) {
 			absent.Text, absent.Next = "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between "+name+" and the other members"
-		} else if claim := advertisedOnly(v); claim != "" && !p.witness && p.seen.IsZero() {
+		} else if claim := advertisedOnly(v, p); claim != "" {
 			absent.Text = "it is not heard, and only adverts show a holder of " + claim + ": it may run keepalived"
 			absent.Next = "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on " + v.n.cfg.Name + ": solovip take " + claim
 		}
@@ -550,8 +550,11 @@ func (v view) missing(told []health.Problem) []health.Problem {
 	return all
 }
 
-// advertisedOnly returns a claim that this node leaves to a holder of which it knows by adverts alone; empty: there is none.
-func advertisedOnly(v view) string {
+// advertisedOnly returns a claim that this node leaves to a peer of which it knows by adverts alone; empty: there is none.
+func advertisedOnly(v view, p *peer) string {
+	if p.witness || !p.seen.IsZero() {
+		return ""
+	}
 	for _, c := range v.n.inOrder() {
 		if at := c.at(v.now); c.is(Idle) && at.keepalived() && !at.early(c.hollowFrom()) {
 			return c.cfg.Name

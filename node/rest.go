@@ -112,7 +112,7 @@ type presence struct {
 func (s *surroundings) look(now time.Time, n *Node) {
 	is := facts{
 		bars: n.keeper.Bars(now, false), heldBars: n.keeper.Bars(now, true), watchdog: n.watchdog.bars(), disk: n.disk, elsewhere: n.keeper.Elsewhere(),
-		watched: n.keeper.WatchedSince(), silent: n.keeper.Silent(now), differ: n.reports.differs(), standby: n.kept.Standby, stopping: n.stopping,
+		watched: n.keeper.WatchedAt(), silent: n.keeper.Silent(now), differ: n.reports.differs(), standby: n.kept.Standby, stopping: n.stopping,
 	}
 	changed, place := is != s.facts, 0
 	for _, names := range [][]string{n.peers.nodes, n.peers.witnesses} {
@@ -131,6 +131,17 @@ func (s *surroundings) look(now time.Time, n *Node) {
 		s.facts, s.members = is, s.members[:place]
 		s.number++
 	}
+}
+
+// lookAgain notices what the event of a round has changed of the surroundings. The claims of the round were chosen before that,
+// so another round is due.
+func (a *agenda) lookAgain(now time.Time, n *Node) {
+	if !a.round {
+		return
+	}
+	before := a.around.number
+	a.around.look(now, n)
+	a.owes = a.owes || a.around.number != before
 }
 
 // heard notes a member's report: whether it says something new that concerns all claims.

@@ -110,6 +110,11 @@ func (k *Keeper) settleTrust(now time.Time) {
 	}
 	id, aged := k.lease.Trusted(), k.disk.note()
 	if id != k.trusted || aged {
+		if id != k.trusted {
+			for _, c := range k.claims {
+				c.told = "" // that was about the previous witness
+			}
+		}
 		k.trusted = id
 		k.emit(StoreWitness{Cluster: id, Beat: k.disk.beat})
 	}
@@ -150,12 +155,12 @@ func (k *Keeper) elsewhere() string {
 	return ""
 }
 
-// WatchedSince returns since when the present witness has been watched without having been replaced or restarted; zero: there is none.
-func (k *Keeper) WatchedSince() time.Time {
+// WatchedAt returns from when on the present witness has been watched for long enough to take anything there; zero: there is none.
+func (k *Keeper) WatchedAt() time.Time {
 	if k.lease == nil {
 		return time.Time{}
 	}
-	return k.lease.WatchedSince()
+	return k.lease.WatchedAt()
 }
 
 // Elsewhere returns a node whose witness is another etcd cluster than this node's; empty: none is known.

@@ -447,7 +447,7 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 	if err != nil {
 		l.flight = nil
 		l.err, l.refuses = err, refused
-		if !refused && f.renews && l.stores == f.stores {
+		if !refused && f.renews {
 			l.doubt(f)
 		}
 		// The next attempt is due one Renew after this one was sent, but there is always a pause.

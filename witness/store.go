@@ -42,7 +42,8 @@ func (l *Lease) Trust(now time.Time) {
 }
 
 // replace starts over with a new store. Nothing that was learnt from the previous records counts, and all waits
-// begin again. Held claims stay held until the end of their last renewal, and are written to the new store.
+// begin again. Held claims stay held until the end of their last renewal, and are written to the new store. Swaps
+// whose replies were lost stay in doubt: they may have been sent to the new store already.
 func (l *Lease) replace(now time.Time, why string) {
 	l.longest = l.LongestWait()
 	l.clusterID, l.revision, l.since = 0, 0, time.Time{}
@@ -60,7 +61,6 @@ func (l *Lease) replace(now time.Time, why string) {
 	}
 	clear(l.held)
 	clear(l.wishes)
-	l.doubts = nil
 	l.clashes = 0
 	l.next = now
 }

@@ -430,6 +430,35 @@ func TestSwapMeantForAnotherStore(t *testing.T) {
 	b.holdsNot("n1", "web")
 }
 
+// TestDoubtOutlastsRestore: a take is sent to a store that was restored, before the node knows of that. Its reply is lost.
+// The take can still happen there, whether the node learns of the restore before or after it gives the reply up.
+func TestDoubtOutlastsRestore(t *testing.T) {
+	for _, learnsFirst := range []bool{true, false} {
+		b := newBench(t, "n1", "n2")
+		b.pass(b.timing.Wait, "n1", "n2")
+		backup := b.store.backup(b.store.ClusterID)
+		backup.Term++
+		b.pass(b.timing.Renew, "n2")
+		b.observe("n1")
+		n1 := b.leases["n1"]
+		n1.Take("web", 0)
+		b.store = backup
+		op := b.send("n1")
+		if learnsFirst {
+			b.observe("n1")
+		}
+		b.lose("n1", op)
+		b.observe("n1")
+		if !n1.Unsettled("web") {
+			t.Errorf("learns first %t: the take is settled, though the store would carry it out: %t", learnsFirst, b.store.do(op.Swap).Done)
+		}
+		b.pass(2*b.timing.Renew, "n1")
+		if n1.Unsettled("web") {
+			t.Errorf("learns first %t: the take is in doubt after a renewal", learnsFirst)
+		}
+	}
+}
+
 // TestLastWordOfTheOldStore: an answer of the old store arrives when the new one is already known.
 func TestLastWordOfTheOldStore(t *testing.T) {
 	b := newBench(t, "n1", "n2")

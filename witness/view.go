@@ -76,8 +76,14 @@ func (l *Lease) Version(claim string) int64 { return l.claims[claim].Version }
 // only. That holder may go on for longer than this node's own timing says.
 func (l *Lease) watched() time.Time { return l.since.Add(l.LongestWait()) }
 
-// WatchedSince returns since when the present store has been watched; zero: nothing is known of it.
-func (l *Lease) WatchedSince() time.Time { return l.since }
+// WatchedAt returns from when on the present store has been watched for long enough; zero: nothing is known of it.
+// The instant moves when the slowest node gets another timing.
+func (l *Lease) WatchedAt() time.Time {
+	if l.since.IsZero() {
+		return time.Time{}
+	}
+	return l.watched()
+}
 
 // Watched reports whether the present store has been watched for so long that nobody can hold a claim that is
 // missing there.
@@ -264,7 +270,9 @@ func (l *Lease) forgetAbsent(now time.Time, o Observation) {
 // longer in doubt, and releases claims that name this node as the holder although it does not hold them.
 func (l *Lease) settle(now time.Time) {
 	own := l.nodes[l.cfg.Node].Version
-	l.doubts = slices.DeleteFunc(l.doubts, func(f flight) bool { return own > f.ownIf })
+	l.doubts = slices.DeleteFunc(l.doubts, func(f flight) bool {
+		return own > f.ownIf || own != f.ownIf && f.stores != l.stores // another store may have lower versions
+	})
 	if l.longest > 0 && !now.Before(l.watched()) {
 		l.longest = 0
 	}

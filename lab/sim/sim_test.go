@@ -61,6 +61,19 @@ func TestSimStories(t *testing.T) {
 		played, *length, float64(played)/time.Since(begin).Seconds(), overlap.Round(time.Second), exposures)
 }
 
+// TestSimRareStories plays stories that once broke a rule, and that only one seed in ten thousand tells.
+func TestSimRareStories(t *testing.T) {
+	for what, seed := range map[string]uint64{
+		"a take is in doubt at a restored witness":             20007920,
+		"the witness is wiped twice, and then a node dies":     20010436,
+		"the slowest node gets a faster timing during a round": 20010933,
+	} {
+		if !play(seed, 0, false).Check.Fine() {
+			t.Errorf("%s: %s", what, failure(seed))
+		}
+	}
+}
+
 // TestSimNamesDiffer plays stories in which the files have different names for the claims. An address still has at most
 // one holder.
 func TestSimNamesDiffer(t *testing.T) {
