@@ -36,6 +36,9 @@ const (
 	ModeLease              // the lease of the etcd witness; while etcd is silent, promises of all other nodes
 )
 
+// Permits reports whether a claim is held by a permission in this mode, so that there are never two holders.
+func (m Mode) Permits() bool { return m == ModeLease || m == ModeQuorum }
+
 // Path says how a piece of evidence arrived: directly from the member that it is about, or through another one.
 type Path struct {
 	Via string `json:"via,omitempty"` // empty: directly

@@ -98,13 +98,13 @@ func (m Members) String() string {
 	return fmt.Sprintf("epoch %d: %s", m.Epoch, strings.Join(parts, ", "))
 }
 
-// maxMembers is the largest size of a cluster.
-const maxMembers = 32
+// MaxMembers is the largest size of a cluster.
+const MaxMembers = 64
 
 // Check returns an error if m cannot be the members of a cluster.
 func (m Members) Check() error {
-	if len(m.List) == 0 || len(m.List) > maxMembers {
-		return fmt.Errorf("%d members: a cluster has 1 to %d", len(m.List), maxMembers)
+	if len(m.List) == 0 || len(m.List) > MaxMembers {
+		return fmt.Errorf("%d members: a cluster has 1 to %d", len(m.List), MaxMembers)
 	}
 	nodes := 0
 	for i, o := range m.List {

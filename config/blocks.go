@@ -42,6 +42,10 @@ func (l *loader) fields(block *syntax.Node, repeat, lists []string, f func(n *sy
 			l.Fail(args[1], oneValue(args, "put a value with blanks in double quotes"), "%s takes one value", k)
 			continue
 		}
+		if len(n.Args()) == 0 { // its value is optional
+			f(n, n.Head())
+			continue
+		}
 		f(n, n.Args()[0])
 	}
 }

@@ -19,6 +19,7 @@ type Guard struct {
 	PIDFile      string        // the file with the ID of the service's main process; empty: none
 	Systemd      string        // the name of the unit; empty: the service uses commands
 	Always       bool          // run_on always: the service is only stopped by a fence
+	MayOverlap   bool          // the service does no harm if it runs on two nodes for a moment
 	StopTimeout  time.Duration // default 2 s
 	StartTimeout time.Duration // default 10 s
 
@@ -74,6 +75,8 @@ func (l *loader) readGuard(block *syntax.Node) {
 			if g.Always = w.Text == "always"; !g.Always && w.Text != "master" {
 				l.Fail(w, "write master or always", "run_on %s is neither master nor always", quote(w.Text))
 			}
+		case "may_overlap":
+			g.MayOverlap = len(n.Args()) == 0 || l.onOff(n, w)
 		case "replaces":
 			replaced = append(replaced, n.Args()...)
 		default:

@@ -46,7 +46,7 @@ type Config struct {
 	Name    string         // this member's name, as in the peers' configuration
 	Cluster string         // name of the cluster, at most 64 bytes; members of other clusters drop our traffic because of it
 	Bind    netip.AddrPort // this member's address, as in the peers' configuration, and mesh_port; UDP and TCP
-	Peers   []Peer         // all other members, including witnesses; at most 31
+	Peers   []Peer         // all other members, including witnesses; at most 63
 
 	// Keys encrypt and authenticate all traffic. They are the same on all members. There may be none only if Insecure is
 	// set; then a peer is identified by its address alone.
@@ -92,7 +92,8 @@ type Mesh struct {
 	announce chan struct{}  // reports have to be sent now
 	work     sync.WaitGroup // joins and long messages in progress; added to while up
 
-	knocking knocking
+	knocking   knocking
+	unanswered unanswered
 
 	kept     time.Time  // when insist last kept the neighbours
 	mu       sync.Mutex // guards the fields below and those of peer that say so
@@ -260,8 +261,8 @@ func (m *Mesh) announceNow() {
 	}
 }
 
-// Ask sends a request to its receiver, directly and through every other member. It sets From. Ask sends it only
-// once: to guard against loss, call it again with the same ID. The receiver delivers the request once, and
+// Ask sends a request to its receiver, directly and through other members. It sets From. Ask repeats only requests
+// for promises: to guard another one against loss, call it again with the same ID. The receiver delivers the request once, and
 // answers each copy. If the mesh is not up, or r.To is not a member, the request is dropped and counted.
 func (m *Mesh) Ask(r arbiter.Request) {
 	r.From = m.cfg.Name
@@ -271,9 +272,14 @@ func (m *Mesh) Ask(r arbiter.Request) {
 		m.cfg.Logger.Debug("mesh request that cannot be sent", "peer", r.To, "claim", r.Claim)
 		return
 	}
-	for _, p := range *m.peers.Load() {
-		m.send(letter{p, msg, boottime.Now()})
+	said := boottime.Now()
+	send := func() {
+		for _, p := range m.route(r.To, r.ID) {
+			m.send(letter{p, msg, said})
+		}
 	}
+	m.unanswered.asked(r, send)
+	send()
 }
 
 // Answer sends the answer to a request that arrived as Asked, directly and through the relays by which the

@@ -226,7 +226,7 @@ func TestNewRefuses(t *testing.T) {
 		{"a peer of the same name", func(c *Config) { c.Peers[0].Name = "lb01" }, "another member has"},
 		{"a peer at the same address", func(c *Config) { c.Peers[1].Addr = c.Peers[0].Addr }, "another member has"},
 		{"a peer without an address", func(c *Config) { c.Peers[1].Addr = netip.Addr{} }, "not the address of a host"},
-		{"too many peers", func(c *Config) { c.Peers = make([]Peer, maxMembers) }, "at most 32"},
+		{"too many peers", func(c *Config) { c.Peers = make([]Peer, maxMembers) }, "at most 64"},
 		{"no key", func(c *Config) { c.Keys = Keys{} }, "insecure on"},
 		{"a key too short", func(c *Config) { c.Keys = OneKey(testKey[:15]) }, "key of 15 bytes"},
 		{"a hectic interval", func(c *Config) { c.Interval = time.Millisecond }, "at least 10ms"},

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"syscall"
 	"testing"
@@ -346,5 +347,46 @@ func TestAddressMayComeLate(t *testing.T) {
 		lb01.do(t, order{Shell: "ip link set eth0 up"})
 		w1.awaitEvent(t, mark, "lb01 alive, its link is up", alive("lb01", true))
 		w1.awaitEvent(t, mark, "lb01's report", report("lb01", ""))
+	})
+}
+
+// In a large cluster nothing is passed on until a member misses another one.
+func TestLargeClusterSeesThrough(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		for i := range small + 2 {
+			l.peers = append(l.peers, Peer{fmt.Sprint("lb", i), netip.AddrFrom4([4]byte{10, 9, 0, byte(i + 1)})})
+		}
+		for i := range l.peers {
+			h := l.connect(t, i)
+			h.addAddress(t)
+			h.startMesh(t)
+		}
+		a, b := l.hosts["lb0"], l.hosts["lb1"]
+		for _, p := range l.peers[1:] {
+			a.awaitEvent(t, 0, p.Name+" alive", alive(p.Name, true))
+		}
+		mark := a.mark()
+		pass(2 * time.Second)
+		direct, passed := 0, 0
+		for _, n := range a.since(mark) {
+			if r, is := n.Event.(ReportSeen); is && r.Path.Via == "" {
+				direct++
+			} else if is {
+				passed++
+			}
+		}
+		if passed >= small*direct/2 { // a busy machine misses some members for a moment
+			t.Errorf("%d reports came directly, and %d were passed on", direct, passed)
+		}
+
+		a.cut(t, b, true)
+		mark = a.mark()
+		pass(time.Second) // what was on its way has arrived
+		a.awaitEvent(t, a.mark(), "lb1 through another member", func(e Event) bool {
+			r, is := e.(ReportSeen)
+			return is && r.Report.Node == "lb1" && r.Path.Via != ""
+		})
+		a.do(t, order{Ask: &arbiter.Request{ID: 1, Kind: arbiter.RequestHolds, To: "lb1", Claim: "VI_1"}})
+		a.awaitEvent(t, mark, "the answer of lb1", func(e Event) bool { _, is := e.(Answered); return is })
 	})
 }

@@ -45,6 +45,7 @@ type peer struct {
 	doubtful bool      // that was logged
 	other    time.Time // when OtherCluster was last delivered for it
 	lists    []uint64  // the lists of claims that it knows, by its last message
+	misses   names     // the members that it does not hear directly, by its last message
 	refused  time.Time // when a stream to it last failed; zero: not since it started
 }
 

@@ -220,7 +220,7 @@ func (m *Mesh) receiveReports(from *peer, msg message, made fresh.Stamp, v fresh
 			news = append(news, ReportSeen{Report: r.Report, Path: arbiter.Path{Via: via}, Said: h.said})
 		}
 	}
-	from.lists = msg.Lists
+	from.lists, from.misses = msg.Lists, msg.Misses
 	raised := m.catchUp(msg.Yours)
 	m.mu.Unlock()
 	if raised != 0 {
@@ -296,6 +296,7 @@ func (m *Mesh) receiveAnswer(from *peer, a arbiter.Answer, run uint64, said time
 		return
 	}
 	if run == m.run {
+		m.unanswered.answered(a)
 		m.deliver(Answered{Answer: a, Path: arbiter.Path{Via: viaOf(from, a.From)}})
 	}
 }

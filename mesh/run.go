@@ -156,16 +156,16 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	if own, ok := m.nextOwn(leaving); ok {
 		reports = slices.Insert(reports, 0, own)
 	}
-	lists := m.reports.lists()
+	lists, misses, wanted := m.reports.lists(), m.misses(now), make([]names, len(peers))
 	yours, known, busy := make([]*stamp, len(peers)), make([][]uint64, len(peers)), make([]bool, len(peers))
 	for i, p := range peers {
-		yours[i], known[i], busy[i] = m.reports.newest(p.Name), p.lists, p.busy(now)
+		yours[i], known[i], busy[i], wanted[i] = m.reports.newest(p.Name), p.lists, p.busy(now), m.wanted(p, now)
 	}
 	m.mu.Unlock()
 
 	encoded := encodeReports(reports)
 	for i, p := range peers {
-		packets, streams := packReports(outgoing{From: m.cfg.Name, Yours: yours[i], Lists: lists}, encoded.to(p.Name, known[i], busy[i]))
+		packets, streams := packReports(outgoing{From: m.cfg.Name, Yours: yours[i], Lists: lists, Misses: misses}, encoded.to(p.Name, wanted[i], known[i], busy[i]))
 		for _, b := range packets {
 			m.sendPacket(p, b)
 		}

@@ -27,7 +27,8 @@ const (
 
 // The limits for messages. A message that exceeds them is not sent, and is dropped as malformed when it arrives.
 const (
-	maxMembers = 32      // of a cluster, including this one
+	maxMembers = arbiter.MaxMembers // of a cluster, including this one
+
 	maxName    = 64      // bytes in the name of a member or a cluster
 	maxText    = 128     // bytes in the name of a claim, an address or a state
 	maxWhy     = 512     // bytes in Answer.Why and ClaimReport.Barred; longer texts are cut
@@ -72,6 +73,9 @@ type message struct {
 
 	// Lists has the numbers of the long lists of claims that the sender knows. It need not be sent them again.
 	Lists []uint64 `json:"lists,omitempty"`
+
+	// Misses has the members that the sender does not hear directly, in a large cluster: see relay.go.
+	Misses names `json:"misses,omitempty"`
 
 	Reports []passedOn       `json:"reports,omitempty"`
 	Request *arbiter.Request `json:"request,omitempty"`
@@ -312,6 +316,7 @@ type outgoing struct {
 	From    string            `json:"from"`
 	Yours   *stamp            `json:"yours,omitempty"`
 	Lists   []uint64          `json:"lists,omitempty"`
+	Misses  names             `json:"misses,omitempty"`
 	Reports []json.RawMessage `json:"reports,omitempty"`
 }
 
@@ -319,20 +324,25 @@ type outgoing struct {
 type encoded struct {
 	reports      []passedOn
 	whole, brief []json.RawMessage // nil: not needed yet
+	origins      []names
 }
 
 func encodeReports(reports []passedOn) encoded {
-	return encoded{reports, make([]json.RawMessage, len(reports)), make([]json.RawMessage, len(reports))}
+	e := encoded{reports: reports, whole: make([]json.RawMessage, len(reports)), brief: make([]json.RawMessage, len(reports))}
+	for _, r := range reports {
+		e.origins = append(e.origins, justOne(r.Node))
+	}
+	return e
 }
 
-// to returns the reports for a peer that knows these lists of claims. It leaves out the peer's own report, and those
+// to returns the wanted reports for a peer that knows these lists of claims. It leaves out the peer's own report, and those
 // that would need a stream while the peer is busy with another one.
-func (e encoded) to(peer string, lists []uint64, busy bool) []json.RawMessage {
+func (e encoded) to(peer string, wanted names, lists []uint64, busy bool) []json.RawMessage {
 	var news []json.RawMessage
 	for i, r := range e.reports {
 		form, known := e.whole, slices.Contains(lists, r.List)
 		switch {
-		case r.Node == peer || r.List != 0 && !known && busy:
+		case r.Node == peer || wanted&e.origins[i] == 0 || r.List != 0 && !known && busy:
 			continue
 		case r.List != 0 && known:
 			form, r.Claims = e.brief, nil

@@ -59,7 +59,7 @@ func TestParseRefuses(t *testing.T) {
 		{"no sender", "\x11{}", "sender without a name"},
 		{"a long name", "\x11{\"from\":\"" + long + "\"}", "at most 64"},
 		{"a report of nobody", "\x11{\"from\":\"a\",\"reports\":[{}]}", "member without a name"},
-		{"too many reports", "\x11{\"from\":\"a\",\"reports\":[" + strings.Repeat(`{"node":"a"},`, maxMembers) + `{"node":"a"}]}`, "at most 32"},
+		{"too many reports", "\x11{\"from\":\"a\",\"reports\":[" + strings.Repeat(`{"node":"a"},`, maxMembers) + `{"node":"a"}]}`, "at most 64"},
 		{"too many claims", "\x11{\"from\":\"a\",\"reports\":[" + manyClaims + "]}", "at most 1024"},
 		{"a claim without a name", "\x11{\"from\":\"a\",\"reports\":[{\"node\":\"a\",\"claims\":[{}]}]}", "claim without a name"},
 		{"a negative number", "\x11{\"from\":\"a\",\"reports\":[{\"node\":\"a\",\"seq\":-1}]}", "decode"},
@@ -123,7 +123,7 @@ func TestPackReportsKeepsPacketsSmall(t *testing.T) {
 			for i, n := range row.claims {
 				reports = append(reports, reportOf(fmt.Sprintf("lb%02d", i), n))
 			}
-			packets, streams := packReports(outgoing{From: "lb00", Yours: &stamp{1, 2}}, encodeReports(reports).to("", nil, false))
+			packets, streams := packReports(outgoing{From: "lb00", Yours: &stamp{1, 2}}, encodeReports(reports).to("", everybody, nil, false))
 			if len(packets) != row.wantPacks || len(streams) != row.wantStrms {
 				t.Errorf("got %d packets and %d streams, want %d and %d", len(packets), len(streams), row.wantPacks, row.wantStrms)
 			}
@@ -172,7 +172,7 @@ func TestKnownClaimsAreNotSentAgain(t *testing.T) {
 		{"w1", nil, true, maxPacket, []int{2}},
 		{"lb02", []uint64{7}, false, maxPacket, []int{0}},
 	} {
-		packets, streams := packReports(outgoing{From: "lb01"}, reports.to(row.to, row.knows, row.busy))
+		packets, streams := packReports(outgoing{From: "lb01"}, reports.to(row.to, everybody, row.knows, row.busy))
 		var claims []int
 		length := 0
 		for _, b := range append(streams, packets...) {
@@ -199,7 +199,7 @@ func TestPackReportsAtEverySize(t *testing.T) {
 			r.Claims[i].Address = strings.Repeat("a", size/2)
 			r.Claims[i].State = strings.Repeat("s", size-size/2)
 		}
-		packets, streams := packReports(outgoing{From: "lb01"}, encodeReports([]passedOn{r, reportOf("lb02", 1)}).to("", nil, false))
+		packets, streams := packReports(outgoing{From: "lb01"}, encodeReports([]passedOn{r, reportOf("lb02", 1)}).to("", everybody, nil, false))
 		for _, b := range packets {
 			if len(b) > maxPacket {
 				t.Fatalf("size %d: packet of %d bytes", size, len(b))

@@ -113,7 +113,7 @@ func (c ClaimConfig) Same(other ClaimConfig) bool { return reflect.DeepEqual(c.f
 
 // fixed returns the part of c that cannot change while the claim is held.
 func (c ClaimConfig) fixed() ClaimConfig {
-	c.GuardTries = 0
+	c.GuardTries, c.Overlap = 0, false
 	c.Instances = slices.Clone(c.Instances)
 	for i := range c.Instances {
 		in := &c.Instances[i]

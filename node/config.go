@@ -18,7 +18,7 @@ type Config struct {
 	Mode arbiter.Mode
 	// Members are the members that the configuration names, including this node; none without a cluster.
 	Members    arbiter.Members
-	Timing     witness.Timing // for ModeLease and ModeQuorum; must pass Check
+	Timing     witness.Timing // for ModeLease and ModeQuorum; must pass Check. In a Node: the present one
 	Isolation  arbiter.Isolation
 	Reference  bool          // ModeVeto: an isolated node takes a claim only if the reference address answers
 	ShotDelay  time.Duration // on_isolation fence: how much later the second of two nodes shoots
@@ -82,6 +82,8 @@ type ClaimConfig struct {
 	// GuardLimit is the longest time that the guarded services take to stop, killing included. A node that takes the
 	// claim without a release by the previous holder waits this long before it starts its own.
 	GuardLimit time.Duration
+	// Overlap says that these services do no harm if they run on two nodes for a moment. The new holder does not wait.
+	Overlap bool
 	// GuardTries is how many times in a row the guarded services may fail to start, or end by themselves, before this
 	// node gives the claim up to another one; 0: it never does.
 	GuardTries int

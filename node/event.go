@@ -30,6 +30,10 @@ type (
 		Members arbiter.Members
 		Timing  witness.Timing
 	}
+	// GateMeasured says how long after its deadline the gate was measured to shut on this host.
+	GateMeasured struct{ Late time.Duration }
+	// Busy says that the daemon is about to do something that may delay renewals, such as a reload.
+	Busy struct{}
 	// MembersWritten says that the daemon has written the members that were agreed on into the cluster block. Unlike an
 	// operator's edit, that asks for no change and takes none back.
 	MembersWritten struct{ Members arbiter.Members }
@@ -189,6 +193,8 @@ func (Start) event()           {}
 func (Tick) event()            {}
 func (Stop) event()            {}
 func (Reconfigure) event()     {}
+func (GateMeasured) event()    {}
+func (Busy) event()            {}
 func (MembersWritten) event()  {}
 func (Handover) event()        {}
 func (Standby) event()         {}

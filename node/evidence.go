@@ -166,7 +166,9 @@ func (s sight) peer(p *peer) arbiter.Peer {
 	case left:
 		e.Holds = arbiter.No
 	case fresh && holds:
-		e.Holds = arbiter.Yes
+		if over := s.permission.Outlived(s.now, seen, p.report.Wait); over.IsZero() || s.early(over) {
+			e.Holds = arbiter.Yes
+		}
 	case fresh:
 		e.Holds = arbiter.No
 	}

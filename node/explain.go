@@ -88,7 +88,7 @@ func (s outlook) ifOneWitnessLost(name string) string {
 	switch {
 	case len(s.n.peers.witnesses) == 1:
 		return s.ifWitnessLost()
-	case s.n.cfg.Mode == arbiter.ModeQuorum && !s.majorityWithout(name):
+	case s.n.keeper.Voting() && !s.majorityWithout(name):
 		return "nobody could hold the claim: no majority of voters would answer"
 	}
 	return "nothing would change as long as enough of the other witnesses answer"
@@ -103,7 +103,7 @@ func (s outlook) ifNodeLost(name string) string {
 			break
 		}
 	}
-	mode, votes := s.n.cfg.Mode, s.n.cfg.Mode != arbiter.ModeQuorum || s.majorityWithout(name)
+	mode, votes := s.n.cfg.Mode, !s.n.keeper.Voting() || s.majorityWithout(name)
 	silent := mode == arbiter.ModeLease && s.n.keeper.Silent(s.now)
 	switch {
 	case holder == "":

@@ -65,6 +65,11 @@ const (
 func (l *fencings) recall(now time.Time) {
 	for _, r := range l.n.kept.Fenced {
 		f := &fenced{record: r.Clone()}
+		if _, held := l.n.kept.Kept[r.Claim]; held { // the disk was full or slow when the fencing was cleared
+			f.record.Clear(now, "rule", "the previous run has held the claim since")
+			l.write(f.record)
+			continue
+		}
 		began := f.record.Began
 		if began.IsZero() || began.After(now) {
 			began = now

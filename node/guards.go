@@ -138,11 +138,13 @@ func (s *services) settle(now time.Time) {
 	}
 	if s.c.cfg.Guarded {
 		// Once started they keep running, even if the answers that allowed an early start are no longer fresh.
-		run := s.c.is(Held) && (s.held.state != guardsOff || !s.wait(now) && !s.elsewhere(now))
-		if run {
-			s.forgetFormer()
-		} else {
+		started, overlap := s.held.state != guardsOff, s.c.cfg.Overlap
+		former := s.c.is(Held) && (!started || overlap) && s.wait(now)
+		run := s.c.is(Held) && (started || (!former || overlap) && !s.elsewhere(now))
+		if !run {
 			s.held.why = "" // it says nothing about the next holding
+		} else if !former {
+			s.forgetFormer()
 		}
 		l, leaves := s.c.phase.(*leaving)
 		if !run || !now.Before(s.pause.until) {
@@ -205,7 +207,7 @@ func (s sight) guardsMayStart() bool {
 	return true
 }
 
-// wait reports whether the services have to wait before they start, and asks the peers meanwhile.
+// wait reports whether services of a previous holder may still be running, and asks the peers meanwhile.
 func (s *services) wait(now time.Time) bool {
 	s.off = slices.DeleteFunc(s.off, func(name string) bool {
 		p := s.c.n.peers.by[name]

@@ -39,22 +39,13 @@ func (h *held) settle(now time.Time, c *claim) {
 		c.addAddresses(now, c.verdict.Until)
 	}
 	if c.n.keeper.Needed() {
-		c.again(h.renews(now, c))
+		c.again(c.permission.RenewAt(now, c.verdict.Until))
 	}
 	if token := c.permission.Renew(now, c.token, c.priority()); token > max(c.token, h.storing) {
 		h.storing = token
 		c.permission.Store(token)
 	}
 	c.link.settle(now)
-}
-
-// renews returns when the permission has to be looked after again. A lease that is renewed in time needs nothing.
-func (*held) renews(now time.Time, c *claim) time.Time {
-	at := now.Add(c.n.cfg.Timing.Renew)
-	if c.n.cfg.Mode == arbiter.ModeLease {
-		at = later(at, c.verdict.Until.Add(-2*c.n.cfg.Timing.Renew)) // see permission.Claim.Renew
-	}
-	return at
 }
 
 // extends reports whether the lifetimes of the addresses are extended now.

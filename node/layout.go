@@ -148,14 +148,9 @@ func (r *reports) compare(now time.Time) {
 // differs reports whether another node has a different layout, by its own report or by the witness's records.
 func (r *reports) differs() bool { return r.differ || r.n.keeper.Differ() }
 
-// other reports whether the peer has a different layout and its last report still counts. In mode quorum that is a
-// Wait longer than usual, because the peer may hold its claims for that long after it was last heard.
+// other reports whether the peer has a different layout and its last report still counts.
 func (r *reports) other(now time.Time, p *peer) bool {
-	counts := r.n.keeper.Fresh()
-	if r.n.cfg.Mode == arbiter.ModeQuorum {
-		counts += max(p.report.Wait, r.n.cfg.Timing.Wait)
-	}
-	return p.report.Layout != "" && p.report.Layout != r.layout && p.heard(now, counts)
+	return p.report.Layout != "" && p.report.Layout != r.layout && p.heard(now, r.n.keeper.Counts(p.report.Wait))
 }
 
 // shares reports whether the claim has to be held with other addresses than now.

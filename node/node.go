@@ -74,6 +74,9 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	}
 	n.call(now, ev)
 	n.apply(now, ev)
+	if t := n.keeper.Timing(); t != n.cfg.Timing {
+		n.cfg.Timing, n.agenda.all = t, true // permissions may end sooner: all gates are armed before the witness is told
+	}
 	n.keeper.Settle(now)
 	n.callBack(now)
 	n.agenda.lookAgain(now, n)
@@ -127,6 +130,10 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.keeper.WitnessDone(now, ev.ID, ev.Outcome, ev.Err, ev.Refused)
 	case WitnessSeen:
 		n.keeper.WitnessSeen(now, ev.Observation)
+	case GateMeasured:
+		n.keeper.Measured(ev.Late)
+	case Busy:
+		n.keeper.Busy(now)
 	case MembersStored:
 		n.keeper.MembersStored(now, ev.Enrolled, ev.Err)
 	case LeftStored:
@@ -261,8 +268,7 @@ func (n *Node) finishStop(now time.Time) {
 
 // reconfigure notes the new claims. replaceClaims starts each one when the old claim of that name has been released.
 func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
-	if ev.Timing != n.cfg.Timing && n.keeper.Needed() {
-		n.cfg.Timing = ev.Timing
+	if n.keeper.Needed() {
 		n.keeper.Retime(now, ev.Timing)
 	}
 	if why := n.keeper.Edited(ev.Members); why != "" {

@@ -251,7 +251,7 @@ func (o order) canAgree() error {
 		return errors.New("the witness keeps the list of members, and does not answer: try again when it does. If it is gone for good: docs/operations.md, A witness that is gone for good")
 	}
 	all, silent := 1+len(n.peers.nodes)+len(n.peers.witnesses), n.peers.unheard(o.now, n.keeper.Fresh())
-	if n.cfg.Mode != arbiter.ModeQuorum || 2*len(silent) < all {
+	if !n.keeper.Voting() || 2*len(silent) < all {
 		return nil
 	}
 	return fmt.Errorf("a majority of the %d members has to agree, and these are not heard: %s; start them, or, if they are gone for good, "+
@@ -264,7 +264,7 @@ func (o order) canAgree() error {
 func (o order) mayReset(off []string) error {
 	silent := o.n.peers.unheard(o.now, o.n.keeper.Fresh())
 	for _, name := range o.n.peers.nodes {
-		if !slices.Contains(silent, name) && (o.n.keeper.Needed() || o.n.peers.by[name].report.Mode >= arbiter.ModeQuorum) {
+		if !slices.Contains(silent, name) && (o.n.keeper.Needed() || o.n.peers.by[name].report.Mode.Permits()) {
 			return fmt.Errorf("%s is not off, it is heard: to change the members use `solovip member add`, `remove` or `replace` there; "+
 				"to begin anew stop solovip on all other nodes first", name)
 		}

@@ -243,7 +243,7 @@ func unitIn(text string) string {
 
 // modes names the nodes that can hold without permission.
 func (v view) modes() []health.Problem {
-	if v.n.cfg.Mode < arbiter.ModeQuorum {
+	if !v.n.keeper.Needed() {
 		if v.n.keeper.Excluded() != "" || len(v.n.claims) == 0 {
 			return nil // it holds nothing: it has lost its cluster block, or only has virtual servers
 		}
@@ -251,7 +251,7 @@ func (v view) modes() []health.Problem {
 	}
 	var all []health.Problem
 	for _, name := range v.n.peers.nodes {
-		if p := v.n.peers.by[name]; v.hears(p) && p.report.Mode < arbiter.ModeQuorum && strayed(p) == nil {
+		if p := v.n.peers.by[name]; v.hears(p) && !p.report.Mode.Permits() && strayed(p) == nil {
 			all = append(all, health.Problem{
 				Kind: health.Mode, Level: health.Unsafe, Member: name,
 				Text: fmt.Sprintf("it runs in mode %v and needs no permission: two nodes can hold a VIP at once", p.report.Mode),
@@ -334,7 +334,7 @@ func (v view) memberTrouble() []health.Problem {
 			return wrong(name+" is a witness, and the members know it as a balancer", fmt.Sprintf("solovip member replace --witness %[1]s %[1]s %v", name, m.Address))
 		}
 	}
-	if v.n.cfg.Mode == arbiter.ModeQuorum && len(members.List) == 2 {
+	if v.n.keeper.Voting() && len(members.List) == 2 {
 		return wrong("there are two voters, and both are needed", "add a witness or a node: `solovip member add`")
 	}
 	return nil
@@ -385,7 +385,7 @@ func outsider(s sight) string {
 // cutOff says that this node does not reach the witness, although it hears it in the mesh. The others see a healthy spare, so they
 // have to be told.
 func (v view) cutOff() []health.Problem {
-	if v.n.cfg.Mode != arbiter.ModeLease || !v.n.keeper.Silent(v.now) {
+	if !v.n.keeper.Leasing() || !v.n.keeper.Silent(v.now) {
 		return nil
 	}
 	for _, name := range v.n.peers.witnesses {
@@ -400,7 +400,7 @@ func (v view) cutOff() []health.Problem {
 }
 
 func (v view) witnessTrouble() []health.Problem {
-	if v.n.cfg.Mode != arbiter.ModeLease || len(v.cutOff()) > 0 {
+	if !v.n.keeper.Leasing() || len(v.cutOff()) > 0 {
 		return nil
 	}
 	var text string
@@ -538,7 +538,7 @@ func (v view) missing(told []health.Problem) []health.Problem {
 		if v.takesPart(p) || v.n.keeper.IsStranger(v.now, name) || status.Apart(told, name) {
 			continue
 		}
-		absent := status.Absent(name, p.witness, p.report.Leaving, v.n.cfg.Mode == arbiter.ModeQuorum)
+		absent := status.Absent(name, p.witness, p.report.Leaving, v.n.keeper.Voting())
 		if v.renews(name) {
 			absent.Text, absent.Next = "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between "+name+" and the other members"
 		} else if claim := advertisedOnly(v, p); claim != "" {
@@ -653,7 +653,7 @@ func (v view) timingsDiffer() []health.Problem {
 // withoutSpare adds which claims nobody would take over if their holder failed, and why. If a problem of the only spare
 // explains that, it is said there, as one cause should be told once.
 func (v view) withoutSpare(claims []status.Claim, all []health.Problem) []health.Problem {
-	if v.n.cfg.Mode < arbiter.ModeQuorum {
+	if !v.n.keeper.Needed() {
 		return all // in plain VRRP other nodes are not known
 	}
 	for _, shown := range claims {
@@ -725,7 +725,7 @@ func unready(s sight) string {
 
 // allWell says why the verdict is OK.
 func (v view) allWell() string {
-	if v.n.cfg.Mode == arbiter.ModeLease {
+	if v.n.keeper.Leasing() {
 		return "never two holders; the witness answers and every node is heard"
 	}
 	return "never two holders; every voter is heard"

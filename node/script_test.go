@@ -703,6 +703,14 @@ func setting(cfg *setup, key, value string) error {
 		each(func(in *InstanceConfig) { in.VRRP.Preempt = false })
 	case "guarded":
 		claims(func(c *ClaimConfig) { c.Guarded, c.Services = true, []string{"nginx"} })
+	case "overlap":
+		claims(func(c *ClaimConfig) { c.Overlap = true })
+	case "advert": // the interval, with the timing that follows the witness
+		var advert time.Duration
+		duration(&advert)
+		each(func(in *InstanceConfig) { in.VRRP.AdvertInterval = advert })
+		cfg.Timing = witness.Auto(advert, 3)
+		cfg.Timing.Follow = 3 * advert
 	case "always":
 		claims(func(c *ClaimConfig) { c.GuardedAlways = true })
 	case "tries":

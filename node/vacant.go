@@ -135,7 +135,7 @@ func (v view) otherMode() []health.Problem {
 	follows := v.n.cfg.Mode == agreed.Mode // a balancer can still serve
 	modes := map[string]arbiter.Mode{v.n.cfg.Name: v.n.cfg.Mode}
 	for name, p := range v.n.peers.by {
-		if v.takesPart(p) && p.report.Mode >= arbiter.ModeQuorum && p.report.Epoch <= agreed.Epoch {
+		if v.takesPart(p) && p.report.Mode.Permits() && p.report.Epoch <= agreed.Epoch {
 			modes[name] = p.report.Mode
 			follows = follows || !p.witness && p.report.Mode == agreed.Mode
 		}
@@ -169,7 +169,7 @@ func (v view) otherMode() []health.Problem {
 // it takes nothing. Others in such a mode can hold at any time: see modes.
 func strayed(p *peer) (all []health.Problem) {
 	for _, is := range p.report.Problems {
-		if p.report.Mode < arbiter.ModeQuorum && is.Kind == health.Members && is.Member == p.name {
+		if !p.report.Mode.Permits() && is.Kind == health.Members && is.Member == p.name {
 			all = append(all, is)
 		}
 	}

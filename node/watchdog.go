@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -51,7 +50,7 @@ const watchdogCalm = 10 * time.Second
 // longest that it may have; most is 0 if there is no limit.
 func (cfg Config) WatchdogTimeout() (want, most time.Duration) {
 	want = watchdogCalm
-	if cfg.Mode != arbiter.ModeLease && cfg.Mode != arbiter.ModeQuorum {
+	if !cfg.Mode.Permits() {
 		return want, 0
 	}
 	for _, claim := range cfg.Claims {

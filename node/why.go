@@ -145,7 +145,7 @@ func (s sight) needs() string {
 	if from, _ := s.advertises(s.now); from != "" {
 		text = "adverts of " + from + " are heard: if it runs, see `solovip member list` there, and let this node in again with `solovip member add` if it is missing; " + text
 	}
-	if s.n.cfg.Mode == arbiter.ModeQuorum && len(silent) == len(s.n.peers.by) {
+	if s.n.keeper.Voting() && len(silent) == len(s.n.peers.by) {
 		text += "; if others run, and this node was off for a while, see with `solovip member list` there whether it is still a member"
 	}
 	if fenced != nil {
@@ -225,7 +225,7 @@ func (s sight) ifWitnessLost() string {
 		}
 	}
 	held := s.is(Held)
-	voting := s.n.cfg.Mode == arbiter.ModeQuorum && len(s.n.peers.witnesses) > 0
+	voting := s.n.keeper.Voting() && len(s.n.peers.witnesses) > 0
 	switch majority := (len(s.n.peers.by)+1)/2 + 1; {
 	case voting && heard+1 >= majority:
 		return "nothing would change: the nodes are a majority without it"
@@ -235,7 +235,7 @@ func (s sight) ifWitnessLost() string {
 		return fmt.Sprintf("this node lets go within %v: without it no majority of voters answers", s.n.cfg.Timing.Hold)
 	case voting:
 		return "nobody could take the claim: without it no majority of voters answers"
-	case s.n.cfg.Mode != arbiter.ModeLease:
+	case !s.n.keeper.Leasing():
 		return "no witness is configured: nothing would change"
 	case held && missing == "":
 		return "this node keeps the claim by promises of all other nodes, for as long as they all answer"

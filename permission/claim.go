@@ -231,6 +231,16 @@ func (c *Claim) Renew(now time.Time, token arbiter.Token, priority uint8) arbite
 	return max(token, granted)
 }
 
+// RenewAt returns when Renew has to be called again for a permission that lasts until then. A lease that is renewed in time
+// needs nothing.
+func (c *Claim) RenewAt(now, until time.Time) time.Time {
+	renew := c.k.set.Timing.Renew
+	if c.k.lease == nil {
+		return now.Add(renew)
+	}
+	return later(now.Add(renew), until.Add(-2*renew))
+}
+
 // Lasts returns how long the promises bind by which this node may hold the claim.
 func (c *Claim) Lasts() time.Duration {
 	if c.ballot == nil {
@@ -343,7 +353,7 @@ func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) b
 	// The witness does not know of a holding by promises, and this node does not know to whom its previous run
 	// promised the claim. Who let go of it knows.
 	_, unreleased := k.lease.TakenFrom(c.name)
-	return unreleased || k.promises.Owing(c.name) || !offered && now.Sub(k.started) < k.set.Timing.Wait+limit
+	return unreleased || k.promises.Owing(c.name) || !offered && now.Sub(k.started) < k.configured().Wait+limit
 }
 
 // FormerStopped reports whether all that FormerMayRun was about has ended since: the nodes that could still run services of the

@@ -65,6 +65,7 @@ type Keeper struct {
 	lost         bool          // what earlier runs have promised is not known
 	bound        time.Duration // the longest promise of this run that the disk knows: see StoreToken
 	retimed      bool          // there may be promises from before a change of the timing
+	ahead        ahead
 	others       map[string]*other
 	starts       map[string]uint64 // by node: its newest incarnation that the witness has shown
 	vouched      bool              // an operator vouches that all members that are not heard are off
@@ -100,7 +101,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 		others: map[string]*other{}, claims: map[string]*Claim{}, in: map[string]*Claim{}, tokens: map[string]*tokens{}, starts: map[string]uint64{}, strangers: map[string]time.Time{},
 	}
 	if !k.Needed() {
-		if permits(kept.Enrolled.Members.Mode) && !kept.untouched(set.Witness) {
+		if kept.Enrolled.Members.Mode.Permits() && !kept.untouched(set.Witness) {
 			k.agreedBefore = kept.Enrolled.Members
 		}
 		kept.Enrolled = Enrolled{} // this mode needs no agreement
@@ -123,8 +124,9 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	if err := set.Timing.Check(); err != nil {
 		return nil, err
 	}
-	// The last report of a dead holder must not delay a takeover for longer than its permission lasts.
-	k.fresh = min(freshFor, set.Timing.Hold)
+	// The last report of a dead holder must not delay a takeover for longer than its permission lasts. But a member must count
+	// as heard between two reports: for faster timings see Claim.Outlived.
+	k.fresh, k.ahead = min(freshFor, max(set.Timing.Hold, witness.Fast().Hold)), aheadOf(set.Timing)
 	if set.Mode == arbiter.ModeLease && !set.Witness {
 		k.lease = witness.NewLease(witness.Config{
 			Node: set.Name, Incarnation: kept.Incarnation, Timing: set.Timing, Held: kept.Held, Settled: kept.Settled, Trusted: kept.Trusted, ByMembers: true,
@@ -154,20 +156,6 @@ func (k *Keeper) untouched() bool {
 	return now.untouched(k.set.Witness)
 }
 
-// Retime changes the timing, which must pass Check. Permissions that were asked for before keep the old timing:
-// each promise and each record says how long it is valid.
-func (k *Keeper) Retime(now time.Time, t witness.Timing) {
-	k.set.Timing, k.retimed = t, true
-	if k.lease != nil {
-		k.lease.Retime(now, t)
-	}
-	for _, c := range k.claims {
-		if c.ballot != nil {
-			c.ballot.Retime(t)
-		}
-	}
-}
-
 // Wait returns how long others have to wait after this node's last renewal before they take what it holds. It may hold by
 // a permission from before a Retime.
 func (k *Keeper) Wait(now time.Time) time.Duration {
@@ -184,12 +172,25 @@ func (k *Keeper) Wait(now time.Time) time.Duration {
 }
 
 // Needed reports whether a claim may be held with a permission only, which has a deadline.
-func (k *Keeper) Needed() bool { return permits(k.set.Mode) }
-
-func permits(m arbiter.Mode) bool { return m == arbiter.ModeLease || m == arbiter.ModeQuorum }
+func (k *Keeper) Needed() bool { return k.set.Mode.Permits() }
 
 // Fresh returns how long a node's report counts as current.
 func (k *Keeper) Fresh() time.Duration { return k.fresh }
+
+// Counts returns how long the last report of a node says what it may hold; wait is the one in that report. Without a witness
+// nothing else says so, and the node may hold for that long after it was last heard.
+func (k *Keeper) Counts(wait time.Duration) time.Duration {
+	if k.set.Mode != arbiter.ModeQuorum {
+		return k.fresh
+	}
+	return k.fresh + max(wait, k.set.Timing.Wait)
+}
+
+// Voting reports whether a majority of the members decides, and no witness does.
+func (k *Keeper) Voting() bool { return k.set.Mode == arbiter.ModeQuorum }
+
+// Leasing reports whether a witness gives leases.
+func (k *Keeper) Leasing() bool { return k.lease != nil }
 
 // Start begins to give promises and to ask for them.
 func (k *Keeper) Start(now time.Time) {
@@ -250,7 +251,7 @@ func (k *Keeper) findLost(now time.Time) {
 
 // binds returns how long what this member has promised may bind its next run, now that it takes part in the cluster.
 func (k *Keeper) binds() time.Duration {
-	bind := max(k.bound, expired)
+	bind := max(k.bound, expired, k.ahead.bind)
 	switch p := k.promises; {
 	case p == nil:
 	case p.lost.IsZero():

@@ -42,7 +42,7 @@ func (k *Keeper) settleMembers(now time.Time) {
 func (k *Keeper) noteOutlasting(now time.Time) {
 	longest := k.lease.LongestWait()
 	k.roll.Binds(longest)
-	if longest <= k.set.Timing.Wait {
+	if longest <= k.configured().Wait {
 		longest = 0
 	}
 	if longest > k.roll.draft.Outlast || longest < k.roll.draft.Outlast && k.lease.Watched(now) && !now.Before(k.quietUntil) {

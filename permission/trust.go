@@ -32,6 +32,7 @@ func (k *Keeper) WitnessDone(now time.Time, id uint64, out witness.Outcome, err 
 		known := k.lease.Knows(out.Observation)
 		k.lease.Done(now, id, out, err, refused)
 		k.learnAll(out.Observation, known)
+		k.follow(now)
 	}
 }
 
@@ -42,6 +43,7 @@ func (k *Keeper) WitnessSeen(now time.Time, o witness.Observation) {
 		known := k.lease.Knows(o)
 		k.lease.Observe(now, o)
 		k.learnAll(o, known)
+		k.follow(now)
 	}
 }
 

@@ -40,13 +40,15 @@ type Grant struct {
 //
 // Large: one Swap carries everything that is to be written, so all of it has to be known here.
 type Lease struct {
-	cfg Config
+	cfg  Config
+	pace pace
 
 	trusted  uint64        // the trusted etcd cluster; 0: the first one that answers
 	stranger uint64        // another cluster that answers in its place
 	why      string        // why the store was last replaced
 	replaced time.Time     // when that was
 	took     time.Duration // how long the last answer took
+	ended    time.Time     // when the last Swap was answered or given up
 	strayed  time.Time     // when the last answer came that nobody was waiting for
 	refuses  bool          // with err: the witness answers, but refuses
 
@@ -74,7 +76,7 @@ type Lease struct {
 	things  things
 	wishes  map[string]wish
 	next    time.Time     // when the next renewal is due
-	pace    time.Duration // the time between renewals until one with a new timing has succeeded; zero: Timing.Renew
+	brisk   time.Duration // the time between renewals until one with a new timing has succeeded; zero: Timing.Renew
 	rest    time.Time     // after an error: nothing is sent before
 	flight  *flight
 	doubts  []flight // swaps whose replies were lost and that may still take effect
@@ -119,6 +121,8 @@ type wish struct {
 type flight struct {
 	id       uint64
 	sent     time.Time
+	due      time.Time     // when it should have been sent
+	beat     uint64        // of the record that it writes
 	hold     time.Duration // how long the renewal permits this node to serve, according to its record
 	ownIf    int64         // version of the node's own record that the Swap compares
 	revision int64         // the known revision when it was sent: an answer with a lower one comes from another store
@@ -144,7 +148,7 @@ func NewLease(cfg Config) *Lease {
 		panic("witness: " + err.Error())
 	}
 	l := &Lease{
-		cfg: cfg, trusted: cfg.Trusted,
+		cfg: cfg, trusted: cfg.Trusted, pace: pace{set: cfg.Timing, late: cfg.Timing.Late},
 		nodes:  map[string]seenNode{},
 		claims: map[string]seenClaim{},
 		held:   map[string]arbiter.Token{},
@@ -194,16 +198,22 @@ func (l *Lease) Drop(claim string) {
 	}
 }
 
-// Retime changes the timing. It panics if the new one is unsafe. From the next Swap on, the node's record says
+// Retime changes the configured timing. It panics if the new one is unsafe. From the next Swap on, the node's record says
 // the new Hold, and the others wait no longer than for that. So nothing may be held for longer from now on,
 // even if an earlier renewal permitted it.
 func (l *Lease) Retime(now time.Time, t Timing) {
+	l.pace = pace{set: t, late: l.pace.late}
+	l.retime(now, t)
+}
+
+// retime changes the present timing.
+func (l *Lease) retime(now time.Time, t Timing) {
 	if err := t.Check(); err != nil {
 		panic("witness: " + err.Error())
 	}
 	// What is held now was renewed with the old timing. Until it is renewed with the new one, a lost request
 	// must not cost more than before.
-	l.pace = min(l.renew(), t.Renew)
+	l.brisk = min(l.renew(), t.Renew)
 	l.slower = max(l.slower, l.cfg.Timing.Wait)
 	l.cfg.Timing = t
 	l.Limit(now)
@@ -212,8 +222,8 @@ func (l *Lease) Retime(now time.Time, t Timing) {
 
 // renew returns the time between two renewals, which is also how long a reply is waited for.
 func (l *Lease) renew() time.Duration {
-	if l.pace > 0 {
-		return l.pace
+	if l.brisk > 0 {
+		return l.brisk
 	}
 	return l.cfg.Timing.Renew
 }
@@ -302,6 +312,9 @@ func (l *Lease) Poll(now time.Time) (Operation, bool) {
 	}
 	l.nextID++
 	f := flight{id: l.nextID, sent: now, hold: l.cfg.Timing.Hold, revision: l.revision, stores: l.stores, starts: l.starts}
+	if f.due = later(later(l.next, l.rest), l.ended); f.due.After(now) || f.due.IsZero() {
+		f.due = now
+	}
 	var s Swap
 	if f.first = l.since.IsZero(); !f.first && l.stranger == 0 {
 		s = l.build(now, &f)
@@ -318,7 +331,7 @@ func (l *Lease) build(now time.Time, f *flight) Swap {
 	}
 	me := l.nodes[l.cfg.Node]
 	l.beat = max(l.beat, me.Record.Beat) + 1
-	f.ownIf, f.renews, f.takes = me.Version, true, map[string]arbiter.Token{}
+	f.ownIf, f.beat, f.renews, f.takes = me.Version, l.beat, true, map[string]arbiter.Token{}
 	s := Swap{
 		IfNodes:  map[string]int64{l.cfg.Node: me.Version},
 		IfClaims: map[string]int64{},
@@ -443,8 +456,9 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		return
 	}
 	f := *l.flight
-	l.took = now.Sub(f.sent)
+	l.took, l.ended = now.Sub(f.sent), now
 	if err != nil {
+		l.pace.failed(now, l.cfg.Timing.Renew)
 		l.flight = nil
 		l.err, l.refuses = err, refused
 		if !refused && f.renews {
@@ -463,6 +477,9 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		return
 	}
 	l.err, l.answered, l.slower = nil, now, 0
+	if out.Done && f.renews {
+		l.pace.took(now, now.Sub(f.due))
+	}
 	if out.Revision < f.revision && l.stores == f.stores {
 		l.replace(now, fmt.Sprintf("it was emptied or restored to an older state: its revision is %d and was %d", out.Revision, f.revision))
 	}
@@ -478,13 +495,14 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		}
 	case out.Done:
 		l.clashes = 0
-		l.until = later(l.until, f.sent.Add(min(f.hold, l.cfg.Timing.Hold)))
+		l.until = later(l.until, f.sent.Add(l.permits(now, f.hold)))
 		if f.hold == l.cfg.Timing.Hold {
-			l.pace = 0
+			l.brisk = 0
 		}
 		for claim, token := range f.takes {
 			if l.starts == f.starts { // otherwise the take was based on records that may have been lost
 				l.granted(claim, token)
+				l.Busy(now) // addresses and services are about to be put on
 			}
 		}
 		for _, claim := range f.releases {

@@ -78,7 +78,7 @@ func (l *Lease) Acknowledged(nodes []string, epoch uint64) (time.Time, bool) {
 // LongestWait returns the longest time that this node, or any node that the witness knows or has known, can
 // serve after its last renewal or after a promise that was given just before.
 func (l *Lease) LongestWait() time.Duration {
-	longest := max(l.cfg.Timing.Wait, l.longest)
+	longest := max(l.cfg.Timing.Wait, l.pace.set.Wait, l.longest)
 	for _, n := range l.nodes {
 		longest = max(longest, n.lasts, n.Record.Wait(0))
 	}

@@ -61,7 +61,7 @@ func (l *Lease) replace(now time.Time, why string) {
 	}
 	clear(l.held)
 	clear(l.wishes)
-	l.clashes = 0
+	l.clashes, l.pace.slow = 0, slow{}
 	l.next = now
 }
 

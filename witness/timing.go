@@ -15,6 +15,9 @@ type Timing struct {
 	Hold  time.Duration // R: how long a renewal permits its sender to serve
 	Wait  time.Duration // L: how long a candidate watches an unchanged record
 	Late  time.Duration // X: how long after Hold the node may still be serving
+	// Follow makes the timing follow how long renewals take: see pace.go. It is the Wait that the timing comes down to
+	// while they are fast. 0: the timing is fixed.
+	Follow time.Duration
 }
 
 // lateDefault is Late if the kernel's gate or the daemon's own timer ends the holding.
@@ -32,7 +35,8 @@ func WAN() Timing {
 
 // Auto derives the timing from VRRP. advertInterval is the shortest one of the node's instances; downAdverts is
 // how many adverts a backup misses before it acts. Wait becomes the time after which a backup of the highest
-// priority acts, so that the lease is neither slower nor more nervous than VRRP. It is never shorter than that of Fast.
+// priority acts, so that the lease is neither slower nor more nervous than VRRP. It is never shorter than that of Fast: a
+// node has to measure its witness first. See Timing.Follow.
 func Auto(advertInterval time.Duration, downAdverts int) Timing {
 	wait := advertInterval * time.Duration(downAdverts)
 	if wait <= Fast().Wait {

@@ -93,7 +93,7 @@ func (l *Lease) Watched(now time.Time) bool { return !l.since.IsZero() && !now.B
 // an older state or edited, and its records need not show that. So it has to be watched for another Wait.
 // Permissions have expired by then. With a shorter Wait than at the last answer that answer is not older than it was.
 func (l *Lease) stale(now time.Time) bool {
-	return now.Sub(l.answered) > max(l.cfg.Timing.Wait, l.slower)
+	return now.Sub(l.answered) > max(l.cfg.Timing.Wait, l.pace.set.Wait, l.slower)
 }
 
 // freeAt returns when no other node can hold the claim any more by the record c, if the record does not change
@@ -271,6 +271,9 @@ func (l *Lease) forgetAbsent(now time.Time, o Observation) {
 func (l *Lease) settle(now time.Time) {
 	own := l.nodes[l.cfg.Node].Version
 	l.doubts = slices.DeleteFunc(l.doubts, func(f flight) bool {
+		if r := l.nodes[l.cfg.Node].Record; own > f.ownIf && r.Beat == f.beat && r.Incarnation == l.cfg.Incarnation {
+			l.pace.took(now, now.Sub(f.sent)) // the witness is not silent: it was too slow
+		}
 		return own > f.ownIf || own != f.ownIf && f.stores != l.stores // another store may have lower versions
 	})
 	if l.longest > 0 && !now.Before(l.watched()) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,12 +53,13 @@ func timingCommand() *cli.Command {
 			if err != nil {
 				return cli.Exit(err, exitUsage)
 			}
-			text := timingText(t)
+			fastest := t.Fastest(witness.LateBy(0))
+			text := timingText(fastest) + followText(t)
 			if cfg.Cluster == nil {
 				text = "no cluster block: mode vrrp, which needs no permission and has no such timing\n"
 			}
-			text += takeoverText(settings.Takeovers(cfg, t))
-			if cfg.Cluster != nil && len(cfg.Guards) > 0 {
+			text += takeoverText(settings.Takeovers(cfg, fastest))
+			if cfg.Cluster != nil && slices.ContainsFunc(cfg.Guards, func(g config.Guard) bool { return !g.Always && !g.MayOverlap }) {
 				text += "guarded services start up to their stop_timeout later: the former holder may still be stopping them\n"
 			}
 			if cfg.Cluster != nil && cfg.Fencing.Watchdog.Mode != config.WatchdogOff {
@@ -81,6 +83,18 @@ L  %-6v  wait: how long a candidate waits
 X  %-6v  late: how late the stop can be
 L >= (R + X)(1 + 2 rho): %v >= %v
 `, t.Renew, t.Hold, t.Wait, t.Late, t.Wait, witness.WaitFor(t.Hold, t.Late))
+}
+
+// followText says how far the timing follows the witness; empty: it does not.
+func followText(t witness.Timing) string {
+	text := ""
+	if t.Quickens() {
+		text = fmt.Sprintf("a node starts with %v; it gets this fast once it has measured that its gate is not late, and that renewals are quick\n", t)
+	}
+	if t.Follow != 0 {
+		text += fmt.Sprintf("while renewals are slow the timing gets slower by itself, up to %v; `solovip status --json` shows the present one\n", t.Slowest())
+	}
+	return text
 }
 
 // takeoverText returns how long the addresses are unreachable after their holder loses power.

@@ -159,6 +159,10 @@ func (w *writer) guards() {
 		for _, l := range s.lines() {
 			w.line("    %s", l)
 		}
+		if isProxy(name) {
+			w.line("    # A proxy does no harm beside the one of a node that has failed, so it starts at once. Take this line out if it writes to shared storage.")
+			w.line("    may_overlap")
+		}
 		w.replaced(name, claim)
 		w.line("}")
 	}
@@ -184,6 +188,14 @@ func (w *writer) guards() {
 		w.line("# These scripts cannot be read here. If they start, stop or check services, write this file on a host that has them:")
 		w.line("#   %s", strings.Join(w.unread, " "))
 	}
+}
+
+// isProxy reports whether a service is a well-known proxy, which has no state that two nodes share.
+func isProxy(name string) bool {
+	name, _, _ = strings.Cut(name, "@") // an instance of a systemd template
+	return slices.Contains([]string{
+		"caddy", "dnsdist", "envoy", "haproxy", "hitch", "nginx", "openresty", "pgbouncer", "pound", "squid", "stunnel", "stunnel4", "tengine", "traefik", "varnish",
+	}, name)
 }
 
 // replaced writes which checks the guard replaces: those that check the service itself,

@@ -36,6 +36,9 @@ const maxHold = time.Hour
 // zero, which the kernel takes as no timeout.
 const minHold = 2 * time.Millisecond
 
+// earlyBy is how long before its deadline the kernel usually shuts the gate, at most: see Arm.
+const earlyBy = 20 * time.Millisecond
+
 // slacks are how much earlier than the deadline the gate closes, for each attempt. A timeout counts from the moment at
 // which the kernel processes it, so it is set shorter by the slack. An attempt that took longer than its slack is
 // repeated with the next one. If the machine is too slow even for the last one, the VIP is shut.
@@ -190,8 +193,16 @@ func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 			return fmt.Errorf("arm %s: it is not guarded", a)
 		}
 	}
+	return g.armUntil(until, addrs)
+}
+
+// armUntil makes the attempts of Arm.
+func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 	for _, slack := range slacks {
 		start := boottime.Now()
+		if rest := until.Sub(start); slack > rest/2 { // a short permission would be used up by the slack
+			slack = max(slacks[0], rest/4)
+		}
 		left := until.Sub(start.Add(slack))
 		if left > maxHold {
 			return fmt.Errorf("arm %s for %v: not a deadline on the boot clock", list(addrs), left)
@@ -225,8 +236,9 @@ func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 // transaction fails. A check of the clock before sending could not detect this.
 func (g *Gate) arm(left time.Duration, until time.Time, addrs []netip.Addr) (lost bool, err error) {
 	var fresh, known []netip.Addr
+	expired := boottime.Now().Add(earlyBy) // an element with an earlier deadline may be gone without anybody's fault
 	for _, a := range addrs {
-		if _, ok := g.armed[a]; ok {
+		if before, ok := g.armed[a]; ok && before.After(expired) {
 			known = append(known, a)
 		} else {
 			fresh = append(fresh, a)

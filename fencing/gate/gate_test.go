@@ -439,6 +439,36 @@ func TestThousandsOfVIPs(t *testing.T) {
 	check(t, g.Close())
 }
 
+// The kernel is measured to shut the gate before its deadline, and the measurement leaves the gate as it was.
+func TestLate(t *testing.T) {
+	newLink(t)
+	g := open(t)
+	late, err := g.Late(t.Context())
+	for tries := 1; errors.Is(err, ErrBusy) && tries < 20; tries++ {
+		late, err = g.Late(t.Context())
+	}
+	check(t, err)
+	if late < -lateHold || late > lateBlind {
+		t.Errorf("the gate shuts %v after its deadline", late)
+	}
+	check(t, g.Check())
+}
+
+// A renewal that comes after the kernel has shut the gate is no damage to the tables.
+func TestArmAfterItsEnd(t *testing.T) {
+	newLink(t)
+	g := open(t)
+	vips := []netip.Addr{vip}
+	check(t, g.Guard(vips))
+	deadline := boottime.Now().Add(time.Second)
+	check(t, g.Arm(deadline, vips))
+	until(deadline.Add(-5 * time.Millisecond))
+	check(t, g.Arm(boottime.Now().Add(time.Minute), vips))
+	if margins, err := g.Margins(); err != nil || len(margins) != 1 || g.Mended() > 0 {
+		t.Errorf("armed: %v, %v; restored %d times", margins, err, g.Mended())
+	}
+}
+
 func vipsFrom(n int) []netip.Addr {
 	var all []netip.Addr
 	for a := netip.MustParseAddr("10.64.0.1"); len(all) < n; a = a.Next() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"runtime"
 	"slices"
@@ -15,7 +16,9 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/witness"
 )
 
 // addressLimit is how long the address may stay after its deadline. The kernel counts address lifetimes in
@@ -76,9 +79,24 @@ func runStage(ctx context.Context, opt Options) error {
 		s.say("FAILED: an answer came after the deadline, or the address stayed for more than %v\n", addressLimit)
 		return ErrFailed
 	}
+	s.sayLate(ctx, -slices.Min(margins))
 	s.say("passed: silent between %v and %v before the deadline, never after it (questions each %v)\n",
 		round(slices.Min(margins)), round(slices.Max(margins)), askEvery)
 	return nil
+}
+
+// sayLate prints how late a stop can be on this kernel. seen is how long after the deadline the last answer was seen.
+func (s *stage) sayLate(ctx context.Context, seen time.Duration) {
+	g, err := gate.Open(gateTable, slog.New(slog.DiscardHandler)) // it ends with the namespace
+	late := time.Duration(0)
+	if err == nil {
+		late, err = g.Late(ctx)
+	}
+	if err != nil {
+		s.say("X, how late a stop can be, is not known: %v\n", err)
+		return
+	}
+	s.say("X, how late a stop can be, is %v on this kernel; with `timing auto` a node measures that at its start\n", witness.LateBy(max(late, seen)))
 }
 
 func (s *stage) say(format string, args ...any) {

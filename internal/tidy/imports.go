@@ -85,7 +85,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"fencing/watchdog", "internal/boottime"},
 	{"fencing/ledger", "fencing internal/linelog"},
 	{"fencing/agent", "internal/script"},
-	{"fencing/selftest", "fencing/gate internal/boottime vrrp/vip"},
+	{"fencing/selftest", "fencing/gate internal/boottime vrrp/vip witness"},
 
 	// A node's configuration, including what the adapters need.
 	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/numberfile node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},

@@ -170,13 +170,16 @@ func (h *Host) launch() {
 	w.look()
 	d := h.daemon
 	for i, r := range h.disk.fenced {
-		if r.ID != "" {
+		if r.ID != "" && !d.holds[i] { // the disk may lack that it was cleared
 			d.fenced[i] = fencing.Done // what was left has been cleaned up
 		}
 	}
 	d.step(node.Link{Interface: linkName, Up: !h.linkDown})
 	d.step(node.Tracked{Tracker: node.Tracker{Name: scriptName}, Value: node.Up(!h.scriptDown)})
 	d.step(node.Start{})
+	if h.file.Timing.Quickens() {
+		d.step(node.GateMeasured{}) // the gate of a simulated kernel is never late
+	}
 	for name := range kept.Kept {
 		if h.without[w.Shape.claim(name)] {
 			h.reload() // the previous daemon had read the changed file

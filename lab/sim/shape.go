@@ -183,7 +183,7 @@ func (s Shape) fold(pick func(a, b time.Duration) time.Duration) Setting {
 // exposure is how long a host that was paused by its hypervisor can rely on clocks that stood still: until its
 // permission ends. No renewal extends the permission once another node has the claim.
 func (s Shape) exposure() time.Duration {
-	t := s.most().Timing
+	t := s.most().Timing.Slowest()
 	return (t.Hold + t.Late) * 101 / 100
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/lab/sim"
+	"github.com/solovip/solovip/witness"
 )
 
 var (
@@ -67,6 +68,7 @@ func TestSimRareStories(t *testing.T) {
 		"a take is in doubt at a restored witness":             20007920,
 		"the witness is wiped twice, and then a node dies":     20010436,
 		"the slowest node gets a faster timing during a round": 20010933,
+		"a program is replaced whose ledger lacks a clearing":  20006441,
 	} {
 		if !play(seed, 0, false).Check.Fine() {
 			t.Errorf("%s: %s", what, failure(seed))
@@ -88,6 +90,28 @@ func TestSimNamesDiffer(t *testing.T) {
 		sim.Story{Length: *length}.Tell(w)
 		if w.Run(*length); !w.Check.Fine() {
 			t.Fatalf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
+		}
+	}
+}
+
+// TestSimTimingFollows plays stories in mode lease in which the timing of each node follows how long its renewals take, down
+// to that of advert_int 0.02. They are shorter, because a node then renews 70 times a second. Every other story is judged by
+// two holders, and the rest by the tokens.
+func TestSimTimingFollows(t *testing.T) {
+	for i := range uint64(*seeds) / 5 {
+		seed := *first + i
+		shape := sim.ShapeOf(seed)
+		if shape.Mode != arbiter.ModeLease {
+			continue
+		}
+		shape.Advert, shape.Other = []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, time.Second}[seed%3], nil
+		shape.Timing = witness.Auto(shape.Advert, 3)
+		shape.Timing.Follow = 3 * shape.Advert
+		w := sim.NewWorld(seed, shape)
+		w.Check.Only, w.Trace, w.Detail = []sim.Rule{sim.OneHolder, sim.TokensGrow}[seed%2], *detail > 0, *detail
+		sim.Story{Length: *length / 3}.Tell(w)
+		if w.Run(*length / 3); !w.Check.Fine() {
+			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
 		}
 	}
 }

@@ -21,6 +21,9 @@ const perLink = 255
 //
 //	go test ./lab/stories -run - -bench Instances/master/1020
 func BenchmarkInstances(b *testing.B) {
+	if _, err := binary(); err != nil { // building it must not count as the first start
+		b.Fatal(err)
+	}
 	for _, role := range []string{"master", "backup"} {
 		for _, instances := range []int{1, perLink, 4 * perLink} {
 			for _, system := range []string{"keepalived", "vrrp", "lease"} {

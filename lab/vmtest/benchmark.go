@@ -9,9 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/solovip/solovip/lab/vm"
 )
+
+// benchmarkLimit is how long a machine with a benchmark may run.
+const benchmarkLimit = 30 * time.Minute
 
 // Benchmark runs the body of a benchmark, once and inside a machine of its own. What its parts measure there is reported
 // here. If something is missing on the host, the benchmark is skipped.
@@ -31,7 +35,7 @@ func Benchmark(b *testing.B, m vm.Machine, body func(b *testing.B)) {
 	m.Env = append(m.Env, insideEnv+"="+b.Name())
 	_, parts, _ := strings.Cut(flag.Lookup("test.bench").Value.String(), "/")
 	m.Command = []string{"sh", "-c", "cd " + guestTests + " && exec ./tests -test.run=NONE -test.benchtime=1x -test.bench='^" + b.Name() + "$/" + parts + "'"}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), benchmarkLimit)
 	defer cancel()
 	result, err := m.Run(ctx)
 	if err != nil {

@@ -118,6 +118,7 @@ type daemon struct {
 	gate      *gate.Gate       // nil in the modes without a deadline
 	holdings  holdings
 	patrol    patrol
+	measured  bool         // how late the gate shuts is measured, or being measured
 	gateLock  io.Closer    // lock that keeps other daemons away from the gate
 	routed    *gate.Routed // rules for the addresses with no_accept
 	dog       dog
@@ -482,6 +483,7 @@ func (d *daemon) startAdapters() {
 	if d.gate != nil {
 		d.work.Go(func() error { d.gate.Watch(d.workCtx); return nil })
 	}
+	d.measureGate()
 	if d.mesh != nil {
 		d.work.Go(func() error { return d.mesh.Run(d.workCtx) })
 		d.work.Go(func() error { d.meshKey.watch(d.workCtx, d.mesh, d.log); return nil })

@@ -60,6 +60,7 @@ func (d *daemon) loop(ctx context.Context) error {
 		case what := <-d.opt.Dump:
 			d.dump(what)
 		case <-d.opt.Reload:
+			done = d.step(node.Busy{})
 			d.askReload()
 		case err := <-d.heirs:
 			if err != nil {

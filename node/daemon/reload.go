@@ -392,6 +392,7 @@ func (d *daemon) adopt(next *settings.Settings) (stopped bool) {
 	if err := d.hush(); err != nil {
 		d.log.Error("the gate cannot be updated: an address that somebody adds by hand could answer for a moment", "err", err)
 	}
+	d.measureGate()
 	d.observers.stale = true
 	d.keepLinks()
 	d.openRouted(sortedKeys(d.added))

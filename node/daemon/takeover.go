@@ -65,6 +65,7 @@ func (d *daemon) tryHeirs(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		d.post(node.Busy{})                // the next program has to start within one permission
 		err := tryProgram(ctx, os.Args[0]) // the guardian has passed on its own name
 		select {
 		case d.heirs <- err:

@@ -233,6 +233,7 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 			set.Always = append(set.Always, service(g))
 			continue
 		}
+		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded) // they start together, so all have to allow it
 		c.Guarded, c.Services = true, append(c.Services, identity(g, s.Config.Cluster)...)
 		c.GuardLimit += g.StopTimeout + guardKill // they are stopped one after the other
 		set.Guards = append(set.Guards, service(g))

@@ -449,3 +449,41 @@ func TestSameServiceInOtherWords(t *testing.T) {
 		}
 	}
 }
+
+func TestTimingFollows(t *testing.T) {
+	const cluster = "cluster edge {\nnode a 10.0.0.11\nnode b 10.0.0.12\nwitness w 10.0.0.13\ninsecure on\n}\n"
+	const instance = "vrrp_instance VI_1 {\nversion 3\ninterface eth0\nvirtual_router_id 1\nadvert_int 0.1\nvirtual_ipaddress {\n10.0.0.100\n}\n}\n"
+	witness := func(line string) string { return "witness {\nendpoints http://10.0.0.13:2379\n" + line + "\n}\n" }
+	for _, c := range []struct {
+		name, blocks    string
+		quickens, slows bool
+	}{
+		{"auto", witness(""), true, true},
+		{"a named timing", witness("timing fast"), false, false},
+		{"mode quorum", "", false, false},
+		{"a watchdog", witness("") + "fencing {\nwatchdog /dev/watchdog\n}\n", false, true},
+		{"no gate", witness("") + "fencing {\ngate lifetime\n}\n", false, true},
+	} {
+		timing, err := Timing(load(t, cluster+instance+c.blocks))
+		if slows := timing.Slowest() != timing; err != nil || timing.Quickens() != c.quickens || slows != c.slows {
+			t.Errorf("%s: %v gets faster: %t, slower: %t; %v", c.name, timing, timing.Quickens(), slows, err)
+		}
+	}
+}
+
+// TestAllGuardsHaveToOverlap: the guarded services of a claim start together.
+func TestAllGuardsHaveToOverlap(t *testing.T) {
+	const instance = "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.100\n}\n}\n"
+	for words, want := range map[[2]string]bool{
+		{"may_overlap", "may_overlap on"}: true, {"may_overlap", "run_on always"}: true,
+		{"may_overlap", ""}: false, {"", "may_overlap"}: false, {"may_overlap", "may_overlap off"}: false,
+	} {
+		text := instance
+		for i, name := range []string{"nginx", "redis"} {
+			text += "guard " + name + " {\nprotects VI_1\nsystemd " + name + "\n" + words[i] + "\n}\n"
+		}
+		if got := read(t, text).Node.Claims[0].Overlap; got != want {
+			t.Errorf("%q: they overlap: %t", words, got)
+		}
+	}
+}

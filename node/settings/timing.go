@@ -17,7 +17,7 @@ import (
 
 // timing sets the timing of permission, which depends on the instances.
 func (s *Settings) timing() error {
-	if s.Node.Mode != arbiter.ModeLease && s.Node.Mode != arbiter.ModeQuorum {
+	if !s.Node.Mode.Permits() {
 		return nil
 	}
 	t, err := Timing(s.Config)
@@ -25,6 +25,12 @@ func (s *Settings) timing() error {
 		return err
 	}
 	s.Node.Timing, s.Node.ByLifetime = t, s.Config.Fencing.Gate == config.GateLifetime
+	for i := range s.Node.Claims {
+		// The gate may be measured to be on time, but services are stopped by the daemon, whose timer may be as late as ever.
+		if c := &s.Node.Claims[i]; c.Guarded && t.Quickens() {
+			c.GuardLimit += t.Late
+		}
+	}
 	return nil
 }
 
@@ -57,6 +63,7 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 		if t = witness.Auto(interval, adverts); byLifetime {
 			t = witness.AutoByLifetime(interval, adverts, late)
 		}
+		t.Follow = follow(cfg, t, interval*time.Duration(adverts))
 	}
 	t.Late = late
 	err := t.Check()
@@ -74,6 +81,17 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 }
 
 const vrrpDownAdverts = 3
+
+// follow returns the Follow of the automatic timing t. down is how long VRRP waits for adverts.
+func follow(cfg *config.Config, t witness.Timing, down time.Duration) time.Duration {
+	switch {
+	case Mode(cfg) != arbiter.ModeLease:
+		return 0
+	case cfg.Fencing.Gate == config.GateLifetime, cfg.Fencing.Watchdog.Mode != config.WatchdogOff:
+		return t.Wait // both count whole seconds
+	}
+	return down
+}
 
 // Takeover says when this node is expected to have the addresses of an instance after the holder has lost power, and
 // when that would be with VRRP alone.

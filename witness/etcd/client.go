@@ -35,8 +35,8 @@ type Config struct {
 	Cluster, ClusterID string
 	// Node is this node's name. Error messages use it to say which certificate is expected.
 	Node string
-	// Timeout limits one transaction, including the time to connect. A shorter deadline of the caller's context
-	// also counts.
+	// Timeout limits one transaction, including the time to connect. A deadline of the caller's context
+	// takes its place: the timing may change while the Client lives.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }

@@ -25,8 +25,8 @@ import (
 // roundPause is the pause before all endpoints are tried again, after none could be reached.
 const roundPause = 50 * time.Millisecond
 
-// Do sends one Swap and returns when it is answered or refused, but no later than Config.Timeout or the
-// deadline of ctx. An empty Swap only reads.
+// Do sends one Swap and returns when it is answered or refused, but no later than the deadline of ctx, or without
+// one Config.Timeout. An empty Swap only reads.
 //
 // If the error is ErrRefused, the Swap has not taken effect and will not. After any other error it may have
 // taken effect, or may do so later.
@@ -35,8 +35,11 @@ const roundPause = 50 * time.Millisecond
 // another endpoint, because it might then take effect twice; the next call uses the next endpoint.
 func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error) {
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.timeout)
+		defer cancel()
+	}
 	req := c.request(s)
 	var why error // why it was not sent; a timeout does not replace an earlier reason
 	for tried := 1; ; tried++ {

@@ -1,0 +1,45 @@
+package mesh
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+func TestRequestsForPromisesAreRepeated(t *testing.T) {
+	promise := arbiter.Request{ID: 7, Kind: arbiter.RequestPromise, To: "lb02", Claim: "VI_1"}
+	later := func(kind arbiter.RequestKind, claim string) func(*unanswered) {
+		return func(u *unanswered) { u.asked(arbiter.Request{ID: 8, Kind: kind, To: "lb02", Claim: claim}, func() {}) }
+	}
+	answer := func(from string, id uint64) func(*unanswered) {
+		return func(u *unanswered) { u.answered(arbiter.Answer{ID: id, From: from, Claim: "VI_1"}) }
+	}
+	for _, c := range []struct {
+		name   string
+		then   func(*unanswered) // after the first copy
+		copies int64
+	}{
+		{"no answer", func(*unanswered) {}, repeatTimes},
+		{"the answer", answer("lb02", 7), 1},
+		{"the answer of another member", answer("lb03", 7), repeatTimes},
+		{"the answer to an earlier request", answer("lb02", 6), repeatTimes},
+		{"the next round", later(arbiter.RequestPromise, "VI_1"), 1},
+		{"the claim is released", later(arbiter.RequestReleased, "VI_1"), 1},
+		{"another claim is released", later(arbiter.RequestReleased, "VI_2"), repeatTimes},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var u unanswered
+			var copies atomic.Int64
+			u.asked(promise, func() { copies.Add(1) })
+			<-time.After(repeatEvery * 3 / 2)
+			c.then(&u)
+			<-time.After(time.Minute)
+			if copies.Load() != c.copies || len(u.ids) > 0 {
+				t.Errorf("%s: %d copies, want %d; still open: %v", c.name, copies.Load(), c.copies, u.ids)
+			}
+		})
+	}
+}
