@@ -15,6 +15,7 @@ PACKAGES := arping curl dbus-daemon etcd-server iproute2 keepalived nftables ngi
 # Knobs: make fuzz FUZZTIME=1m, make sim SEEDS=100000, make test TESTFLAGS=-v
 FUZZTIME ?= 5s
 FUZZ ?= .
+BENCH ?= .
 SEEDS ?= 10000
 TESTFLAGS ?=
 export CGO_ENABLED ?= 0
@@ -150,8 +151,8 @@ compare: build ## play the same faults on solovip in each mode and on keepalived
 	bin/solovip lab run --brief --compare --html bin/compare.html --all --system lease --system quorum --system veto --system vrrp --system keepalived
 
 .PHONY: bench
-bench: ## run the benchmarks; as root one of them is a table of what 1, 255 and 1020 instances cost, beside keepalived
-	$(GO) test -run '^$$' -bench . -benchmem ./...
+bench: ## run the benchmarks, or those that match BENCH; as root they print the figures of docs/performance.md beside keepalived's, in an hour and a half
+	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -timeout 0 ./...
 
 # Wants four cores or more for 1000 pairs: the nodes run here, too. ADVERT=4 does with two: each renews a quarter as often.
 PAIRS ?= 1000

@@ -12,6 +12,8 @@
 // a claim from another one also writes to that node's record. The next renewal of the previous holder compares
 // the version of its own record, so it fails, and its answer has all records as they are now.
 //
+// The timing may follow how long renewals take: see pace.go.
+//
 // The package opens nothing and reads no clock: package witness/etcd carries a Swap to etcd and brings back an
 // Observation. Start reading at Lease.
 package witness

@@ -208,6 +208,9 @@ func splitsWell(statement string) bool {
 // All other backslashes stay. The character after one has no special meaning, so \" does not end a quote here.
 // Single quotes have no effect. A statement loses its comment a second time: see [lexer.uncommented].
 func (l *lexer) clean(src *source, raw string, pos Pos) (t text, end int) {
+	if raw != "" && !strings.ContainsFunc(raw, special) { // most lines; a large site has 200,000
+		return text{s: raw, spans: []span{{pos: pos}}}, len(raw)
+	}
 	b := builder{pos: pos}
 	var odd []oddity
 	quote := rune(0) // the type of the open double quote: '"' or '\u201c'
@@ -257,6 +260,11 @@ func (l *lexer) clean(src *source, raw string, pos Pos) (t text, end int) {
 		l.note(src, odd)
 	}
 	return t, end
+}
+
+// special reports whether clean may do anything else with a character than keep it.
+func special(r rune) bool {
+	return r < ' ' && r != '\t' || r > '~' || r == '\\' || r == '"' || r == '#' || r == '!'
 }
 
 // uncommented removes the comment from a line after its definitions were replaced. So keepalived 2.2.7 cuts a\#b to

@@ -37,6 +37,9 @@ func splitWords(t text) []Word {
 			w.Text = t.s[start:i]
 		}
 		w.Width = max(utf8.RuneCountInString(t.s[start:i]), 1)
+		if out == nil {
+			out = make([]Word, 0, 1+min(strings.Count(t.s[i:], " "), 3)) // a Word is large
+		}
 		out = append(out, w)
 		glued = true
 	}

@@ -32,10 +32,10 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 		{"witness/record.go", "return max(own, WaitFor(", "return min(own, WaitFor("},
 	}, ""},
 	{"the hold is counted from the reply", sim.OneHolder, []Edit{
-		{"witness/lease.go", "l.until = later(l.until, f.sent.Add(min(f.hold, l.cfg.Timing.Hold)))", "l.until = later(l.until, now.Add(f.hold))"},
+		{"witness/lease.go", "l.until = later(l.until, f.sent.Add(l.permits(now, f.hold)))", "l.until = later(l.until, now.Add(f.hold))"},
 	}, ""},
 	{"a lost reply is taken for a failure", sim.BoundPromise, []Edit{
-		{"witness/lease.go", "if !refused && f.renews && l.stores == f.stores {", "if false && !refused {"},
+		{"witness/lease.go", "if !refused && f.renews {", "if false && !refused {"},
 	}, ""},
 	{"a promise is given while a swap is in flight", sim.BoundPromise, []Edit{
 		{"witness/lease.go", "if _, ok := l.flight.takes[claim]; ok {", "if _, ok := l.flight.takes[claim]; ok && false {"},

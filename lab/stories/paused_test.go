@@ -382,7 +382,7 @@ func TestPausedHolder(t *testing.T) {
 // BenchmarkPausedHolder measures how long two answer for the address after the holder was paused, beside keepalived. The
 // link is idle or busy meanwhile.
 //
-//	go test ./lab/stories -run - -bench PausedHolder -benchtime 10x
+//	go test ./lab/stories -run - -bench PausedHolder
 func BenchmarkPausedHolder(b *testing.B) {
 	d := newDuel(b)
 	for _, program := range []string{"keepalived", "solovip"} {
@@ -391,8 +391,10 @@ func BenchmarkPausedHolder(b *testing.B) {
 			b.Run(program+"/"+link, func(b *testing.B) {
 				var all []time.Duration
 				for b.Loop() {
-					both, _ := d.pause(link == "busy")
-					all = append(all, both)
+					for range 10 {
+						both, _ := d.pause(link == "busy")
+						all = append(all, both)
+					}
 				}
 				slices.Sort(all)
 				b.ReportMetric(float64(all[len(all)/2].Microseconds())/1000, "median-ms")
