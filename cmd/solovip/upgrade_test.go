@@ -126,7 +126,7 @@ func TestConfigUpgradeOfAWeight(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, out, errOut := solovip(t, "config", "upgrade", "--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12", file)
-	for _, want := range []string{"changes the priority of each standby by 2", "replaces chk_nginx", "notify_master /usr/bin/systemctl start nginx (the whole line)"} {
+	for _, want := range []string{"changes the priority of each standby by 2", "replaces chk_nginx", "    may_overlap\n", "notify_master /usr/bin/systemctl start nginx (the whole line)"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("it does not say %q:\n%s%s", want, out, errOut)
 		}
@@ -164,6 +164,9 @@ func TestConfigUpgradeWithoutUnits(t *testing.T) {
 			t.Fatalf("%s: %v, guards: %+v\n%s", tt.name, report.Findings, cfg.Guards, out)
 		}
 		g := cfg.Guards[0]
+		if g.MayOverlap {
+			t.Errorf("%s may overlap, though it is not known to be a proxy", tt.name)
+		}
 		got := []string{g.Name, strings.Join(g.Start.Args, " "), strings.Join(g.StopCmd.Args, " "), strings.Join(g.Status.Args, " ")}
 		if want := []string{tt.name, tt.start, tt.stop, tt.status}; !slices.Equal(got, want) {
 			t.Errorf("%q, want %q", got, want)

@@ -118,6 +118,11 @@ func (s *Store) do(by *daemon, swap witness.Swap) witness.Outcome {
 	for name, version := range swap.IfClaims {
 		done = done && s.data.claims[name].Version == version
 	}
+	// A new machine cannot tell a wiped witness from that of a new cluster, and knows no token of the holdings since the wipe: see
+	// "Open" in docs/safety.md. Two holders are an error all the same.
+	if done && swap.Members != nil && s.data.members.Version == 0 && by.host.disk.enrolled.Members.Epoch == 0 {
+		s.world.Check.Forgot()
+	}
 	// The list that the node followed when it sent the swap counts. It may have heard of a newer one since.
 	own := slices.IndexFunc(swap.Nodes, func(r witness.NodeRecord) bool { return r.Node == by.host.Name && r.Epoch != 0 })
 	if done && own >= 0 && swap.Members == nil && s.data.members.Version != 0 {
