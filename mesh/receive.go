@@ -115,7 +115,9 @@ func (m *Mesh) judge(from *peer, proof fresh.Proof) fresh.Verdict {
 // met sends a peer again what it may have dropped, now that this member can prove its messages.
 func (m *Mesh) met(p *peer) {
 	m.send(letter{to: p})
-	m.announceNow()
+	if len(*m.peers.Load()) < small { // otherwise a start of all would send each report to everybody once for each member
+		m.announceNow()
+	}
 }
 
 // doubt notes whether the peer's message was proven to be new. It returns true if none was for a long time and

@@ -8,11 +8,13 @@ import (
 
 // In a small cluster each member passes on everything that it hears to everybody, so that a broken link costs no time. That
 // work grows with the third power of the size. So in a large cluster a member says whom it misses, and gets only the reports of
-// those passed on. A request goes through a few relays instead of all.
+// those passed on, by a few members in turn. A request goes through a few relays instead of all. And only a few peers are
+// joined at a time: each tells of all others.
 
 const (
 	small     = 8 // the largest cluster in which everything is passed on
-	fewRelays = 3 // how many members pass a request on in a larger one
+	fewRelays = 3 // how many members pass a request on in a larger one; one more passes a report on
+	fewJoins  = 2 // how many peers are joined at a time there
 )
 
 // names is a set of members in 64 bits. It may have more members than were added, never fewer. It does not depend on a list of
@@ -46,13 +48,30 @@ func (m *Mesh) misses(now time.Time) (missed names) {
 
 // wanted returns the members whose reports are sent to a peer. The caller holds Mesh.mu.
 func (m *Mesh) wanted(p *peer, now time.Time) names {
+	peers := uint64(len(*m.peers.Load()))
 	switch {
-	case len(*m.peers.Load()) < small:
+	case peers < small:
 		return everybody
+	case m.own != nil && !m.own.Witness && (m.seq+m.run)%peers > fewRelays: // a witness may be the only bridge, so it is always its turn
+		return justOne(m.cfg.Name)
 	case now.Sub(p.heard) > relayIntervals*m.cfg.Interval: // it cannot tell this member, but it tells those that hear it
 		return justOne(m.cfg.Name)
 	}
 	return p.misses | justOne(m.cfg.Name)
+}
+
+// joinsEnough reports whether no further peer is joined now. The caller holds Mesh.mu.
+func (m *Mesh) joinsEnough(p *peer, now time.Time) bool {
+	peers, joining := *m.peers.Load(), 0
+	if len(peers) < small {
+		return false
+	}
+	for _, other := range peers {
+		if other.joining {
+			joining++
+		}
+	}
+	return joining >= fewJoins || now.Sub(p.heard) > joinEvery // one that is off would keep the others waiting
 }
 
 // route returns the peers to which a request for the named one is sent. The relays differ from request to request, so a broken one

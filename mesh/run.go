@@ -292,7 +292,7 @@ func (m *Mesh) join(p *peer, pause time.Duration) {
 	now := boottime.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.list == nil || !m.has(p) || m.listed(p) || p.joining || now.Sub(p.joined) < pause {
+	if m.list == nil || !m.has(p) || m.listed(p) || p.joining || now.Sub(p.joined) < pause || m.joinsEnough(p, now) {
 		return
 	}
 	p.joining, p.joined = true, now

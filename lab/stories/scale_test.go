@@ -14,18 +14,19 @@ import (
 	"github.com/solovip/solovip/lab/vmtest"
 )
 
-// BenchmarkNodes runs 50 nodes with one instance, and reports the processor time and the memory of each, and how long a
-// take-over takes after the holder has lost power.
+// BenchmarkNodes runs many nodes with one instance, and reports the processor time and the memory of each, and how long a
+// take-over takes after the holder has lost power. All nodes run on this machine. If they are too many for it, the first one
+// does not hold, and there is no take-over to measure.
 //
 //	go test ./lab/stories -run - -bench Nodes -benchtime 1x
 func BenchmarkNodes(b *testing.B) {
-	for _, system := range []string{"keepalived", "lease"} {
-		b.Run("50/"+system, func(b *testing.B) {
-			for b.Loop() {
-				measureNodes(b, 50, system)
-			}
-			b.ReportMetric(0, "ns/op")
-		})
+	for _, count := range []int{25, 50} {
+		for _, system := range []string{"keepalived", "lease"} {
+			b.Run(fmt.Sprintf("%d/%s", count, system), func(b *testing.B) {
+				measureNodes(b, count, system)
+				b.ReportMetric(0, "ns/op")
+			})
+		}
 	}
 }
 
@@ -42,8 +43,7 @@ func measureNodes(b *testing.B, count int, system string) {
 	startAll(system, w1, nodes, func(m *machine) string {
 		return "global_defs {\nvrrp_version 3\n}\n" + oneInstance(vip, 250-4*slices.Index(nodes, m), time.Second)
 	})
-	lan.await(3*time.Minute, "n1 holds", func() bool { <-time.After(time.Second); return nodes[0].has(vip, "") }, nodes[0], w1)
-	<-time.After(10 * time.Second) // until the work after the start is done
+	<-time.After(20 * time.Second) // until the work after the start is done
 	used := func() (sum time.Duration) {
 		for _, m := range nodes {
 			sum += m.processorTime()
@@ -55,8 +55,10 @@ func measureNodes(b *testing.B, count int, system string) {
 	b.ReportMetric(100*(used()-before).Seconds()/time.Since(at).Seconds()/float64(count), "cpu-%/node")
 	b.ReportMetric(nodes[1].memory(), "MiB/node")
 	if !nodes[0].has(vip, "") {
-		b.Fatalf("n1 has lost the address\n%s", nodes[0].tail())
+		b.ReportMetric(0, "holds")
+		return
 	}
+	b.ReportMetric(1, "holds")
 	lan.run("ip", "-n", lan.ns("sw"), "link", "set", "pn1", "down")
 	nodes[0].kill()
 	took := lan.await(time.Minute, "n2 takes over", func() bool { <-time.After(20 * time.Millisecond); return nodes[1].has(vip, "") }, nodes[1])
