@@ -68,6 +68,8 @@ type Report struct {
 	Left bool `json:"left,omitempty"`
 	// Wait is how long nobody else may take this node's claims after its last renewal, by its own timing.
 	Wait time.Duration `json:"wait,omitempty"`
+	// StartWait is the Wait with which the node starts, if its timing follows the witness; 0: it does not.
+	StartWait time.Duration `json:"start_wait,omitempty"`
 	// Store is the id of the etcd cluster that the node uses as witness; 0: none has answered.
 	Store uint64 `json:"store,omitempty"`
 	// Epoch and Members identify the list of members that the node uses: its epoch and its Digest.
@@ -130,7 +132,7 @@ func (r Report) Newer(old Report) bool {
 // Same reports whether r and other have the same content, whatever their Seq.
 func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
-		r.Leaving == other.Leaving && r.Left == other.Left && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
+		r.Leaving == other.Leaving && r.Left == other.Left && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
 		r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems)
 }
 

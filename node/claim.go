@@ -113,7 +113,7 @@ func (c ClaimConfig) Same(other ClaimConfig) bool { return reflect.DeepEqual(c.f
 
 // fixed returns the part of c that cannot change while the claim is held.
 func (c ClaimConfig) fixed() ClaimConfig {
-	c.GuardTries, c.Overlap = 0, false
+	c.GuardTries, c.GuardLate, c.Overlap = 0, 0, false
 	c.Instances = slices.Clone(c.Instances)
 	for i := range c.Instances {
 		in := &c.Instances[i]
@@ -129,7 +129,7 @@ func (c ClaimConfig) guardLimit() time.Duration {
 	if !c.Guarded {
 		return 0
 	}
-	return c.GuardLimit
+	return c.GuardLimit + c.GuardLate
 }
 
 func (c ClaimConfig) address() string {

@@ -82,6 +82,8 @@ type ClaimConfig struct {
 	// GuardLimit is the longest time that the guarded services take to stop, killing included. A node that takes the
 	// claim without a release by the previous holder waits this long before it starts its own.
 	GuardLimit time.Duration
+	// GuardLate is how late their stop may begin, beyond what the timing allows for. It is added to GuardLimit.
+	GuardLate time.Duration
 	// Overlap says that these services do no harm if they run on two nodes for a moment. The new holder does not wait.
 	Overlap bool
 	// GuardTries is how many times in a row the guarded services may fail to start, or end by themselves, before this

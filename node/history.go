@@ -230,7 +230,7 @@ func (h *history) end(now time.Time, c *claim, former string) (let bool, why str
 		return false, "adverts of " + former + " were not heard any more"
 	case p.report.Leaving:
 		return true, "solovip was stopped on " + former
-	case !p.heard(now, h.n.keeper.Fresh()):
+	case !p.heard(now, h.n.keeper.Fresh()), c.at(now).peer(p).Holds == arbiter.Unknown: // its last report says that it holds
 		return false, former + " was not heard any more"
 	}
 	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Barred == stops {

@@ -635,11 +635,11 @@ func (c ClaimConfig) lacking(theirs arbiter.ClaimReport) (here, elsewhere string
 	return named(left(has, append(c.things(), "-"))), named(left(mine, has))
 }
 
-// timingsDiffer names a node that waits for another time than this one before it takes over.
+// timingsDiffer names a node that is configured to wait for another time than this one before it takes over.
 func (v view) timingsDiffer() []health.Problem {
 	for _, name := range v.n.peers.nodes {
-		p, mine := v.n.peers.by[name], v.n.keeper.Wait(v.now)
-		if theirs := p.report.Wait; v.takesPart(p) && theirs != 0 && theirs != mine {
+		p, mine := v.n.peers.by[name], cmp.Or(v.n.keeper.StartWait(), v.n.keeper.Wait(v.now))
+		if theirs := cmp.Or(p.report.StartWait, p.report.Wait); v.takesPart(p) && theirs != 0 && theirs != mine {
 			return []health.Problem{{
 				Kind: health.FilesDiffer, Level: health.Degraded, About: name,
 				Text: fmt.Sprintf("its timing (advert_int, timing) differs from that of %s: after a failure others wait %v for it, and %v for %[1]s", name, mine, theirs),

@@ -106,7 +106,7 @@ func (r *reports) report(now time.Time) arbiter.Report {
 	r.compare(now)
 	if members, digest := n.keeper.Members(); n.keeper.Needed() {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)
-		next.Apart = n.keeper.Apart()
+		next.Apart, next.StartWait = n.keeper.Apart(), n.keeper.StartWait()
 	}
 	next.Clock, next.Problems = now.UnixMilli(), r.own.problems(now, n, func() []health.Problem { return health.Told(view{n, now}.own()) })
 	if next.Claims = r.last.Claims; r.unsure {

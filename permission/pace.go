@@ -43,6 +43,14 @@ func (k *Keeper) use(t witness.Timing) {
 	}
 }
 
+// StartWait returns the Wait with which this node starts, if its timing follows the witness; 0: it does not.
+func (k *Keeper) StartWait() time.Duration {
+	if t := k.configured(); t.Follow != 0 {
+		return t.Wait
+	}
+	return 0
+}
+
 // Measured says how long after its deadline the gate of this host was measured to shut.
 func (k *Keeper) Measured(late time.Duration) {
 	if k.lease != nil {
@@ -60,8 +68,14 @@ func (k *Keeper) Busy(now time.Time) {
 
 // follow makes the timing follow the witness.
 func (k *Keeper) follow(now time.Time) {
-	if k.lease.Follow(now) {
-		k.use(k.lease.Timing())
+	if before, set := k.set.Timing, k.configured(); k.lease.Follow(now) {
+		t := k.lease.Timing()
+		k.use(t)
+		if t.Wait > max(before.Wait, set.Wait) {
+			k.tell(true, "", "the witness is slow: take-overs are later for now", t.String()+" renew/hold/wait")
+		} else if before.Wait > set.Wait && t.Wait <= set.Wait {
+			k.tell(false, "", "the witness is fast again", t.String()+" renew/hold/wait")
+		}
 	}
 	if k.ahead.bind != 0 && !now.Before(k.ahead.next) {
 		k.storeAhead(now)

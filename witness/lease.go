@@ -320,7 +320,7 @@ func (l *Lease) Poll(now time.Time) (Operation, bool) {
 		s = l.build(now, &f)
 	}
 	l.flight = &f
-	l.next = now.Add(l.renew())
+	l.next = now.Add(l.every())
 	return Operation{ID: f.id, Swap: s, Timeout: l.renew()}, true
 }
 

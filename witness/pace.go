@@ -168,6 +168,15 @@ func (l *Lease) permits(now time.Time, hold time.Duration) time.Duration {
 	return min(hold, present, max(p.set.Hold, p.slow.known))
 }
 
+// every returns the time between two renewals. While the others do not know of a longer Hold, the permission is not longer, so
+// only the time that an answer may take is.
+func (l *Lease) every() time.Duration {
+	if p := &l.pace; l.cfg.Timing.Hold > p.set.Hold {
+		return min(l.renew(), max(p.set.Renew, p.slow.known/4))
+	}
+	return l.renew()
+}
+
 // allRead reports whether each other node has read the records since an instant. See Alive for why that takes two renewals.
 func (l *Lease) allRead(since time.Time) bool {
 	others, _ := l.members.Record.Others(l.cfg.Node)

@@ -141,3 +141,17 @@ func TestEmptiedStoreIsWaitedForAsConfigured(t *testing.T) {
 	b.observe("n1")
 	b.standing("n1", "mail", witness.Waiting, b.timing.Wait)
 }
+
+// TestAloneAfterASlowWitness: the other node is off, so the permission stays as short as configured. It has to be renewed in
+// time, though the timing is still slow.
+func TestAloneAfterASlowWitness(t *testing.T) {
+	b := following(t, time.Second)
+	b.start("n2", 1)
+	b.answerAfter(2100*time.Millisecond, 25*time.Second)
+	b.answerAfter(time.Millisecond, 5*time.Second)
+	n1 := b.leases["n1"]
+	_, until, _ := n1.Permission("web")
+	if next := n1.Deadline(b.now); n1.Timing().Renew <= b.timing.Renew || until.Sub(next) < 2*b.timing.Renew {
+		t.Errorf("with the timing %v the next renewal is due %v before the permission ends", n1.Timing(), until.Sub(next))
+	}
+}

@@ -60,7 +60,8 @@ func timingCommand() *cli.Command {
 			}
 			text += takeoverText(settings.Takeovers(cfg, fastest))
 			if cfg.Cluster != nil && slices.ContainsFunc(cfg.Guards, func(g config.Guard) bool { return !g.Always && !g.MayOverlap }) {
-				text += "guarded services start up to their stop_timeout later: the former holder may still be stopping them\n"
+				text += "guarded services start up to their stop_timeout and half a second later: the former holder may still be stopping them; " +
+					"`may_overlap` in their guards spares that\n"
 			}
 			if cfg.Cluster != nil && cfg.Fencing.Watchdog.Mode != config.WatchdogOff {
 				more, err := watchdogText(cfg)
@@ -89,10 +90,10 @@ L >= (R + X)(1 + 2 rho): %v >= %v
 func followText(t witness.Timing) string {
 	text := ""
 	if t.Quickens() {
-		text = fmt.Sprintf("a node starts with %v; it gets this fast once it has measured that its gate is not late, and that renewals are quick\n", t)
+		text = fmt.Sprintf("that is the best case, while renewals are quick and the gate is on time; a node starts with %v\n", t)
 	}
 	if t.Follow != 0 {
-		text += fmt.Sprintf("while renewals are slow the timing gets slower by itself, up to %v; `solovip status --json` shows the present one\n", t.Slowest())
+		text += fmt.Sprintf("while renewals are slow the timing gets slower by itself, up to %v; `solovip status` shows the present one\n", t.Slowest())
 	}
 	return text
 }

@@ -210,7 +210,14 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		if left < minHold {
 			break
 		}
+		first := g.firstDeadline(addrs)
 		lost, err := g.arm(left, until, addrs)
+		if lost && first.Before(boottime.Now().Add(earlyBy)) { // nobody has removed it: it has expired
+			for _, a := range addrs {
+				delete(g.armed, a)
+			}
+			continue
+		}
 		if lost {
 			if err = g.rebuild(); err == nil {
 				g.mended.Add(1)
@@ -227,6 +234,17 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 	return errors.Join(fmt.Errorf("arm %s: %w", list(addrs), ErrLate), g.shut(addrs))
 }
 
+// firstDeadline returns when the first of the VIPs is shut; if none is armed, an instant that does not come.
+func (g *Gate) firstDeadline(addrs []netip.Addr) time.Time {
+	first := boottime.Now().Add(2 * maxHold)
+	for _, a := range addrs {
+		if at, armed := g.armed[a]; armed && at.Before(first) {
+			first = at
+		}
+	}
+	return first
+}
+
 // arm makes one attempt for Arm. It returns lost if tables or elements that should exist are missing in the
 // kernel. g.armed has the new deadline then.
 //
@@ -236,9 +254,8 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 // transaction fails. A check of the clock before sending could not detect this.
 func (g *Gate) arm(left time.Duration, until time.Time, addrs []netip.Addr) (lost bool, err error) {
 	var fresh, known []netip.Addr
-	expired := boottime.Now().Add(earlyBy) // an element with an earlier deadline may be gone without anybody's fault
 	for _, a := range addrs {
-		if before, ok := g.armed[a]; ok && before.After(expired) {
+		if _, ok := g.armed[a]; ok {
 			known = append(known, a)
 		} else {
 			fresh = append(fresh, a)
@@ -362,7 +379,8 @@ func (g *Gate) transact(fill func(*socket) error) error {
 		err = g.sock.flush()
 	}
 	if err != nil {
-		g.drop()
+		go g.sock.close() // a short permission would not outlast that
+		g.sock = nil
 		return err
 	}
 	g.gen.own++

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,6 +27,9 @@ func TestTimingFollows(t *testing.T) {
 	const start = 715 // in milliseconds
 	lan.await(time.Minute, "n1 holds", func() bool { return n1.has(vip, "") }, n1, n2, w1)
 	lan.await(2*time.Minute, "n1 gets faster", func() bool { return n1.waitMS() < start }, n1, w1)
+	if said, _ := n1.command("status"); strings.Contains(said, "timing (advert_int, timing) differs") {
+		t.Errorf("the files are the same, and the status is:\n%s", said)
+	}
 	w1.signal(syscall.SIGSTOP)
 	lan.await(time.Minute, "n1 slows down", func() bool { return n1.waitMS() == start }, n1)
 	lan.never(2*time.Second, "n1 lets go", func() bool { return !n1.has(vip, "") }, n1, n2)

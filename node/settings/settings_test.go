@@ -487,3 +487,21 @@ func TestAllGuardsHaveToOverlap(t *testing.T) {
 		}
 	}
 }
+
+// TestFasterInstanceMovesNoOther: the timing depends on the fastest instance. A reload that changes that one keeps the others held.
+func TestFasterInstanceMovesNoOther(t *testing.T) {
+	const text = "cluster edge {\nnode a 10.0.0.11\nnode b 10.0.0.12\ninsecure on\n}\nwitness {\nendpoints http://10.0.0.13:2379\n}\n" +
+		"vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.100\n}\n}\nguard web {\nprotects VI_1\nsystemd nginx\n}\n" +
+		"vrrp_instance VI_2 {\nversion 3\ninterface eth0\nvirtual_router_id 2\nadvert_int 0.9\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n"
+	var claims []node.ClaimConfig
+	for _, text := range []string{text, strings.Replace(text, "0.9", "0.1", 1)} {
+		s, err := New(load(t, text), []netip.Addr{netip.MustParseAddr("10.0.0.11")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		claims = append(claims, s.Node.Claims[0])
+	}
+	if !claims[0].Same(claims[1]) || claims[1].GuardLate == 0 {
+		t.Errorf("VI_1 was %+v, and is %+v", claims[0], claims[1])
+	}
+}

@@ -28,7 +28,7 @@ func (s *Settings) timing() error {
 	for i := range s.Node.Claims {
 		// The gate may be measured to be on time, but services are stopped by the daemon, whose timer may be as late as ever.
 		if c := &s.Node.Claims[i]; c.Guarded && t.Quickens() {
-			c.GuardLimit += t.Late
+			c.GuardLate = t.Late
 		}
 	}
 	return nil
