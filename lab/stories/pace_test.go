@@ -16,13 +16,12 @@ import (
 )
 
 // TestTimingFollows: with `timing auto` real nodes get faster than the timing with which they start. When the witness stands still
-// they slow down again, and the holder keeps its address.
+// they slow down again, and the holder keeps its address. It runs alone: on a busy machine the timing is meant to stay slow.
 func TestTimingFollows(t *testing.T) {
-	t.Parallel()
 	lan := newBench(t, "10.97.0")
 	n1, n2, w1, vip := lan.machine("n1", 11), lan.machine("n2", 12), lan.machine("w1", 13), lan.net+".100"
 	startAll("lease", w1, []*machine{n1, n2}, func(m *machine) string {
-		return oneInstance(vip, map[*machine]int{n1: 150, n2: 100}[m], 200*time.Millisecond)
+		return "global_defs {\nvrrp_version 3\n}\n" + oneInstance(vip, map[*machine]int{n1: 150, n2: 100}[m], 200*time.Millisecond)
 	})
 	const start = 715 // in milliseconds
 	lan.await(time.Minute, "n1 holds", func() bool { return n1.has(vip, "") }, n1, n2, w1)
