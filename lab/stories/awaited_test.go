@@ -95,6 +95,7 @@ func TestScriptEndsWithThePermission(t *testing.T) {
 				m.solovip(m.write("a.conf", fmt.Sprintf(movedConf, priority, m.name), 0o644))
 			}
 			b.await(30*time.Second, "the script of n1 runs", func() bool { return lives(n1.number("moves")) }, n1, n2)
+			_ = os.Remove(n2.dir + "/moves") // n2 may have held first, if it was started first
 			fault(n1)
 			b.await(15*time.Second, "the script of n2 runs", func() bool { return lives(n2.number("moves")) }, n1, n2)
 			b.await(time.Second, "the script of n1 is gone", func() bool { return !lives(n1.number("moves")) }, n1, n2)
