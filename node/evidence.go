@@ -252,6 +252,9 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	if !s.given.at.IsZero() && s.now.Sub(s.given.at) < offerFor {
 		return false // another node is about to take it
 	}
+	if lease.Holder == s.n.cfg.Name && lease.Token == s.permission.Known() && !s.offer.at.IsZero() && s.now.Sub(s.offer.at) < offerFor {
+		return true // the only token above the offer's is of this node's own take, which it could not use
+	}
 	if master, _ := s.advertises(s.now); master != "" && s.keepalived() {
 		return false // the old records of a cluster say nothing about a node that runs keepalived now
 	}

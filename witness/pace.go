@@ -89,6 +89,9 @@ type need struct {
 // took notes how long a renewal took that the witness has carried out. A single slow one may make the timing as slow as it
 // is configured. Beyond that it takes three in a row, because the take-over is then later than that of VRRP.
 func (p *pace) took(now time.Time, d time.Duration) {
+	if p.set.Follow == 0 {
+		return
+	}
 	p.latest = [...]time.Duration{p.latest[1], p.latest[2], d}
 	p.need(now, min(d*5/4, p.set.Renew))
 	if lasting := slices.Min(p.latest[:]) * 5 / 4; lasting > p.set.Renew && lasting <= p.set.Slowest().Renew {
@@ -107,6 +110,9 @@ func (p *pace) failed(now time.Time, renew time.Duration) {
 
 // need keeps Renew at least this long for some time.
 func (p *pace) need(now time.Time, renew time.Duration) {
+	if p.set.Follow == 0 {
+		return
+	}
 	if p.began.IsZero() {
 		p.began = now
 		p.keep(p.set.Renew, now.Add(settles))
@@ -193,7 +199,11 @@ func (l *Lease) Configured() Timing { return l.pace.set }
 func (l *Lease) Measured(late time.Duration) { l.pace.late = LateBy(late) }
 
 // Busy says that this node has work to do that may delay renewals. The timing is no faster than configured for a moment.
-func (l *Lease) Busy(now time.Time) { l.pace.keep(l.pace.set.Renew, now.Add(busyFor)) }
+func (l *Lease) Busy(now time.Time) {
+	if l.pace.set.Follow != 0 {
+		l.pace.keep(l.pace.set.Renew, now.Add(busyFor))
+	}
+}
 
 // Follow changes the timing to what the last renewals have needed, and reports whether that is another one. If it is faster,
 // permissions end sooner: the caller has to arm its gates anew before it sends the next Swap.
