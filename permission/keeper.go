@@ -180,7 +180,7 @@ func (k *Keeper) Fresh() time.Duration { return k.fresh }
 // Counts returns how long the last report of a node says what it may hold; wait is the one in that report. Without a witness
 // nothing else says so, and the node may hold for that long after it was last heard.
 func (k *Keeper) Counts(wait time.Duration) time.Duration {
-	if k.set.Mode != arbiter.ModeQuorum {
+	if !k.Voting() {
 		return k.fresh
 	}
 	return k.fresh + max(wait, k.set.Timing.Wait)

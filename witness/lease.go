@@ -461,6 +461,9 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		l.pace.failed(now, l.cfg.Timing.Renew)
 		l.flight = nil
 		l.err, l.refuses = err, refused
+		if !now.Before(l.until) {
+			l.brisk = 0 // the permission of the old timing is over, and the witness may need the time that the new one gives it
+		}
 		if !refused && f.renews {
 			l.doubt(f)
 		}

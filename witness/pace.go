@@ -87,15 +87,16 @@ type need struct {
 }
 
 // took notes how long a renewal took that the witness has carried out. A single slow one may make the timing as slow as it
-// is configured. Beyond that it takes three in a row, because the take-over is then later than that of VRRP.
+// is configured. Beyond that it takes three in a row that are too late for that timing, because the take-over is then later than
+// that of VRRP.
 func (p *pace) took(now time.Time, d time.Duration) {
 	if p.set.Follow == 0 {
 		return
 	}
 	p.latest = [...]time.Duration{p.latest[1], p.latest[2], d}
 	p.need(now, min(d*5/4, p.set.Renew))
-	if lasting := slices.Min(p.latest[:]) * 5 / 4; lasting > p.set.Renew && lasting <= p.set.Slowest().Renew {
-		p.need(now, lasting)
+	if lasting := slices.Min(p.latest[:]); lasting > p.set.Renew && lasting*5/4 <= p.set.Slowest().Renew {
+		p.need(now, lasting*5/4)
 	}
 }
 

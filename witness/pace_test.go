@@ -81,6 +81,7 @@ func TestTimingFollowsTheWitness(t *testing.T) {
 func TestTimingStaysForNothing(t *testing.T) {
 	for what, play := range map[string]func(b *bench) witness.Timing{
 		"one slow answer":             func(b *bench) witness.Timing { return b.answerAfter(2*time.Second, time.Millisecond) },
+		"slow, and still in time":     func(b *bench) witness.Timing { return b.answerAfter(650*time.Millisecond, time.Minute) },
 		"slower than any timing fits": func(b *bench) witness.Timing { return b.answerAfter(10*time.Second, time.Minute) },
 	} {
 		b := following(t, time.Second)
@@ -153,5 +154,20 @@ func TestAloneAfterASlowWitness(t *testing.T) {
 	_, until, _ := n1.Permission("web")
 	if next := n1.Deadline(b.now); n1.Timing().Renew <= b.timing.Renew || until.Sub(next) < 2*b.timing.Renew {
 		t.Errorf("with the timing %v the next renewal is due %v before the permission ends", n1.Timing(), until.Sub(next))
+	}
+}
+
+// TestSlowerTimingHelpsAtOnce: an operator reloads with a slower timing because the witness is too slow for the present one.
+func TestSlowerTimingHelpsAtOnce(t *testing.T) {
+	b := newBench(t)
+	b.timing = witness.Fast()
+	b.start("n1", 1)
+	b.take("n1", "web")
+	latency := 2 * b.timing.Renew
+	b.answerAfter(latency, 5*time.Second)
+	b.leases["n1"].Retime(b.now, witness.WAN())
+	b.answerAfter(latency, 5*time.Second)
+	if _, until, _ := b.leases["n1"].Permission("web"); !until.After(b.now) {
+		t.Errorf("no renewal has succeeded for %v", b.now.Sub(until))
 	}
 }
