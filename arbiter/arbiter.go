@@ -2,7 +2,6 @@ package arbiter
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -23,21 +22,6 @@ func (t Token) Bounded(known Token) Token {
 	}
 	return t
 }
-
-// Mode is the kind of permission that a node needs before it may hold a claim. The zero Mode permits nothing.
-type Mode uint8
-
-// The modes, from the weakest to the strongest guarantee.
-const (
-	ModeNone   Mode = iota // not known yet: nothing may be held
-	ModeVRRP               // plain VRRP: no permission is needed; two holders are possible
-	ModeVeto               // two nodes without a third party: nothing is taken while any path shows a live holder
-	ModeQuorum             // promises of a majority of all members
-	ModeLease              // the lease of the etcd witness; while etcd is silent, promises of all other nodes
-)
-
-// Permits reports whether a claim is held by a permission in this mode, so that there are never two holders.
-func (m Mode) Permits() bool { return m == ModeLease || m == ModeQuorum }
 
 // Path says how a piece of evidence arrived: directly from the member that it is about, or through another one.
 type Path struct {
@@ -226,21 +210,4 @@ type Answer struct {
 	Guards bool   `json:"guards,omitempty"`
 	Token  Token  `json:"token,omitempty"` // the highest token of the claim that the answering member knows
 	Why    string `json:"why,omitempty"`   // the reason, if the answer is no
-}
-
-// String returns the mode as it is written in the configuration and the status.
-func (m Mode) String() string {
-	switch m {
-	case ModeNone:
-		return "none"
-	case ModeVRRP:
-		return "vrrp"
-	case ModeVeto:
-		return "veto"
-	case ModeQuorum:
-		return "quorum"
-	case ModeLease:
-		return "lease"
-	}
-	return fmt.Sprintf("Mode(%d)", uint8(m))
 }

@@ -21,7 +21,7 @@ type link struct {
 
 // probe asks the link which stations have the claim's addresses, if the answer matters in this mode.
 func (l *link) probe(now time.Time) {
-	if (l.c.n.cfg.Mode != arbiter.ModeVRRP || slices.ContainsFunc(l.c.instances, l.c.at(now).unheard)) && l.Ask(now) {
+	if (l.c.n.cfg.Mode.Consults() || slices.ContainsFunc(l.c.instances, l.c.at(now).unheard)) && l.Ask(now) {
 		var members []netip.Addr
 		for _, name := range l.c.n.keeper.Outside(now) {
 			members = append(members, l.c.n.peers.by[name].addr)
@@ -39,7 +39,7 @@ func (l *link) ask(now time.Time) {
 	if !wants && !unheard || l.c.at(now).barred() != "" {
 		return
 	}
-	if l.c.verdict.Peer != "" && (l.c.n.cfg.Mode != arbiter.ModeVeto || now.Sub(l.Word()) < l.c.n.keeper.Fresh()/2) {
+	if l.c.verdict.Peer != "" && (!l.c.n.cfg.Mode.ByEvidence() || now.Sub(l.Word()) < l.c.n.keeper.Fresh()/2) {
 		return // the holder is known. But if its last message is old it may be about to disappear
 	}
 	state, _ := l.Stands(now)
@@ -100,7 +100,7 @@ func (l *link) sighted(now time.Time, which arbiter.Station) {
 	if !l.c.is(Held) {
 		return // the station may be the holder
 	}
-	if l.See(now, which) != nil && l.c.n.cfg.Mode != arbiter.ModeVRRP {
+	if l.See(now, which) != nil && l.c.n.cfg.Mode.Consults() {
 		l.c.askHolders(now)
 		l.doubt(now)
 	}
@@ -164,7 +164,7 @@ func (l *link) settle(now time.Time) {
 		}
 	}
 	l.c.again(l.Due(now, l.c.since))
-	if l.c.n.cfg.Mode == arbiter.ModeVRRP || lapsed(l.c, now) {
+	if !l.c.n.cfg.Mode.Consults() || lapsed(l.c, now) {
 		return // plain VRRP is as in keepalived
 	}
 	for _, s := range l.Oppose(now, l.c.since) {
@@ -177,7 +177,7 @@ func (l *link) settle(now time.Time) {
 func (l *link) inWords(met *arbiter.Conflict) string {
 	has := fmt.Sprintf("%s has %s too: ", met.MAC, met.Address)
 	switch {
-	case l.c.n.cfg.Mode == arbiter.ModeVRRP:
+	case !l.c.n.cfg.Mode.Consults():
 		return has + "plain VRRP does nothing about it"
 	case met.Stubborn():
 		return has + "it keeps coming back, so this node no longer announces the address against it; if it is a peer the token decides, any other device has to be found and stopped"

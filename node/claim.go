@@ -94,7 +94,7 @@ func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
 	c := &claim{n: n, cfg: cfg, address: cfg.address(), turn: turn{place: -1}, since: n.started, phase: &idle{}, asking: asking{answers: map[string]answer{}}}
 	c.services.c, c.link.c = c, c
 	for _, ic := range cfg.Instances {
-		ic.VRRP.ByPermission = n.cfg.Mode != arbiter.ModeVRRP
+		ic.VRRP.ByPermission = n.cfg.Mode.Consults()
 		m, err := vrrp.New(ic.VRRP)
 		if err != nil {
 			return nil, err // the error names the instance
@@ -151,7 +151,7 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 	for i, in := range c.instances {
 		source := in.cfg.Address
 		in.cfg = cfg.Instances[i]
-		in.cfg.VRRP.ByPermission = c.n.cfg.Mode != arbiter.ModeVRRP
+		in.cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
 		in.cfg.Address, in.cfg.VRRP.Source = source, source
 		in.machine.Tune(now, in.cfg.VRRP)
 	}

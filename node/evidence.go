@@ -84,7 +84,7 @@ const lateFor = time.Minute
 // unheard reports whether an instance in plain VRRP with nopreempt has heard no advert since it began to listen.
 func (s sight) unheard(in *instance) bool {
 	m := in.machine
-	return s.n.cfg.Mode == arbiter.ModeVRRP && !in.cfg.VRRP.Preempt && m.State() == vrrp.StateBackup &&
+	return !s.n.cfg.Mode.Consults() && !in.cfg.VRRP.Preempt && m.State() == vrrp.StateBackup &&
 		m.MasterHeard().Before(m.Since()) && s.early(m.Since().Add(lateFor))
 }
 
@@ -204,7 +204,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 // hollow reports whether adverts are the only sign of a holder. Anybody on the link can forge them, but not a
 // member's report, the witness's records or this node's own promise.
 func (s sight) hollow() bool {
-	if s.n.cfg.Mode == arbiter.ModeVRRP || s.early(s.hollowFrom()) {
+	if !s.n.cfg.Mode.Consults() || s.early(s.hollowFrom()) {
 		return false
 	}
 	return !s.keepalived()

@@ -104,7 +104,7 @@ func (s outlook) ifNodeLost(name string) string {
 		}
 	}
 	mode, votes := s.n.cfg.Mode, !s.n.keeper.Voting() || s.majorityWithout(name)
-	silent := mode == arbiter.ModeLease && s.n.keeper.Silent(s.now)
+	silent := s.n.keeper.Leasing() && s.n.keeper.Silent(s.now)
 	switch {
 	case holder == "":
 		return "nobody holds the claim now"
@@ -122,9 +122,9 @@ func (s outlook) ifNodeLost(name string) string {
 		return "nobody would hold the claim: no majority of voters would answer"
 	case silent:
 		return "nobody would hold the claim until the witness answers again"
-	case mode == arbiter.ModeVeto && s.n.cfg.Isolation == arbiter.IsolationHold:
+	case mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationHold:
 		return "nobody would hold the claim until somebody acts: a node that no path reaches may still hold it (on_isolation hold)"
-	case mode == arbiter.ModeVeto && s.n.cfg.Isolation == arbiter.IsolationFence:
+	case mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationFence:
 		return taker + " has an agent switch " + name + " off, and takes the claim when that is shown (on_isolation fence)"
 	}
 	advert := s.instances[0].cfg.VRRP.AdvertInterval

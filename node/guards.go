@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/solovip/solovip/arbiter"
 )
 
 // guardState is how far guarded services are on their way up or down.
@@ -265,7 +263,7 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 func (s *services) giveUp(now time.Time, g *guards) {
 	s.c.n.tell(Warning, s.c.cfg.Name, "giving the claim up: its guarded services fail here", g.why)
 	s.illFor = min(max(illAtLeast, 4*s.illFor), illAtMost)
-	if s.c.n.cfg.Mode == arbiter.ModeVRRP {
+	if !s.c.n.cfg.Mode.Consults() {
 		s.illFor = illAtLeast // whether there is another node is not known
 	}
 	s.ill = backoff{g.why, now.Add(s.illFor)}
@@ -306,7 +304,7 @@ const again = "again when they have run for 30s"
 // elsewhere reports whether another node has the claim or would take it. In plain VRRP that is not known, and
 // assumed.
 func (s sight) elsewhere() bool {
-	if s.n.cfg.Mode == arbiter.ModeVRRP {
+	if !s.n.cfg.Mode.Consults() {
 		return true
 	}
 	for _, name := range s.n.peers.nodes {

@@ -194,7 +194,7 @@ func (h *history) lastSign(c *claim, t *tenure) time.Time {
 			sign = later(sign, p.seen)
 		}
 	}
-	if h.n.cfg.Mode != arbiter.ModeVRRP {
+	if h.n.cfg.Mode.Consults() {
 		return sign
 	}
 	for _, in := range c.instances {
@@ -411,7 +411,7 @@ func tenant(s sight) (name string, token arbiter.Token, sign time.Time) {
 		return "", 0, time.Time{}
 	}
 	holder, known := stationed(s, m.MasterAddr())
-	if denies(holder) || !known && s.n.cfg.Mode != arbiter.ModeVRRP && !s.n.peers.unmet() {
+	if denies(holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
 		return "", 0, time.Time{} // an old advert, or a forged one
 	}
 	return holder, s.permission.Known(), m.MasterHeard()

@@ -64,7 +64,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 // take begins to take the claim. The token is stored first: after a crash it must not be given out again, because a
 // service may have run with it. In plain VRRP a live master of lower priority is told to let go first.
 func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
-	if c.n.cfg.Mode != arbiter.ModeVRRP {
+	if c.n.cfg.Mode.Consults() {
 		token, ready := c.permission.Take(now, wish)
 		if !ready {
 			return

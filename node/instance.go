@@ -110,7 +110,7 @@ func (in *instance) changed(now time.Time, a vrrp.Changed) {
 		// is not reported at all.
 		return
 	}
-	if a.From == vrrp.StateInit && n.cfg.Mode == arbiter.ModeVRRP && !c.cfg.Group && in.cfg.VRRP.StartsAsMaster() && a.To == vrrp.StateBackup {
+	if a.From == vrrp.StateInit && !n.cfg.Mode.Consults() && !c.cfg.Group && in.cfg.VRRP.StartsAsMaster() && a.To == vrrp.StateBackup {
 		return // As in keepalived, its first state is MASTER, which follows at once.
 	}
 	state := a.To.String()
@@ -161,7 +161,7 @@ func (in *instance) challenged(now time.Time, a vrrp.Challenged) {
 		c.rival.told = from
 	}
 	c.consult(now)
-	if n.cfg.Mode == arbiter.ModeVeto {
+	if n.cfg.Mode.ByEvidence() {
 		c.link.probe(now)
 	}
 }

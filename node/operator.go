@@ -159,7 +159,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 		return "", o.noClaim(ev.Claim)
 	case !c.is(Idle):
 		return "", fmt.Errorf("this node has %s already (%v)", ev.Claim, c.phase.is())
-	case n.cfg.Mode == arbiter.ModeVRRP:
+	case !n.cfg.Mode.Consults():
 		return "", errors.New("in mode vrrp nobody needs permission: the claim is taken when no master is heard")
 	}
 	holder, by := c.at(o.now).holder()

@@ -293,7 +293,7 @@ func (v view) listed() []health.Problem {
 // the mode.
 func (v view) astray() []health.Problem {
 	agreed := v.n.keeper.AgreedBefore()
-	if agreed.Mode != arbiter.ModeQuorum || v.n.cfg.Mode != arbiter.ModeVeto {
+	if agreed.Mode != arbiter.ModeQuorum || !v.n.cfg.Mode.ByEvidence() {
 		return nil
 	}
 	return []health.Problem{{

@@ -40,7 +40,7 @@ func rests(now time.Time, c *claim) bool {
 func calm(now time.Time, c *claim, in arbiter.Input) bool {
 	s := &c.sharing
 	switch {
-	case in.Mode != arbiter.ModeVRRP && in.Mode != arbiter.ModeLease: // otherwise evidence grows old that no deadline stands for
+	case !in.Mode.Rests():
 		return false
 	case in.Barred != "" || in.Vouched || in.Outside != "" || in.Bound != arbiter.Bond{} || !c.since.Before(now):
 		return false
@@ -51,12 +51,12 @@ func calm(now time.Time, c *claim, in arbiter.Input) bool {
 	}
 	switch p := c.phase.(type) {
 	case *held:
-		return c.verdict.Do == arbiter.Hold && (in.Mode == arbiter.ModeVRRP || in.By == arbiter.ByLease && p.storing == 0 && c.armed.Equal(c.verdict.Until))
+		return c.verdict.Do == arbiter.Hold && (!in.Mode.Consults() || in.By == arbiter.ByLease && p.storing == 0 && c.armed.Equal(c.verdict.Until))
 	case *idle:
 		if in.Want != arbiter.WantNone || !c.agreed(vrrp.StateBackup) || slices.ContainsFunc(c.instances, func(one *instance) bool { return one.machine.Wants() }) {
 			return false
 		}
-		if in.Mode == arbiter.ModeVRRP {
+		if !in.Mode.Consults() {
 			return hearing(now, c.instances) != nil && !in.Unheard
 		}
 		return in.Lease.State == arbiter.LeaseWaiting && slices.ContainsFunc(in.Peers, func(p arbiter.Peer) bool { return p.Holds == arbiter.Yes })

@@ -23,10 +23,10 @@ func (s *storing) settle(now time.Time, c *claim) {
 	case c.verdict.Do != arbiter.Hold:
 		s.abandon(now, c, c.verdict.Why)
 	case c.permission.Durable() < c.token:
-	case c.n.cfg.Mode == arbiter.ModeVRRP && c.early(now, c.since.Add(preemptLead)):
+	case !c.n.cfg.Mode.Consults() && c.early(now, c.since.Add(preemptLead)):
 	case c.n.keeper.Needed() && c.permission.Outdated(now, c.token):
 		s.abandon(now, c, fmt.Sprintf("token %d has been used meanwhile", c.token))
-	case c.n.cfg.Mode == arbiter.ModeVeto && !s.alone(now, c):
+	case c.n.cfg.Mode.ByEvidence() && !s.alone(now, c):
 	default:
 		c.n.keeper.Learn(c.cfg.Name, c.token)
 		c.add(now)

@@ -86,7 +86,7 @@ func vacancy(s sight, told []health.Problem, name string) (why, next string) {
 		return "", fmt.Sprintf("if %s off: solovip take %s", together(s.n.peers.unheard(s.now, s.n.keeper.Fresh())), name)
 	}
 	barred := s.barred()
-	able := barred == "" || s.n.cfg.Mode != arbiter.ModeVRRP && s.elsewhere() && len(s.n.keeper.AgreedBefore().List) == 0
+	able := barred == "" || s.n.cfg.Mode.Consults() && s.elsewhere() && len(s.n.keeper.AgreedBefore().List) == 0
 	if !able {
 		if p, found := status.Hinders(told, s.n.cfg.Name, s.cfg.Name); found {
 			return p.Member + ": " + p.Text, p.Next
@@ -122,7 +122,7 @@ func rescuable(s sight) bool {
 
 // isolated reports whether this node takes nothing because of on_isolation hold: it hears nothing of another node.
 func (s sight) isolated() bool {
-	return s.n.cfg.Mode == arbiter.ModeVeto && s.n.cfg.Isolation == arbiter.IsolationHold &&
+	return s.n.cfg.Mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationHold &&
 		s.verdict.Do == arbiter.Refuse && s.verdict.Peer == "" && len(s.n.peers.unheard(s.now, s.n.keeper.Fresh())) > 0
 }
 

@@ -199,7 +199,7 @@ func (k *Keeper) Start(now time.Time) {
 		k.lease.Limit(now)
 	}
 	k.promises = NewPromises(k.forgotten(now))
-	if k.lost && k.set.Mode == arbiter.ModeQuorum {
+	if k.lost && k.Voting() {
 		k.promises.lost = now
 	}
 	k.roll.Start(now, max(k.bind, k.set.Timing.Wait))
@@ -213,7 +213,7 @@ func (k *Keeper) Start(now time.Time) {
 // node that has the old promise refuses its own. But there this node must not take a claim before the old
 // promise has expired. It waits for its own Wait anyway, so only a longer promise matters.
 func (k *Keeper) forgotten(now time.Time) time.Time {
-	if k.set.Mode == arbiter.ModeQuorum || k.set.Witness {
+	if k.Voting() || k.set.Witness {
 		return now.Add(max(k.bind, k.set.Timing.Wait))
 	}
 	if k.lease != nil && k.bind > k.set.Timing.Wait {

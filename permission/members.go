@@ -28,7 +28,7 @@ func (k *Keeper) settleMembers(now time.Time) {
 	if k.lease != nil {
 		k.noteOutlasting(now)
 		k.settleRecord(now)
-	} else if k.set.Mode == arbiter.ModeQuorum {
+	} else if k.Voting() {
 		k.roll.Propose(now)
 	}
 	if k.counts(now) {
