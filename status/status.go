@@ -267,6 +267,9 @@ const (
 	Held = "held" // the addresses are on, and adverts are sent
 )
 
+// Init is the State of a claim while its node is starting or stopping.
+const Init = "INIT"
+
 // Instance is one VRRP instance.
 type Instance struct {
 	Name     string `json:"name"`

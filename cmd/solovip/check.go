@@ -58,6 +58,9 @@ func timingCommand() *cli.Command {
 			if cfg.Cluster == nil {
 				text = "no cluster block: mode vrrp, which needs no permission and has no such timing\n"
 			}
+			if cfg.Cluster != nil && len(cfg.Instances) == 0 && (cfg.Witness == nil || cfg.Witness.Timing.Name == "auto") {
+				text += "that is for advert_int 1, as this file has no vrrp_instance: the nodes' own files decide, so run this on a node\n"
+			}
 			text += takeoverText(settings.Takeovers(cfg, fastest))
 			if cfg.Cluster != nil && slices.ContainsFunc(cfg.Guards, func(g config.Guard) bool { return !g.Always && !g.MayOverlap }) {
 				text += "guarded services start up to their stop_timeout and half a second later: the former holder may still be stopping them; " +

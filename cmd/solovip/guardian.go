@@ -25,6 +25,7 @@ import (
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/guardian"
+	"github.com/solovip/solovip/status"
 )
 
 // workerFlag runs this program as a worker of a guardian. It is the last flag on the worker's command line, where
@@ -354,10 +355,10 @@ func wish(c chan<- struct{}) {
 const takenOver = 10 * time.Second
 
 // takeOver makes the running node restart its program, and waits until it has. The error has the reason if the node
-// refuses.
+// refuses. It names the claims that the new program could not keep.
 func takeOver(c *cli.Context) error {
 	dir := c.String("run-dir")
-	refused, _, err := refusals(c.Context, dir)
+	before, err := snapshotAt(c.Context, dir)
 	if err != nil {
 		return err
 	}
@@ -367,41 +368,64 @@ func takeOver(c *cli.Context) error {
 	}
 	look := time.NewTicker(10 * time.Millisecond)
 	defer look.Stop()
-	late := time.After(takenOver)
-	for {
+	for end := time.Now().Add(takenOver); ; {
 		select {
 		case <-look.C:
-		case <-late:
-			return fmt.Errorf("process %d has not been replaced within %v: see its log", old, takenOver)
 		case <-c.Done():
 			return c.Err()
 		}
-		now, err := control.Owner(dir)
-		if err != nil {
-			continue // the old worker has ended and the new one has not started yet
-		}
-		switch n, why, err := refusals(c.Context, dir); {
-		case err != nil:
-		case now != old:
-			_, err = fmt.Fprintf(c.App.Writer, "process %d has taken over from %d\n", now, old)
+		late := time.Now().After(end)
+		now, gone := control.Owner(dir)
+		after, silent := snapshotAt(c.Context, dir)
+		switch lost, known := released(before, after); {
+		case gone != nil || silent != nil: // the old worker has ended and the new one has not started yet
+		case now != old && (known || late):
+			text := fmt.Sprintf("process %d has taken over from %d\n", now, old)
+			if len(lost) > 0 {
+				text += fmt.Sprintf("it could not keep %s: its log says why, and `solovip status` who holds it now\n", strings.Join(lost, ", "))
+			}
+			_, err = fmt.Fprint(c.App.Writer, text)
 			return err
-		case n > refused:
-			return fmt.Errorf("refused, the node continues with its running program: %s", why)
+		case now == old && refusals(after) > refusals(before):
+			return fmt.Errorf("refused, the node continues with its running program: %s", after.TakeOver.Error)
+		}
+		if late {
+			return fmt.Errorf("process %d has not been replaced within %v: see its log", old, takenOver)
 		}
 	}
 }
 
-// refusals returns how often the node has refused to restart its program, and the last reason.
-func refusals(ctx context.Context, dir string) (n int, why string, err error) {
+// released returns the claims that a node held before a take-over and not afterwards. known is false while the new program has not
+// decided about all of them.
+func released(before, after status.Snapshot) (lost []string, known bool) {
+	held := map[string]bool{}
+	for _, c := range before.Claims {
+		held[c.Name] = c.Phase == status.Held
+	}
+	known = true
+	for _, c := range after.Claims {
+		if held[c.Name] && c.Phase != status.Held {
+			lost, known = append(lost, c.Name), known && c.State != status.Init
+		}
+	}
+	return lost, known
+}
+
+// refusals returns how often the node has refused to restart its program.
+func refusals(s status.Snapshot) int {
+	if s.TakeOver == nil {
+		return 0
+	}
+	return s.TakeOver.Refused
+}
+
+// snapshotAt asks the node with this run directory how it stands.
+func snapshotAt(ctx context.Context, dir string) (status.Snapshot, error) {
 	client, err := control.Dial(dir)
 	if err != nil {
-		return 0, "", err
+		return status.Snapshot{}, err
 	}
-	s, err := client.Snapshot(ctx)
-	if err != nil || s.TakeOver == nil {
-		return 0, "", err
-	}
-	return s.TakeOver.Refused, s.TakeOver.Error, nil
+	return client.Snapshot(ctx)
 }
 
 // reloaded is how long to wait for a reload. It is longer than the node's own limit.

@@ -304,9 +304,8 @@ func TestDamagedProgram(t *testing.T) {
 		t.Errorf("it does not hold on\n%s", m.tail())
 	}
 	install(whole)
-	m.must("node", "--take-over")
-	if !up() || m.worker() == worker {
-		t.Errorf("the whole program has not taken over\n%s", m.tail())
+	if out := m.must("node", "--take-over"); !up() || m.worker() == worker || strings.Contains(out, "could not keep") {
+		t.Errorf("the whole program has not taken over: %s\n%s", out, m.tail())
 	}
 	m.stop()
 }
@@ -322,8 +321,10 @@ func TestTakeOverWithAnotherService(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.write("serve2", strings.ReplaceAll(serve, "/pid", "/pid2"), 0o644)
-	m.write("solovip.conf", strings.NewReplacer("/serve", "/serve2", "/pid", "/pid2").Replace(string(text)), 0o644)
-	m.must("node", "--take-over")
+	m.write("solovip.conf", strings.NewReplacer("/serve", "/serve2", "/pid", "/pid2", "advert_int 0.3", "advert_int 1").Replace(string(text)), 0o644)
+	if out := m.must("node", "--take-over"); !strings.Contains(out, "it could not keep VI_1") {
+		t.Errorf("the command does not say that the claim was released: %s", out)
+	}
 	m.b.await(20*time.Second, "the other service runs where the address is", func() bool { return m.has("192.168.60.30", "") && lives(m.number("pid2")) }, m)
 	if lives(former) {
 		t.Errorf("the former service runs, too\n%s", m.tail())
