@@ -36,6 +36,12 @@ func (p Path) String() string {
 	return "via " + p.Via
 }
 
+// The limits of a Report.
+const (
+	MaxClaims    = 1024
+	MaxClaimName = 128 // bytes
+)
+
 // Report is what a member says about itself in the mesh. A report with a higher Incarnation, or the same one and a
 // higher Seq, replaces an older report.
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
 )
@@ -533,7 +534,7 @@ func TestWhatWouldSilenceACluster(t *testing.T) {
 		return "api {\nlisten " + listen + "\ncert_file /c\ncert_key_file /k\nca_file /ca\n}\n"
 	}
 	var many strings.Builder
-	for i := range maxClaims + 1 {
+	for i := range arbiter.MaxClaims + 1 {
 		fmt.Fprintf(&many, "vrrp_instance V%d {\ninterface eth%d\nvirtual_router_id %d\nno_virtual_ipaddress\n}\n", i, i/255, 1+i%255)
 	}
 	for _, c := range []struct{ text, want string }{

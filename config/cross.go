@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config/syntax"
 )
 
@@ -158,12 +159,6 @@ func (l *loader) crossNames() {
 	}
 }
 
-// What the members of a cluster can tell each other in the mesh.
-const (
-	maxClaims    = 1024
-	maxClaimName = 128 // bytes
-)
-
 // crossClaims looks for claims of which a node could not tell the other members. It would not be heard at all then.
 func (l *loader) crossClaims() {
 	if l.cfg.Cluster == nil {
@@ -181,11 +176,11 @@ func (l *loader) crossClaims() {
 	for i, name := range names {
 		f := Finding{Pos: name.Pos, Width: 1, Severity: Error, Remedy: "rename it, on all nodes"}
 		switch {
-		case i == maxClaims:
-			f.Text = fmt.Sprintf("a cluster has at most %d claims, and this is one more", maxClaims)
+		case i == arbiter.MaxClaims:
+			f.Text = fmt.Sprintf("a cluster has at most %d claims, and this is one more", arbiter.MaxClaims)
 			f.Remedy = "put instances that may move together into a vrrp_sync_group"
-		case len(name.Text) > maxClaimName:
-			f.Text = fmt.Sprintf("this name has %d bytes: in a cluster it may have %d", len(name.Text), maxClaimName)
+		case len(name.Text) > arbiter.MaxClaimName:
+			f.Text = fmt.Sprintf("this name has %d bytes: in a cluster it may have %d", len(name.Text), arbiter.MaxClaimName)
 		case !utf8.ValidString(name.Text):
 			f.Text, f.Remedy = "this name is not in UTF-8, which a cluster needs", "rename it, or convert the file with iconv, on all nodes"
 		default:

@@ -27,12 +27,12 @@ const (
 
 // The limits for messages. A message that exceeds them is not sent, and is dropped as malformed when it arrives.
 const (
-	maxMembers = arbiter.MaxMembers // of a cluster, including this one
+	maxMembers = arbiter.MaxMembers   // of a cluster, including this one
+	maxClaims  = arbiter.MaxClaims    // in one report
+	maxText    = arbiter.MaxClaimName // bytes in the name of a claim, an address or a state
 
 	maxName    = 64      // bytes in the name of a member or a cluster
-	maxText    = 128     // bytes in the name of a claim, an address or a state
 	maxWhy     = 512     // bytes in Answer.Why and ClaimReport.Barred; longer texts are cut
-	maxClaims  = 1024    // in one report
 	maxHas     = 1 << 17 // bytes for everything that a claim has: two thousand addresses
 	maxMessage = 1 << 19 // bytes in a message; enough for a report of maxClaims claims
 	maxPacket  = 1200    // bytes in a message that is sent by UDP
