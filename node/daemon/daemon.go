@@ -429,6 +429,9 @@ func loadConfig(opt Options, by config.Options) (*config.Config, error) {
 	if err := cfg.Start(); err != nil {
 		return nil, fmt.Errorf("%s: %w: `solovip config check %s` shows them", opt.File, ErrConfig, opt.File)
 	}
+	for i := range cfg.Virtual.Servers {
+		cfg.Virtual.Servers[i].RealServers = nil // they belong to the other worker, and may take more memory than everything else
+	}
 	return cfg, nil
 }
 
