@@ -106,6 +106,8 @@ func (s outlook) ifNodeLost(name string) string {
 	mode, votes := s.n.cfg.Mode, !s.n.keeper.Voting() || s.majorityWithout(name)
 	silent := s.n.keeper.Leasing() && s.n.keeper.Silent(s.now)
 	switch {
+	case view{s.n, s.now}.unlisted():
+		return "this node is not a member, and cannot tell: ask a member"
 	case holder == "":
 		return "nobody holds the claim now"
 	case name != holder && !votes:

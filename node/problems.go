@@ -25,8 +25,21 @@ func (v view) problems(claims []status.Claim) []health.Problem {
 	if v.unplugged() {
 		return health.Rank(slices.DeleteFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness })) // nor does it hear anybody else
 	}
+	if v.unlisted() {
+		return health.Rank(all) // the members do not talk to it, so it cannot tell who is missing
+	}
 	all = v.withoutWitness(append(all, v.missing(all)...))
 	return health.Rank(v.withoutSpare(claims, all))
+}
+
+// unlisted reports whether the members have agreed on a list without this node.
+func (v view) unlisted() bool {
+	if !v.n.keeper.Needed() {
+		return false
+	}
+	members, _ := v.n.keeper.Members()
+	_, listed := members.Member(v.n.cfg.Name)
+	return members.Epoch > 0 && !listed
 }
 
 // withoutWitness tells the silence of the witness with the reason, if that is a member that is not heard: one cause is told once.
@@ -597,7 +610,7 @@ func (v view) filesDiffer() []health.Problem {
 				comparable = false
 				continue
 			}
-			here, elsewhere := c.cfg.lacking(theirs)
+			here, elsewhere := c.cfg.lacking(theirs, p.report.Problems)
 			if here != "" {
 				return differs(name, c.cfg.Name, fmt.Sprintf("its configuration lacks %s, which %s has: that would not be served here", here, name))
 			}
@@ -616,8 +629,8 @@ func (v view) filesDiffer() []health.Problem {
 }
 
 // lacking returns which addresses and services of the claim another node has and this configuration lacks, and the reverse. Only a node
-// that holds the claim reports what it has.
-func (c ClaimConfig) lacking(theirs arbiter.ClaimReport) (here, elsewhere string) {
+// that holds the claim reports what it has. told are the problems of that node.
+func (c ClaimConfig) lacking(theirs arbiter.ClaimReport, told []health.Problem) (here, elsewhere string) {
 	if theirs.Addresses == "" {
 		return "", ""
 	}
@@ -625,7 +638,11 @@ func (c ClaimConfig) lacking(theirs arbiter.ClaimReport) (here, elsewhere string
 	if theirs.Holds {
 		mine = c.addresses()
 	}
-	if theirs.Guards {
+	// A holder whose guarded services do not run says so. If it does not, it has none.
+	off := func(p health.Problem) bool {
+		return p.Claim == c.Name && (p.Kind == health.Service || p.Kind == health.Paused)
+	}
+	if theirs.Guards || theirs.Holds && theirs.State == vrrp.StateMaster.String() && !slices.ContainsFunc(told, off) {
 		mine = append(mine, c.services()...)
 	}
 	named := func(things []string) string {
@@ -643,7 +660,7 @@ func (v view) timingsDiffer() []health.Problem {
 			return []health.Problem{{
 				Kind: health.FilesDiffer, Level: health.Degraded, About: name,
 				Text: fmt.Sprintf("its timing (advert_int, timing) differs from that of %s: after a failure others wait %v for it, and %v for %[1]s", name, mine, theirs),
-				Next: "make the configurations the same, then: systemctl reload solovip",
+				Next: "change advert_int or timing here or on " + name + ", whichever is behind, and there: systemctl reload solovip",
 			}}
 		}
 	}

@@ -271,6 +271,10 @@ func TestWhy(t *testing.T) {
 			"VI_1 on n1: its configuration lacks 10.0.0.103, which n2 has: that would not be served here",
 		},
 		{
+			"the holder's file lacks the guard", "node mode=lease peers=n2 guarded\n" + leasedScene + "\npeer n2 state=MASTER layout=another has=10.0.0.100\nrun 1s",
+			"VI_1 on n2: its configuration lacks nginx, which n1 has: that is not served",
+		},
+		{
 			"only this standby's file has an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 layout=another has=-\nrun 1s",
 			"VI_1 on n2: its configuration lacks 10.0.0.100, which n1 has: that is not served",
 		},
@@ -314,6 +318,19 @@ func TestWhy(t *testing.T) {
 				t.Errorf("%v: %s\nwant %s; all: %+v", got.Verdict, got.Why, c.want, got.Problems)
 			}
 		})
+	}
+}
+
+// TestRemovedNodeBlamesNobody: the members do not talk to a node that was removed. That does not mean that they are off, or behind a firewall.
+func TestRemovedNodeBlamesNobody(t *testing.T) {
+	got := scene(t, "node mode=lease peers=n2\n"+leasedScene+"\nlist n2\nrun 1s\npeer n2 silent\nrun 5s")
+	if len(got.Problems) != 1 || got.Problems[0].Kind != health.Members {
+		t.Errorf("the problems are %+v", got.Problems)
+	}
+	for _, loss := range got.Claims[0].IfLost {
+		if loss.Member == "n2" && !strings.Contains(loss.Follows, "cannot tell") {
+			t.Errorf("if n2 is lost: %s", loss.Follows)
+		}
 	}
 }
 
