@@ -24,6 +24,7 @@ import (
 	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/status"
 )
@@ -110,12 +111,20 @@ func join(c *cli.Context) error {
 		_, _ = fmt.Fprintf(out, "solovip restarts, because this host was %s until now.\n", now.Node)
 		return systemctl(c.Context, "restart", "solovip.service")
 	}
+	return n.reload(c.Context, out)
+}
+
+// reload makes the solovip that runs here read the files of a host that has joined again.
+func (n newcomer) reload(ctx context.Context, out io.Writer) error {
 	_, _ = fmt.Fprintln(out, "solovip runs already, and reads the new files.")
-	err = systemctl(c.Context, "reload", "solovip.service")
-	if now, _ := statusHere(c.Context); err != nil && now.Reload != nil && now.Reload.Error != "" {
+	err := systemctl(ctx, "reload", "solovip.service")
+	switch now, _ := statusHere(ctx); {
+	case err != nil && now.Reload != nil && now.Reload.Error != "":
 		return fmt.Errorf("solovip goes on with its former configuration: %s", now.Reload.Error)
-	} else if err != nil && now.Members != nil && now.Members.Refused {
+	case err != nil && now.Members != nil && now.Members.Refused:
 		return fmt.Errorf("solovip goes on with its former members: %s", now.Members.Trouble)
+	case err == nil && outside(now):
+		_, err = fmt.Fprintln(out, n.whatIsLeft(now, nil))
 	}
 	return err
 }
@@ -453,6 +462,9 @@ func (n newcomer) whatIsLeft(now status.Snapshot, others []string) string {
 	text := "It could. `solovip status` shows who holds what."
 	if why := barred(now); why != "" {
 		text = "It could not take " + why + ". `solovip status` says what to do."
+	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
+		text = fmt.Sprintf("It could, but the configurations differ. %s: %s.\nCompare %s with that of another balancer: guards are not copied by themselves.",
+			now.Problems[i].Member, now.Problems[i].Text, here.conf())
 	}
 	switch {
 	case now.Mode == arbiter.ModeQuorum.String() && len(others) > 0 && !n.guest:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/port"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/status"
@@ -271,6 +272,15 @@ func TestWhatIsLeft(t *testing.T) {
 		if got := n.whatIsLeft(now, []string{"lb02"}); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
 			t.Errorf("the members are %v: %s", c.list, got)
 		}
+	}
+}
+
+func TestJoinSaysThatFilesDiffer(t *testing.T) {
+	n := newcomer{Config: &config.Config{Cluster: &config.Cluster{}}, self: balancer(t, "lb03=192.0.2.14")}
+	now := status.Snapshot{Node: "lb03", Peers: []status.Peer{{Name: "lb01", Heard: true}}}
+	now.Problems = []health.Problem{{Kind: health.FilesDiffer, Member: "lb03", Text: "its configuration lacks nginx.service"}}
+	if got := n.whatIsLeft(now, nil); !strings.Contains(got, "lb03: its configuration lacks nginx.service") {
+		t.Error(got)
 	}
 }
 

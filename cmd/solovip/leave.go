@@ -33,7 +33,7 @@ func leave(c *cli.Context) error {
 	case s.Members == nil:
 		return fmt.Errorf("in mode %s nobody has to agree: run `systemctl disable --now solovip` here, and take this node out of the cluster block of the others", s.Mode)
 	case memberNamed(s, s.Node).Address == "":
-		return fmt.Errorf("this node is not a member of the cluster: run `systemctl disable --now solovip`")
+		return fmt.Errorf("this node is not a member of the cluster. To stop solovip here and remove its keys, run %s", byHand())
 	}
 	if err := mayLeave(s); err != nil {
 		return err

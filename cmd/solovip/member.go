@@ -127,7 +127,11 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 			return "", false
 		}
 		also = alsoWrite(s)
-		return fmt.Sprintf("agreed on, epoch %d: %v", s.Members.Epoch, *last), true
+		var done []string
+		for _, step := range wanted {
+			done = append(done, step.String())
+		}
+		return fmt.Sprintf("agreed on, epoch %d: %s", s.Members.Epoch, strings.Join(done, ", ")), true
 	})
 	if errors.Is(err, errUnfinished) {
 		return fmt.Errorf("%w. The change was given up, unless somebody has already agreed to it and only the answer is late. `solovip member list` shows who belongs to the cluster", err)
