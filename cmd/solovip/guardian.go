@@ -398,14 +398,14 @@ func takeOver(c *cli.Context) error {
 // released returns the claims that a node held before a take-over and not afterwards. known is false while the new program has not
 // decided about all of them.
 func released(before, after status.Snapshot) (lost []string, known bool) {
-	held := map[string]bool{}
-	for _, c := range before.Claims {
-		held[c.Name] = c.Phase == status.Held
+	now := map[string]status.Claim{}
+	for _, c := range after.Claims {
+		now[c.Name] = c
 	}
 	known = true
-	for _, c := range after.Claims {
-		if held[c.Name] && c.Phase != status.Held {
-			lost, known = append(lost, c.Name), known && c.State != status.Init
+	for _, c := range before.Claims {
+		if c.Phase == status.Held && now[c.Name].Phase != status.Held { // it may have left the configuration, too
+			lost, known = append(lost, c.Name), known && now[c.Name].State != status.Init
 		}
 	}
 	return lost, known
