@@ -64,6 +64,7 @@ type Keeper struct {
 	bind         time.Duration // the longest promise of any run that the disk knows
 	lost         bool          // what earlier runs have promised is not known
 	bound        time.Duration // the longest promise of this run that the disk knows: see StoreToken
+	outlast      time.Duration // the disk has at least this Enrolled.Outlast
 	retimed      bool          // there may be promises from before a change of the timing
 	ahead        ahead
 	others       map[string]*other

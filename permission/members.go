@@ -49,6 +49,11 @@ func (k *Keeper) noteOutlasting(now time.Time) {
 		k.roll.draft.Outlast = longest
 		k.roll.draft.Revision++
 	}
+	// While a write is under way, the disk may have any value that was drafted since the last one.
+	if k.outlast = min(k.outlast, k.roll.draft.Outlast); k.roll.kept.Revision == k.roll.draft.Revision {
+		k.outlast = k.roll.kept.Outlast
+	}
+	k.lease.Outlasts(max(k.outlast, k.configured().Wait))
 }
 
 // settleRecord compares this node's list with the one at the witness.

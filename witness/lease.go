@@ -202,7 +202,7 @@ func (l *Lease) Drop(claim string) {
 // the new Hold, and the others wait no longer than for that. So nothing may be held for longer from now on,
 // even if an earlier renewal permitted it.
 func (l *Lease) Retime(now time.Time, t Timing) {
-	l.pace = pace{set: t, late: l.pace.late}
+	l.pace = pace{set: t, late: l.pace.late, stored: l.pace.stored}
 	l.retime(now, t)
 }
 
@@ -321,7 +321,7 @@ func (l *Lease) Poll(now time.Time) (Operation, bool) {
 	}
 	l.flight = &f
 	l.next = now.Add(l.every())
-	return Operation{ID: f.id, Swap: s, Timeout: l.renew()}, true
+	return Operation{ID: f.id, Swap: s, Timeout: l.timeout(f)}, true
 }
 
 // build assembles the Swap from the renewal and all wishes that the records allow now.
@@ -338,7 +338,7 @@ func (l *Lease) build(now time.Time, f *flight) Swap {
 		Nodes: []NodeRecord{{
 			Node: l.cfg.Node, Incarnation: l.cfg.Incarnation, Beat: l.beat,
 			HoldMS: l.cfg.Timing.Hold.Milliseconds(), LateMS: l.cfg.Timing.Late.Milliseconds(),
-			Taken: me.Record.Taken, Epoch: l.goBy.epoch,
+			Taken: me.Record.Taken, Epoch: l.goBy.epoch, OutlastMS: l.pace.stored.Milliseconds(),
 		}},
 	}
 	if l.cfg.ByMembers {
@@ -468,7 +468,7 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 			l.doubt(f)
 		}
 		// The next attempt is due one Renew after this one was sent, but there is always a pause.
-		l.rest = now.Add(l.cfg.Timing.Renew / 4)
+		l.rest = now.Add(l.renew() / 4)
 		return
 	}
 	if l.stores != f.stores && out.ClusterID != l.clusterID {
@@ -476,11 +476,11 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		return
 	}
 	if l.strange(out.ClusterID) {
-		l.flight, l.rest = nil, now.Add(l.cfg.Timing.Renew/4)
+		l.flight, l.rest = nil, now.Add(l.renew()/4)
 		return
 	}
 	l.err, l.answered, l.slower = nil, now, 0
-	if out.Done && f.renews {
+	if out.Done && f.renews || f.first && l.took > l.renew() {
 		l.pace.took(now, now.Sub(f.due))
 	}
 	if out.Revision < f.revision && l.stores == f.stores {
@@ -517,7 +517,7 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		l.clashes++
 		l.next = now
 		if l.clashes > maxClashes {
-			l.rest = now.Add(l.cfg.Timing.Renew / 4)
+			l.rest = now.Add(l.renew() / 4)
 		}
 	}
 	l.settle(now) // flight is nil now: this releases takes that nobody wants any more

@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -12,7 +13,7 @@ import (
 //
 // Safety does not depend on the measurements. Each timing passes Check, and each record says how long to wait for it. A store
 // that loses its records loses that, too. So such a store is waited for at least as long as configured, and a node holds
-// for longer than configured only when all others have read that it does.
+// for longer than configured only when all others have that on their disks.
 
 const (
 	// shortestHold is the Hold of the fastest timing. The gate shuts up to 18 ms before a permission ends.
@@ -68,6 +69,7 @@ func roundUp(d time.Duration) time.Duration {
 type pace struct {
 	set    Timing        // as configured
 	late   time.Duration // the Late of timings that are faster than set
+	stored time.Duration // see Lease.Outlasts
 	began  time.Time     // when the first renewal had ended; zero: none has
 	needs  []need
 	slow   slow
@@ -77,7 +79,7 @@ type pace struct {
 // slow says whether the other nodes know of a Hold that is longer than configured.
 type slow struct {
 	since time.Time     // when a record with the present Hold was confirmed; zero: not yet
-	known time.Duration // the longest Hold that they have read, and that no shorter one has followed
+	known time.Duration // the longest Hold that they have stored, and that no shorter one has followed
 }
 
 // need is a Renew that is needed until an instant.
@@ -168,7 +170,7 @@ func (l *Lease) permits(now time.Time, hold time.Duration) time.Duration {
 		if p.slow.since.IsZero() {
 			p.slow.since = now
 		}
-		if l.allRead(p.slow.since) {
+		if l.allStored(p.slow.since) {
 			p.slow.known = present
 		}
 	}
@@ -184,13 +186,37 @@ func (l *Lease) every() time.Duration {
 	return l.renew()
 }
 
-// allRead reports whether each other node has read the records since an instant. See Alive for why that takes two renewals.
-func (l *Lease) allRead(since time.Time) bool {
+// timeout returns how long the reply to a Swap is waited for. A node that has never got an answer in time has nothing to measure.
+// So after a failure it waits as long for a mere reading as the slowest timing would.
+func (l *Lease) timeout(f flight) time.Duration {
+	if f.first && l.err != nil && l.pace.set.Follow != 0 {
+		return l.pace.set.Slowest().Renew
+	}
+	return l.renew()
+}
+
+// allStored reports whether each other node has read the records since an instant, and says that it would wait for the present
+// timing after a restart, too. See Alive for why the reading takes two renewals.
+func (l *Lease) allStored(since time.Time) bool {
 	others, _ := l.members.Record.Others(l.cfg.Node)
 	if !l.cfg.ByMembers {
 		others = slices.Collect(maps.Keys(l.nodes))
 	}
-	return !slices.ContainsFunc(others, func(name string) bool { return name != l.cfg.Node && !l.nodes[name].before.After(since) })
+	return !slices.ContainsFunc(others, func(name string) bool {
+		n := l.nodes[name]
+		return name != l.cfg.Node && (!n.before.After(since) || n.Record.OutlastMS < WaitFor(l.cfg.Timing.Hold, l.cfg.Timing.Late).Milliseconds())
+	})
+}
+
+// Outlasts says how long the next run of this node would wait for other nodes at least, by what is on its disk. Its record tells them.
+func (l *Lease) Outlasts(d time.Duration) { l.pace.stored = d }
+
+// capped says that a permission is shorter than the Hold, and what to do; empty: it is not.
+func (l *Lease) capped() string {
+	if most := max(l.pace.set.Hold, l.pace.slow.known); l.cfg.Timing.Hold > most {
+		return fmt.Sprintf("; a renewal lasts only %v until all other nodes have stored the slower timing: if one of them is off, configure a slower `timing`", most)
+	}
+	return ""
 }
 
 // Configured returns the timing as it is configured.

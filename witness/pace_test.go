@@ -1,6 +1,7 @@
 package witness_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -114,7 +115,7 @@ func TestBusyNodeSlowsDown(t *testing.T) {
 }
 
 // TestSlowHoldWaitsForTheOthers: a store may lose the record that says how long to wait. So a node holds for longer than configured
-// only when the other one has read that record.
+// only when the other one has that on its disk.
 func TestSlowHoldWaitsForTheOthers(t *testing.T) {
 	b := following(t, time.Second)
 	b.start("n2", 1)
@@ -125,12 +126,18 @@ func TestSlowHoldWaitsForTheOthers(t *testing.T) {
 	if slow := b.answerAfter(time.Second, 15*time.Second); slow.Hold < 2*b.timing.Hold || left() > b.timing.Hold {
 		t.Fatalf("while n2 is silent the timing is %v, and n1 may hold for another %v", slow, left())
 	}
-	for range 3 {
-		b.round("n2")
-		b.answerAfter(time.Second, time.Second)
+	renew := func() {
+		for range 3 {
+			b.round("n2")
+			b.answerAfter(time.Second, time.Second)
+		}
 	}
-	if left() <= b.timing.Hold {
-		t.Errorf("n2 has renewed three times, and n1 may hold for only %v", left())
+	if renew(); left() > b.timing.Hold || !strings.Contains(b.leases["n1"].Condition(b.now), "configure a slower") {
+		t.Errorf("n2 has stored nothing, and n1 may hold for another %v: %s", left(), b.leases["n1"].Condition(b.now))
+	}
+	b.leases["n2"].Outlasts(b.leases["n2"].LongestWait())
+	if renew(); left() <= b.timing.Hold {
+		t.Errorf("n2 has stored the timing, and n1 may hold for only %v", left())
 	}
 }
 
@@ -169,5 +176,43 @@ func TestSlowerTimingHelpsAtOnce(t *testing.T) {
 	b.answerAfter(latency, 5*time.Second)
 	if _, until, _ := b.leases["n1"].Permission("web"); !until.After(b.now) {
 		t.Errorf("no renewal has succeeded for %v", b.now.Sub(until))
+	}
+}
+
+// TestMuchSlowerTimingRetriesInTime: the first renewal after the reload is lost. The pause after it must fit the old permission.
+func TestMuchSlowerTimingRetriesInTime(t *testing.T) {
+	b := newBench(t)
+	b.timing = witness.Fast()
+	b.start("n1", 1)
+	b.take("n1", "web")
+	n1 := b.leases["n1"]
+	n1.Retime(b.now, witness.Timing{Renew: 3 * time.Second, Hold: 12 * time.Second, Wait: 13 * time.Second, Late: b.timing.Late})
+	op := b.send("n1")
+	b.now = b.now.Add(op.Timeout)
+	b.lose("n1", op)
+	if _, until, _ := n1.Permission("web"); !n1.Deadline(b.now).Before(until) {
+		t.Errorf("the next attempt is due %v after the permission has ended", n1.Deadline(b.now).Sub(until))
+	}
+}
+
+// TestStartBesideASlowWitness: no answer has ever come within the configured timing.
+func TestStartBesideASlowWitness(t *testing.T) {
+	const latency = 1800 * time.Millisecond
+	b := newBench(t)
+	b.timing = witness.Auto(time.Second, 3)
+	b.timing.Follow = 3 * time.Second
+	b.start("n1", 1)
+	n1 := b.leases["n1"]
+	for end := b.now.Add(30 * time.Second); b.now.Before(end); n1.Follow(b.now) { // it cannot watch either
+		b.now = later(b.now, n1.Deadline(b.now))
+		op := b.send("n1")
+		if b.now = b.now.Add(min(latency, op.Timeout)); latency <= op.Timeout {
+			b.reply("n1", op)
+		} else {
+			b.lose("n1", op)
+		}
+	}
+	if _, err := n1.Answered(); err != nil || n1.Timing().Renew < latency || !n1.Watched(b.now) {
+		t.Errorf("the timing is %v, and the witness: %s", n1.Timing(), n1.Condition(b.now))
 	}
 }

@@ -19,6 +19,8 @@ type NodeRecord struct {
 	Taken       uint64 `json:"taken"`       // grows when another node takes a claim from this one
 	// Epoch is that of the list of members that the node uses and has on its disk.
 	Epoch uint64 `json:"epoch,omitempty"`
+	// OutlastMS is how long the node would wait for others after a restart, even if the store has lost their records by then.
+	OutlastMS int64 `json:"outlast_ms,omitempty"`
 }
 
 // ClaimRecord is what the witness stores about a claim.

@@ -167,7 +167,7 @@ func (l *Lease) Condition(now time.Time) string {
 	case !l.replaced.IsZero() && now.Before(l.watched()):
 		return fmt.Sprintf("%s; nothing can be taken there for another %v", l.why, l.watched().Sub(now).Round(time.Millisecond))
 	case l.took > l.pace.set.Renew/4:
-		return fmt.Sprintf("it is slow: the last answer took %v of the %v that a renewal may take", l.took.Round(time.Millisecond), max(l.pace.set.Renew, l.cfg.Timing.Renew))
+		return fmt.Sprintf("it is slow: the last answer took %v of the %v that a renewal may take", l.took.Round(time.Millisecond), max(l.pace.set.Renew, l.cfg.Timing.Renew)) + l.capped()
 	case !l.strayed.IsZero() && now.Sub(l.strayed) < wait:
 		return "answers came late or twice, and were ignored"
 	}
