@@ -14,13 +14,13 @@ const (
 	ModeLease              // the lease of the etcd witness; while etcd is silent, promises of all other nodes
 )
 
-// conduct is what a node does in a mode. Other packages ask for that, and name a mode only to describe it to people.
+// conduct is what a node does in a mode. Package node asks for that, and names a mode only to describe it to people.
 type conduct struct {
 	name                                 string
 	consults, byEvidence, permits, rests bool
 }
 
-// conduct is the one place that says what each mode means.
+// conduct returns the row of the mode in the table of what each mode means.
 func (m Mode) conduct() conduct {
 	switch m {
 	case ModeNone:
