@@ -68,7 +68,7 @@ type steadyPair struct {
 }
 
 // start starts a copy of the pair, and waits until n1 holds.
-func (p steadyPair) start(b *testing.B) *steadyPair {
+func (p *steadyPair) start(b *testing.B) *steadyPair {
 	b.Helper()
 	lan := newBench(b, "10.96.0")
 	p.n1, p.n2, p.w1, p.c1 = lan.machine("n1", 11), lan.machine("n2", 12), lan.machine("w1", 13), lan.machine("c1", 50)
@@ -78,7 +78,7 @@ func (p steadyPair) start(b *testing.B) *steadyPair {
 	}
 	startAll(p.system, p.w1, []*machine{p.n1, p.n2}, conf)
 	lan.await(time.Minute, "n1 holds alone", func() bool { return p.n1.has(lan.net+".100", "") && !p.n2.has(lan.net+".100", "") }, p.n1, p.n2)
-	return &p
+	return p
 }
 
 // oneInstance returns an instance on eth0 with one address.
