@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -166,20 +167,23 @@ func tryStage(ctx context.Context, binary string, attr *syscall.SysProcAttr) (*s
 	return s, nil
 }
 
-// keep lets the stage continue without its runner, and completes the data for reaching it.
+// keep lets the stage continue without its runner, and completes the data for reaching it. The player has given its ID
+// inside the stage, and keep replaces it by the ID outside.
 func (s *stage) keep(k *Kept) (*Kept, error) {
 	s.left()
 	k.Process, k.User = s.cmd.Process.Pid, s.user
-	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", k.Process, k.Process))
-	if err != nil {
-		return nil, fmt.Errorf("find the processes of the stage: %w", err)
+	// Each thread has its own list of children, and any thread may have started the player. The others are orphans.
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", k.Process)) // the pattern is well-formed
+	for _, list := range lists {
+		children, _ := os.ReadFile(list) // a thread that has ended has no children
+		for child := range strings.FieldsSeq(string(children)) {
+			if ids, err := namespacePIDs("/proc/" + child + "/status"); err == nil && ids[len(ids)-1] == k.Player {
+				k.Player = ids[0]
+				return k, nil
+			}
+		}
 	}
-	// The player is the first child of process 1. Orphans come after it.
-	for child := range strings.FieldsSeq(string(children)) {
-		k.Player, err = strconv.Atoi(child)
-		return k, err
-	}
-	return nil, errors.New("find the processes of the stage: it has none")
+	return nil, errors.New("find the processes of the stage: its player has ended")
 }
 
 // read reads marks until the result or an error arrives.

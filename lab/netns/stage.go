@@ -162,7 +162,7 @@ func play(ctx context.Context, job Job, progress func(verify.Mark)) (result Resu
 	if !job.Keep {
 		return result, nil
 	}
-	result.Dir, result.Kept = job.Dir, &Kept{Hosts: map[string]int{}}
+	result.Dir, result.Kept = job.Dir, &Kept{Player: os.Getpid(), Hosts: map[string]int{}}
 	for name, h := range p.net.hosts {
 		result.Kept.Hosts[name] = h.ns
 	}
