@@ -69,6 +69,31 @@ type request struct {
 	proof  arbiter.Token // the token that is stored first, to show that this node can store one
 	proven time.Time     // when the token was stored
 	given  bool          // since then a holder has let go in this node's favour
+	turn   time.Time     // when the next request may be made; zero: it has no place in the line yet
+}
+
+// A handover costs both nodes a few milliseconds. A thousand at once would keep the holder from renewing its permission, and
+// it would lose all claims. So a node with many claims asks for them in turn. The holder serves them meanwhile.
+const (
+	handoversAtOnce = 16                    // how many requests do not wait
+	handoverEvery   = 10 * time.Millisecond // the time between two further ones
+)
+
+// inTurn reports whether the claim may ask for a handover now. If not, it keeps its place in the line and is due at its turn.
+func (c *claim) inTurn(now time.Time) bool {
+	if len(c.n.claims) <= handoversAtOnce {
+		return true
+	}
+	r := &c.request
+	if r.turn.IsZero() || now.Sub(r.turn) > retryEvery { // a turn that was missed is over
+		r.turn = later(c.n.lastTurn, now.Add(-handoversAtOnce*handoverEvery)).Add(handoverEvery)
+		c.n.lastTurn = r.turn
+	}
+	if c.early(now, r.turn) {
+		return false
+	}
+	r.turn = time.Time{}
+	return true
 }
 
 // askHandover asks the holder to let go in favour of this node. Before that this node shows that it can store a
@@ -79,7 +104,7 @@ func (c *claim) askHandover(now time.Time) {
 		r.given = false
 		c.failed.why = "the last holder let go, but this node got no permission"
 		c.failed.respect.extend(now)
-	case now.Sub(r.at) < retryEvery:
+	case now.Sub(r.at) < retryEvery, !c.inTurn(now):
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)
 	default:

@@ -65,7 +65,7 @@ func BenchmarkSecond(b *testing.B) {
 // instant again and again.
 func TestManyClaimsDoNotSpin(t *testing.T) {
 	for _, holds := range []bool{true, false} {
-		w := newSteady(t, 2*claimsPerMS, holds)
+		w := newSteady(t, 2*fewClaims, holds)
 		w.run(w.now.Add(5 * time.Second))
 		if w.problem != "" {
 			t.Errorf("holds=%t: %s", holds, w.problem)

@@ -27,8 +27,13 @@ type reports struct {
 	differ bool
 }
 
-// claimsPerMS limits the rate of reports: the pause after each is 1 ms for this many claims.
-const claimsPerMS = 64
+const (
+	// claimsPerMS limits the rate of reports: the pause after each is 1 ms for this many claims. To encode and to decode them takes
+	// about a tenth of that time.
+	claimsPerMS = 8
+	// fewClaims is how many claims are so few that each Step may look at all of them.
+	fewClaims = 64
+)
 
 // settle notes what the settled claims have to say, and sends a report if that is new, and at intervals.
 func (r *reports) settle(now time.Time) {
@@ -65,7 +70,8 @@ func (r *reports) note(now time.Time, c *claim) {
 func (r *reports) publish(now time.Time) {
 	// A report has all claims. With a thousand of them, one report for each change would take more time than
 	// everything else.
-	if soonest := r.at.Add(time.Duration(len(r.n.claims)/claimsPerMS) * time.Millisecond); now.Before(soonest) {
+	pause := time.Duration(len(r.n.claims)/claimsPerMS) * time.Millisecond
+	if soonest := r.at.Add(pause); len(r.n.claims) > fewClaims && now.Before(soonest) {
 		r.look = soonest
 		return
 	}
@@ -133,7 +139,7 @@ type reviewed struct {
 
 // problems returns what find finds, or has found up to 1 ms for each claim ago.
 func (r *reviewed) problems(now time.Time, n *Node, find func() []health.Problem) []health.Problem {
-	if many := len(n.claims) > claimsPerMS; !many || r.at.IsZero() || now.Sub(r.at) >= time.Duration(len(n.claims))*time.Millisecond {
+	if many := len(n.claims) > fewClaims; !many || r.at.IsZero() || now.Sub(r.at) >= time.Duration(len(n.claims))*time.Millisecond {
 		r.at, r.all = now, find()
 	}
 	return r.all

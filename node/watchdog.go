@@ -120,7 +120,7 @@ func (w *watchdog) settle(now time.Time) {
 		return
 	}
 	// A thousand claims are not all looked at for each advert. But before it is petted they are.
-	if a := &w.n.agenda; a.all || a.round || len(w.n.claims) <= claimsPerMS || !now.Before(w.due()) {
+	if a := &w.n.agenda; a.all || a.round || len(w.n.claims) <= fewClaims || !now.Before(w.due()) {
 		w.last = w.limit()
 	}
 	if now.Before(w.due()) {

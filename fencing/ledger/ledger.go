@@ -39,17 +39,21 @@ func New(cfg Config, history *History) *Ledger {
 	return l
 }
 
-// Append writes the record after all lines that are still waiting, and returns when it is on disk. If that
-// fails, the record stays in memory until the next Append or Retry.
-func (l *Ledger) Append(r fencing.Record) error {
+// Append writes the records after all lines that are still waiting, and returns when they are on disk. If that
+// fails, they stay in memory until the next Append or Retry.
+func (l *Ledger) Append(records ...fencing.Record) error {
+	var lines []byte
 	l.mu.Lock()
-	if r.Open() {
-		l.open[r.Claim] = r
-	} else {
-		delete(l.open, r.Claim)
+	for _, r := range records {
+		if r.Open() {
+			l.open[r.Claim] = r
+		} else {
+			delete(l.open, r.Claim)
+		}
+		lines = append(lines, r.Line()...)
 	}
 	l.mu.Unlock()
-	return explain(l.log.Append(r.Line()))
+	return explain(l.log.Append(lines))
 }
 
 // Retry writes the waiting lines. It returns an error if lines are still waiting.

@@ -24,6 +24,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/ports"
 	"github.com/solovip/solovip/control/remote"
+	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/holding/placer"
@@ -40,6 +41,7 @@ import (
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/status/history"
 	vrrpspeaker "github.com/solovip/solovip/vrrp/speaker"
@@ -83,7 +85,7 @@ type daemon struct {
 	restored node.Restored // the state that the node started with
 	node     *node.Node
 	store    *store
-	tokens   tokens // waiting to be written to store
+	tokens   batch[permission.StoreToken] // waiting to be written to store
 
 	kernel    *vip.Kernel
 	heard     map[string]arbiter.Report // incarnation and sequence number of each member's latest report; only for deliver
@@ -139,8 +141,9 @@ type daemon struct {
 	asleep    asleep
 	reloads   reloads
 	ledger    *ledger.Ledger
-	boot      string      // the host's boot ID
-	unwritten atomic.Bool // the ledger cannot be written; a retry is scheduled
+	fencings  batch[fencing.Record] // waiting to be written to ledger
+	boot      string                // the host's boot ID
+	unwritten atomic.Bool           // the ledger cannot be written; a retry is scheduled
 	history   *history.Store
 	moves     map[string]status.Moves // by claim
 	forgetful atomic.Bool             // the history cannot be written

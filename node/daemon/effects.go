@@ -27,7 +27,7 @@ func (d *daemon) do(a node.Action) node.Event {
 	case node.SendAdvert:
 		d.sendAdvert(a)
 	case node.StoreToken:
-		d.tokens.add(a, func() bool { return d.lanes.Run("store", func(context.Context) { d.keepTokens() }) })
+		d.tokens.add(permission.StoreToken(a), func() bool { return d.lanes.Run("store", func(context.Context) { d.keepTokens() }) })
 	case node.StoreMembers, node.StoreLeft, node.StoreStandby, node.StoreWitness:
 		d.lanes.Run("store", func(context.Context) { d.keep(a) })
 	case node.ShootPeer:
@@ -318,29 +318,36 @@ func (d *daemon) keep(a node.Action) {
 	}
 }
 
-// tokens are waiting to be stored. They are written together, because each write replaces the whole file. Safe for
+// batch has things that are waiting to be stored. They are written together, because each write waits for the disk. Safe for
 // concurrent use.
-type tokens struct {
+type batch[T any] struct {
 	mu      sync.Mutex // guards the fields below
-	waiting []permission.StoreToken
+	waiting []T
 	called  bool // a writer has been called and has not taken them yet
 }
 
-// add adds a token. It calls a writer for all that wait, unless one has been called already; call reports whether a
+// add adds a thing. It calls a writer for all that wait, unless one has been called already; call reports whether a
 // writer will come.
-func (t *tokens) add(a node.StoreToken, call func() bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.waiting = append(t.waiting, permission.StoreToken(a))
-	t.called = t.called || call()
+func (b *batch[T]) add(thing T, call func() bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.waiting = append(b.waiting, thing)
+	b.called = b.called || call()
+}
+
+// size returns how many are waiting.
+func (b *batch[T]) size() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.waiting)
 }
 
 // take removes and returns all that are waiting.
-func (t *tokens) take() []permission.StoreToken {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	all := t.waiting
-	t.waiting, t.called = nil, false
+func (b *batch[T]) take() []T {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all := b.waiting
+	b.waiting, b.called = nil, false
 	return all
 }
 

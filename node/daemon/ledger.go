@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/internal/boottime"
@@ -17,6 +18,9 @@ const ledgerLane = "ledger"
 
 // ledgerRetry is the pause before the next attempt to write the ledger.
 const ledgerRetry = 10 * time.Second
+
+// mostFencings is how many records may wait for the disk: all claims can be fenced at once, and each fencing has several.
+const mostFencings = 8 * arbiter.MaxClaims
 
 // LedgerDir returns the directory in which a daemon with this state directory keeps its fencings.
 func LedgerDir(stateDir string) string { return filepath.Join(stateDir, "ledger") }
@@ -57,10 +61,13 @@ func (d *daemon) writeFencing(a node.WriteFencing) {
 	if r.Boot == "" { // it began in this run
 		r.Time, r.Boot, r.BootMS = boottime.Wall(r.Began), d.boot, r.Began.UnixMilli()
 	}
-	ok := d.lanes.Run(ledgerLane, func(context.Context) { d.ledgerWritten(d.ledger.Append(r)) })
-	if !ok {
+	if d.fencings.size() >= mostFencings {
 		d.log.Error("a fencing is missing in the ledger: the disk is too slow", "claim", r.Claim, "cause", r.Cause, "why", r.Why, "result", r.Result)
+		return
 	}
+	d.fencings.add(r, func() bool {
+		return d.lanes.Run(ledgerLane, func(context.Context) { d.ledgerWritten(d.ledger.Append(d.fencings.take()...)) })
+	})
 }
 
 // ledgerWritten tells the node the result of a write, and after a failure retries later.

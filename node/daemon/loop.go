@@ -106,6 +106,7 @@ func (d *daemon) lookAround() {
 	now := d.wakeUp()
 	d.note(d.node.Events(now)...)
 	d.patrolNow(now)
+	d.tidy()
 	d.beat()
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/holding"
@@ -30,6 +31,8 @@ type runState struct {
 	path  string
 	data  runData
 	stale bool // the file lists more than data
+
+	written time.Time // when the file was last written
 
 	// damage is the error that made the previous run's file unusable, and the name under which it is kept; nil:
 	// none. After damage, everything that the configuration names may be on this host, and every guarded service
@@ -135,9 +138,16 @@ func (r *runState) forget(names ...string) {
 	}
 }
 
-// tidy writes the file if it lists more than there is.
+// While the run state has more than fewListed claims, tidy writes the file once in tidyEvery at most. Otherwise a thousand
+// claims that leave one by one would cost a thousand long files.
+const (
+	fewListed = 16
+	tidyEvery = beatEvery
+)
+
+// tidy writes the file if it lists more than there is. With many claims it may leave that to a later call.
 func (r *runState) tidy() error {
-	if !r.stale {
+	if !r.stale || len(r.data.Claims) > fewListed && time.Since(r.written) < tidyEvery {
 		return nil
 	}
 	return r.write()
@@ -207,6 +217,6 @@ func (r *runState) write() error {
 	if err != nil {
 		return fmt.Errorf("write the run state: %w: without it a crash would leave addresses behind", err)
 	}
-	r.stale = false
+	r.stale, r.written = false, time.Now()
 	return nil
 }
