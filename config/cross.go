@@ -159,6 +159,9 @@ func (l *loader) crossNames() {
 	}
 }
 
+// quorumClaims is how many claims mode quorum is known to carry: see docs/scale.md.
+const quorumClaims = 255
+
 // crossClaims looks for claims of which a node could not tell the other members. It would not be heard at all then.
 func (l *loader) crossClaims() {
 	if l.cfg.Cluster == nil {
@@ -172,6 +175,10 @@ func (l *loader) crossClaims() {
 		if l.groupOf(d.Name) == nil {
 			names = append(names, d.name)
 		}
+	}
+	if len(names) > quorumClaims && l.cfg.Permits() && l.cfg.Witness == nil {
+		l.Warn(names[quorumClaims], "add a witness block, with which one renewal serves all claims, or put instances that may move together into a vrrp_sync_group",
+			"mode quorum renews each claim by messages of its own: with more than %d claims they may come too late, and nobody holds", quorumClaims)
 	}
 	for i, name := range names {
 		f := Finding{Pos: name.Pos, Width: 1, Severity: Error, Remedy: "rename it, on all nodes"}

@@ -15,6 +15,7 @@ const maxAdvertV3 = 4095 * 10 * time.Millisecond
 // finishInstances fills in the settings that instances inherit, and resolves contradictions
 // in the same way as keepalived.
 func (l *loader) finishInstances() {
+	l.cfg.Instances = slices.Grow(l.cfg.Instances, len(l.drafts))
 	for _, d := range l.drafts {
 		l.finishStrict(d)
 		l.finishElection(d)

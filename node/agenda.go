@@ -30,34 +30,39 @@ type agenda struct {
 
 // turn is a claim's place in the agenda.
 type turn struct {
-	wake  earliest  // the next time at which the claim has to be settled, as found by its last settle
-	due   time.Time // when the claim is due; zero: only events matter
-	rest  rest      // whether ordinary news can change anything
-	place int       // index in the queue; -1: it is not in there
+	wake  earliest // the next time at which the claim has to be settled, as found by its last settle
+	rest  rest     // whether ordinary news can change anything
+	place int      // index in the queue; -1: it is not in there
 }
 
 // queue has the claims in the order in which they are due. It implements heap.Interface.
-type queue []*claim
+type queue []queued
+
+// queued is a claim and when it is due. The time is not in the claim, so that ordering a thousand of them reads little memory.
+type queued struct {
+	due   time.Time
+	claim *claim
+}
 
 func (q queue) Len() int           { return len(q) }
-func (q queue) Less(i, j int) bool { return q[i].turn.due.Before(q[j].turn.due) }
+func (q queue) Less(i, j int) bool { return q[i].due.Before(q[j].due) }
 func (q queue) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
-	q[i].turn.place, q[j].turn.place = i, j
+	q[i].claim.turn.place, q[j].claim.turn.place = i, j
 }
 
 // Push implements heap.Interface.
 func (q *queue) Push(c any) {
 	added := c.(*claim) //nolint:forcetypeassert // the queue has nothing else
 	added.turn.place = len(*q)
-	*q = append(*q, added)
+	*q = append(*q, queued{added.due(), added})
 }
 
 // Pop implements heap.Interface.
 func (q *queue) Pop() any {
 	last := len(*q) - 1
-	c := (*q)[last]
-	(*q)[last] = nil
+	c := (*q)[last].claim
+	(*q)[last] = queued{}
 	*q = (*q)[:last]
 	c.turn.place = -1
 	return c
@@ -68,7 +73,7 @@ func (q *queue) next() time.Time {
 	if len(*q) == 0 {
 		return time.Time{}
 	}
-	return (*q)[0].turn.due
+	return (*q)[0].due
 }
 
 // changed has to be called after claims were added or removed.
@@ -76,7 +81,7 @@ func (a *agenda) changed() { a.order, a.named, a.all = nil, nil, true }
 
 // popDue notes the claims that are due.
 func (a *agenda) popDue(now time.Time) {
-	for len(a.waiting) > 0 && !now.Before(a.waiting[0].turn.due) {
+	for len(a.waiting) > 0 && !now.Before(a.waiting[0].due) {
 		a.turn = append(a.turn, heap.Pop(&a.waiting).(*claim)) //nolint:forcetypeassert // the queue has nothing else
 	}
 }
@@ -88,17 +93,17 @@ func (a *agenda) schedule(looked []*claim) {
 		a.waiting = a.waiting[:0]
 	}
 	for _, c := range looked {
-		switch c.turn.due = c.due(); {
-		case a.all && !c.turn.due.IsZero():
-			a.waiting = append(a.waiting, c)
-			c.turn.place = len(a.waiting) - 1
+		switch due := c.due(); {
+		case a.all && !due.IsZero():
+			a.waiting.Push(c)
 		case a.all:
 			c.turn.place = -1
-		case c.turn.place >= 0 && c.turn.due.IsZero():
+		case c.turn.place >= 0 && due.IsZero():
 			heap.Remove(&a.waiting, c.turn.place)
 		case c.turn.place >= 0:
+			a.waiting[c.turn.place].due = due
 			heap.Fix(&a.waiting, c.turn.place)
-		case !c.turn.due.IsZero():
+		case !due.IsZero():
 			heap.Push(&a.waiting, c)
 		}
 	}

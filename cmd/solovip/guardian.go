@@ -366,11 +366,9 @@ func takeOver(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
 	for end := time.Now().Add(takenOver); ; {
 		select {
-		case <-look.C:
+		case <-time.After(lookPause(before)):
 		case <-c.Done():
 			return c.Err()
 		}
@@ -382,7 +380,7 @@ func takeOver(c *cli.Context) error {
 		case now != old && (known || late):
 			text := fmt.Sprintf("process %d has taken over from %d\n", now, old)
 			if len(lost) > 0 {
-				text += fmt.Sprintf("it could not keep %s: its log says why, and `solovip status` who holds it now\n", strings.Join(lost, ", "))
+				text += fmt.Sprintf("it could not keep %s: its log says why, and `solovip status` who holds it now\n", someOf(lost))
 			}
 			_, err = fmt.Fprint(c.App.Writer, text)
 			return err
@@ -393,6 +391,12 @@ func takeOver(c *cli.Context) error {
 			return fmt.Errorf("process %d has not been replaced within %v: see its log", old, takenOver)
 		}
 	}
+}
+
+// lookPause returns the pause between two looks at a node that is busy with a take-over or a reload. Each look costs the node time
+// for each of its claims.
+func lookPause(s status.Snapshot) time.Duration {
+	return 10*time.Millisecond + time.Duration(len(s.Claims))*time.Millisecond
 }
 
 // released returns the claims that a node held before a take-over and not afterwards. known is false while the new program has not
@@ -409,6 +413,15 @@ func released(before, after status.Snapshot) (lost []string, known bool) {
 		}
 	}
 	return lost, known
+}
+
+// someOf returns the first names of a list, and how many more there are.
+func someOf(names []string) string {
+	const most = 8
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
 // refusals returns how often the node has refused to restart its program.
@@ -452,11 +465,9 @@ func reload(c *cli.Context) error {
 	if before.Reload != nil {
 		asked = before.Reload.Asked
 	}
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
 	for {
 		select {
-		case <-look.C:
+		case <-time.After(lookPause(before)):
 		case <-ctx.Done():
 			return fmt.Errorf("the node has not finished the reload within %v: see its log", reloaded)
 		}

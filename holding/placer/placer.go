@@ -47,6 +47,9 @@ type Placer struct {
 	// strays are addresses that this process added and no longer looks after, with the name of their interface. That may have been
 	// renamed with the address on it: then the kernel reports the address under the new name.
 	strays map[netip.Prefix]string
+
+	listed     map[string][]holding.Entry // by interface, during Together; else nil
+	extensions []vip.Extension            // of the last Extend: its memory serves for the next one
 }
 
 // held is what is on this host for a claim.
@@ -119,7 +122,7 @@ type Extension struct {
 // Extend extends the addresses of many claims at once. It returns the claims for which it did so. The others need
 // Hold, because there is more to do.
 func (pl *Placer) Extend(claims []Extension) map[string]bool {
-	var all []vip.Extension
+	all := pl.extensions[:0]
 	extended := make(map[string]bool, len(claims))
 	for _, c := range claims {
 		if c.For <= 0 || !pl.stands(c.Claim, c.Want) {
@@ -132,7 +135,7 @@ func (pl *Placer) Extend(claims []Extension) map[string]bool {
 		}
 		extended[c.Claim] = true
 	}
-	if len(all) > 0 && pl.Kernel.Extend(all) != nil {
+	if pl.extensions = all; len(all) > 0 && pl.Kernel.Extend(all) != nil {
 		return nil // Hold finds the cause
 	}
 	return extended
@@ -218,6 +221,26 @@ func (pl *Placer) entries(iface string) ([]holding.Entry, error) {
 	return on, err
 }
 
+// Together calls hold, which calls Hold for many claims after a change on the host. While there is nothing to mend, these calls
+// list an interface only once: it may have hundreds of addresses. What others change meanwhile is reported to Changed afterwards.
+func (pl *Placer) Together(hold func()) {
+	pl.listed = map[string][]holding.Entry{}
+	defer func() { pl.listed = nil }()
+	hold()
+}
+
+// listing is entries, but may return an earlier list during Together.
+func (pl *Placer) listing(iface string) ([]holding.Entry, error) {
+	if on, known := pl.listed[iface]; known {
+		return on, nil
+	}
+	on, err := pl.entries(iface)
+	if err == nil && pl.listed != nil {
+		pl.listed[iface] = on
+	}
+	return on, err
+}
+
 // converge changes the kernel's addresses of a held claim to the wanted ones, and reports what others had changed.
 func (pl *Placer) converge(claim string, h *held, want []holding.Address) error {
 	var there []holding.Entry
@@ -227,13 +250,16 @@ func (pl *Placer) converge(claim string, h *held, want []holding.Address) error 
 			continue
 		}
 		listed = append(listed, a.Interface)
-		on, err := pl.entries(a.Interface)
+		on, err := pl.listing(a.Interface)
 		if err != nil {
 			return err
 		}
 		there = append(there, on...)
 	}
 	steps, found := holding.Compare(want, h.addresses, there, pl.places.isHost)
+	if len(steps) > 0 {
+		clear(pl.listed)
+	}
 	for _, what := range found {
 		pl.Mended(claim, what)
 	}

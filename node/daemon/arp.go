@@ -1,14 +1,13 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/node"
@@ -18,54 +17,104 @@ import (
 // probeLimit is how long a station may take to answer a probe. The node waits a little longer for the result.
 const probeLimit = 400 * time.Millisecond
 
-// probe asks on the link, beside the loop, which stations have the claim's addresses, and whether members are among them.
-func (d *daemon) probe(a node.ProbeAddresses) {
-	addrs := d.probeTargets(a.Claim)
-	if len(addrs) == 0 {
-		a.Members = nil
+// question is an address that is asked about on a link.
+type question struct {
+	iface string
+	addr  netip.Addr
+}
+
+// reply is the stations that have answered a question, or why it could not be asked.
+type reply struct {
+	stations []vip.MAC
+	err      error
+}
+
+// probing is what is asked for one claim.
+type probing struct {
+	claim   string
+	addrs   []question
+	members []question // on the link of the first address
+	self    question   // with members: this host's own address
+}
+
+// probe asks on the links, beside the loop, which stations have the addresses of claims, and whether members are among them.
+func (d *daemon) probe(actions []node.ProbeAddresses) {
+	if len(actions) == 0 {
+		return
 	}
-	asked := a.Members
-	if len(asked) > 0 {
-		asked = append(slices.Clone(asked), d.settings.Self.Addr) // for standsIn
+	var all []probing
+	var questions []question
+	for _, a := range actions {
+		p := probing{claim: a.Claim}
+		for _, addr := range d.probeTargets(a.Claim) {
+			p.addrs = append(p.addrs, question{addr.Interface, addr.Prefix.Addr()})
+		}
+		if len(p.addrs) > 0 && len(a.Members) > 0 {
+			p.self = question{p.addrs[0].iface, d.settings.Self.Addr}
+			for _, member := range a.Members {
+				p.members = append(p.members, question{p.self.iface, member})
+			}
+			questions = append(append(questions, p.members...), p.self)
+		}
+		all, questions = append(all, p), append(questions, p.addrs...)
 	}
 	d.work.Go(func() error {
-		ctx, cancel := context.WithTimeout(d.workCtx, probeLimit)
-		defer cancel()
-		owners, errs := make([][]vip.MAC, len(addrs)), make([]error, len(addrs))
-		var all errgroup.Group
-		for i, addr := range addrs {
-			all.Go(func() error {
-				owners[i], errs[i] = d.kernel.Probe(ctx, addr.Interface, addr.Prefix.Addr())
-				return nil
-			})
+		replies := d.askLinks(questions)
+		for _, p := range all {
+			d.post(p.result(replies))
 		}
-		members := make([][]vip.MAC, len(asked))
-		for i, member := range asked {
-			all.Go(func() error {
-				members[i], _ = d.kernel.Probe(ctx, addrs[0].Interface, member) // on another link it does not answer
-				return nil
-			})
-		}
-		_ = all.Wait() // the errors are in errs
-		var answers []arbiter.Station
-		for i, addr := range addrs {
-			for _, mac := range owners[i] {
-				answers = append(answers, arbiter.Station{MAC: mac.String(), Address: addr.Prefix.Addr()})
-			}
-		}
-		// A device that answers for this host's own address answers for everybody (proxy ARP), and is no member.
-		standsIn := func(mac vip.MAC) bool { return slices.Contains(members[len(members)-1], mac) }
-		var theirs []netip.Addr
-		for i, member := range a.Members {
-			if slices.ContainsFunc(members[i], func(mac vip.MAC) bool {
-				return !standsIn(mac) && slices.ContainsFunc(answers, func(s arbiter.Station) bool { return s.MAC == mac.String() })
-			}) {
-				theirs = append(theirs, member)
-			}
-		}
-		d.post(node.AddressesProbed{Claim: a.Claim, Answers: answers, Members: theirs, Err: errors.Join(errs...)})
 		return nil
 	})
+}
+
+// askLinks asks all questions at the same time. Those for one link share sockets: when a holder of a thousand claims dies, a
+// socket for each would cost more than taking them.
+func (d *daemon) askLinks(questions []question) map[question]reply {
+	ctx, cancel := context.WithTimeout(d.workCtx, probeLimit)
+	defer cancel()
+	replies, byLink := map[question]reply{}, map[observed][]netip.Addr{}
+	for _, q := range questions {
+		if _, asked := replies[q]; !asked {
+			on := observed{iface: q.iface, six: q.addr.Is6()}
+			replies[q], byLink[on] = reply{}, append(byLink[on], q.addr)
+		}
+	}
+	var mu sync.Mutex // guards replies
+	var probes sync.WaitGroup
+	for on, addrs := range byLink {
+		for some := range slices.Chunk(addrs, vip.ProbeAtOnce) {
+			probes.Go(func() {
+				owners, err := d.kernel.Probe(ctx, on.iface, some...)
+				mu.Lock()
+				defer mu.Unlock()
+				for _, addr := range some {
+					replies[question{on.iface, addr}] = reply{owners[addr], err}
+				}
+			})
+		}
+	}
+	probes.Wait()
+	return replies
+}
+
+// result returns what the replies say about the claim.
+func (p probing) result(replies map[question]reply) node.AddressesProbed {
+	ev := node.AddressesProbed{Claim: p.claim}
+	for _, q := range p.addrs {
+		ev.Err = cmp.Or(ev.Err, replies[q].err)
+		for _, mac := range replies[q].stations {
+			ev.Answers = append(ev.Answers, arbiter.Station{MAC: mac.String(), Address: q.addr})
+		}
+	}
+	for _, member := range p.members { // on another link it does not answer
+		if slices.ContainsFunc(replies[member].stations, func(mac vip.MAC) bool {
+			// A device that answers for this host's own address answers for everybody (proxy ARP), and is no member.
+			return !slices.Contains(replies[p.self].stations, mac) && slices.ContainsFunc(ev.Answers, func(s arbiter.Station) bool { return s.MAC == mac.String() })
+		}) {
+			ev.Members = append(ev.Members, member.addr)
+		}
+	}
+	return ev
 }
 
 // patrol asks the link again and again who has the addresses that are held here. A station that has been given one of them

@@ -86,6 +86,7 @@ func (d *daemon) assume() error {
 func (d *daemon) cleanUpBut(ctx context.Context, kept []string) error {
 	d.dropExtras(kept)
 	var names, guards []string
+	listed := map[string][]holding.Entry{}
 	for _, name := range sortedKeys(d.run.data.Claims) {
 		if slices.Contains(kept, name) || slices.Contains(d.cleaned, name) {
 			continue
@@ -100,7 +101,7 @@ func (d *daemon) cleanUpBut(ctx context.Context, kept []string) error {
 				return fmt.Errorf("clean up what the previous run left of %s: %w", name, err)
 			}
 		}
-		on, err := d.anyThere(c.Addresses)
+		on, err := d.anyThere(c.Addresses, listed)
 		if err == nil {
 			err = d.removeLeft(c.Addresses)
 		}
@@ -215,12 +216,16 @@ const planWithin = 10 * time.Second
 const cleanUpEvery = 10 * time.Millisecond
 
 // anyThere reports whether one of the addresses is on this host exactly as this program adds it. The host's own
-// configuration may have the same address with another prefix length.
-func (d *daemon) anyThere(addrs []vip.Address) (bool, error) {
+// configuration may have the same address with another prefix length. listed has the interfaces that were listed already.
+func (d *daemon) anyThere(addrs []vip.Address, listed map[string][]holding.Entry) (bool, error) {
 	for _, a := range addrs {
-		there, err := d.kernel.Entries(a.Interface)
-		if err != nil && !errors.Is(err, vip.ErrInterface) {
-			return false, err
+		there, known := listed[a.Interface]
+		if !known {
+			var err error
+			if there, err = d.kernel.Entries(a.Interface); err != nil && !errors.Is(err, vip.ErrInterface) {
+				return false, err
+			}
+			listed[a.Interface] = there
 		}
 		if slices.ContainsFunc(there, func(e holding.Entry) bool { return e.Prefix == a.Prefix }) {
 			return true, nil

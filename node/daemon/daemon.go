@@ -37,6 +37,7 @@ import (
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/mail"
 	"github.com/solovip/solovip/internal/numberfile"
+	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/repeats"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node"
@@ -138,6 +139,8 @@ type daemon struct {
 	values    map[node.Tracker]int                 // last values of the trackers; only for the loop
 	ungated   map[string]error                     // claims whose gate could not be armed, and the error
 	late      int                                  // how many times in a row not all adverts could be read when the timer fired
+	reviewed  time.Time                            // when the node last looked for events that no step shows
+	spare     spare
 	asleep    asleep
 	reloads   reloads
 	ledger    *ledger.Ledger
@@ -243,6 +246,9 @@ func (d *daemon) serve(ctx, work context.Context, cancel func(), socket net.List
 	d.alerts.use(d.settings.Config)
 	d.work.Go(func() error { d.alerts.run(d.workCtx, d.aroundNode); return nil })
 	d.startAdapters()
+	if !d.settings.Node.Mode.Consults() { // in a cluster, a move of many claims needs the processor time more
+		own.Thrift()
+	}
 	ended, result := make(chan struct{}), error(nil)
 	d.work.Go(func() error {
 		defer cancel() // when the loop ends, everything ends
@@ -427,6 +433,7 @@ const Partly = "the configuration has errors: this node goes on without the brok
 
 // loadConfig reads the configuration and logs its findings.
 func loadConfig(opt Options, by config.Options) (*config.Config, error) {
+	defer own.Hurry()()
 	cfg, report := config.Load(opt.File, by)
 	logFindings(opt.Logger, report)
 	if err := cfg.Start(); err != nil {

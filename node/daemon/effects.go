@@ -40,10 +40,6 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.shutGate(a.Claim)
 	case node.RemoveAddresses:
 		return d.removeAddresses(a.Claim)
-	case node.Announce:
-		d.announce(a)
-	case node.ProbeAddresses:
-		d.probe(a)
 	case node.StartGuards:
 		d.startGuards(a)
 	case node.StopGuards:
@@ -82,8 +78,8 @@ func (d *daemon) do(a node.Action) node.Event {
 		return d.petWatchdog(a)
 	case node.Tell:
 		d.tell(a)
-	case node.Stopped, node.ArmGate, node.AddAddresses:
-		// step carries these out.
+	case node.Stopped, node.ArmGate, node.AddAddresses, node.Announce, node.ProbeAddresses:
+		// doAll carries these out.
 	}
 	return nil
 }
@@ -236,8 +232,8 @@ func (d *daemon) announce(a node.Announce) {
 		})
 		return
 	}
-	for range a.Count {
-		for rest := addrs; len(rest) > 0; {
+	for left := a.Count; left > 0; left -= announceTogether { // repetitions share a look at the interface
+		for rest := slices.Repeat(addrs, min(left, announceTogether)); len(rest) > 0; {
 			n := 1
 			for n < min(len(rest), announceTogether) && rest[n].Interface == rest[0].Interface {
 				n++

@@ -81,19 +81,20 @@ func (d *daemon) configurePlacer(s *settings.Settings) error {
 
 var errLate = errors.New("the permission ended before the addresses were on: this process was stalled")
 
-// putOn adds the addresses of claims, or extends their lifetimes, and returns the results.
-func (d *daemon) putOn(all []node.AddAddresses) (results []node.Event) {
+// putOn adds the addresses of claims, or extends their lifetimes, and appends the results.
+func (d *daemon) putOn(results []node.Event, all []node.AddAddresses) []node.Event {
 	if len(all) == 0 {
-		return nil
+		return results
 	}
 	now := boottime.Now()
-	var due []placer.Extension
+	due := d.spare.extensions[:0]
 	for _, a := range all {
 		if d.ungated[a.Claim] == nil && !late(a, now) && d.run.knows(a.Claim) {
 			due = append(due, placer.Extension{Claim: a.Claim, Want: wanted(a, d.claim(a.Claim).Addresses), For: d.lifetime(a, now), Lifetime: d.lifetimes(a)})
 		}
 	}
 	extended := d.placer.Extend(due)
+	d.spare.extensions = due
 	now = boottime.Now()
 	for _, a := range all {
 		var err error
@@ -254,14 +255,20 @@ func (d *daemon) changed(ev vip.Event) (stopped bool) {
 	if err != nil {
 		d.often.Error("restoring the addresses of this host", "err", err)
 	}
-	for _, claim := range look {
-		d.beat() // each one reads all addresses of the interface
-		last := d.added[claim]
-		last.Claim = claim
-		err := d.addAddresses(last)
-		if err != nil && !errors.Is(err, vip.ErrInterface) { // the event of the deleted interface follows
-			stopped = d.step(node.AddressesDone{Claim: claim, On: true, Err: err}) || stopped
+	var failed []node.Event
+	d.placer.Together(func() {
+		for _, claim := range look {
+			d.beat() // each one may read all addresses of the interface
+			last := d.added[claim]
+			last.Claim = claim
+			err := d.addAddresses(last)
+			if err != nil && !errors.Is(err, vip.ErrInterface) { // the event of the deleted interface follows
+				failed = append(failed, node.AddressesDone{Claim: claim, On: true, Err: err})
+			}
 		}
+	})
+	for _, ev := range failed {
+		stopped = d.step(ev) || stopped
 	}
 	return stopped
 }

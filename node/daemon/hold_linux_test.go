@@ -87,7 +87,7 @@ func TestRestoredByTheLatestPermission(t *testing.T) {
 	defer d.routing.Close()
 	d.openPlacer()
 	first := boottime.Now().Add(500 * time.Millisecond)
-	if done := d.putOn([]node.AddAddresses{{Claim: "VI_1", Until: first}})[0]; done.(node.AddressesDone).Err != nil { //nolint:forcetypeassert // see putOn
+	if done := d.putOn(nil, []node.AddAddresses{{Claim: "VI_1", Until: first}})[0]; done.(node.AddressesDone).Err != nil { //nolint:forcetypeassert // see putOn
 		t.Fatal(done)
 	}
 	d.armAll([]node.ArmGate{{Claim: "VI_1", Until: first.Add(time.Hour)}})

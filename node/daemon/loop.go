@@ -11,6 +11,8 @@ import (
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/holding/routing"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/node"
@@ -104,17 +106,20 @@ func (d *daemon) takePart() {
 // lookAround does what has to be done also when there is no event for a long time.
 func (d *daemon) lookAround() {
 	now := d.wakeUp()
-	d.note(d.node.Events(now)...)
+	if now.Sub(d.reviewed) >= time.Duration(len(d.settings.Claims))*time.Millisecond { // a review looks at all claims
+		d.reviewed = now
+		d.note(d.node.Events(now)...)
+	}
 	d.patrolNow(now)
-	d.tidy()
 	d.beat()
 }
 
 // together handles the events that are waiting, up to a limit. A thousand adverts a second need the clock and the timer less
-// often that way.
+// often that way: all of them have arrived before the clock is read.
 func (d *daemon) together() (stopped bool) {
+	var now time.Time
 	for range min(len(d.events), 64) {
-		if d.step(<-d.events) { // only the loop takes events
+		if now, stopped = d.stepAt(now, <-d.events); stopped { // only the loop takes events
 			return true
 		}
 	}
@@ -168,6 +173,13 @@ func (d *daemon) drain() (stopped, behind bool) {
 // step hands the node an event, and then the results of actions that are done at once, until there are none left.
 // It reports whether the node has stopped.
 func (d *daemon) step(ev node.Event) (stopped bool) {
+	_, stopped = d.stepAt(time.Time{}, ev)
+	return stopped
+}
+
+// stepAt is step with a reading of the clock that was taken after the event had arrived; zero: there is none. It returns a
+// reading after which nothing was done; zero: there is none.
+func (d *daemon) stepAt(now time.Time, ev node.Event) (still time.Time, stopped bool) {
 	if t, ok := ev.(node.Tracked); ok {
 		d.keepValue(t)
 	}
@@ -182,55 +194,88 @@ func (d *daemon) step(ev node.Event) (stopped bool) {
 	defer func() { d.note(d.node.Events(time.Time{})...) }()
 	defer d.tidy()
 	defer d.observe()
-	queue := []node.Event{ev}
-	var now time.Time
-	for len(queue) > 0 {
-		ev, queue = queue[0], queue[1:]
-		d.beat() // neither many events in a row nor many slow effects mean that the loop hangs
+	queue := append(d.spare.events[:0], ev)
+	for i := 0; i < len(queue); i++ {
 		if now.IsZero() {
+			d.beat() // neither many events in a row nor many slow effects mean that the loop hangs
 			now = d.wakeUp()
 		}
-		actions := d.node.Step(now, ev)
+		actions := d.node.Step(now, queue[i])
 		if len(actions) == 0 {
 			continue // nothing was done, so now is still right: a thousand results need one reading of the clock
 		}
 		now = time.Time{}
-		d.rememberAll(actions)
-		var gates []node.ArmGate   // armed together: hundreds of claims need a few system calls only
-		var on []node.AddAddresses // added together, each after its gate
-		for _, a := range actions {
-			d.beat()
-			switch a := a.(type) { // every other action waits until the gates and addresses before it are done
-			case node.Stopped:
-				stopped = true
-				continue
-			case node.ArmGate:
-				gates = append(gates, a)
-				continue
-			case node.AddAddresses:
-				on = append(on, a)
-				continue
-			case node.SendAdvert, node.Tell:
-			default:
-				queue = append(queue, d.armAll(gates)...)
-				queue = append(queue, d.putOn(on)...)
-				gates, on = nil, nil
-			}
-			if result := d.do(a); result != nil {
-				queue = append(queue, result)
-			}
-		}
-		queue = append(queue, d.armAll(gates)...)
-		queue = append(queue, d.putOn(on)...)
-		if d.reloads.waiting && slices.ContainsFunc(actions, isEnd) {
-			queue = append(queue, d.reconfigureAgain()...)
-		}
-		d.awaitScripts()
+		queue = d.doAll(queue, actions)
+		stopped = stopped || slices.ContainsFunc(actions, is[node.Stopped])
 	}
-	return stopped
+	clear(queue)
+	d.spare.events = queue
+	return now, stopped
 }
 
-func isEnd(a node.Action) bool { _, is := a.(node.End); return is }
+// spare is memory that each step uses again. A thousand claims would otherwise keep the garbage collector busy.
+type spare struct {
+	events     []node.Event
+	gates      []node.ArmGate
+	on         []node.AddAddresses
+	extensions []placer.Extension
+}
+
+// doAll carries out actions in order, and appends the results of those that are done at once. Gates, addresses, probes and
+// announcements are collected until an action comes that has to wait for them: hundreds of claims need few system calls that way.
+func (d *daemon) doAll(results []node.Event, actions []node.Action) []node.Event {
+	d.rememberAll(actions)
+	gates, on := d.spare.gates[:0], d.spare.on[:0]
+	var announcements []node.Announce
+	var probes []node.ProbeAddresses
+	place := func() { // each address is added after its gate
+		results = d.putOn(append(results, d.armAll(gates)...), on)
+		gates, on = gates[:0], on[:0]
+	}
+	finish := func() {
+		place()
+		for _, a := range announcements {
+			d.announce(a)
+		}
+		announcements = announcements[:0]
+	}
+	for _, action := range actions {
+		d.beat()
+		switch a := action.(type) {
+		case node.ArmGate:
+			gates = append(gates, a)
+		case node.AddAddresses:
+			on = append(on, a)
+		case node.Announce:
+			announcements = append(announcements, a)
+		case node.ProbeAddresses:
+			probes = append(probes, a)
+		case node.SendAdvert, node.Tell, node.Stopped:
+		case node.Question:
+			if a.Request.Kind != arbiter.RequestHolds { // that one says nothing about this node
+				finish()
+			}
+		case node.AskWitness: // a renewal does not wait for a thousand announcements
+			place()
+		default:
+			finish()
+		}
+		if result := d.do(action); result != nil {
+			results = append(results, result)
+		}
+	}
+	finish()
+	d.probe(probes)
+	d.spare.gates, d.spare.on = gates, on
+	if d.reloads.waiting && slices.ContainsFunc(actions, is[node.End]) {
+		results = append(results, d.reconfigureAgain()...)
+	}
+	d.awaitScripts()
+	return results
+}
+
+// is reports whether the action has the type A.
+func is[A node.Action](a node.Action) bool { _, is := a.(A); return is }
 
 // beat tells the guardian that the loop is running, unless it has just done so.
 func (d *daemon) beat() {
@@ -258,19 +303,7 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 	for _, t := range d.settings.Trackers {
 		waiting[node.Tracked{Tracker: t.Tracker}] = true
 	}
-	for _, c := range d.settings.Node.Claims {
-		for _, in := range c.Instances {
-			for _, t := range in.Tracks {
-				if t.Kind != node.Interface {
-					continue
-				}
-				if _, err := net.InterfaceByName(t.Name); err != nil {
-					continue // the interface may be created later
-				}
-				waiting[node.Link{Interface: t.Name}] = true
-			}
-		}
-	}
+	links := d.trackedLinks()
 	if len(d.restored.Former) > 0 || len(d.restored.Kept) > 0 {
 		limit = releaseWithin // nobody holds the claims of the previous run, and others wait for their release
 	}
@@ -285,7 +318,8 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 	}
 	d.startTrackers(d.settings.Trackers)
 	enough, rested := time.After(limit), time.After(max(d.opt.Pause, d.startDelay()))
-	for len(waiting) > 0 || rested != nil {
+	linksLate := time.After(linksWithin)
+	for len(waiting)+len(links) > 0 || rested != nil {
 		select {
 		case ev := <-d.events:
 			d.step(ev)
@@ -293,7 +327,7 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 			case node.Tracked:
 				delete(waiting, node.Tracked{Tracker: ev.Tracker})
 			case node.Link:
-				delete(waiting, node.Link{Interface: ev.Interface})
+				delete(links, ev.Interface)
 			default: // no first state
 			}
 		case reply := <-d.snapshots:
@@ -310,10 +344,38 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 				d.log.Info("no state yet: only the instances that need it wait longer", "waited", limit, "missing", fmt.Sprintf("%+v", ev))
 			}
 			clear(waiting)
+		case <-linksLate:
+			for name := range links {
+				d.log.Info("no state yet: the interface counts as down until there is one", "waited", linksWithin, "interface", name)
+			}
+			clear(links)
 		case <-rested:
 			rested = nil
 		}
 	}
+}
+
+// linksWithin is how long firstState waits for the state of interfaces, also if the previous run held something. The kernel
+// always answers, unless an interface was deleted just now. Without its answer, what was left in place would be let go.
+const linksWithin = time.Second
+
+// trackedLinks returns the tracked interfaces that exist. The others may be created later.
+func (d *daemon) trackedLinks() map[string]bool {
+	exists, tracked := map[string]bool{}, map[string]bool{}
+	all, _ := net.Interfaces() // after an error there is nothing to wait for
+	for _, i := range all {
+		exists[i.Name] = true
+	}
+	for _, c := range d.settings.Node.Claims {
+		for _, in := range c.Instances {
+			for _, t := range in.Tracks {
+				if t.Kind == node.Interface && exists[t.Name] {
+					tracked[t.Name] = true
+				}
+			}
+		}
+	}
+	return tracked
 }
 
 // startDelay returns how long the configuration delays the start of the instances. There is no delay if the

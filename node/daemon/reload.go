@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/latest"
+	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
@@ -56,6 +57,7 @@ func EnterNetwork(opt Options) error {
 	if former := configCopy(opt.RunDir); exists(former) {
 		by.FS = os.DirFS(former)
 	}
+	defer own.Hurry()()
 	return config.NetNamespace(opt.File, by).Enter()
 }
 

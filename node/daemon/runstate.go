@@ -10,8 +10,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
-	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/holding"
@@ -32,7 +32,8 @@ type runState struct {
 	data  runData
 	stale bool // the file lists more than data
 
-	written time.Time // when the file was last written
+	encoded map[string]encodedClaim // what was last written of each claim
+	size    int                     // of the last text, in bytes
 
 	// damage is the error that made the previous run's file unusable, and the name under which it is kept; nil:
 	// none. After damage, everything that the configuration names may be on this host, and every guarded service
@@ -42,7 +43,7 @@ type runState struct {
 
 type runData struct {
 	Boot   string              `json:"boot"` // boot ID of the host; after another boot the file is void
-	Claims map[string]runClaim `json:"claims"`
+	Claims map[string]runClaim `json:"claims,omitzero"`
 	Left   *leftBehind         `json:"left,omitempty"` // for the successor to adopt; nil: it has to clean up
 	// Extras are routes and rules that may be on this host, by claim; those of the host itself are under routing.Host.
 	Extras map[string]holding.Extras `json:"extras,omitempty"`
@@ -65,7 +66,7 @@ func openRunState(dir string) (*runState, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the run state: %w", err)
 	}
-	r := &runState{path: filepath.Join(dir, "claims.json"), data: runData{Boot: boot, Claims: map[string]runClaim{}}}
+	r := &runState{path: filepath.Join(dir, "claims.json"), data: runData{Boot: boot, Claims: map[string]runClaim{}}, encoded: map[string]encodedClaim{}}
 	old, err := readRunData(r.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -138,16 +139,9 @@ func (r *runState) forget(names ...string) {
 	}
 }
 
-// While the run state has more than fewListed claims, tidy writes the file once in tidyEvery at most. Otherwise a thousand
-// claims that leave one by one would cost a thousand long files.
-const (
-	fewListed = 16
-	tidyEvery = beatEvery
-)
-
-// tidy writes the file if it lists more than there is. With many claims it may leave that to a later call.
+// tidy writes the file if it lists more than there is.
 func (r *runState) tidy() error {
-	if !r.stale || len(r.data.Claims) > fewListed && time.Since(r.written) < tidyEvery {
+	if !r.stale {
 		return nil
 	}
 	return r.write()
@@ -203,13 +197,52 @@ func keepRoom(dir string) error {
 	return err
 }
 
+// encodedClaim is a claim of the run state, and its line in the file.
+type encodedClaim struct {
+	runClaim
+	line []byte
+}
+
+// equal reports whether both say the same.
+func (c runClaim) equal(o runClaim) bool {
+	return c.Token == o.Token && c.Gated == o.Gated && c.Settled == o.Settled && slices.Equal(c.Addresses, o.Addresses) && slices.Equal(c.Guards, o.Guards)
+}
+
+// encode returns the text of the file, with one line for each claim. It encodes only the claims that have changed: when a thousand
+// claims move, the file is written for each of them.
+func (r *runState) encode() ([]byte, error) {
+	rest := r.data
+	rest.Claims = nil
+	text, err := json.MarshalIndent(rest, "", "\t")
+	if err != nil {
+		return nil, err
+	}
+	text = append(slices.Grow(bytes.TrimSuffix(text, []byte("\n}")), r.size), ",\n\t\"claims\": {"...)
+	maps.DeleteFunc(r.encoded, func(name string, _ encodedClaim) bool { return !r.knows(name) })
+	for _, name := range sortedKeys(r.data.Claims) {
+		c := r.data.Claims[name]
+		e, known := r.encoded[name]
+		if !known || !e.equal(c) {
+			object, err := json.Marshal(map[string]runClaim{name: c})
+			if err != nil {
+				return nil, err
+			}
+			c.Addresses, c.Guards = slices.Clone(c.Addresses), slices.Clone(c.Guards)
+			e = encodedClaim{c, object[1 : len(object)-1]} // without the braces
+			r.encoded[name] = e
+		}
+		text = append(append(append(text, "\n\t\t"...), e.line...), ',')
+	}
+	r.size = len(text)
+	return append(bytes.TrimSuffix(text, []byte(",")), "\n\t}\n}\n"...), nil
+}
+
 // write replaces the file. After a crash there is either the old file or the new one.
 func (r *runState) write() error {
-	text, err := json.MarshalIndent(r.data, "", "\t")
+	text, err := r.encode()
 	if err != nil {
 		return fmt.Errorf("encode the run state: %w", err)
 	}
-	text = append(text, '\n')
 	err = durable.Replace(r.path, text, 0o600)
 	if err != nil && os.Remove(filepath.Join(filepath.Dir(r.path), roomFile)) == nil {
 		err = durable.Replace(r.path, text, 0o600) // now there is room
@@ -217,6 +250,6 @@ func (r *runState) write() error {
 	if err != nil {
 		return fmt.Errorf("write the run state: %w: without it a crash would leave addresses behind", err)
 	}
-	r.stale, r.written = false, time.Now()
+	r.stale = false
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
@@ -158,9 +159,28 @@ func (d *daemon) guardsChanged(set settings.Claim) bool {
 
 // armAdopted arms the gate for the adopted claims: opening the gate has shut it for all addresses.
 func (d *daemon) armAdopted() {
+	byDeadline := map[int64][]string{} // a lease ends at the same instant for all claims
 	for _, name := range sortedKeys(d.restored.Kept) {
-		if err := d.gate.Arm(d.restored.Kept[name].Until(), gated(d.settings.Claims[name].Addresses)); err != nil {
-			d.log.Warn("arming the gate for what is adopted", "claim", name, "err", err) // the node tries again
+		until := d.restored.Kept[name].Until().UnixNano()
+		byDeadline[until] = append(byDeadline[until], name)
+	}
+	arm := func(names ...string) error {
+		var addrs []netip.Addr
+		for _, name := range names {
+			addrs = append(addrs, gated(d.settings.Claims[name].Addresses)...)
+		}
+		return d.gate.Arm(d.restored.Kept[names[0]].Until(), addrs)
+	}
+	for _, until := range sortedKeys(byDeadline) {
+		for some := range slices.Chunk(byDeadline[until], armTogether) {
+			if len(some) > 1 && arm(some...) == nil {
+				continue
+			}
+			for _, name := range some {
+				if err := arm(name); err != nil {
+					d.log.Warn("arming the gate for what is adopted", "claim", name, "err", err) // the node tries again
+				}
+			}
 		}
 	}
 }

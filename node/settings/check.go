@@ -43,6 +43,10 @@ func (s *Settings) Check() []*Error {
 			found = append(found, &Error{at, err})
 		}
 	}
+	at := map[string]config.Pos{} // by instance
+	for _, in := range s.Config.Instances {
+		at[in.Name] = in.Pos
+	}
 	cfg := s.Node
 	cfg.Claims = slices.Clone(cfg.Claims)
 	for i := range cfg.Claims {
@@ -56,9 +60,9 @@ func (s *Settings) Check() []*Error {
 			}
 			in.VRRP.Source, in.Address = source, source
 			_, err := vrrp.New(in.VRRP)
-			add(s.instancePos(in.VRRP.Name), err)
+			add(at[in.VRRP.Name], err)
 			for _, a := range s.Instances[in.VRRP.Name].Addresses {
-				add(s.instancePos(in.VRRP.Name), a.Check())
+				add(at[in.VRRP.Name], a.Check())
 			}
 		}
 	}
@@ -91,11 +95,6 @@ var (
 	anywhere  = netip.AddrFrom4([4]byte{192, 0, 2, 1})                    //nolint:gochecknoglobals // a constant
 	anywhere6 = netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 15: 1}) //nolint:gochecknoglobals // a constant
 )
-
-func (s *Settings) instancePos(name string) config.Pos {
-	in, _ := named(s.Config.Instances, name, func(in config.Instance) string { return in.Name })
-	return in.Pos
-}
 
 func (s *Settings) clusterPos() config.Pos {
 	if c := s.Config.Cluster; c != nil {

@@ -123,7 +123,7 @@ const pause = 500 * time.Microsecond
 // many is how many instances are so many that the host sends their adverts together.
 const many = 64
 
-// align makes many instances send their adverts together, ten times in each interval.
+// align makes many instances send their adverts together, five times in each interval.
 func (s *Settings) align() {
 	if len(s.Instances) < many {
 		return
@@ -131,7 +131,7 @@ func (s *Settings) align() {
 	for _, c := range s.Node.Claims {
 		for i := range c.Instances {
 			v := &c.Instances[i].VRRP
-			v.Align = v.AdvertInterval / 10
+			v.Align = v.AdvertInterval / 5
 		}
 	}
 }

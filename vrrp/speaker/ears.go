@@ -56,11 +56,12 @@ func (e *Ears) Run(ctx context.Context) {
 		doubtful := e.doubtful
 		e.doubtful = map[*Speaker]bool{}
 		e.mu.Unlock()
+		voices := checked{} // each speaker of this round was doubted before its voice is checked
 		for s := range doubtful {
 			if ctx.Err() != nil {
 				return
 			}
-			s.tend()
+			s.tend(voices)
 		}
 	}
 }

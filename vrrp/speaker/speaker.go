@@ -87,11 +87,33 @@ func Ready(socket rawip.Config) State {
 // Open returns a Speaker, which can send at once if the host allows it. Ears.Run keeps its connection up.
 func Open(cfg Config) *Speaker {
 	s := &Speaker{Config: cfg, told: cfg.Known}
+	if s.conn = s.join(func(v *voice) bool { return cfg.Known == State{Source: v.Source()} }); s.conn != nil {
+		s.Look() // the host may have changed since the voice was last checked
+		return s
+	}
 	s.conn, _ = s.open() // Ears.Run tries again and reports the error
 	if s.conn == nil || cfg.Known != (State{Source: s.conn.Source()}) {
 		s.Look()
 	}
 	return s
+}
+
+// join returns a connection by the voice of other instances, if there is one that fits; else nil. Unlike open it does not read
+// the addresses of the host.
+func (s *Speaker) join(fits func(*voice) bool) *conn {
+	if s.Conflict() != "" {
+		return nil
+	}
+	v := s.Ears.join(s.Socket, fits)
+	if v == nil {
+		return nil
+	}
+	l, err := s.Ears.listen(v.Place(), s.Socket.VRID, s.hear)
+	if err != nil {
+		v.leave()
+		return nil
+	}
+	return &conn{v, l}
 }
 
 func (s *Speaker) open() (*conn, error) {
@@ -110,8 +132,20 @@ func (s *Speaker) open() (*conn, error) {
 	return &conn{s.Ears.share(sender, s.Socket), l}, nil
 }
 
+// reopen is open for Ears.Run. It prefers a voice that was found to work in this round.
+func (s *Speaker) reopen(voices checked) (*conn, error) {
+	if c := s.join(voices.work); c != nil {
+		return c, nil
+	}
+	c, err := s.open()
+	if err == nil {
+		voices[c.voice] = nil
+	}
+	return c, err
+}
+
 // tend checks the connection, or opens one if there is none. Only Ears.Run calls it.
-func (s *Speaker) tend() {
+func (s *Speaker) tend(voices checked) {
 	s.mu.Lock()
 	conn, closed := s.conn, s.closed
 	if s.again != nil {
@@ -122,7 +156,7 @@ func (s *Speaker) tend() {
 		return
 	}
 	if conn != nil {
-		why := s.fallen(conn)
+		why := s.fallen(voices, conn)
 		if why == "" {
 			s.tell(State{Source: conn.Source()})
 			return
@@ -130,7 +164,7 @@ func (s *Speaker) tend() {
 		s.lost = why
 		s.retire()
 	}
-	conn, err := s.open() // without the lock, because Send would wait for it
+	conn, err := s.reopen(voices) // without the lock, because Send would wait for it
 	if err == nil {
 		s.failing = time.Time{}
 		s.use(conn)
@@ -219,9 +253,9 @@ func (s *Speaker) hear(dg rawip.Datagram) {
 }
 
 // fallen returns why the connection does not work any more; empty: it works.
-func (s *Speaker) fallen(conn *conn) string {
+func (s *Speaker) fallen(voices checked, conn *conn) string {
 	why := ""
-	if err := conn.Stands(); err != nil {
+	if err := voices.stands(conn.voice); err != nil {
 		why = err.Error()
 	}
 	return cmp.Or(s.Conflict(), why)

@@ -22,19 +22,54 @@ type voice struct {
 // share returns the voice of other instances with the same settings if there is one, and closes the sender. Else it makes the
 // sender a voice. Call leave when it is not needed any more.
 func (e *Ears) share(sender *rawip.Sender, config rawip.Config) *voice {
-	config.VRID, config.Virtual = 0, nil
-	settings := fmt.Sprint(config, sender.Place(), sender.Source())
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	i := slices.IndexFunc(e.voices, func(v *voice) bool { return v.settings == settings && v.users < choir })
-	if i < 0 {
-		v := &voice{sender, e, settings, 1}
-		e.voices = append(e.voices, v)
+	if v := e.join(config, func(v *voice) bool { return v.Place() == sender.Place() && v.Source() == sender.Source() }); v != nil {
+		_ = sender.Close() // nothing was sent by it
 		return v
 	}
-	_ = sender.Close() // nothing was sent by it
+	v := &voice{sender, e, settingsOf(config), 1}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.voices = append(e.voices, v)
+	return v
+}
+
+// join returns a voice with the same settings that has room and fits; nil: there is none. Call leave when it is not needed any more.
+func (e *Ears) join(config rawip.Config, fits func(*voice) bool) *voice {
+	settings := settingsOf(config)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	i := slices.IndexFunc(e.voices, func(v *voice) bool { return v.settings == settings && v.users < choir && fits(v) })
+	if i < 0 {
+		return nil
+	}
 	e.voices[i].users++
 	return e.voices[i]
+}
+
+// settingsOf returns what the instances of a voice have in common.
+func settingsOf(config rawip.Config) string {
+	config.VRID, config.Virtual = 0, nil
+	return fmt.Sprint(config)
+}
+
+// checked has the result of Stands for each voice that was checked in one round of Ears.Run. A check reads all addresses of the
+// host, of which there may be a thousand.
+type checked map[*voice]error
+
+// work reports whether the voice was checked, and can send.
+func (c checked) work(v *voice) bool {
+	err, known := c[v]
+	return known && err == nil
+}
+
+// stands returns why the voice cannot send any more; nil: it can.
+func (c checked) stands(v *voice) error {
+	err, known := c[v]
+	if !known {
+		err = v.Stands()
+		c[v] = err
+	}
+	return err
 }
 
 // orphan allows to send a goodbye from an address that this host has lost. Nobody else begins to use the voice then.

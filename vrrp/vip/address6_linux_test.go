@@ -25,7 +25,7 @@ func answers(t *testing.T, a Address) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
-	if owners, err := openKernel(t).Probe(ctx, "veth0", a.Prefix.Addr()); err != nil || len(owners) != 1 {
+	if owners, err := openKernel(t).Probe(ctx, "veth0", a.Prefix.Addr()); err != nil || len(owners[a.Prefix.Addr()]) != 1 {
 		t.Errorf("%v answer for %v, %v", owners, a, err)
 	}
 }
@@ -149,7 +149,7 @@ func TestIPv6Probe(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		got, err := k.Probe(ctx, "veth0", netip.MustParseAddr(addr))
 		cancel()
-		if err != nil || !slices.Equal(got, want) {
+		if err != nil || !slices.Equal(got[netip.MustParseAddr(addr)], want) {
 			t.Errorf("%s: %v, %v; want %v", addr, got, err, want)
 		}
 	}

@@ -112,54 +112,67 @@ func questionAbout(mac MAC, addr netip.Addr) message {
 	return overIPv6(whoHas(addr))
 }
 
-// Probe asks the link who has addr. When ctx ends, it returns the stations that have answered, sorted; the end
-// of ctx is not an error. It sends the probe of RFC 5227 section 2.1.1, or that of RFC 4862 section 5.4.2 for
-// IPv6, at once and then every 200 ms. Every packet in which a station other than this host claims to have addr
-// counts as an answer. The error wraps ErrInterface if the interface is missing or down. On an interface
-// without ARP it returns no stations, at once.
-func (k *Kernel) Probe(ctx context.Context, iface string, addr netip.Addr) ([]MAC, error) {
-	link, err := k.link(iface)
+// ProbeAtOnce is for how many addresses one Probe may ask. The socket has room for several answers about each.
+const ProbeAtOnce = 64
+
+// Probe asks the link who has addrs, which must all be of one family. When ctx ends, it returns by address the stations that
+// have answered, sorted; the end of ctx is not an error. It sends the probe of RFC 5227 section 2.1.1, or that of RFC 4862
+// section 5.4.2 for IPv6, at once and then every 200 ms. Every packet in which a station other than this host claims to have
+// an address counts as an answer. The error wraps ErrInterface if the interface is missing or down. On an interface without ARP
+// it returns no stations, at once.
+func (k *Kernel) Probe(ctx context.Context, iface string, addrs ...netip.Addr) (map[netip.Addr][]MAC, error) {
+	owners, err := k.probe(ctx, iface, addrs)
 	if err != nil {
-		return nil, fmt.Errorf("probe %s: %w", addr, err)
+		return nil, fmt.Errorf("probe on %s: %w", iface, err)
 	}
-	mac, speaksARP := macOf(link)
-	if !speaksARP {
-		return nil, nil
+	for _, macs := range owners {
+		slices.SortFunc(macs, func(a, b MAC) int { return slices.Compare(a[:], b[:]) })
 	}
-	conn, err := listenConflicts(link, []netip.Addr{addr})
-	if err != nil {
-		return nil, fmt.Errorf("probe %s on %s: %w", addr, iface, err)
-	}
-	defer func() { _ = conn.Close() }() // nothing was written that could be lost
-	question := questionAbout(mac, addr)
-	var owners []MAC
-	for ctx.Err() == nil {
-		if err := k.send(link, question); err != nil {
-			return nil, fmt.Errorf("probe %s on %s: %w", addr, iface, err)
-		}
-		heard, err := listenFor(ctx, conn, addr)
-		if err != nil {
-			return nil, fmt.Errorf("probe %s on %s: %w", addr, iface, err)
-		}
-		for _, owner := range heard {
-			if slices.Contains(owners, owner) {
-				continue
-			}
-			ours, err := k.isOurs(owner)
-			if err != nil {
-				return nil, fmt.Errorf("probe %s on %s: %w", addr, iface, err)
-			}
-			if !ours {
-				owners = append(owners, owner)
-			}
-		}
-	}
-	slices.SortFunc(owners, func(a, b MAC) int { return slices.Compare(a[:], b[:]) })
 	return owners, nil
 }
 
-// listenFor returns the stations that claim to have addr, heard during one probeInterval or until ctx ends.
-func listenFor(ctx context.Context, conn *packet.Conn, addr netip.Addr) ([]MAC, error) {
+// probe is Probe without the order of the stations.
+func (k *Kernel) probe(ctx context.Context, iface string, addrs []netip.Addr) (map[netip.Addr][]MAC, error) {
+	owners, ours := map[netip.Addr][]MAC{}, map[MAC]bool{}
+	link, err := k.link(iface)
+	if err != nil {
+		return nil, err
+	}
+	mac, speaksARP := macOf(link)
+	if !speaksARP || len(addrs) == 0 {
+		return owners, nil
+	}
+	conn, err := listenConflicts(link, addrs)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }() // nothing was written that could be lost
+	for ctx.Err() == nil {
+		for _, addr := range addrs {
+			if err := k.send(link, questionAbout(mac, addr)); err != nil {
+				return nil, err
+			}
+		}
+		heard, err := listenFor(ctx, conn, addrs)
+		if err != nil {
+			return nil, err
+		}
+		for _, said := range heard {
+			if _, known := ours[said.station]; !known {
+				if ours[said.station], err = k.isOurs(said.station); err != nil {
+					return nil, err
+				}
+			}
+			if !ours[said.station] && !slices.Contains(owners[said.addr], said.station) {
+				owners[said.addr] = append(owners[said.addr], said.station)
+			}
+		}
+	}
+	return owners, nil
+}
+
+// listenFor returns which stations claim to have one of addrs, heard during one probeInterval or until ctx ends.
+func listenFor(ctx context.Context, conn *packet.Conn, addrs []netip.Addr) ([]sighting, error) {
 	if err := conn.SetReadDeadline(time.Now().Add(probeInterval)); err != nil {
 		return nil, err
 	}
@@ -167,7 +180,7 @@ func listenFor(ctx context.Context, conn *packet.Conn, addr netip.Addr) ([]MAC, 
 		_ = conn.SetReadDeadline(time.Unix(1, 0)) // ends the read; fails only on a closed socket
 	})
 	defer stop()
-	var heard []MAC
+	var heard []sighting
 	buffer := make([]byte, longest)
 	for {
 		n, from, err := conn.ReadFrom(buffer)
@@ -177,9 +190,9 @@ func listenFor(ctx context.Context, conn *packet.Conn, addr netip.Addr) ([]MAC, 
 		if err != nil {
 			return nil, explain(err)
 		}
-		said, ok := heardOf(addr, buffer[:n], from)
-		if ok && said.addr == addr { // other packets, malformed or not, are not answers
-			heard = append(heard, said.station)
+		said, ok := heardOf(addrs[0], buffer[:n], from)
+		if ok && slices.Contains(addrs, said.addr) { // other packets, malformed or not, are not answers
+			heard = append(heard, said)
 		}
 	}
 }

@@ -173,7 +173,7 @@ func TestInterfaceWithoutARP(t *testing.T) {
 	if err := k.Announce("lo", vip100); err != nil {
 		t.Errorf("Announce: %v", err)
 	}
-	if owners, err := k.Probe(t.Context(), "lo", vip100); err != nil || owners != nil {
+	if owners, err := k.Probe(t.Context(), "lo", vip100); err != nil || len(owners) > 0 {
 		t.Errorf("Probe: %v, %v", owners, err)
 	}
 }
@@ -198,9 +198,10 @@ func TestProbe(t *testing.T) {
 	}
 	for _, test := range tests {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		got, err := k.Probe(ctx, "veth0", netip.MustParseAddr(test.addr))
+		addr := netip.MustParseAddr(test.addr)
+		got, err := k.Probe(ctx, "veth0", addr)
 		cancel()
-		if err != nil || !slices.Equal(got, test.want) {
+		if err != nil || !slices.Equal(got[addr], test.want) {
 			t.Errorf("%s: %v, %v; want %v", test.addr, got, err, test.want)
 		}
 	}
@@ -239,7 +240,7 @@ func TestProbeNamesAllOwners(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	got, err := k.Probe(ctx, "veth0", vip100)
-	if want := []MAC{first, second}; err != nil || !slices.Equal(got, want) {
+	if want := []MAC{first, second}; err != nil || !slices.Equal(got[vip100], want) {
 		t.Errorf("owners %v, %v; want %v", got, err, want)
 	}
 }

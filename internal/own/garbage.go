@@ -1,0 +1,48 @@
+package own
+
+import (
+	"os"
+	"runtime/debug"
+	"sync"
+)
+
+// By how many percent the heap may grow between two collections of garbage.
+const (
+	usualGrowth   = 100 // the default of Go
+	thriftyGrowth = 40
+	hurriedGrowth = 200
+)
+
+// garbage says how often this process collects garbage.
+var garbage struct { //nolint:gochecknoglobals // a process has one collector
+	sync.Mutex
+	thrifty bool
+	hurried int // how many are in a hurry
+}
+
+// Thrift makes this process collect garbage more often from now on, so that it needs less memory. It is for a process that
+// makes little garbage. If GOGC is set in the environment, Thrift and Hurry do nothing.
+func Thrift() { collect(func() { garbage.thrifty = true }) }
+
+// Hurry makes this process collect garbage less often until done is called. It is for reading a configuration: nearly all that
+// is allocated meanwhile is still in use, so collections would find little.
+func Hurry() (done func()) {
+	collect(func() { garbage.hurried++ })
+	return func() { collect(func() { garbage.hurried-- }) }
+}
+
+// collect makes a change to garbage, and applies it.
+func collect(change func()) {
+	garbage.Lock()
+	defer garbage.Unlock()
+	change()
+	switch {
+	case os.Getenv("GOGC") != "":
+	case garbage.hurried > 0:
+		debug.SetGCPercent(hurriedGrowth)
+	case garbage.thrifty:
+		debug.SetGCPercent(thriftyGrowth)
+	default:
+		debug.SetGCPercent(usualGrowth)
+	}
+}
