@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -552,6 +553,29 @@ func TestWhatWouldSilenceACluster(t *testing.T) {
 		cfg, report := Load("x.conf", opt)
 		if !strings.Contains(cfg.Refusal, c.want) || report.HasErrors() != (c.want != "") {
 			t.Errorf("%.200q: refused for %q, want %q: %v", c.text, cfg.Refusal, c.want, report.Errors())
+		}
+	}
+}
+
+// Mode quorum does not carry as many claims as mode lease, and the check says so.
+func TestManyClaimsInQuorum(t *testing.T) {
+	const cluster = "cluster c {\nnode a 10.0.0.11\nnode b 10.0.0.12\nnode c 10.0.0.13\ninsecure on\n}\n"
+	const witness = "witness {\nendpoints http://10.0.0.14:2379\n}\n"
+	for _, c := range []struct {
+		blocks string
+		claims int
+		warns  bool
+	}{{cluster, 255, false}, {cluster, 256, true}, {cluster + witness, 256, false}, {"", 256, false}} {
+		var text strings.Builder
+		for i := range c.claims {
+			fmt.Fprintf(&text, "vrrp_instance V%d {\ninterface eth%d\nvirtual_router_id %d\nno_virtual_ipaddress\n}\n", i, i/255, 1+i%255)
+		}
+		opt := testOptions()
+		opt.FS = oneFile(c.blocks + text.String())
+		_, report := Load("x.conf", opt)
+		warns := slices.ContainsFunc(report.Findings, func(f Finding) bool { return strings.Contains(f.Text, "more than 255 claims") })
+		if warns != c.warns || report.HasErrors() {
+			t.Errorf("%d claims after %q: warns is %t; errors: %v", c.claims, c.blocks, warns, report.Errors())
 		}
 	}
 }

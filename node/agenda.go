@@ -17,15 +17,16 @@ type agenda struct {
 	order []*claim             // all claims by name; nil: has to be rebuilt
 	named map[string]*instance // all instances by name; nil: has to be rebuilt
 
-	waiting queue     // claims that are due at some time
-	wide    time.Time // when something is due that concerns no single claim
-	around  surroundings
-	turn    []*claim  // claims that the present Step settles
-	spared  []*claim  // claims that were due and rest: they are only due again
-	all     bool      // the present Step settles all claims instead
-	round   bool      // the present Step settles all claims for which ordinary news may matter
-	swept   time.Time // when all claims were last settled
-	owes    bool      // all claims are to be settled when the pause after that is over
+	waiting  queue     // claims that are due at some time
+	wide     time.Time // when something is due that concerns no single claim
+	around   surroundings
+	turn     []*claim  // claims that the present Step settles
+	spared   []*claim  // claims that were due and rest: they are only due again
+	all      bool      // the present Step settles all claims instead
+	round    bool      // the present Step settles all claims for which ordinary news may matter
+	swept    time.Time // when all claims were last settled
+	lastTurn time.Time // the end of the line of claims that wait to ask for a handover
+	owes     bool      // all claims are to be settled when the pause after that is over
 }
 
 // turn is a claim's place in the agenda.

@@ -80,14 +80,13 @@ const (
 )
 
 // inTurn reports whether the claim may ask for a handover now. If not, it keeps its place in the line and is due at its turn.
-func (c *claim) inTurn(now time.Time) bool {
+func (r *request) inTurn(now time.Time, c *claim) bool {
 	if len(c.n.claims) <= handoversAtOnce {
 		return true
 	}
-	r := &c.request
 	if r.turn.IsZero() || now.Sub(r.turn) > retryEvery { // a turn that was missed is over
-		r.turn = later(c.n.lastTurn, now.Add(-handoversAtOnce*handoverEvery)).Add(handoverEvery)
-		c.n.lastTurn = r.turn
+		r.turn = later(c.n.agenda.lastTurn, now.Add(-handoversAtOnce*handoverEvery)).Add(handoverEvery)
+		c.n.agenda.lastTurn = r.turn
 	}
 	if c.early(now, r.turn) {
 		return false
@@ -104,7 +103,7 @@ func (c *claim) askHandover(now time.Time) {
 		r.given = false
 		c.failed.why = "the last holder let go, but this node got no permission"
 		c.failed.respect.extend(now)
-	case now.Sub(r.at) < retryEvery, !c.inTurn(now):
+	case now.Sub(r.at) < retryEvery, !r.inTurn(now, c):
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)
 	default:

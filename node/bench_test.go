@@ -179,3 +179,31 @@ func TestSlowHostHoldsNothingUp(t *testing.T) {
 		}
 	}
 }
+
+// A node that returns with a higher priority asks for a few of many claims at a time: all at once would keep the holder from
+// renewing. This holder never lets go, and yet each claim has its turn.
+func TestManyHandoversTakeTurns(t *testing.T) {
+	const claims, window = 300, 100 * time.Millisecond
+	w := newSteady(t, claims, false)
+	p := w.peers["n2"]
+	for i := range p.report.Claims {
+		p.report.Claims[i].Priority = 50
+	}
+	w.advertise(p, 50)
+	asked, most := map[string]bool{}, 0
+	for end := w.now.Add(10 * time.Second); w.now.Before(end); {
+		from := w.now
+		w.run(from.Add(window))
+		count := 0
+		for _, c := range w.node.inOrder() {
+			if c.request.at.After(from) && !c.request.proven.IsZero() {
+				asked[c.cfg.Name] = true
+				count++
+			}
+		}
+		most = max(most, count)
+	}
+	if len(asked) != claims || most > 30 || w.problem != "" {
+		t.Errorf("%d of %d claims were asked for, and up to %d in %v; want all, and at most 30. %s", len(asked), claims, most, window, w.problem)
+	}
+}

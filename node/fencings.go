@@ -17,7 +17,7 @@ type (
 	// WriteFencing writes the present state of a fencing into the ledger. FencingWritten follows.
 	WriteFencing struct{ Record fencing.Record }
 
-	// FencingWritten is the result of WriteFencing, also of a retry.
+	// FencingWritten is the result of one WriteFencing or of several, also of a retry.
 	FencingWritten struct{ Err error }
 	// FenceNow lets go of a claim by force, and keeps this node out of it. Respond follows.
 	FenceNow struct {

@@ -28,8 +28,6 @@ type Node struct {
 	peers   peers
 	tracked trackers
 
-	lastTurn time.Time // the end of the line of claims that wait to ask for a handover
-
 	reference reference
 	reports   reports
 	fencings  fencings

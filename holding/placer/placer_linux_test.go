@@ -511,3 +511,52 @@ func TestAddressOfThePast(t *testing.T) {
 	h.mark()
 	h.until("10.9.0.1/24*", "10.9.0.100/24", "10.9.0.101/24*")
 }
+
+// counting is a kernel that counts how often an interface is listed.
+type counting struct {
+	Kernel
+	lists int
+}
+
+func (c *counting) Entries(iface string) ([]holding.Entry, error) {
+	c.lists++
+	return c.Kernel.Entries(iface)
+}
+
+// TestTogether: a new address of the host concerns all claims on its link. They list the link once while nothing is to be mended,
+// and again after each change.
+func TestTogether(t *testing.T) {
+	h := newHost(t, false)
+	var claims []Claim
+	for _, text := range []string{"10.9.0.100/24", "10.9.0.101/24", "10.9.0.102/24"} {
+		want := []holding.Address{{Prefix: netip.MustParsePrefix(text), Interface: "veth0"}}
+		claims = append(claims, Claim{Name: text, Instances: []Instance{{Name: text, Addresses: want}}})
+	}
+	must(t, h.placer.Configure(claims, nil, true))
+	kernel := &counting{Kernel: h.placer.Kernel}
+	h.placer.Kernel = kernel
+	holdAll := func() {
+		for _, c := range claims {
+			must(t, h.placer.Hold(c.Name, c.Instances[0].Addresses, time.Minute.Abs))
+		}
+	}
+	addOwn := func(own string) {
+		h.run("ip address add " + own + " dev veth0")
+		_, err := h.placer.Changed(vip.AddressEvent{Interface: "veth0", Prefix: netip.MustParsePrefix(own), Added: true})
+		must(t, err)
+		kernel.lists = 0
+		h.placer.Together(holdAll)
+	}
+	holdAll()
+	if addOwn("10.9.0.7/24"); kernel.lists != 1 || len(h.mended) > 0 {
+		t.Errorf("the link was listed %d times, want 1; mended: %q", kernel.lists, h.mended)
+	}
+	h.run("ip address delete 10.9.0.7/24 dev veth0")
+	h.run("ip address delete 10.9.0.1/24 dev veth0")
+	if addOwn("10.9.0.8/24"); kernel.lists < len(claims) {
+		t.Errorf("%d claims were mended by %d lists", len(claims), kernel.lists)
+	}
+	if out := cable.Run(t, "ip", "route", "get", "10.9.0.2"); !strings.Contains(out, "src 10.9.0.8 ") {
+		t.Errorf("the host speaks from a VIP: %s", out)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -44,27 +45,7 @@ func BenchmarkInstances(b *testing.B) {
 func measureInstances(b *testing.B, instances int, system string, backup bool) {
 	b.Helper()
 	const window = 20 * time.Second
-	net := newBench(b, "10.95.0")
-	n1, n2 := net.machine("n1", 11), net.machine("n2", 12)
-	for link := range (instances + perLink - 1) / perLink {
-		name := fmt.Sprintf("v%d", link)
-		net.run("ip", "-n", net.ns(n1.name), "link", "add", name, "type", "veth", "peer", "name", name, "netns", net.ns(n2.name))
-		for i, m := range []*machine{n1, n2} {
-			net.run("ip", "-n", net.ns(m.name), "addr", "add", fmt.Sprintf("10.%d.0.%d/16", 100+link, 11+i), "dev", name)
-			net.run("ip", "-n", net.ns(m.name), "link", "set", name, "up")
-		}
-	}
-	start, extra := (*machine).solovip, ""
-	switch system {
-	case "keepalived":
-		start = (*machine).keepalived
-	case "lease":
-		w := net.machine("w1", 13)
-		need(b, "etcd")
-		url := "http://" + w.addr + ":2379"
-		w.start("etcd", "--max-txn-ops", "10000", "--data-dir", filepath.Join(w.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
-		extra = fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n insecure on\n}\nwitness {\n endpoints %s\n}\n", n1.addr, n2.addr, url)
-	}
+	n1, n2, start, extra := manyPair(b, instances, system)
 	if backup {
 		conf := n2.write("a.conf", extra+manyInstances(instances, 200), 0o644)
 		if system == "lease" {
@@ -93,6 +74,68 @@ func measureInstances(b *testing.B, instances int, system string, backup bool) {
 	b.ReportMetric(time.Since(begin).Seconds(), "stop-s")
 	if left := n1.virtual(); left > 0 {
 		b.Errorf("the stopped node still has %d addresses\n%s", left, n1.tail())
+	}
+}
+
+// manyPair returns two machines with the links for so many instances, how the system is started on them, and the blocks that it needs
+// beside the instances.
+func manyPair(b *testing.B, instances int, system string) (n1, n2 *machine, start func(*machine, string), extra string) {
+	b.Helper()
+	net := newBench(b, "10.95.0")
+	n1, n2 = net.machine("n1", 11), net.machine("n2", 12)
+	for link := range (instances + perLink - 1) / perLink {
+		name := fmt.Sprintf("v%d", link)
+		net.run("ip", "-n", net.ns(n1.name), "link", "add", name, "type", "veth", "peer", "name", name, "netns", net.ns(n2.name))
+		for i, m := range []*machine{n1, n2} {
+			net.run("ip", "-n", net.ns(m.name), "addr", "add", fmt.Sprintf("10.%d.0.%d/16", 100+link, 11+i), "dev", name)
+			net.run("ip", "-n", net.ns(m.name), "link", "set", name, "up")
+		}
+	}
+	start = (*machine).solovip
+	switch system {
+	case "keepalived":
+		start = (*machine).keepalived
+	case "lease":
+		w := net.machine("w1", 13)
+		need(b, "etcd")
+		url := "http://" + w.addr + ":2379"
+		w.start("etcd", "--max-txn-ops", "10000", "--data-dir", filepath.Join(w.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
+		extra = fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n insecure on\n}\nwitness {\n endpoints %s\n}\n", n1.addr, n2.addr, url)
+	}
+	return n1, n2, start, extra
+}
+
+// BenchmarkMoves moves 1020 instances at once, in comparison with keepalived: the preferred node starts beside a holder, and then stops
+// in order. It reports how long it takes until all have moved, and how many claims were fenced, which should be none.
+//
+//	go test ./lab/stories -run - -bench Moves -benchtime 1x
+func BenchmarkMoves(b *testing.B) {
+	const instances = 4 * perLink
+	for _, system := range []string{"keepalived", "vrrp", "lease"} {
+		b.Run(system, func(b *testing.B) {
+			n1, n2, start, extra := manyPair(b, instances, system)
+			start(n2, n2.write("a.conf", extra+manyInstances(instances, 100), 0o644))
+			n2.holdsAll(instances)
+			begin := time.Now()
+			start(n1, n1.write("a.conf", extra+manyInstances(instances, 200), 0o644))
+			n1.holdsAll(instances)
+			b.ReportMetric(time.Since(begin).Seconds(), "return-s")
+			<-time.After(5 * time.Second) // until the work after the move is done
+			begin = time.Now()
+			n1.signal(syscall.SIGTERM)
+			n2.holdsAll(instances)
+			b.ReportMetric(time.Since(begin).Seconds(), "stop-s")
+			fenced := 0
+			for _, m := range []*machine{n1, n2} {
+				log, err := os.ReadFile(filepath.Join(m.dir, "log"))
+				if err != nil {
+					b.Fatal(err)
+				}
+				fenced += bytes.Count(log, []byte("fenced: this node stays out"))
+			}
+			b.ReportMetric(float64(fenced), "fenced")
+			b.ReportMetric(0, "ns/op")
+		})
 	}
 }
 

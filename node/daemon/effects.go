@@ -200,6 +200,9 @@ const announceTogether = 64
 // the loop.
 func (d *daemon) announce(a node.Announce) {
 	set := d.instance(a.Instance)
+	if held, is := d.added[set.Claim]; !is || late(held, boottime.Now()) {
+		return // this process was slow, and another node may have announced them already. The gate does not stop announcements
+	}
 	without := d.without(a.Instance)
 	addrs := set.Addresses
 	if a.Elsewhere {

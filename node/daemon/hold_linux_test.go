@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -94,5 +95,26 @@ func TestRestoredByTheLatestPermission(t *testing.T) {
 	await.That(t, "the first permission has ended", func() bool { return boottime.Now().After(first) })
 	if err := d.addAddresses(d.added["VI_1"]); err != nil { // what changed does
 		t.Error(err)
+	}
+}
+
+// TestNoAnnouncementAfterThePermission: a process that was slow must not draw the clients away from the next holder.
+func TestNoAnnouncementAfterThePermission(t *testing.T) {
+	cable.Pair(t)
+	kernel, err := vip.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kernel.Close()
+	for left, want := range map[time.Duration]bool{time.Minute: true, -time.Millisecond: false} {
+		log := &await.Log{}
+		d := &daemon{
+			kernel: kernel, often: log.Logger(), opt: Options{Beat: func() {}}, settings: settingsOf(t, "", "VI_1"),
+			added: map[string]node.AddAddresses{"VI_1": {Claim: "VI_1", Until: boottime.Now().Add(left)}},
+		}
+		d.announce(node.Announce{Instance: "VI_1", Count: 1})
+		if tried := strings.Contains(log.String(), "interface eth0 does not exist"); tried != want {
+			t.Errorf("with %v of the permission left: tried is %t, want %t", left, tried, want)
+		}
 	}
 }

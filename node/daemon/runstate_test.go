@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
@@ -145,4 +146,39 @@ func TestRunStateDamaged(t *testing.T) {
 			t.Errorf("the next run finds %v, %v", next.data, next.damage)
 		}
 	})
+}
+
+// Only claims that have changed are encoded again, so each of their fields has to count as a change.
+func TestRunStateHasEachChange(t *testing.T) {
+	const name = `V"1`
+	dir := t.TempDir()
+	r := opened(t, dir)
+	changes := []func(*runClaim){
+		func(c *runClaim) { c.Token++ },
+		func(c *runClaim) { c.Gated = true },
+		func(c *runClaim) { c.Addresses[0].Label = "eth0:1" },
+		func(c *runClaim) { c.Guards[0] = "db" },
+		func(c *runClaim) { c.Settled = true },
+	}
+	if fields := reflect.TypeFor[runClaim]().NumField(); fields != len(changes) {
+		t.Fatalf("a claim has %d fields, and %d are changed here", fields, len(changes))
+	}
+	c := runClaim{Guards: []string{"web"}, Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("10.0.0.100/24"), Interface: "eth0"}}}
+	for i, change := range append([]func(*runClaim){func(*runClaim) {}}, changes...) {
+		change(&c)
+		want := map[string]runClaim{name: c, "VI_2": {Token: 3}}
+		if err := r.remember(want); err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(want, opened(t, dir).data.Claims, cmpopts.EquateComparable(netip.Prefix{}, netip.Addr{})); diff != "" {
+			t.Errorf("after change %d the next run finds (-want +got):\n%s", i, diff)
+		}
+	}
+	r.forget(name, "VI_2")
+	if err := r.tidy(); err != nil {
+		t.Fatal(err)
+	}
+	if next := opened(t, dir); next.damage != nil || len(next.data.Claims) > 0 {
+		t.Errorf("after all were released the next run finds %v, %v", next.data.Claims, next.damage)
+	}
 }

@@ -2,14 +2,17 @@ package daemon
 
 import (
 	"log/slog"
+	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
 
@@ -41,4 +44,29 @@ func TestStartDelay(t *testing.T) {
 			t.Errorf("%v, %v after the boot: %v, want %v", tt.global.StartupDelay, tt.global.DelayAfterBoot, got, tt.want)
 		}
 	}
+}
+
+// TestLateStateOfALink: a program that takes over waits for the state of its interfaces, also on a busy host. Without it they would
+// count as down, and what was left in place would be let go.
+func TestLateStateOfALink(t *testing.T) {
+	s := settingsOf(t, "", "VI_1")
+	in := &s.Node.Claims[0].Instances[0]
+	in.VRRP.Source = netip.MustParseAddr("10.0.0.1")
+	in.Tracks = []node.Track{{Tracker: node.Tracker{Kind: node.Interface, Name: "lo"}}}
+	synctest.Test(t, func(t *testing.T) {
+		d := &daemon{
+			log: slog.New(slog.DiscardHandler), opt: Options{Beat: func() {}}, settings: s, run: &runState{}, events: make(chan node.Event, 1),
+			restored: node.Restored{Kept: map[string]node.Kept{"VI_1": {}}},
+		}
+		var err error
+		if d.node, err = node.New(s.Node, d.restored); err != nil {
+			t.Fatal(err)
+		}
+		const late = 3 * releaseWithin
+		time.AfterFunc(late, func() { d.events <- node.Link{Interface: "lo", Up: true} })
+		began := time.Now()
+		if d.firstState(t.Context(), nil); time.Since(began) != late {
+			t.Errorf("the node starts after %v, and the state came after %v", time.Since(began), late)
+		}
+	})
 }

@@ -38,6 +38,7 @@ type Settings struct {
 
 // Instance has the daemon's settings for one VRRP instance.
 type Instance struct {
+	Claim      string // to which it belongs
 	Socket     rawip.Config
 	Links      []holding.Link // interfaces that have its virtual MAC address
 	Near       speaker.Near   // from whom adverts are accepted
@@ -208,6 +209,7 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 	set := Claim{Notify: notify}
 	for _, in := range members {
 		is := instance(in, s.Config.Global)
+		is.Claim = name
 		s.Instances[in.Name] = is
 		set.Addresses = append(set.Addresses, is.Addresses...)
 		if in.NoAccept {

@@ -104,3 +104,39 @@ func TestVoicesAreShared(t *testing.T) {
 		t.Errorf("%d sockets are left open", len(e.voices))
 	}
 }
+
+// TestJoinsADeadVoice: an instance begins just after its interface was made anew, and shares the dead socket of another one. It gets
+// a working one, although no further change is reported.
+func TestJoinsADeadVoice(t *testing.T) {
+	near, _ := cable.Pair(t)
+	near.Enter(t)
+	makeLink := func() {
+		cable.Run(t, "ip", "link", "add", "m0", "link", "veth0", "type", "macvlan")
+		cable.Run(t, "ip", "address", "add", "10.9.1.1/24", "dev", "m0")
+		cable.Run(t, "ip", "link", "set", "m0", "up")
+	}
+	e := NewEars()
+	open := func(vrid uint8) *Speaker {
+		socket := rawip.Config{Interface: "m0", VRID: vrid}
+		s := Open(Config{
+			Socket: socket, Ears: e, Known: Ready(socket), Log: slog.New(slog.DiscardHandler),
+			Conflict: func() string { return "" }, Tell: func(State) {}, Mended: func(string) {}, Heard: func(vrrp.Packet, netip.Addr) {},
+		})
+		t.Cleanup(s.Close)
+		return s
+	}
+	makeLink()
+	open(50)
+	cable.Run(t, "ip", "link", "delete", "m0")
+	makeLink()
+	second := open(51)
+	ended := make(chan struct{})
+	t.Cleanup(func() { <-ended })
+	go func() {
+		defer close(ended)
+		near.Enter(t)
+		e.Run(t.Context())
+	}()
+	p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second, Addresses: []netip.Addr{vip}}
+	await.That(t, "the second instance can send", func() bool { return second.Send(p) == nil })
+}

@@ -196,12 +196,15 @@ func TestProbe(t *testing.T) {
 		{"10.9.0.100", nil},
 		{"10.9.0.3", nil},
 	}
+	var addrs []netip.Addr
 	for _, test := range tests {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		addr := netip.MustParseAddr(test.addr)
-		got, err := k.Probe(ctx, "veth0", addr)
-		cancel()
-		if err != nil || !slices.Equal(got[addr], test.want) {
+		addrs = append(addrs, netip.MustParseAddr(test.addr))
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	got, err := k.Probe(ctx, "veth0", addrs...)
+	for i, test := range tests {
+		if err != nil || !slices.Equal(got[addrs[i]], test.want) {
 			t.Errorf("%s: %v, %v; want %v", test.addr, got, err, test.want)
 		}
 	}
