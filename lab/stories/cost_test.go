@@ -105,13 +105,14 @@ func manyPair(b *testing.B, instances int, system string) (n1, n2 *machine, star
 	return n1, n2, start, extra
 }
 
-// BenchmarkMoves moves 1020 instances at once, in comparison with keepalived: the preferred node starts beside a holder, and then stops
-// in order. It reports how long it takes until all have moved, and how many claims were fenced, which should be none.
+// BenchmarkMoves moves 1020 instances at once: the preferred node starts beside a holder, and then stops in order. It reports how long
+// it takes until all have moved, and how many claims were fenced, which should be none. keepalived is left out: on two cores its nodes
+// took the instances from each other for minutes.
 //
 //	go test ./lab/stories -run - -bench Moves -benchtime 1x
 func BenchmarkMoves(b *testing.B) {
 	const instances = 4 * perLink
-	for _, system := range []string{"keepalived", "vrrp", "lease"} {
+	for _, system := range []string{"vrrp", "lease"} {
 		b.Run(system, func(b *testing.B) {
 			n1, n2, start, extra := manyPair(b, instances, system)
 			start(n2, n2.write("a.conf", extra+manyInstances(instances, 100), 0o644))
