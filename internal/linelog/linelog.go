@@ -1,6 +1,7 @@
 package linelog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -43,7 +44,7 @@ type Log struct {
 	size    int64
 	torn    bool     // the file does not end with a newline
 	waiting [][]byte // texts that are not on disk yet, oldest first
-	dropped int      // how many waiting texts were dropped
+	dropped int      // how many waiting lines were dropped
 }
 
 // New returns a log. It opens no file before the first Append, so that a broken disk does not prevent the daemon from
@@ -64,8 +65,8 @@ func (l *Log) Append(text []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.waiting) >= MaxWaiting {
+		l.dropped += lines(l.waiting[:1])
 		l.waiting = slices.Delete(l.waiting, 0, 1)
-		l.dropped++
 	}
 	l.waiting = append(l.waiting, text)
 	return l.flush()
@@ -98,11 +99,19 @@ func (l *Log) flush() error {
 				l.file = nil
 			}
 			return fmt.Errorf("%w: records waiting in memory: %d, dropped and only in the log: %d: free space in %s",
-				err, len(l.waiting), l.dropped, l.cfg.Dir)
+				err, lines(l.waiting), l.dropped, l.cfg.Dir)
 		}
 		l.waiting = slices.Delete(l.waiting, 0, 1)
 	}
 	return nil
+}
+
+// lines returns how many lines the texts have.
+func lines(texts [][]byte) (n int) {
+	for _, text := range texts {
+		n += bytes.Count(text, []byte("\n"))
+	}
+	return n
 }
 
 // write appends text and waits until it is on disk.

@@ -88,68 +88,70 @@ type daemon struct {
 	store    *store
 	tokens   batch[permission.StoreToken] // waiting to be written to store
 
-	kernel    *vip.Kernel
-	heard     map[string]arbiter.Report // incarnation and sequence number of each member's latest report; only for deliver
-	mesh      *mesh.Mesh                // nil without a cluster
-	meshKey   meshKey
-	clusterID string       // see recordsID
-	roster    *roster      // updates the mesh when the members change
-	witness   *etcd.Client // nil without a witness
-	adverts   map[string]*vrrpspeaker.Speaker
-	ears      *vrrpspeaker.Ears // shared by adverts
-	placer    *placer.Placer
-	routing   *routing.Keeper
-	links     *vmac.Keeper
-	added     map[string]node.AddAddresses // by held claim
-	mended    mended
-	expiry    expiry
-	balancing balancing
-	guards    map[string]*guardSet
-	observers observers
-	strangers context.CancelFunc // stops the work of logStrangers
-	retired   map[string]retired // claims that a reload removes or changes, until they are released
-	lanes     *lanes.Lanes
-	fifos     *fifo.Pipes // notify FIFOs
-	bus       *bus.Bus
-	mails     *mail.Outbox
-	alerts    alerts
-	notified  map[string]uint8 // by instance: the priority that was last notified
-	awaited   awaited
-	trackers  map[node.Tracker]runningTracker
-	bfd       *speaker.Speaker // the BFD sessions of this host
-	files     numberfile.Files // tracked files
-	gate      *gate.Gate       // nil in the modes without a deadline
-	holdings  holdings
-	patrol    patrol
-	measured  bool         // how late the gate shuts is measured, or being measured
-	gateLock  io.Closer    // lock that keeps other daemons away from the gate
-	routed    *gate.Routed // rules for the addresses with no_accept
-	dog       dog
-	run       *runState
-	cleaned   []string                             // claims of the previous run that were cleaned up
-	former    map[string]node.Former               // those of them whose addresses were still on
-	killed    []string                             // guarded services of the previous run that were stopped
-	alive     []string                             // those that could not be confirmed stopped
-	unsure    bool                                 // there may be guarded services that killGuards did not find
-	swept     bool                                 // killGuards has looked through all run files
-	strays    []string                             // claims whose guarded services ran before the start and may still run
-	left      *leftBehind                          // what the previous run left in place; nil: nothing
-	lastBeat  time.Time                            // when the loop last called opt.Beat
-	up        map[node.TrackerKind]map[string]bool // last state of tracked scripts and BFD sessions; only for the loop
-	values    map[node.Tracker]int                 // last values of the trackers; only for the loop
-	ungated   map[string]error                     // claims whose gate could not be armed, and the error
-	late      int                                  // how many times in a row not all adverts could be read when the timer fired
-	reviewed  time.Time                            // when the node last looked for events that no step shows
-	spare     spare
-	asleep    asleep
-	reloads   reloads
-	ledger    *ledger.Ledger
-	fencings  batch[fencing.Record] // waiting to be written to ledger
-	boot      string                // the host's boot ID
-	unwritten atomic.Bool           // the ledger cannot be written; a retry is scheduled
-	history   *history.Store
-	moves     map[string]status.Moves // by claim
-	forgetful atomic.Bool             // the history cannot be written
+	kernel     *vip.Kernel
+	heard      map[string]arbiter.Report // incarnation and sequence number of each member's latest report; only for deliver
+	mesh       *mesh.Mesh                // nil without a cluster
+	meshKey    meshKey
+	clusterID  string       // see recordsID
+	roster     *roster      // updates the mesh when the members change
+	witness    *etcd.Client // nil without a witness
+	adverts    map[string]*vrrpspeaker.Speaker
+	ears       *vrrpspeaker.Ears // shared by adverts
+	placer     *placer.Placer
+	routing    *routing.Keeper
+	links      *vmac.Keeper
+	added      map[string]node.AddAddresses // by held claim
+	mended     mended
+	expiry     expiry
+	balancing  balancing
+	guards     map[string]*guardSet
+	observers  observers
+	strangers  context.CancelFunc // stops the work of logStrangers
+	retired    map[string]retired // claims that a reload removes or changes, until they are released
+	lanes      *lanes.Lanes
+	fifos      *fifo.Pipes // notify FIFOs
+	bus        *bus.Bus
+	mails      *mail.Outbox
+	alerts     alerts
+	notified   map[string]uint8 // by instance: the priority that was last notified
+	awaited    awaited
+	trackers   map[node.Tracker]runningTracker
+	bfd        *speaker.Speaker // the BFD sessions of this host
+	files      numberfile.Files // tracked files
+	gate       *gate.Gate       // nil in the modes without a deadline
+	holdings   holdings
+	announcing announcing
+	homeless   bool // the host has lost the address by which it is a member
+	patrol     patrol
+	measured   bool         // how late the gate shuts is measured, or being measured
+	gateLock   io.Closer    // lock that keeps other daemons away from the gate
+	routed     *gate.Routed // rules for the addresses with no_accept
+	dog        dog
+	run        *runState
+	cleaned    []string                             // claims of the previous run that were cleaned up
+	former     map[string]node.Former               // those of them whose addresses were still on
+	killed     []string                             // guarded services of the previous run that were stopped
+	alive      []string                             // those that could not be confirmed stopped
+	unsure     bool                                 // there may be guarded services that killGuards did not find
+	swept      bool                                 // killGuards has looked through all run files
+	strays     []string                             // claims whose guarded services ran before the start and may still run
+	left       *leftBehind                          // what the previous run left in place; nil: nothing
+	lastBeat   time.Time                            // when the loop last called opt.Beat
+	up         map[node.TrackerKind]map[string]bool // last state of tracked scripts and BFD sessions; only for the loop
+	values     map[node.Tracker]int                 // last values of the trackers; only for the loop
+	ungated    map[string]error                     // claims whose gate could not be armed, and the error
+	late       int                                  // how many times in a row not all adverts could be read when the timer fired
+	reviewed   time.Time                            // when the node last looked for events that no step shows
+	spare      spare
+	asleep     asleep
+	reloads    reloads
+	ledger     *ledger.Ledger
+	fencings   batch[fencing.Record] // waiting to be written to ledger
+	boot       string                // the host's boot ID
+	unwritten  atomic.Bool           // the ledger cannot be written; a retry is scheduled
+	history    *history.Store
+	moves      map[string]status.Moves // by claim
+	forgetful  atomic.Bool             // the history cannot be written
 
 	metrics  *ports.Server
 	api      *remote.Server

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/health"
@@ -86,6 +87,7 @@ func (d *daemon) do(a node.Action) node.Event {
 
 // removeAddresses returns the result of RemoveAddresses; nil: awaitScripts posts it.
 func (d *daemon) removeAddresses(claim string) node.Event {
+	d.announcing.end(claim)
 	d.awaited.letGo(claim, d.added[claim].Until)
 	err := d.takeOff(claim)
 	if err != nil || !d.movedByScripts(claim) {
@@ -126,6 +128,7 @@ func (d *daemon) renewed(gates []node.ArmGate) {
 		if last, held := d.added[a.Claim]; held && d.ungated[a.Claim] == nil {
 			last.Until = a.Until
 			d.added[a.Claim] = last
+			d.announcing.renew(last)
 		}
 	}
 }
@@ -200,7 +203,8 @@ const announceTogether = 64
 // the loop.
 func (d *daemon) announce(a node.Announce) {
 	set := d.instance(a.Instance)
-	if held, is := d.added[set.Claim]; !is || late(held, boottime.Now()) {
+	held, is := d.added[set.Claim]
+	if !is || late(held, boottime.Now()) {
 		return // this process was slow, and another node may have announced them already. The gate does not stop announcements
 	}
 	without := d.without(a.Instance)
@@ -220,6 +224,7 @@ func (d *daemon) announce(a node.Announce) {
 		return err == nil
 	}
 	if set.GARP+set.GNA > 0 {
+		may := d.announcing.begin(held)
 		d.lanes.Run("garp "+set.Socket.Interface, func(ctx context.Context) {
 			for range a.Count {
 				for i, addr := range addrs {
@@ -227,7 +232,7 @@ func (d *daemon) announce(a node.Announce) {
 					if addr.Prefix.Addr().Is6() {
 						wait = set.GNA
 					}
-					if !send(addrs[i:i+1]) || wait > 0 && !pause(ctx, wait) {
+					if !may() || !send(addrs[i:i+1]) || wait > 0 && !pause(ctx, wait) {
 						return
 					}
 				}
@@ -247,6 +252,41 @@ func (d *daemon) announce(a node.Announce) {
 			rest = rest[n:]
 			d.beat()
 		}
+	}
+}
+
+// announcing has the permissions of the claims that are announced beside the loop. With pauses that may take minutes, and it has
+// to end with the holding. Only the loop may call its methods.
+type announcing struct {
+	claims map[string]*atomic.Pointer[node.AddAddresses] // the pointer is nil when the holding is over
+}
+
+// begin returns a function that reports whether this holding still lasts. Any goroutine may call it.
+func (n *announcing) begin(held node.AddAddresses) (may func() bool) {
+	if n.claims == nil {
+		n.claims = map[string]*atomic.Pointer[node.AddAddresses]{}
+	}
+	p := n.claims[held.Claim]
+	if p == nil {
+		p = new(atomic.Pointer[node.AddAddresses])
+		n.claims[held.Claim] = p
+	}
+	p.Store(&held)
+	return func() bool { a := p.Load(); return a != nil && !late(*a, boottime.Now()) }
+}
+
+// renew notes until when a claim is permitted now.
+func (n *announcing) renew(held node.AddAddresses) {
+	if p := n.claims[held.Claim]; p != nil {
+		p.Store(new(held))
+	}
+}
+
+// end ends the announcements of a claim.
+func (n *announcing) end(claim string) {
+	if p := n.claims[claim]; p != nil {
+		p.Store(nil)
+		delete(n.claims, claim)
 	}
 }
 

@@ -245,6 +245,7 @@ func (d *daemon) changed(ev vip.Event) (stopped bool) {
 			d.greetAgain(ev.Interface)
 		}
 	case vip.AddressEvent:
+		d.noteOwnAddress(ev)
 		// No instance sends from a virtual address, so the sockets need no check. There may be a thousand such addresses.
 		if !d.placer.Virtual(ev.Interface)(ev.Prefix.Addr()) {
 			defer d.recheckSockets(ev.Interface)

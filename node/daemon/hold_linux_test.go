@@ -1,16 +1,21 @@
 package daemon
 
 import (
+	"context"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/lanes"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -115,6 +120,55 @@ func TestNoAnnouncementAfterThePermission(t *testing.T) {
 		d.announce(node.Announce{Instance: "VI_1", Count: 1})
 		if tried := strings.Contains(log.String(), "interface eth0 does not exist"); tried != want {
 			t.Errorf("with %v of the permission left: tried is %t, want %t", left, tried, want)
+		}
+	}
+}
+
+// TestSlowAnnouncementsEndWithTheHolding: with garp_interval they go on beside the loop, but not after the claim has moved.
+func TestSlowAnnouncementsEndWithTheHolding(t *testing.T) {
+	cable.Pair(t)
+	kernel, err := vip.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kernel.Close()
+	for what, meanwhile := range map[string]func(*daemon){
+		"nothing":             func(*daemon) {},
+		"the release":         func(d *daemon) { d.announcing.end("VI_1") },
+		"the permission ends": func(d *daemon) { d.renewed([]node.ArmGate{{Claim: "VI_1", Until: boottime.Now()}}) },
+	} {
+		log, work, busy := &await.Log{}, new(errgroup.Group), make(chan struct{})
+		d := &daemon{
+			kernel: kernel, often: log.Logger(), settings: settingsOf(t, "global_defs {\n vrrp_garp_interval 0.001\n}\n", "VI_1"), lanes: lanes.New(t.Context(), work),
+			added: map[string]node.AddAddresses{"VI_1": {Claim: "VI_1", Until: boottime.Now().Add(time.Minute)}},
+		}
+		here := cable.Current(t)
+		d.lanes.Run("garp eth0", func(context.Context) { here.Enter(t); <-busy })
+		d.announce(node.Announce{Instance: "VI_1", Count: 1})
+		meanwhile(d)
+		close(busy)
+		if err := work.Wait(); err != nil {
+			t.Fatal(err)
+		}
+		if tried := strings.Contains(log.String(), "interface eth0 does not exist"); tried != (what == "nothing") {
+			t.Errorf("after %s: tried is %t", what, tried)
+		}
+	}
+}
+
+// TestOwnAddressIsNamed: a member that has lost its address is not heard in the mesh. The status names that, and not only the port.
+func TestOwnAddressIsNamed(t *testing.T) {
+	cable.Pair(t)
+	own := netip.MustParsePrefix("10.9.0.1/24")
+	d := &daemon{settings: &settings.Settings{Self: config.Member{Name: "n1", Addr: own.Addr()}}}
+	for _, step := range []struct {
+		command string
+		want    int
+	}{{"delete", 1}, {"add", 0}} {
+		cable.Run(t, "ip", "address", step.command, own.String(), "dev", "veth0")
+		d.noteOwnAddress(vip.AddressEvent{Interface: "veth0", Prefix: own, Added: step.command == "add"})
+		if got := d.lostAddress(); len(got) != step.want {
+			t.Errorf("after %s: %v", step.command, got)
 		}
 	}
 }

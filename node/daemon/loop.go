@@ -264,8 +264,8 @@ func (d *daemon) doAll(results []node.Event, actions []node.Action) []node.Event
 			results = append(results, result)
 		}
 	}
+	d.probe(probes) // the node waits only a little longer for them than they take
 	finish()
-	d.probe(probes)
 	d.spare.gates, d.spare.on = gates, on
 	if d.reloads.waiting && slices.ContainsFunc(actions, is[node.End]) {
 		results = append(results, d.reconfigureAgain()...)

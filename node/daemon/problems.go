@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp/vip"
 )
 
 // problems returns what is wrong with this host and only the daemon knows. Their texts do not change with the time alone.
@@ -45,5 +46,28 @@ func (d *daemon) problems() []health.Problem {
 			add(health.Unwatched, "", p.Address, "nothing is served at "+p.Address+": "+p.Error, "ss -ltnp; then correct the configuration, and reload")
 		}
 	}
-	return slices.Concat(all, d.alerts.problems("solovip"), d.unsent(), d.balancing.problems(len(d.added) > 0))
+	return slices.Concat(d.lostAddress(), all, d.alerts.problems("solovip"), d.unsent(), d.balancing.problems(len(d.added) > 0))
+}
+
+// noteOwnAddress notes whether the host has the address by which it is a member of its cluster.
+func (d *daemon) noteOwnAddress(ev vip.AddressEvent) {
+	if ev.Prefix.Addr() != d.settings.Self.Addr {
+		return
+	}
+	if host, err := vip.LocalAddresses(); err == nil { // another interface may have it, too
+		d.homeless = !slices.Contains(host, d.settings.Self.Addr)
+	}
+}
+
+// lostAddress returns the problem that the host does not have that address.
+func (d *daemon) lostAddress() []health.Problem {
+	if !d.homeless {
+		return nil
+	}
+	own := d.settings.Self.Addr.String()
+	return []health.Problem{{
+		Kind: health.Network, Level: health.Degraded, About: own,
+		Text: "the host has lost " + own + ", its address in the cluster block: the mesh does not work without it",
+		Next: "add it again; to give the node another address, see Members in operations.md",
+	}}
 }

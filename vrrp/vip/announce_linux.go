@@ -119,16 +119,16 @@ const ProbeAtOnce = 64
 // have answered, sorted; the end of ctx is not an error. It sends the probe of RFC 5227 section 2.1.1, or that of RFC 4862
 // section 5.4.2 for IPv6, at once and then every 200 ms. Every packet in which a station other than this host claims to have
 // an address counts as an answer. The error wraps ErrInterface if the interface is missing or down. On an interface without ARP
-// it returns no stations, at once.
+// it returns no stations, at once. With an error it still returns the stations that were heard.
 func (k *Kernel) Probe(ctx context.Context, iface string, addrs ...netip.Addr) (map[netip.Addr][]MAC, error) {
 	owners, err := k.probe(ctx, iface, addrs)
 	if err != nil {
-		return nil, fmt.Errorf("probe on %s: %w", iface, err)
+		err = fmt.Errorf("probe on %s: %w", iface, err)
 	}
 	for _, macs := range owners {
 		slices.SortFunc(macs, func(a, b MAC) int { return slices.Compare(a[:], b[:]) })
 	}
-	return owners, nil
+	return owners, err
 }
 
 // probe is Probe without the order of the stations.
@@ -147,20 +147,26 @@ func (k *Kernel) probe(ctx context.Context, iface string, addrs []netip.Addr) (m
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }() // nothing was written that could be lost
-	for ctx.Err() == nil {
-		for _, addr := range addrs {
-			if err := k.send(link, questionAbout(mac, addr)); err != nil {
-				return nil, err
-			}
+	var unasked error                   // why some were not asked even once
+	for sent := 0; ctx.Err() == nil; {
+		n, err := k.askAbout(link, mac, addrs[sent%len(addrs):])
+		wait := probeInterval
+		if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.ENOBUFS) {
+			wait = queueDrains
+		} else if err != nil {
+			return owners, err
 		}
-		heard, err := listenFor(ctx, conn, addrs)
+		if sent, unasked = sent+n, nil; sent < len(addrs) {
+			unasked = err
+		}
+		heard, err := listenFor(ctx, conn, addrs, wait)
 		if err != nil {
-			return nil, err
+			return owners, err
 		}
 		for _, said := range heard {
 			if _, known := ours[said.station]; !known {
 				if ours[said.station], err = k.isOurs(said.station); err != nil {
-					return nil, err
+					return owners, err
 				}
 			}
 			if !ours[said.station] && !slices.Contains(owners[said.addr], said.station) {
@@ -168,12 +174,25 @@ func (k *Kernel) probe(ctx context.Context, iface string, addrs []netip.Addr) (m
 			}
 		}
 	}
-	return owners, nil
+	return owners, unasked
 }
 
-// listenFor returns which stations claim to have one of addrs, heard during one probeInterval or until ctx ends.
-func listenFor(ctx context.Context, conn *packet.Conn, addrs []netip.Addr) ([]sighting, error) {
-	if err := conn.SetReadDeadline(time.Now().Add(probeInterval)); err != nil {
+// queueDrains is the pause before probes are sent for which the interface's queue had no room.
+const queueDrains = 10 * time.Millisecond
+
+// askAbout sends a probe for each address, and returns how many were sent.
+func (k *Kernel) askAbout(link netlink.Link, mac MAC, addrs []netip.Addr) (sent int, err error) {
+	for i, addr := range addrs {
+		if err := k.send(link, questionAbout(mac, addr)); err != nil {
+			return i, err
+		}
+	}
+	return len(addrs), nil
+}
+
+// listenFor returns which stations claim to have one of addrs, heard during wait or until ctx ends.
+func listenFor(ctx context.Context, conn *packet.Conn, addrs []netip.Addr, wait time.Duration) ([]sighting, error) {
+	if err := conn.SetReadDeadline(time.Now().Add(wait)); err != nil {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() {

@@ -214,6 +214,27 @@ func TestProbe(t *testing.T) {
 	}
 }
 
+// A slow link has no room for all probes at once. The others are sent later, and no answer is lost.
+func TestProbeOnASlowLink(t *testing.T) {
+	near, far := cable.Pair(t)
+	far.Enter(t)
+	var addrs []netip.Addr
+	for i := range byte(ProbeAtOnce) {
+		addrs = append(addrs, netip.AddrFrom4([4]byte{10, 9, 0, 100 + i}))
+	}
+	cable.Run(t, "ip", "route", "add", "local", "10.9.0.64/26", "dev", "lo")
+	cable.Run(t, "ip", "route", "add", "local", "10.9.0.128/26", "dev", "lo")
+	near.Enter(t)
+	k := openKernel(t)
+	awaitCarrier(t, k)
+	cable.Run(t, "tc", "qdisc", "add", "dev", "veth0", "root", "tbf", "rate", "200kbit", "burst", "200", "limit", "500")
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	if got, err := k.Probe(ctx, "veth0", addrs...); err != nil || len(got) != len(addrs) {
+		t.Errorf("%d of %d addresses have an owner: %v", len(got), len(addrs), err)
+	}
+}
+
 // Two stations with the address are both reported, whether they send a reply or an announcement. Malformed and
 // other packets in between are ignored.
 func TestProbeNamesAllOwners(t *testing.T) {
