@@ -66,10 +66,8 @@ func (w *awaited) letGo(claim string, until time.Time) {
 
 // claimOf returns the name of the claim that a notification is about.
 func (d *daemon) claimOf(a node.Notify) string {
-	for name, c := range d.settings.Claims {
-		if !a.Group && slices.Contains(c.Instances, a.Name) {
-			return name
-		}
+	if in, known := d.settings.Instances[a.Name]; known && !a.Group {
+		return in.Claim
 	}
 	return a.Name
 }

@@ -106,11 +106,7 @@ func TestRestoredByTheLatestPermission(t *testing.T) {
 // TestNoAnnouncementAfterThePermission: a process that was slow must not draw the clients away from the next holder.
 func TestNoAnnouncementAfterThePermission(t *testing.T) {
 	cable.Pair(t)
-	kernel, err := vip.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer kernel.Close()
+	kernel := openKernel(t)
 	for left, want := range map[time.Duration]bool{time.Minute: true, -time.Millisecond: false} {
 		log := &await.Log{}
 		d := &daemon{
@@ -127,11 +123,7 @@ func TestNoAnnouncementAfterThePermission(t *testing.T) {
 // TestSlowAnnouncementsEndWithTheHolding: with garp_interval they go on beside the loop, but not after the claim has moved.
 func TestSlowAnnouncementsEndWithTheHolding(t *testing.T) {
 	cable.Pair(t)
-	kernel, err := vip.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer kernel.Close()
+	kernel := openKernel(t)
 	for what, meanwhile := range map[string]func(*daemon){
 		"nothing":             func(*daemon) {},
 		"the release":         func(d *daemon) { d.announcing.end("VI_1") },
@@ -171,4 +163,15 @@ func TestOwnAddressIsNamed(t *testing.T) {
 			t.Errorf("after %s: %v", step.command, got)
 		}
 	}
+}
+
+// openKernel opens the kernel of the present namespace until the test ends.
+func openKernel(t *testing.T) *vip.Kernel {
+	t.Helper()
+	kernel, err := vip.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = kernel.Close() })
+	return kernel
 }
