@@ -49,6 +49,9 @@ func distribution(tb testing.TB, n int, options ...string) []member {
 			"--listen-client-urls", urls[i], "--advertise-client-urls", urls[i],
 			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--initial-cluster", strings.Join(cluster, ","),
+			// Without it a member whose log is behind spoils elections that it cannot win, for as long as chance has it.
+			// It is the default since etcd 3.5.
+			"--pre-vote",
 		})
 		cmd := exec.CommandContext(context.Background(), path, args...)
 		var out bytes.Buffer
@@ -113,7 +116,7 @@ func TestMembersLost(t *testing.T) {
 			if err == nil && out.Done && out.Nodes["lb01"].Record.Beat == beat {
 				break
 			}
-			// With default settings a leader is elected within 1 to 2 s, rarely twice that.
+			// With the default timers a leader is elected within 1 to 2 s, rarely twice that.
 			if time.Since(start) > 8*time.Second {
 				t.Fatalf("%s: no renewal any more: done %v, %v", what, out.Done, err)
 			}
