@@ -17,6 +17,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/solovip/solovip/config/virtual"
 )
@@ -120,13 +121,18 @@ func exchange(conn io.ReadWriter, toEnd bool, v virtual.HTTPVersion, target neti
 		return Page{}, err
 	}
 	in := &incoming{LimitedReader: io.LimitedReader{R: conn, N: maxHeader}, sum: md5.New()} //nolint:gosec // not used for security
-	r := bufio.NewReader(in)
+	r := readers.Get().(*bufio.Reader)                                                      //nolint:forcetypeassert // the pool has nothing else
+	r.Reset(in)
+	defer readers.Put(r)
 	page, err := answer(r, in)
 	if err == nil && toEnd {
 		_, err = io.Copy(io.Discard, r)
 	}
 	return page, err
 }
+
+// readers has buffers for answers, of which there may be thousands a second.
+var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }} //nolint:gochecknoglobals // a cache
 
 // incoming reads an answer. It limits the size of the header and computes the digest of the body.
 type incoming struct {
@@ -187,7 +193,7 @@ func read(response *http.Response) (Page, error) {
 	sum := md5.New() //nolint:gosec // not used for security
 	kept, err := io.ReadAll(io.TeeReader(io.LimitReader(response.Body, maxBody), sum))
 	page.Body, page.Size = kept, int64(len(kept))
-	if err == nil {
+	if err == nil && len(kept) == maxBody {
 		var rest int64
 		rest, err = io.Copy(sum, response.Body)
 		page.Size += rest

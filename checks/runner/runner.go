@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -30,6 +31,12 @@ const (
 	// longest is the maximum time for which the loop sleeps. Its timer stops while the machine is suspended,
 	// so this is also the maximum delay after a resume.
 	longest = time.Second
+	// Checks that are added together get their first attempts in slots, which have about as many as together and last longestSlot at
+	// most. They stay together afterwards, and so wake this process less often.
+	together    = 16
+	longestSlot = 50 * time.Millisecond
+	// mostIdle is how many goroutines wait for another attempt at most. A new one would have to grow its stack again.
+	mostIdle = 256
 )
 
 // Config contains the options of a Runner.
@@ -48,6 +55,8 @@ type Runner struct {
 	options probe.Options
 	results chan []lvs.Result
 	wake    chan struct{}
+	jobs    chan job     // goroutines without an attempt wait here
+	idle    atomic.Int32 // how many
 
 	mu sync.Mutex // guards inbox
 	// inbox contains the requests of Add and Remove and the outcomes of attempts, in order.
@@ -125,6 +134,7 @@ func New(cfg Config) (*Runner, error) {
 		options:   probe.Options{Log: cfg.Log, Files: new(numberfile.Files), Sessions: cfg.Sessions},
 		results:   make(chan []lvs.Result),
 		wake:      make(chan struct{}, 1),
+		jobs:      make(chan job),
 		scheduler: checks.New(),
 		checks:    make(map[lvs.CheckID]*check),
 		network:   lane{most: cmp.Or(cfg.Attempts, quarter)},
@@ -160,15 +170,15 @@ func (r *Runner) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
 		cancel()
+		close(r.jobs)
 		r.running.Wait()
 		close(r.results)
 	}()
+	timer := time.NewTimer(grain)
+	defer timer.Stop()
+	var wake <-chan struct{} // nil: the next turn is as soon as it may be
+	var turned time.Time
 	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(grain):
-		}
 		var out chan<- []lvs.Result
 		if len(r.pending) > 0 {
 			out = r.results
@@ -179,10 +189,14 @@ func (r *Runner) Run(ctx context.Context) error {
 		case out <- r.pending:
 			r.pending = nil
 			clear(r.pendingAt)
-		case <-time.After(r.rest()):
-		case <-r.wake:
+		case <-wake:
+			wake = nil
+			timer.Reset(grain - time.Since(turned))
+		case <-timer.C:
+			r.turn(ctx)
+			wake, turned = r.wake, time.Now()
+			timer.Reset(max(r.rest(), grain))
 		}
-		r.turn(ctx)
 	}
 }
 
@@ -197,15 +211,20 @@ func (r *Runner) rest() time.Duration {
 
 // turn processes all messages and starts the attempts that are due.
 func (r *Runner) turn(ctx context.Context) {
+	select {
+	case <-r.wake: // its messages are in the inbox
+	default:
+	}
 	r.mu.Lock()
 	inbox := r.inbox
 	r.inbox = nil
 	r.mu.Unlock()
 	now := boottime.Now()
+	slot := min(longestSlot, together*time.Second/time.Duration(1+len(r.checks)+len(inbox)))
 	for _, m := range inbox {
 		switch m := m.(type) {
 		case add:
-			r.add(ctx, now, m)
+			r.add(ctx, now, slot, m)
 		case remove:
 			r.remove(now, m.id)
 		case ended:
@@ -225,8 +244,8 @@ func (r *Runner) turn(ctx context.Context) {
 	r.begin(&r.scripts)
 }
 
-// add starts a check.
-func (r *Runner) add(ctx context.Context, now time.Time, m add) {
+// add starts a check. Its warmup is a multiple of slot.
+func (r *Runner) add(ctx context.Context, now time.Time, slot time.Duration, m add) {
 	r.remove(now, m.id)
 	c := &check{id: m.id, checker: m.c, lane: &r.network, limit: probe.Limit(m.c)}
 	if _, script := m.c.Check.(virtual.MiscCheck); script {
@@ -253,7 +272,7 @@ func (r *Runner) add(ctx context.Context, now time.Time, m add) {
 	}
 	first := now
 	if m.c.Warmup > 0 {
-		first = now.Add(rand.N(m.c.Warmup)) //nolint:gosec // not used for security
+		first = now.Add(rand.N(m.c.Warmup).Truncate(slot)) //nolint:gosec // not used for security
 	}
 	r.act(r.scheduler.Step(now, checks.Add{ID: m.id, First: first, Timing: timing(m.c)}))
 }
@@ -291,10 +310,25 @@ func (r *Runner) begin(l *lane) {
 			continue // the check was removed while the attempt waited
 		}
 		l.running++
-		r.running.Go(func() { r.attempt(j) })
+		select {
+		case r.jobs <- j:
+		default:
+			r.running.Go(func() { r.work(j) })
+		}
 	}
 	if l.waiting = l.waiting[n:]; len(l.waiting) == 0 {
 		l.waiting = nil
+	}
+}
+
+// work makes an attempt, and more of them while it is needed.
+func (r *Runner) work(j job) {
+	for more := true; more; {
+		r.attempt(j)
+		if more = r.idle.Add(1) <= mostIdle; more {
+			j, more = <-r.jobs
+		}
+		r.idle.Add(-1)
 	}
 }
 
