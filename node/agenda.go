@@ -253,8 +253,11 @@ func (a *agenda) concern(n *Node, ev Event) reach {
 	case AddressesDone:
 		// This result comes right after the action. If other claims were settled too, a node on a host that is too
 		// slow for all that is due would never finish.
-		if c := n.claims[ev.Claim]; c != nil && !ev.merelyExtended(c) {
-			a.note(c)
+		a.noteDone(n, ev)
+		return onlyThese
+	case AddressesExtended:
+		for _, name := range ev {
+			a.noteDone(n, AddressesDone{Claim: name, On: true})
 		}
 		return onlyThese
 	case FencingWritten:
@@ -282,6 +285,12 @@ func (a *agenda) note(c *claim) reach {
 	}
 	a.turn = append(a.turn, c)
 	return these
+}
+
+func (a *agenda) noteDone(n *Node, ev AddressesDone) {
+	if c := n.claims[ev.Claim]; c != nil && !ev.merelyExtended(c) {
+		a.note(c)
+	}
 }
 
 func (a *agenda) noteInstance(n *Node, name string) {

@@ -149,6 +149,9 @@ type (
 	}
 	// TokensStored has the results of several StoreToken, which are handled in one step.
 	TokensStored []TokenStored
+
+	// AddressesExtended stands for an AddressesDone for each of these claims, with On and without an error. They are handled in one step.
+	AddressesExtended []string
 	// MembersStored is the result of StoreMembers.
 	MembersStored struct {
 		Enrolled permission.Enrolled
@@ -189,37 +192,38 @@ type (
 	}
 )
 
-func (Start) event()           {}
-func (Tick) event()            {}
-func (Stop) event()            {}
-func (Reconfigure) event()     {}
-func (GateMeasured) event()    {}
-func (Busy) event()            {}
-func (MembersWritten) event()  {}
-func (Handover) event()        {}
-func (Standby) event()         {}
-func (TrustWitness) event()    {}
-func (TakeClaim) event()       {}
-func (Advert) event()          {}
-func (Speaks) event()          {}
-func (Link) event()            {}
-func (Tracked) event()         {}
-func (PeerReport) event()      {}
-func (PeerOther) event()       {}
-func (PeerAlive) event()       {}
-func (PeerAsked) event()       {}
-func (PeerAnswered) event()    {}
-func (ReferenceDone) event()   {}
-func (WitnessDone) event()     {}
-func (WitnessSeen) event()     {}
-func (WatchdogDone) event()    {}
-func (TokenStored) event()     {}
-func (TokensStored) event()    {}
-func (StoreTried) event()      {}
-func (LeftStored) event()      {}
-func (MembersStored) event()   {}
-func (ChangeMembers) event()   {}
-func (AddressesDone) event()   {}
-func (AddressesProbed) event() {}
-func (AddressSeen) event()     {}
-func (GuardsDone) event()      {}
+func (Start) event()             {}
+func (Tick) event()              {}
+func (Stop) event()              {}
+func (Reconfigure) event()       {}
+func (GateMeasured) event()      {}
+func (Busy) event()              {}
+func (MembersWritten) event()    {}
+func (Handover) event()          {}
+func (Standby) event()           {}
+func (TrustWitness) event()      {}
+func (TakeClaim) event()         {}
+func (Advert) event()            {}
+func (Speaks) event()            {}
+func (Link) event()              {}
+func (Tracked) event()           {}
+func (PeerReport) event()        {}
+func (PeerOther) event()         {}
+func (PeerAlive) event()         {}
+func (PeerAsked) event()         {}
+func (PeerAnswered) event()      {}
+func (ReferenceDone) event()     {}
+func (WitnessDone) event()       {}
+func (WitnessSeen) event()       {}
+func (WatchdogDone) event()      {}
+func (TokenStored) event()       {}
+func (TokensStored) event()      {}
+func (AddressesExtended) event() {}
+func (StoreTried) event()        {}
+func (LeftStored) event()        {}
+func (MembersStored) event()     {}
+func (ChangeMembers) event()     {}
+func (AddressesDone) event()     {}
+func (AddressesProbed) event()   {}
+func (AddressSeen) event()       {}
+func (GuardsDone) event()        {}

@@ -10,9 +10,10 @@ import (
 
 // held is the phase in which the addresses are on and adverts are sent.
 type held struct {
-	storing  arbiter.Token   // a newer token of the permission: the claim is held with it once it is stored
-	bidder   arbiter.Request // the best of the recent requests for a handover
-	bidderAt time.Time
+	storing   arbiter.Token   // a newer token of the permission: the claim is held with it once it is stored
+	bidder    arbiter.Request // the best of the recent requests for a handover
+	bidderAt  time.Time
+	extension Action // the last AddAddresses: without a deadline the next one is the same, and then needs no memory
 }
 
 func (h *held) settle(now time.Time, c *claim) {

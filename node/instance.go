@@ -20,6 +20,7 @@ type instance struct {
 	preempts bool      // it wants to be master although a live master of lower priority was heard
 	mute     string    // why its adverts cannot be sent or heard; empty: they can
 	fault    string    // why it may not be master; empty: it may
+	advert   Action    // the last SendAdvert: the next one is usually the same, and then needs no memory
 }
 
 func (in *instance) name() string { return in.cfg.VRRP.Name }
@@ -48,7 +49,7 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 			// During the release another node may hold the claim already. Before that, adverts keep the others
 			// waiting.
 			if a.Packet.Priority == 0 || !c.is(Releasing) && !lapsed(c, now) {
-				n.emit(SendAdvert{Instance: in.name(), Packet: a.Packet})
+				in.send(a.Packet)
 				c.spoke = now
 			}
 		case vrrp.Announce:
@@ -77,6 +78,13 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 			n.emit(Tell{Level: Warning, Claim: in.name(), Text: "advert discarded", Why: fmt.Sprintf("from %v: %s", a.Source, a.Why), Often: true})
 		}
 	}
+}
+
+func (in *instance) send(p vrrp.Packet) {
+	if last, sent := in.advert.(SendAdvert); !sent || !last.Packet.Equal(p) {
+		in.advert = SendAdvert{Instance: in.name(), Packet: p}
+	}
+	in.claim.n.emit(in.advert)
 }
 
 // hear passes an advert to the machine. An advert like the last one changes nothing.

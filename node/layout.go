@@ -171,8 +171,11 @@ func (c *claim) shares(now time.Time) bool {
 // addAddresses adds the claim's addresses or extends them, without those that another node has in another claim.
 func (c *claim) addAddresses(now, until time.Time) {
 	s := &c.sharing
-	if c.is(Held) && !c.n.reports.differs() && len(s.fresh)+len(s.removed)+len(s.without) == 0 {
-		c.n.emit(AddAddresses{Claim: c.cfg.Name, Until: until}) // nothing is shared, as when they were added
+	if h, is := c.phase.(*held); is && !c.n.reports.differs() && len(s.fresh)+len(s.removed)+len(s.without) == 0 {
+		if last, made := h.extension.(AddAddresses); !made || !last.Until.Equal(until) {
+			h.extension = AddAddresses{Claim: c.cfg.Name, Until: until} // nothing is shared, as when they were added
+		}
+		c.n.emit(h.extension)
 		return
 	}
 	c.at(now).share()

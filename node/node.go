@@ -68,7 +68,6 @@ func New(cfg Config, kept Restored) (*Node, error) {
 // Step handles one event and returns the actions that have to be carried out, in order. now is on the boot clock and
 // must never go back.
 func (n *Node) Step(now time.Time, ev Event) []Action {
-	n.out = nil
 	if n.stopped {
 		return nil
 	}
@@ -93,7 +92,15 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	n.watchdog.settle(now)
 	n.history.look(now, n.called())
 	n.schedule(now)
-	return n.out
+	out := n.out
+	n.out = nil
+	return out
+}
+
+// Recycle gives the result of a Step back to the node, which uses its memory for the next one. The caller must not use it any more.
+func Recycle(n *Node, actions []Action) {
+	clear(actions)
+	n.out = actions[:0]
 }
 
 // apply dispatches the event.
@@ -144,7 +151,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.fencings.written(ev.Err)
 	case WatchdogDone:
 		n.watchdog.done(now, ev)
-	case TokenStored, TokensStored, AddressesDone, GuardsDone, AddressesProbed, AddressSeen:
+	case TokenStored, TokensStored, AddressesDone, AddressesExtended, GuardsDone, AddressesProbed, AddressSeen:
 		n.applyResult(now, ev)
 	}
 }
@@ -177,6 +184,12 @@ func (n *Node) applyResult(now time.Time, ev Event) {
 	case AddressesDone:
 		if c := n.claims[ev.Claim]; c != nil {
 			c.addressesDone(now, ev)
+		}
+	case AddressesExtended:
+		for _, name := range ev {
+			if c := n.claims[name]; c != nil {
+				c.addressesDone(now, AddressesDone{Claim: name, On: true})
+			}
 		}
 	case GuardsDone:
 		if c := n.claims[ev.Claim]; c != nil {

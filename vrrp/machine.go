@@ -18,6 +18,7 @@ type Machine struct {
 	cfg    Config
 	sorted []netip.Addr // cfg.Addresses, sorted
 	out    []Action     // actions of the present Step
+	advert []Action     // only the last Send: the next one is usually the same, and then needs no memory
 
 	state    State
 	since    time.Time
@@ -110,7 +111,7 @@ func (m *Machine) MasterHeard() time.Time { return m.heard.at }
 func (m *Machine) Counters() Counters { return m.counters }
 
 // Step handles one event and returns what to do, in order. now is an instant of the boot clock and never goes
-// back. The caller owns the result.
+// back. The caller may keep the result, but must not change it.
 func (m *Machine) Step(now time.Time, ev Event) []Action {
 	m.out = nil
 	switch m.state {

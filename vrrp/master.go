@@ -104,7 +104,7 @@ func (m *Machine) sayGoodbye() {
 func (m *Machine) send(priority uint8) {
 	authType, authData := m.auth()
 	m.counters.Sent++
-	m.emit(Send{Packet: Packet{
+	p := Packet{
 		Version:        m.cfg.Version,
 		VRID:           m.cfg.VRID,
 		Priority:       priority,
@@ -114,7 +114,15 @@ func (m *Machine) send(priority uint8) {
 		AuthData:       authData,
 		PlainChecksum:  m.cfg.PlainChecksum,
 		GroupChecksum:  m.cfg.GroupChecksum,
-	}})
+	}
+	if m.advert == nil || !m.advert[0].(Send).Packet.Equal(p) { //nolint:forcetypeassert // it is set only here
+		m.advert = []Action{Send{Packet: p}}
+	}
+	if m.out == nil {
+		m.out = m.advert // it is full, so emit makes a copy
+	} else {
+		m.emit(m.advert[0])
+	}
 }
 
 func (m *Machine) announce(count int) {

@@ -97,6 +97,13 @@ type Packet struct {
 	GroupChecksum bool
 }
 
+// Equal reports whether both packets have the same fields.
+func (p Packet) Equal(q Packet) bool {
+	return p.Version == q.Version && p.VRID == q.VRID && p.Priority == q.Priority && p.AdvertInterval == q.AdvertInterval &&
+		p.AuthType == q.AuthType && p.AuthData == q.AuthData && p.PlainChecksum == q.PlainChecksum && p.GroupChecksum == q.GroupChecksum &&
+		slices.Equal(p.Addresses, q.Addresses)
+}
+
 // MaxAddresses is how many addresses an advert can carry (RFC 9568 section 5.2.5).
 const MaxAddresses = 255
 

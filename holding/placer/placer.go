@@ -50,6 +50,7 @@ type Placer struct {
 
 	listed     map[string][]holding.Entry // by interface, during Together; else nil
 	extensions []vip.Extension            // of the last Extend: its memory serves for the next one
+	extended   map[string]bool            // the same
 }
 
 // held is what is on this host for a claim.
@@ -115,21 +116,25 @@ func (pl *Placer) Hold(claim string, want []holding.Address, lifetime func() tim
 type Extension struct {
 	Claim    string
 	Want     []holding.Address
-	Lifetime func() time.Duration
-	For      time.Duration // what Lifetime returns at present
+	Lifetime func() time.Duration // nil: the one that the claim has
+	For      time.Duration        // what Lifetime returns at present
 }
 
-// Extend extends the addresses of many claims at once. It returns the claims for which it did so. The others need
-// Hold, because there is more to do.
+// Extend extends the addresses of many claims at once. It returns the claims for which it did so, in a map that is valid until
+// the next call. The others need Hold, because there is more to do.
 func (pl *Placer) Extend(claims []Extension) map[string]bool {
-	all := pl.extensions[:0]
-	extended := make(map[string]bool, len(claims))
+	if clear(pl.extended); pl.extended == nil {
+		pl.extended = map[string]bool{}
+	}
+	all, extended := pl.extensions[:0], pl.extended
 	for _, c := range claims {
 		if c.For <= 0 || !pl.stands(c.Claim, c.Want) {
 			continue
 		}
 		h := pl.held[c.Claim]
-		h.lifetime = c.Lifetime
+		if c.Lifetime != nil {
+			h.lifetime = c.Lifetime
+		}
 		for _, a := range h.addresses {
 			all = append(all, vip.Extension{Address: a, Lifetime: c.For})
 		}

@@ -43,6 +43,7 @@ var aside = map[string]bool{ //nolint:gochecknoglobals // a table
 	"vrrp.Machine.counters": true, "node.idle.told": true, "node.idle.last": true, "node.idle.lastAt": true,
 	// What follows from the others, or only says when addresses get a longer lifetime.
 	"node.claim.turn": true, "node.agenda.wide": true, "node.agenda.swept": true, "node.lifetime.extend": true, "explore.kernel.gone": true,
+	"node.held.extension": true, "node.instance.advert": true, "vrrp.Machine.advert": true,
 
 	// Numbers that only have to grow.
 	"witness.NodeRecord.Beat": true, "witness.Lease.beat": true, "witness.flight.beat": true, "witness.Lease.nextID": true, "permission.age.beats": true, "permission.Keeper.request": true,

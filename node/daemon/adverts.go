@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"net/netip"
+	"sync/atomic"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
@@ -76,6 +77,7 @@ func (d *daemon) openAdverts(name string) {
 	socket.Virtual = d.placer.Virtual(socket.Base)
 	// Where members send adverts from their addresses in the mesh, any other sender may follow another list of members.
 	knocks := d.mesh != nil && (!set.Speaks.Source.IsValid() || set.Speaks.Source == d.settings.Self.Addr)
+	var last atomic.Pointer[node.Event] // the next advert is usually the same, and then needs no memory
 	d.adverts[name] = speaker.Open(speaker.Config{
 		Socket: socket, Ears: d.ears, Known: set.Speaks, Log: log, Near: set.Near,
 		Conflict: func() string { return d.placer.Conflict(name) },
@@ -84,10 +86,21 @@ func (d *daemon) openAdverts(name string) {
 			if knocks {
 				d.mesh.Knock(source, func() string { return advertised(p) })
 			}
-			d.post(node.Advert{Instance: name, Packet: p, Source: source}) // while the loop is behind, adverts wait in the kernel
+			ev := last.Load()
+			if ev == nil || !isAdvert(*ev, p, source) {
+				ev = new(node.Event(node.Advert{Instance: name, Packet: p, Source: source}))
+				last.Store(ev)
+			}
+			d.post(*ev) // while the loop is behind, adverts wait in the kernel
 		},
 		Mended: func(why string) { d.mended.add(d.often, "socket", name, why) },
 	})
+}
+
+// isAdvert reports whether the event is that of this advert.
+func isAdvert(ev node.Event, p vrrp.Packet, source netip.Addr) bool {
+	a, is := ev.(node.Advert)
+	return is && a.Source == source && a.Packet.Equal(p)
 }
 
 func (d *daemon) sendAdvert(a node.SendAdvert) {

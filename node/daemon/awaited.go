@@ -76,7 +76,7 @@ func (d *daemon) claimOf(a node.Notify) string {
 func (d *daemon) movedByScripts(claim string) bool {
 	mode, set := d.settings.Node.Mode, d.claim(claim)
 	return (mode == arbiter.ModeLease || mode == arbiter.ModeQuorum) && len(set.Addresses) == 0 &&
-		(hasScripts(set.Notify) || slices.ContainsFunc(set.Instances, func(name string) bool { return hasScripts(d.instance(name).Notify) }))
+		(hasScripts(set.Scripts.Notify()) || slices.ContainsFunc(set.Instances, func(name string) bool { return hasScripts(d.instance(name).Scripts.Notify()) }))
 }
 
 func hasScripts(n config.Notify) bool {

@@ -24,11 +24,16 @@ const balancingEvery = 2 * time.Second
 func (b *balancing) watch(ctx context.Context, runDir string) {
 	look := time.NewTicker(balancingEvery)
 	defer look.Stop()
+	socket := control.SocketPath(control.LVSDir(runDir))
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-look.C:
+		}
+		if !exists(socket) { // as on most hosts, and this costs much less than to dial
+			b.outages.Store(nil)
+			continue
 		}
 		client, err := control.DialLVS(runDir)
 		if err != nil {

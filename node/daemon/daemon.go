@@ -556,6 +556,11 @@ func (d *daemon) close() {
 // post queues an event for the loop. It waits while the queue is full.
 func (d *daemon) post(ev node.Event) {
 	select {
+	case d.events <- ev: // this costs less than a choice of two
+		return
+	default:
+	}
+	select {
 	case d.events <- ev:
 	case <-d.workCtx.Done():
 	}

@@ -90,12 +90,17 @@ func (d *daemon) putOn(results []node.Event, all []node.AddAddresses) []node.Eve
 	due := d.spare.extensions[:0]
 	for _, a := range all {
 		if d.ungated[a.Claim] == nil && !late(a, now) && d.run.knows(a.Claim) {
-			due = append(due, placer.Extension{Claim: a.Claim, Want: wanted(a, d.claim(a.Claim).Addresses), For: d.lifetime(a, now), Lifetime: d.lifetimes(a)})
+			e := placer.Extension{Claim: a.Claim, Want: wanted(a, d.claim(a.Claim).Addresses), For: d.lifetime(a, now)}
+			if !a.Until.IsZero() || !d.added[a.Claim].Until.IsZero() {
+				e.Lifetime = d.lifetimes(a)
+			}
+			due = append(due, e)
 		}
 	}
 	extended := d.placer.Extend(due)
 	d.spare.extensions = due
 	now = boottime.Now()
+	done := make(node.AddressesExtended, 0, len(extended))
 	for _, a := range all {
 		var err error
 		switch {
@@ -107,8 +112,13 @@ func (d *daemon) putOn(results []node.Event, all []node.AddAddresses) []node.Eve
 		default:
 			d.added[a.Claim] = a
 			d.addExtras(a.Claim)
+			done = append(done, a.Claim)
+			continue
 		}
 		results = append(results, node.AddressesDone{Claim: a.Claim, On: true, Err: err})
+	}
+	if len(done) > 0 {
+		results = append(results, done)
 	}
 	return results
 }
@@ -279,7 +289,7 @@ func (d *daemon) recordAddresses(claim string) error {
 	if err := d.remember(claim); err != nil {
 		return err
 	}
-	all := slices.Clone(d.run.data.Claims[claim].Addresses)
+	all := slices.Clip(d.run.data.Claims[claim].Addresses)
 	for _, a := range d.placer.Wanted(claim, d.claim(claim).Addresses) {
 		if !slices.Contains(all, a) {
 			all = append(all, a)

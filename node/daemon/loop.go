@@ -146,6 +146,9 @@ func (d *daemon) tick() (stopped bool) {
 // drain handles the adverts that have arrived when the timer fires, and the events that are waiting. behind says that there were too
 // many.
 func (d *daemon) drain() (stopped, behind bool) {
+	if d.ears.Idle() { // as nearly always on a holder
+		return d.waiting(), false
+	}
 	read, limit := make(chan struct{}), time.After(drained)
 	go func() {
 		d.ears.Read()
@@ -158,16 +161,21 @@ func (d *daemon) drain() (stopped, behind bool) {
 				return true, false
 			}
 		case <-read:
-			for range len(d.events) {
-				if d.step(<-d.events) {
-					return true, false
-				}
-			}
-			return false, false
+			return d.waiting(), false
 		case <-limit:
 			return false, true
 		}
 	}
+}
+
+// waiting handles the events that are waiting now.
+func (d *daemon) waiting() (stopped bool) {
+	for range len(d.events) {
+		if d.step(<-d.events) {
+			return true
+		}
+	}
+	return false
 }
 
 // step hands the node an event, and then the results of actions that are done at once, until there are none left.
@@ -201,12 +209,12 @@ func (d *daemon) stepAt(now time.Time, ev node.Event) (still time.Time, stopped 
 			now = d.wakeUp()
 		}
 		actions := d.node.Step(now, queue[i])
-		if len(actions) == 0 {
-			continue // nothing was done, so now is still right: a thousand results need one reading of the clock
+		if len(actions) > 0 { // otherwise now is still right: a thousand results need one reading of the clock
+			now = time.Time{}
+			queue = d.doAll(queue, actions)
+			stopped = stopped || slices.ContainsFunc(actions, is[node.Stopped])
 		}
-		now = time.Time{}
-		queue = d.doAll(queue, actions)
-		stopped = stopped || slices.ContainsFunc(actions, is[node.Stopped])
+		node.Recycle(d.node, actions)
 	}
 	clear(queue)
 	d.spare.events = queue

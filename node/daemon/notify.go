@@ -56,9 +56,9 @@ func (d *daemon) notify(a node.Notify) {
 // scriptsOf returns the notify scripts of an instance or a sync group.
 func (d *daemon) scriptsOf(a node.Notify) config.Notify {
 	if a.Group {
-		return d.claim(a.Name).Notify
+		return d.claim(a.Name).Scripts.Notify()
 	}
-	return d.instance(a.Name).Notify
+	return d.instance(a.Name).Scripts.Notify()
 }
 
 // runScripts runs the script for a state, then the general one.
@@ -97,11 +97,11 @@ func (d *daemon) deleted(name string) {
 	in := d.instance(name)
 	a := node.Notify{Name: name, State: "FAULT", Priority: d.notified[name]}
 	delete(d.notified, name)
-	if in.Notify.TellsDeleted {
+	if in.Scripts.Notify().TellsDeleted {
 		a.State = "DELETED"
 	}
 	d.tellFIFOs(a)
-	d.runScripts(a, in.Notify, in.Notify.Deleted)
+	d.runScripts(a, in.Scripts.Notify(), in.Scripts.Notify().Deleted)
 }
 
 // kindOf returns keepalived's word for an instance or a sync group.
@@ -174,12 +174,12 @@ func (d *daemon) useBus() {
 // alert sends a mail about a state, if configured, with keepalived's text. There is no mail about a stop: whoever
 // stopped the daemon knows.
 func (d *daemon) alert(a node.Notify) {
-	wanted, subject, body := d.instance(a.Name).Notify.Mail, "VRRP Instance ", "VRRP Instance is no longer owning VRRP VIPs"
+	wanted, subject, body := d.instance(a.Name).Scripts.Notify().Mail, "VRRP Instance ", "VRRP Instance is no longer owning VRRP VIPs"
 	if a.State == "MASTER" {
 		body = "VRRP Instance is now owning VRRP VIPs"
 	}
 	if a.Group {
-		wanted, subject, body = d.claim(a.Name).Notify.Mail, "VRRP Group ", "All VRRP group instances are now in "+a.State+" state"
+		wanted, subject, body = d.claim(a.Name).Scripts.Notify().Mail, "VRRP Group ", "All VRRP group instances are now in "+a.State+" state"
 	}
 	if !wanted || a.State == "STOP" || a.State == "FAULT" && d.settings.Config.Global.Mail.NoFaults {
 		return

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,7 +46,7 @@ type Instance struct {
 	Addresses  []vip.Address
 	Elsewhere  []vip.Address // addresses on interfaces without adverts: they are announced from time to time
 	GARP, GNA  time.Duration // pause between two gratuitous ARP messages, or neighbour advertisements, on one interface
-	Notify     config.Notify
+	Scripts    Scripts
 	Priorities bool          // the notify FIFOs are told each change of the priority
 	Owner      bool          // this host owns the addresses: priority 255 (RFC 9568 section 1.6)
 	Speaks     speaker.State // whether its adverts could be sent when the configuration was read; the daemon fills it in
@@ -58,10 +59,28 @@ type Claim struct {
 	Extras    holding.Extras // routes and rules
 	Guards    []guard.Config // guarded services that run only where the claim is held
 	Always    []guard.Config // guarded services that run on every node
-	Notify    config.Notify  // of the sync group
+	Scripts   Scripts        // of the sync group
 	Lifetime  time.Duration  // of addresses that are held without a deadline
 	Patience  time.Duration  // the shortest time that backups wait for an advert
 	Routed    []vip.Address  // addresses of the claim that are for routing only
+}
+
+// Scripts are the notify scripts of an instance or a sync group. They take much memory, unless there are none.
+type Scripts struct{ notify *config.Notify }
+
+func scripts(n config.Notify) Scripts {
+	if reflect.ValueOf(n).IsZero() {
+		return Scripts{}
+	}
+	return Scripts{new(n)}
+}
+
+// Notify returns the scripts.
+func (s Scripts) Notify() config.Notify {
+	if s.notify == nil {
+		return config.Notify{}
+	}
+	return *s.notify
 }
 
 // New returns the settings for the host that has the given addresses. cfg must have no errors. The error says why
@@ -206,7 +225,7 @@ func AddressList(addrs []netip.Addr) string {
 // claim adds a claim with its instances and guarded services.
 func (s *Settings) claim(name string, group bool, notify config.Notify, members []config.Instance) {
 	c := node.ClaimConfig{Name: name, Group: group}
-	set := Claim{Notify: notify}
+	set := Claim{Scripts: scripts(notify)}
 	for _, in := range members {
 		is := instance(in, s.Config.Global)
 		is.Claim = name
@@ -240,11 +259,13 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 		c.GuardLimit += g.StopTimeout + guardKill // they are stopped one after the other
 		set.Guards = append(set.Guards, service(g))
 	}
+	version := fmt.Appendf(nil, "%+v %+v", set.Guards, set.Always)
 	for _, in := range members {
 		set.Instances = append(set.Instances, in.Name)
-		c.Version += fmt.Sprintf("%+v%v", s.Instances[in.Name].Socket, s.Instances[in.Name].Near)
+		version = fmt.Appendf(version, "%+v%v", s.Instances[in.Name].Socket, s.Instances[in.Name].Near)
 	}
-	c.Version += fmt.Sprintf("%+v %+v", set.Guards, set.Always)
+	sum := sha256.Sum256(version)
+	c.Version = hex.EncodeToString(sum[:16])
 	s.Claims[name] = set
 	s.Node.Claims = append(s.Node.Claims, c)
 }
@@ -325,9 +346,9 @@ func instance(in config.Instance, global config.Global) Instance {
 			Peers: in.UnicastPeers, VRID: in.VRID, TTL: in.Conduct.TTL,
 		},
 		GARP: in.GARP.Interval, GNA: in.GARP.NAInterval,
-		Links:  in.Links,
-		Near:   near(in),
-		Notify: in.Notify, Priorities: in.NotifyPriority,
+		Links:   in.Links,
+		Near:    near(in),
+		Scripts: scripts(in.Notify), Priorities: in.NotifyPriority,
 		Owner: in.Priority == vrrp.PriorityOwner,
 	}
 	if in.AuthAH {

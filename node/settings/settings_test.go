@@ -306,8 +306,8 @@ func TestWordsArrive(t *testing.T) {
 		{"", "virtual_routes {\n10.1.0.0/16 dev eth0\n}", claim, "Routes:[10.1.0.0/16 dev eth0]"},
 		{"", "virtual_rules {\nfrom 10.1.0.0/16 table 7 priority 8\n}", claim, "Rules:[from 10.1.0.0/16 table 7 priority 8]"},
 		{"", "no_accept", claim, "Routed:[10.0.0.100/32"},
-		{"", "notify_master /bin/true", instance, "Notify:{Master:/bin/true"},
-		{"vrrp_sync_group G {\ngroup {\nVI_1\n}\nnotify_backup /bin/true\n}", "", claim, "Notify:{Master: Backup:/bin/true"},
+		{"", "notify_master /bin/true", func(s *Settings) any { return s.Instances["VI_1"].Scripts.Notify() }, "{Master:/bin/true"},
+		{"vrrp_sync_group G {\ngroup {\nVI_1\n}\nnotify_backup /bin/true\n}", "", func(s *Settings) any { return s.Claims["G"].Scripts.Notify() }, "{Master: Backup:/bin/true"},
 		{"", "notify_priority_changes on", instance, "Priorities:true"},
 		{"global_defs {\nrouter_id lb7\n}", "", node, "Name:lb7"},
 

@@ -20,7 +20,7 @@ const (
 )
 
 // seal returns the payload with an AH header and an IP header. The kernel fills in the length and checksum of
-// the latter.
+// the latter. The caller holds the lock.
 func (s *Sender) seal(payload []byte, dst netip.Addr) []byte {
 	b := make([]byte, ipLen+ahLen, ipLen+ahLen+len(payload))
 	src, to := s.config.Source.As4(), dst.As4()
@@ -30,10 +30,8 @@ func (s *Sender) seal(payload []byte, dst netip.Addr) []byte {
 	copy(b[16:], to[:])
 	// Peers reject a sequence number that is not higher than the last one, even after a restart of this node.
 	// So it is the time in seconds, which is enough because adverts are a second apart.
-	s.ahMu.Lock()
 	n := max(s.ahLast[dst]+1, uint32(time.Now().Unix()))
 	s.ahLast[dst] = n
-	s.ahMu.Unlock()
 	binary.BigEndian.PutUint16(b[4:], uint16(n)|1) // for 0 the kernel would use its own number
 	ah := b[ipLen:]
 	ah[0], ah[1] = Protocol, ahLen/4-2

@@ -15,8 +15,6 @@ type family interface {
 	listen(fd int, local netip.Addr, index int) error
 	// from returns the control message that makes the kernel send from an address, by an interface.
 	from(source netip.Addr, index int) []byte
-	// to returns the destination in the form that the kernel expects.
-	to(dst netip.Addr, index int) unix.Sockaddr
 }
 
 func familyOf(six bool) family {
@@ -61,8 +59,6 @@ func (over4) from(source netip.Addr, _ int) []byte {
 	return (&ipv4.ControlMessage{Src: source.AsSlice()}).Marshal()
 }
 
-func (over4) to(dst netip.Addr, _ int) unix.Sockaddr { return &unix.SockaddrInet4{Addr: dst.As4()} }
-
 type over6 struct{}
 
 func (over6) listen(fd int, local netip.Addr, index int) error {
@@ -77,8 +73,4 @@ func (over6) listen(fd int, local netip.Addr, index int) error {
 // A link-local address is ambiguous without its interface.
 func (over6) from(source netip.Addr, index int) []byte {
 	return (&ipv6.ControlMessage{Src: source.AsSlice(), IfIndex: index}).Marshal()
-}
-
-func (over6) to(dst netip.Addr, index int) unix.Sockaddr {
-	return &unix.SockaddrInet6{Addr: dst.As16(), ZoneId: uint32(index)}
 }

@@ -1,6 +1,7 @@
 package rawip
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/net/bpf"
-	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 )
 
@@ -34,17 +34,16 @@ type Listener struct {
 	place  Place
 	socket *os.File
 	raw    syscall.RawConn // the same
-	memory []byte
-	extra  []byte // memory for control messages; only over IPv6
+	inbox  *inbox
 }
 
 // Listen opens a Listener that receives the adverts with these VRIDs. It needs CAP_NET_RAW. The error wraps
 // ErrInterface if the interface is missing or lacks the address; other errors are final.
 func (p Place) Listen(vrids VRIDs) (*Listener, error) {
-	l := &Listener{place: p, memory: make([]byte, longest4)}
+	l := &Listener{place: p, inbox: newInbox(p.local.Is6())}
 	domain := unix.AF_INET
 	if p.local.Is6() {
-		domain, l.memory, l.extra = unix.AF_INET6, make([]byte, longest6), make([]byte, 128)
+		domain = unix.AF_INET6
 	}
 	protocol, _ := p.protocol()
 	fd, err := unix.Socket(domain, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
@@ -116,8 +115,11 @@ func (l *Listener) Want(vrids VRIDs) error {
 }
 
 // Wait waits until an advert has arrived, which Next then returns, or until the limit; a negative limit is none. It returns
-// net.ErrClosed after Close.
+// net.ErrClosed after Close. Only the goroutine that calls Next may call it.
 func (l *Listener) Wait(limit time.Duration) (arrived bool, err error) {
+	if l.Buffered() {
+		return true, nil
+	}
 	milliseconds := -1
 	if limit >= 0 {
 		milliseconds = int(limit.Milliseconds())
@@ -143,34 +145,31 @@ func (l *Listener) Wait(limit time.Duration) (arrived bool, err error) {
 // goroutine may call it at a time.
 func (l *Listener) Next() (d Datagram, ok bool, err error) {
 	for {
-		var n, extra int
-		var from syscall.Sockaddr // package unix asks the kernel more about each sender
-		closed := l.raw.Read(func(fd uintptr) bool {
-			n, extra, _, from, err = syscall.Recvmsg(int(fd), l.memory, l.extra, unix.MSG_DONTWAIT)
-			return true
-		})
-		switch {
-		case closed != nil:
-			return Datagram{}, false, fmt.Errorf("receive adverts: %w", net.ErrClosed)
-		case errors.Is(err, unix.EAGAIN):
-			return Datagram{}, false, nil
-		case errors.Is(err, unix.EINTR):
-			continue
-		case err != nil:
-			return Datagram{}, false, fmt.Errorf("receive adverts: %w", err)
-		case n == 0: // it was shut down
-			return Datagram{}, false, nil
+		if !l.Buffered() {
+			if closed := l.raw.Control(l.inbox.fill); closed != nil {
+				return Datagram{}, false, fmt.Errorf("receive adverts: %w", net.ErrClosed)
+			}
+			if l.inbox.err != nil {
+				return Datagram{}, false, fmt.Errorf("receive adverts: %w", l.inbox.err)
+			}
 		}
-		if l.place.local.Is6() {
-			d, ok = parse6(l.memory[:n], l.extra[:extra], from)
-		} else {
-			d, ok = l.parse4(l.memory[:n])
+		b, extra, from := l.inbox.take()
+		switch {
+		case len(b) == 0 && !l.Buffered(): // there is none, or the socket was shut down
+			return Datagram{}, false, nil
+		case l.place.local.Is6():
+			d, ok = parse6(b, extra, from)
+		default:
+			d, ok = l.parse4(b)
 		}
 		if ok && len(d.Payload) > 1 {
 			return d, true, nil
 		}
 	}
 }
+
+// Buffered reports whether Next has taken packets from the kernel that it has not returned yet. A Queue does not know of them.
+func (l *Listener) Buffered() bool { return l.inbox.next < l.inbox.count }
 
 // parse4 returns an IPv4 packet, which begins with its header.
 func (l *Listener) parse4(b []byte) (d Datagram, ok bool) {
@@ -193,14 +192,22 @@ func (l *Listener) parse4(b []byte) (d Datagram, ok bool) {
 }
 
 // parse6 returns an IPv6 packet, whose details are in the control messages.
-func parse6(b, extra []byte, from syscall.Sockaddr) (d Datagram, ok bool) {
-	var how ipv6.ControlMessage
-	sender, ok := from.(*syscall.SockaddrInet6)
-	if !ok || how.Parse(extra) != nil {
-		return Datagram{}, false
+func parse6(b, extra []byte, from netip.Addr) (d Datagram, ok bool) {
+	d = Datagram{Payload: b, Source: from}
+	for len(extra) >= unix.SizeofCmsghdr {
+		header, data, rest, err := unix.ParseOneSocketControlMessage(extra)
+		switch {
+		case err != nil:
+			return Datagram{}, false
+		case header.Level != unix.SOL_IPV6:
+		case header.Type == unix.IPV6_HOPLIMIT && len(data) >= 4:
+			d.TTL = int(binary.NativeEndian.Uint32(data))
+		case header.Type == unix.IPV6_PKTINFO && len(data) >= unix.SizeofInet6Pktinfo:
+			d.Destination = netip.AddrFrom16([16]byte(data)) // RFC 3542 section 6.1
+		}
+		extra = rest
 	}
-	destination, ok := netip.AddrFromSlice(how.Dst)
-	return Datagram{Payload: b, TTL: how.HopLimit, Source: netip.AddrFrom16(sender.Addr), Destination: destination}, ok
+	return d, d.Destination.IsValid()
 }
 
 // Close closes the socket and ends a Wait.

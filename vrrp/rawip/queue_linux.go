@@ -3,12 +3,16 @@ package rawip
 import (
 	"errors"
 	"fmt"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
 // Queue waits for adverts at many Listeners at once.
-type Queue struct{ epoll int }
+type Queue struct {
+	epoll   int
+	arrived [64]int32 // memory for the result of Wait
+}
 
 // NewQueue returns a Queue, which stays open for as long as the process runs.
 func NewQueue() (*Queue, error) {
@@ -16,7 +20,7 @@ func NewQueue() (*Queue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("wait for adverts: %w", err)
 	}
-	return &Queue{fd}, nil
+	return &Queue{epoll: fd}, nil
 }
 
 // Add makes Wait wait for this Listener too, until it is closed, and return this number for it.
@@ -31,9 +35,10 @@ func (q *Queue) Add(l *Listener, number int32) error {
 	return nil
 }
 
-// Wait waits until adverts have arrived at some of the Listeners, and returns their numbers.
+// Wait waits until adverts have arrived at some of the Listeners, and returns their numbers, which are valid until the next call.
+// Only one goroutine may call it.
 func (q *Queue) Wait() (arrived []int32, err error) {
-	events := make([]unix.EpollEvent, 64)
+	events, arrived := make([]unix.EpollEvent, len(q.arrived)), q.arrived[:0]
 	n, err := unix.EpollWait(q.epoll, events, -1)
 	for errors.Is(err, unix.EINTR) {
 		n, err = unix.EpollWait(q.epoll, events, -1)
@@ -42,4 +47,11 @@ func (q *Queue) Wait() (arrived []int32, err error) {
 		arrived = append(arrived, ev.Fd)
 	}
 	return arrived, err
+}
+
+// Empty reports whether the kernel has no advert for any of the Listeners. It does not wait.
+func (q *Queue) Empty() bool {
+	var event unix.EpollEvent
+	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(q.epoll), uintptr(unsafe.Pointer(&event)), 1, 0, 0, 0)
+	return n == 0 && errno == 0
 }

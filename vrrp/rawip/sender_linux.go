@@ -29,13 +29,12 @@ type Sender struct {
 	config       Config // with Source filled in
 	given        bool   // Source was configured
 	index        int    // of the interface; 0: any
-	packet       family // without a socket
 	socket       *os.File
 	out          syscall.RawConn // the same socket
-	source       []byte          // control message that makes the kernel send from Source
 	destinations []netip.Addr
 
-	ahMu   sync.Mutex            // guards ahLast
+	mu     sync.Mutex // guards the fields below
+	outbox *outbox
 	ahLast map[netip.Addr]uint32 // sequence numbers by destination
 }
 
@@ -68,11 +67,10 @@ func openSender(config Config) (*Sender, error) {
 		config:       config,
 		given:        given,
 		index:        index,
-		packet:       familyOf(config.is6()),
+		outbox:       newOutbox(familyOf(config.is6()).from(config.Source, index), index),
 		ahLast:       make(map[netip.Addr]uint32),
 		destinations: config.destinations(),
 	}
-	s.source = s.packet.from(config.Source, index)
 	if err := s.open(); err != nil {
 		if s.socket != nil {
 			_ = s.socket.Close() // report the first error
@@ -197,14 +195,16 @@ func (s *Sender) Send(payload []byte, dst netip.Addr) error {
 	if dst.Is6() != s.config.is6() || !dst.IsValid() {
 		return fmt.Errorf("send advert to %s: not of the family of %s", dst, s.config.Source)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if len(s.config.AHKey) > 0 {
 		payload = s.seal(payload, dst)
 	}
-	var sent error
-	closed := s.out.Control(func(fd uintptr) {
-		sent = unix.Sendmsg(int(fd), payload, s.source, s.packet.to(dst, s.index), unix.MSG_DONTWAIT)
-	})
+	s.outbox.put(payload, dst)
+	closed := s.out.Control(s.outbox.send)
+	sent := s.outbox.err
 	switch {
+	case sent == nil:
 	case errors.Is(sent, unix.EPERM): // sending needs no capability, so this is a firewall
 		sent = fmt.Errorf("%w: a firewall rule of this host drops it", sent)
 	case errors.Is(sent, unix.EINVAL) && dst.Is6(): // IPv6 returns this if there is no route, unlike IPv4

@@ -1,6 +1,7 @@
 package speaker
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -20,6 +21,7 @@ type Ears struct {
 	open     map[rawip.Place]*ear
 	last     int32        // number of the ear that was opened last
 	queue    *rawip.Queue // nil before the first instance listens
+	readers  int          // how many goroutines are taking adverts from the kernel
 }
 
 // ear is an open socket.
@@ -27,7 +29,7 @@ type ear struct {
 	number    int32
 	reading   sync.Mutex // held while adverts are taken from listener and passed on
 	listener  *rawip.Listener
-	listening []*listening
+	listening []*listening // by VRID
 }
 
 // listening is one instance at an ear.
@@ -97,12 +99,18 @@ func (e *Ears) listen(place rawip.Place, vrid uint8, heard func(rawip.Datagram))
 		e.open[place] = at
 	}
 	l := &listening{e, at, place, vrid, heard}
-	at.listening = append(slices.Clip(at.listening), l) // read may be using the old slice
+	at.listening = slices.Insert(slices.Clip(at.listening), first(at.listening, vrid), l) // a copy: read may be using the old slice
 	if err := at.want(); err != nil {
 		e.leave(l)
 		return nil, err
 	}
 	return l, nil
+}
+
+// first returns the index of the first one that listens for this VRID or a higher one.
+func first(all []*listening, vrid uint8) int {
+	i, _ := slices.BinarySearchFunc(all, vrid, func(l *listening, vrid uint8) int { return cmp.Compare(l.vrid, vrid) })
+	return i
 }
 
 // want makes the kernel pass the adverts of those that listen.
@@ -154,9 +162,18 @@ func (e *Ears) attend(queue *rawip.Queue) {
 // adverts may still be in the kernel.
 func (e *Ears) Read() { e.readThose(func(*ear) bool { return true }) }
 
+// Idle reports whether all adverts that have arrived were passed on, so that Read would do nothing. It never blocks.
+func (e *Ears) Idle() bool {
+	if !e.mu.TryLock() {
+		return false
+	}
+	defer e.mu.Unlock()
+	return e.readers == 0 && (e.queue == nil || e.queue.Empty())
+}
+
 // readThose reads some ears, and returns how many instances listen at any.
 func (e *Ears) readThose(wanted func(*ear) bool) (instances int) {
-	var chosen []*ear
+	chosen := make([]*ear, 0, 16)
 	e.mu.Lock()
 	for _, at := range e.open {
 		instances += len(at.listening)
@@ -176,16 +193,20 @@ func (e *Ears) read(at *ear) {
 	defer at.reading.Unlock()
 	e.mu.Lock()
 	listening := at.listening
+	e.readers++
 	e.mu.Unlock()
-	for range most {
+	defer func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.readers--
+	}()
+	for n := 0; n < most || at.listener.Buffered(); n++ { // nothing would wake this process for what has left the kernel
 		a, ok, _ := at.listener.Next() // after an error the next advert comes, or the socket is closed
 		if !ok {
 			return
 		}
-		for _, l := range listening {
-			if l.vrid == a.VRID() {
-				l.heard(a)
-			}
+		for i := first(listening, a.VRID()); i < len(listening) && listening[i].vrid == a.VRID(); i++ {
+			listening[i].heard(a)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package speaker
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"log/slog"
@@ -36,7 +37,8 @@ type Config struct {
 	Known State
 	// Tell is called with each change of the state. While it blocks, no connection of this host is looked after.
 	Tell func(State)
-	// Heard is called with each advert. While it blocks, other instances do not hear anything either.
+	// Heard is called with each advert. While it blocks, other instances do not hear anything either. It must not
+	// change the addresses.
 	Heard func(p vrrp.Packet, source netip.Addr)
 	// Mended is called when another connection has replaced one that had become useless, with the reason for that.
 	Mended func(why string)
@@ -108,7 +110,7 @@ func (s *Speaker) join(fits func(*voice) bool) *conn {
 	if v == nil {
 		return nil
 	}
-	l, err := s.Ears.listen(v.Place(), s.Socket.VRID, s.hear)
+	l, err := s.Ears.listen(v.Place(), s.Socket.VRID, (&hearing{s: s}).hear)
 	if err != nil {
 		v.leave()
 		return nil
@@ -124,7 +126,7 @@ func (s *Speaker) open() (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.Ears.listen(sender.Place(), s.Socket.VRID, s.hear)
+	l, err := s.Ears.listen(sender.Place(), s.Socket.VRID, (&hearing{s: s}).hear)
 	if err != nil {
 		_ = sender.Close() // nothing was sent by it
 		return nil, err
@@ -231,8 +233,28 @@ func (s *Speaker) Doubt(told State) {
 // Look makes Ears.Run check soon whether the connection still works, or can be opened now.
 func (s *Speaker) Look() { s.Ears.look(s) }
 
+// hearing receives the adverts of one connection, one after the other.
+type hearing struct {
+	s      *Speaker
+	last   rawip.Datagram // the next one is usually the same, and then is not parsed again
+	packet vrrp.Packet    // what last contains
+}
+
+func (h *hearing) parse(dg rawip.Datagram) (vrrp.Packet, error) {
+	if dg.Source == h.last.Source && dg.Destination == h.last.Destination && bytes.Equal(dg.Payload, h.last.Payload) {
+		return h.packet, nil
+	}
+	p, err := vrrp.Parse(dg.Payload, dg.Source, dg.Destination)
+	if err == nil {
+		dg.Payload = append(h.last.Payload[:0], dg.Payload...)
+		h.last, h.packet = dg, p
+	}
+	return p, err
+}
+
 // hear passes on an advert that counts.
-func (s *Speaker) hear(dg rawip.Datagram) {
+func (h *hearing) hear(dg rawip.Datagram) {
+	s := h.s
 	if !dg.TTLAllowed() {
 		s.Log.Debug("advert dropped: its TTL shows that it was routed (RFC 9568 section 7.1)", "from", dg.Source, "ttl", dg.TTL)
 		return
@@ -241,7 +263,7 @@ func (s *Speaker) hear(dg rawip.Datagram) {
 		s.Log.Debug("advert dropped: it is not from a unicast_peer, or it comes from too far away", "from", dg.Source, "ttl", dg.TTL)
 		return
 	}
-	p, err := vrrp.Parse(dg.Payload, dg.Source, dg.Destination)
+	p, err := h.parse(dg)
 	if err != nil {
 		s.Log.Debug("advert dropped", "from", dg.Source, "err", err)
 		return

@@ -25,7 +25,8 @@ const extendAtOnce = 256
 // extensions has the messages of Extend. A host with a thousand addresses extends a thousand of them each second, so
 // they are made once.
 type extensions struct {
-	buffer []byte // the last message that was sent
+	buffer []byte     // the last message that was sent
+	answer [4096]byte // the last one that was received
 	made   map[extended][]byte
 }
 
@@ -66,16 +67,18 @@ func (k *Kernel) message(e Extension, index int) ([]byte, error) {
 		return nil, err
 	}
 	key, m := extended{e.Address, index, seconds}, &k.messages
-	if m.made[key] == nil {
+	message := m.made[key]
+	if message == nil {
 		if len(m.made) >= maxMessages { // of addresses that a reload has removed, or of other lifetimes
 			m.made = nil
 		}
 		if m.made == nil {
 			m.made = map[extended][]byte{}
 		}
-		m.made[key] = k.request4(index, e.Address, seconds, unix.NLM_F_REPLACE).Serialize()
+		message = k.request4(index, e.Address, seconds, unix.NLM_F_REPLACE).Serialize()
+		m.made[key] = message
 	}
-	return m.made[key], nil
+	return message, nil
 }
 
 // maxMessages limits how many messages are kept.
@@ -133,7 +136,7 @@ func (k *Kernel) extendAll(all []Extension, indexes map[string]int) error {
 		return err
 	}
 	var failed error
-	answers := make([]byte, 4096) // for one answer at a time
+	answers := k.messages.answer[:]
 	for {
 		n, _, err := unix.Recvfrom(fd, answers, unix.MSG_DONTWAIT) // the kernel has answered before Sendto returns
 		if err != nil {
