@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )
@@ -74,7 +75,11 @@ func (c *claim) settled() bool {
 // the settle that follows lets go. Notify scripts are not run, as nothing changes for them.
 func (c *claim) adopt(now time.Time, k Kept) {
 	n := c.n
-	c.enter(now, &held{})
+	h := &held{}
+	if e := n.kept.Holders[c.cfg.Name]; e.What == status.Holds && e.Member == n.cfg.Name && e.At.Before(now) {
+		h.adopted = e.At
+	}
+	c.enter(now, h)
 	c.token = k.Token
 	c.permission.Adopt(k.Token, k.Promised, k.Lasts)
 	if c.cfg.Guarded {

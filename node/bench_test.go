@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -16,13 +17,10 @@ func BenchmarkEvents(b *testing.B) {
 	for _, claims := range []int{1, 250, 1000, 4000} {
 		b.Run(fmt.Sprintf("hear/claims=%d", claims), func(b *testing.B) {
 			m := newMany(b, claims)
+			adverts := m.adverts()
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				cfg := m.cfg.Claims[i%claims].Instances[0].VRRP
-				m.now = m.now.Add(time.Microsecond)
-				m.node.Step(m.now, Advert{Instance: cfg.Name, Source: netip.MustParseAddr("10.0.0.12"), Packet: vrrp.Packet{
-					Version: cfg.Version, VRID: cfg.VRID, Priority: 200, AdvertInterval: cfg.AdvertInterval, Addresses: cfg.Addresses,
-				}})
+				m.do(adverts[i%claims])
 			}
 		})
 		b.Run(fmt.Sprintf("send/claims=%d", claims), func(b *testing.B) {
@@ -117,7 +115,8 @@ type many struct {
 	cfg  Config
 	node *Node
 	now  time.Time
-	sent int // adverts
+	sent int              // adverts
+	done map[string]Event // the result of AddAddresses, by claim
 }
 
 func newMany(tb testing.TB, claims int) *many {
@@ -132,7 +131,7 @@ func newMany(tb testing.TB, claims int) *many {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	m := &many{cfg: c.Config, node: n, now: testStart}
+	m := &many{cfg: c.Config, node: n, now: testStart, done: map[string]Event{}}
 	m.do(Start{})
 	return m
 }
@@ -146,14 +145,83 @@ func (m *many) tick() {
 // do gives the node an event, and at once the successful results of all actions that follow.
 func (m *many) do(ev Event) {
 	m.now = m.now.Add(time.Microsecond)
-	for _, a := range m.node.Step(m.now, ev) {
+	actions := m.node.Step(m.now, ev)
+	for _, a := range actions {
 		switch a := a.(type) {
 		case SendAdvert:
 			m.sent++
 		case AddAddresses:
-			m.do(AddressesDone{Claim: a.Claim, On: true})
+			if m.done[a.Claim] == nil {
+				m.done[a.Claim] = AddressesExtended{a.Claim}
+			}
+			m.do(m.done[a.Claim])
 		default:
 		}
+	}
+	Recycle(m.node, actions)
+}
+
+// adverts returns an advert of a higher priority for each claim.
+func (m *many) adverts() (all []Event) {
+	for _, c := range m.cfg.Claims {
+		cfg := c.Instances[0].VRRP
+		all = append(all, Advert{Instance: cfg.Name, Source: netip.MustParseAddr("10.0.0.12"), Packet: vrrp.Packet{
+			Version: cfg.Version, VRID: cfg.VRID, Priority: 200, AdvertInterval: cfg.AdvertInterval, Addresses: cfg.Addresses,
+		}})
+	}
+	return all
+}
+
+// In mode vrrp neither adverts nor the lifetimes of addresses keep the garbage collector busy.
+func TestManyAdvertsAllocateNothing(t *testing.T) {
+	const claims = 100
+	backup, master := newMany(t, claims), newMany(t, claims)
+	for master.sent < 10*claims { // until the last gratuitous ARP
+		master.tick()
+	}
+	adverts := backup.adverts()
+	for what, round := range map[string]func(){
+		"received": func() {
+			for _, a := range adverts {
+				backup.do(a)
+			}
+		},
+		"sent": func() {
+			for until := master.sent + claims; master.sent < until; {
+				master.tick()
+			}
+		},
+	} {
+		round()
+		if n := testing.AllocsPerRun(5, round); n > 0 {
+			t.Errorf("%v allocations for %d adverts that are %s", n, claims, what)
+		}
+	}
+}
+
+// An upgrade does not change since when a claim is said to be held.
+func TestHoldingOutlastsItsProgram(t *testing.T) {
+	m := newMany(t, 1)
+	for m.sent < 10 {
+		m.tick()
+	}
+	want := m.node.Snapshot(m.now).Claims[0].SinceMS
+	holders := map[string]status.Event{}
+	for _, e := range m.node.Events(m.now) {
+		if e.What == status.Holds {
+			holders[e.Claim] = e
+		}
+	}
+	kept, err := m.node.Keep(m.now)
+	if err == nil {
+		m.node, err = New(m.cfg, Restored{Kept: kept, Holders: holders})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.do(Start{})
+	if c := m.node.Snapshot(m.now).Claims[0]; want < 8000 || c.SinceMS != want || c.HolderMS != want {
+		t.Errorf("held for %d ms and %d ms, before for %d ms", c.SinceMS, c.HolderMS, want)
 	}
 }
 

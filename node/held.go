@@ -13,7 +13,16 @@ type held struct {
 	storing   arbiter.Token   // a newer token of the permission: the claim is held with it once it is stored
 	bidder    arbiter.Request // the best of the recent requests for a handover
 	bidderAt  time.Time
-	extension Action // the last AddAddresses: without a deadline the next one is the same, and then needs no memory
+	adopted   time.Time // since when previous runs have held it; zero: they have not
+	extension Action    // the last AddAddresses: without a deadline the next one is the same, and then needs no memory
+}
+
+// shownSince returns when the claim's phase began, for people: a holding goes on when the program is replaced.
+func shownSince(c *claim) time.Time {
+	if h, is := c.phase.(*held); is && !h.adopted.IsZero() {
+		return h.adopted
+	}
+	return c.since
 }
 
 func (h *held) settle(now time.Time, c *claim) {

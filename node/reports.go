@@ -153,7 +153,7 @@ func (s sight) report() arbiter.ClaimReport {
 		Always: s.cfg.GuardedAlways,
 	}
 	if s.is(Held) {
-		r.Since = s.since.UnixMilli()
+		r.Since = shownSince(s.claim).UnixMilli()
 	}
 	if r.Holds {
 		r.Token = s.token

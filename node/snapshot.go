@@ -76,7 +76,7 @@ func (v view) peer(p *peer) status.Peer {
 func (v view) claim(c *claim) status.Claim {
 	at := c.at(v.now)
 	s := status.Claim{
-		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: age(v.now, c.since),
+		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: age(v.now, shownSince(c)),
 		Token: c.permission.Known(), Priority: c.priority(), Why: at.why(), RemainingMS: -1,
 		Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: at.needs(),
 		WitnessLost: at.ifWitnessLost(), PeersLost: ifPeersLost(at),
@@ -124,7 +124,7 @@ func (v view) claim(c *claim) status.Claim {
 // heldFor returns for how long the holder has had the claim, in milliseconds; -1: it does not say.
 func (v view) heldFor(c *claim, holder string) int64 {
 	if c.is(Held) {
-		return age(v.now, c.since)
+		return age(v.now, shownSince(c))
 	}
 	p := v.n.peers.by[holder]
 	if p == nil {

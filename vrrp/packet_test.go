@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -415,4 +416,27 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%v (-first +second):\n%s", err, d)
 		}
 	})
+}
+
+// An advert that differs in any field must not be taken for the last one.
+func TestEqualSeesEveryField(t *testing.T) {
+	var none Packet
+	for field := range reflect.TypeFor[Packet]().Fields() {
+		var other Packet
+		switch v := reflect.ValueOf(&other).Elem().FieldByIndex(field.Index); {
+		case v.Kind() == reflect.Bool:
+			v.SetBool(true)
+		case v.Kind() == reflect.Slice:
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		case v.Kind() == reflect.Array:
+			v.Index(0).SetUint(1)
+		case v.CanInt():
+			v.SetInt(1)
+		default:
+			v.SetUint(1)
+		}
+		if same := other; none.Equal(other) || !other.Equal(same) {
+			t.Errorf("Equal overlooks %s", field.Name)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package speaker
 import (
 	"log/slog"
 	"net/netip"
+	"reflect"
 	"sync"
 	"testing"
 	"time"
@@ -139,4 +140,94 @@ func TestJoinsADeadVoice(t *testing.T) {
 	}()
 	p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second, Addresses: []netip.Addr{vip}}
 	await.That(t, "the second instance can send", func() bool { return second.Send(p) == nil })
+}
+
+// line returns a speaker, the ears at the other end of its cable, and a channel with what is heard there. While nobody reads the
+// channel, the ears are stuck.
+func line(t *testing.T, group string) (*Speaker, *Ears, <-chan vrrp.Packet) {
+	t.Helper()
+	near, far := cable.Pair(t)
+	heard, socket := make(chan vrrp.Packet), rawip.Config{Interface: "veth0", VRID: 51, Group: netip.MustParseAddr(group)}
+	ended := t.Context().Done()
+	open := func(ns cable.Namespace) *Speaker {
+		ns.Enter(t)
+		await.That(t, "an address to send from", func() bool { return Ready(socket).Why == "" })
+		s := Open(Config{
+			Socket: socket, Ears: NewEars(), Log: slog.New(slog.DiscardHandler), Known: Ready(socket), Conflict: func() string { return "" },
+			Heard: func(p vrrp.Packet, _ netip.Addr) {
+				select {
+				case heard <- p:
+				case <-ended:
+				}
+			},
+		})
+		t.Cleanup(s.Close)
+		return s
+	}
+	ears, s := open(far).Ears, open(near)
+	hello := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 255, AdvertInterval: time.Second}
+	await.That(t, "the link is up", func() bool {
+		_ = s.Send(hello) // it may not be up yet
+		select {
+		case <-heard:
+			return true
+		default:
+			return false
+		}
+	})
+	hello.Priority = 254
+	if err := s.Send(hello); err != nil {
+		t.Fatal(err)
+	}
+	for p := range heard {
+		if p.Priority == hello.Priority {
+			break
+		}
+	}
+	return s, ears, heard
+}
+
+// TestBurstIsHeardAsSent: adverts that wait in the kernel are heard in order, each as it was sent, although they are read together
+// and equal ones are parsed once. Until the last one is passed on, the ears are not idle.
+func TestBurstIsHeardAsSent(t *testing.T) {
+	for group, addr := range map[string]string{"224.0.0.18": "10.9.0.100", "ff02::12": "fe80::100"} {
+		s, ears, heard := line(t, group)
+		var sent []vrrp.Packet
+		for i := range 50 {
+			p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: uint8(1 + i/4), AdvertInterval: time.Second, Addresses: []netip.Addr{netip.MustParseAddr(addr)}}
+			if i%4 == 3 {
+				p.Addresses[0] = p.Addresses[0].Next()
+			}
+			if err := s.Send(p); err != nil {
+				t.Fatal(err)
+			}
+			sent = append(sent, p)
+		}
+		for i, want := range sent {
+			if i > 0 && ears.Idle() { // the first one may still be on its way
+				t.Errorf("%s: idle before advert %d", group, i)
+			}
+			if got := <-heard; !reflect.DeepEqual(got, want) {
+				t.Fatalf("%s: advert %d is %+v, want %+v", group, i, got, want)
+			}
+		}
+		await.That(t, "the ears are idle", ears.Idle)
+	}
+}
+
+// TestAdvertsAllocateNothing: a thousand adverts a second must not keep the garbage collector busy.
+func TestAdvertsAllocateNothing(t *testing.T) {
+	for group, addr := range map[string]string{"224.0.0.18": "10.9.0.100", "ff02::12": "fe80::100"} {
+		s, _, heard := line(t, group)
+		p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second, Addresses: []netip.Addr{netip.MustParseAddr(addr)}}
+		n := testing.AllocsPerRun(200, func() {
+			if err := s.Send(p); err != nil {
+				t.Fatal(err)
+			}
+			<-heard
+		})
+		if n > 0 {
+			t.Errorf("%s: %v allocations to send and hear an advert", group, n)
+		}
+	}
 }
