@@ -146,15 +146,19 @@ func TestJoinsADeadVoice(t *testing.T) {
 // channel, the ears are stuck.
 func line(t *testing.T, group string) (*Speaker, *Ears, <-chan vrrp.Packet) {
 	t.Helper()
-	near, far := cable.Pair(t)
+	near, far := cable.Pair6(t)
 	heard, socket := make(chan vrrp.Packet), rawip.Config{Interface: "veth0", VRID: 51, Group: netip.MustParseAddr(group)}
 	ended := t.Context().Done()
 	open := func(ns cable.Namespace) *Speaker {
 		ns.Enter(t)
 		await.That(t, "an address to send from", func() bool { return Ready(socket).Why == "" })
+		ears := NewEars()
 		s := Open(Config{
-			Socket: socket, Ears: NewEars(), Log: slog.New(slog.DiscardHandler), Known: Ready(socket), Conflict: func() string { return "" },
+			Socket: socket, Ears: ears, Log: slog.New(slog.DiscardHandler), Known: Ready(socket), Conflict: func() string { return "" },
 			Heard: func(p vrrp.Packet, _ netip.Addr) {
+				if ears.Idle() {
+					t.Error("the ears are idle while they pass an advert on")
+				}
 				select {
 				case heard <- p:
 				case <-ended:
@@ -204,9 +208,6 @@ func TestBurstIsHeardAsSent(t *testing.T) {
 			sent = append(sent, p)
 		}
 		for i, want := range sent {
-			if i > 0 && ears.Idle() { // the first one may still be on its way
-				t.Errorf("%s: idle before advert %d", group, i)
-			}
 			if got := <-heard; !reflect.DeepEqual(got, want) {
 				t.Fatalf("%s: advert %d is %+v, want %+v", group, i, got, want)
 			}
@@ -230,4 +231,21 @@ func TestAdvertsAllocateNothing(t *testing.T) {
 			t.Errorf("%s: %v allocations to send and hear an advert", group, n)
 		}
 	}
+}
+
+// TestEarsAreNotIdleWithUnreadAdverts: after a freeze a backup must not look at its clock before it has read what the kernel has.
+func TestEarsAreNotIdleWithUnreadAdverts(t *testing.T) {
+	s, ears, heard := line(t, "224.0.0.18")
+	await.That(t, "the ears are idle", ears.Idle)
+	at := ears.open[ears.voices[0].Place()]
+	at.reading.Lock() // as if the reader were frozen
+	if err := s.Send(vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second}); err != nil {
+		t.Fatal(err)
+	}
+	await.That(t, "the advert has arrived", func() bool { return !ears.queue.Empty() })
+	if ears.Idle() {
+		t.Error("the ears are idle")
+	}
+	at.reading.Unlock()
+	<-heard
 }
