@@ -17,11 +17,11 @@ import (
 type Action interface{ action() }
 
 type (
-	// Begin says that a claim has been added: open what it needs.
-	Begin struct{ Claim string }
+	// Begin says that a claim has been added: open what it needs. With an Instance, only that was added to a running group.
+	Begin struct{ Claim, Instance string }
 	// End says that a claim has been released and is removed, or is about to begin anew with other settings: close
-	// what it needed.
-	End struct{ Claim string }
+	// what it needed. With an Instance, only that was taken out of a group that goes on.
+	End struct{ Claim, Instance string }
 	// SendAdvert sends a VRRP packet to the destinations of the instance's adverts.
 	SendAdvert struct {
 		Instance string

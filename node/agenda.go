@@ -180,7 +180,7 @@ func (n *Node) call(now time.Time, ev Event) {
 	if !a.wide.IsZero() && !now.Before(a.wide) {
 		a.owes = true
 	}
-	if n.pending != nil || n.keeper.Awaited() {
+	if n.pending.claims != nil || n.keeper.Awaited() {
 		a.all = true
 	}
 	if a.all {

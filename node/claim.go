@@ -94,12 +94,11 @@ func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
 	c := &claim{n: n, cfg: cfg, address: cfg.address(), turn: turn{place: -1}, since: n.started, phase: &idle{}, asking: asking{answers: map[string]answer{}}}
 	c.services.c, c.link.c = c, c
 	for _, ic := range cfg.Instances {
-		ic.VRRP.ByPermission = n.cfg.Mode.Consults()
-		m, err := vrrp.New(ic.VRRP)
+		in, err := newInstance(c, ic)
 		if err != nil {
-			return nil, err // the error names the instance
+			return nil, err
 		}
-		c.instances = append(c.instances, &instance{claim: c, cfg: ic, machine: m, mute: ic.Mute})
+		c.instances = append(c.instances, in)
 	}
 	c.permission = n.keeper.Begin(cfg.Name)
 	c.permission.Guards(cfg.guardLimit())
@@ -108,20 +107,32 @@ func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
 }
 
 // Same reports whether the claim can stay held through a reload from c to other: everything in which they differ can
-// change while it is held.
-func (c ClaimConfig) Same(other ClaimConfig) bool { return reflect.DeepEqual(c.fixed(), other.fixed()) }
+// change while it is held. A sync group has to keep one of its instances.
+func (c ClaimConfig) Same(other ClaimConfig) bool {
+	if c.Group && other.Group {
+		if c.Instances, other.Instances = c.shared(other), other.shared(c); len(c.Instances) == 0 {
+			return false
+		}
+	}
+	return reflect.DeepEqual(c.fixed(), other.fixed())
+}
 
 // fixed returns the part of c that cannot change while the claim is held.
 func (c ClaimConfig) fixed() ClaimConfig {
 	c.GuardTries, c.GuardLate, c.Overlap = 0, 0, false
 	c.Instances = slices.Clone(c.Instances)
-	for i := range c.Instances {
-		in := &c.Instances[i]
-		in.VRRP = in.VRRP.Fixed()
-		in.Tracks, in.Beside = nil, nil
-		in.Address, in.Mute = netip.Addr{}, "" // properties of the host, not of the configuration
+	for i, in := range c.Instances {
+		c.Instances[i] = in.fixed()
 	}
 	return c
+}
+
+func (in InstanceConfig) fixed() InstanceConfig {
+	in.VRRP = in.VRRP.Fixed()
+	in.VRRP.ByPermission = false // follows from the mode
+	in.Tracks, in.Beside = nil, nil
+	in.Address, in.Mute = netip.Addr{}, "" // properties of the host, not of the configuration
+	return in
 }
 
 // guardLimit returns how long the services that run only where the claim is held take to stop; 0: there are none.
@@ -142,6 +153,10 @@ func (c ClaimConfig) address() string {
 // tune applies a reloaded configuration to a claim that stays held. The daemon compares the host with the new
 // settings when it gets AddAddresses, so that is made due now.
 func (c *claim) tune(now time.Time, cfg ClaimConfig) {
+	if regroup(now, c, cfg) != nil {
+		c.replaced = true // replaceClaims tells why the new settings cannot be used
+		return
+	}
 	if c.holds() {
 		c.sharing.reload(c.cfg.addresses(), cfg.addresses())
 	}
@@ -154,6 +169,9 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 		in.cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
 		in.cfg.Address, in.cfg.VRRP.Source = source, source
 		in.machine.Tune(now, in.cfg.VRRP)
+	}
+	if len(c.instances) > 0 && c.instances[0].cfg.Address.IsValid() {
+		c.address = c.instances[0].cfg.Address.String()
 	}
 	c.armed, c.extend = time.Time{}, now
 }

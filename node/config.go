@@ -89,7 +89,7 @@ type ClaimConfig struct {
 	// GuardTries is how many times in a row the guarded services may fail to start, or end by themselves, before this
 	// node gives the claim up to another one; 0: it never does.
 	GuardTries int
-	// Version changes whenever something about the claim changes that only the daemon knows, such as sockets and
+	// Version changes whenever something about the claim changes that only the daemon knows, such as
 	// commands. A reload then replaces the claim.
 	Version string
 }
@@ -102,6 +102,7 @@ type InstanceConfig struct {
 	Address   netip.Addr   // source of its adverts; breaks ties
 	Mute      string       // why its adverts cannot be sent or heard at the start; empty: they can. See Speaks
 	Tracks    []Track
+	Version   string // changes with the settings of its sockets. A reload then replaces the claim
 }
 
 // Limits that the daemon has to respect too.

@@ -186,6 +186,8 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 	want := arbiter.WantNone
 	for _, in := range s.instances {
 		switch {
+		case !in.machine.Wants() && !s.n.cfg.Mode.Consults():
+			return arbiter.WantNone // as in keepalived: the adverts of one instance show that the group has a master
 		case !in.machine.Wants():
 		case in.preempts && s.given.ordered:
 			// An operator gave the claim away, so it is not preempted.

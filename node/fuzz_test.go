@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -128,6 +129,8 @@ func (c *chaos) claims(bits byte) []ClaimConfig {
 	if bits&32 != 0 {
 		claims[0].Version = "2"
 	}
+	claims[0].Group = true
+	claims[0].Instances = slices.Concat(claims[0].Instances, numbered([]string{"", "3", "4", "43"}[bits>>6]))
 	return claims
 }
 

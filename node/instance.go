@@ -20,7 +20,16 @@ type instance struct {
 	preempts bool      // it wants to be master although a live master of lower priority was heard
 	mute     string    // why its adverts cannot be sent or heard; empty: they can
 	fault    string    // why it may not be master; empty: it may
+	left     time.Time // when it last said goodbye
+	apart    bool      // the present Step adds it to its group or takes it out: its changes of state are not those of the group
 	advert   Action    // the last SendAdvert: the next one is usually the same, and then needs no memory
+}
+
+// newInstance returns an instance in INIT. The error names it.
+func newInstance(c *claim, cfg InstanceConfig) (*instance, error) {
+	cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
+	m, err := vrrp.New(cfg.VRRP)
+	return &instance{claim: c, cfg: cfg, machine: m, mute: cfg.Mute}, err
 }
 
 func (in *instance) name() string { return in.cfg.VRRP.Name }
@@ -49,7 +58,7 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 			// During the release another node may hold the claim already. Before that, adverts keep the others
 			// waiting.
 			if a.Packet.Priority == 0 || !c.is(Releasing) && !lapsed(c, now) {
-				in.send(a.Packet)
+				in.send(now, a.Packet)
 				c.spoke = now
 			}
 		case vrrp.Announce:
@@ -80,7 +89,10 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 	}
 }
 
-func (in *instance) send(p vrrp.Packet) {
+func (in *instance) send(now time.Time, p vrrp.Packet) {
+	if p.Priority == vrrp.PriorityLeaving {
+		in.left = now
+	}
 	if last, sent := in.advert.(SendAdvert); !sent || !last.Packet.Equal(p) {
 		in.advert = SendAdvert{Instance: in.name(), Packet: p}
 	}
@@ -109,7 +121,7 @@ func (in *instance) changed(now time.Time, a vrrp.Changed) {
 	}
 	n.tell(Info, in.name(), fmt.Sprintf("%v -> %v", a.From, a.To), why)
 	in.preempts = false
-	if a.From == vrrp.StateMaster && c.is(Held) {
+	if a.From == vrrp.StateMaster && c.is(Held) && !in.apart {
 		// As the RFC says: a master that outranks this one was heard, or the instance has failed.
 		c.letGo(now, farewell{why: a.Why, planned: a.To == vrrp.StateBackup}, "")
 	}
@@ -126,7 +138,7 @@ func (in *instance) changed(now time.Time, a vrrp.Changed) {
 		state = "STOP"
 	}
 	n.emit(Notify{Name: in.name(), State: state, Priority: in.machine.Priority(), Token: c.token})
-	if c.cfg.Group && c.agreed(a.To) {
+	if c.cfg.Group && c.agreed(a.To) && !in.apart {
 		n.emit(Notify{Name: c.cfg.Name, Group: true, State: state, Priority: in.machine.Priority(), Token: c.token})
 	}
 }

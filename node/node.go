@@ -22,7 +22,7 @@ type Node struct {
 	disk     string // why this node's state cannot be stored; empty: it can
 
 	claims  map[string]*claim
-	pending []ClaimConfig // of a reload: they wait until the claims that they replace have been released
+	pending pending
 	agenda  agenda
 	keeper  *permission.Keeper
 	peers   peers
@@ -218,7 +218,7 @@ func (n *Node) start(now time.Time) {
 	}
 	for _, c := range n.inOrder() {
 		c.since = now
-		n.emit(Begin{c.cfg.Name})
+		n.emit(Begin{Claim: c.cfg.Name})
 	}
 	n.fencings.recall(now)
 	n.track(now)
@@ -287,12 +287,16 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 	if why := n.keeper.Edited(ev.Members); why != "" {
 		n.tell(Warning, "", "the edited cluster block is not followed", why)
 	}
-	n.pending = append([]ClaimConfig{}, ev.Claims...) // not nil, even if there are none: the old claims still have to be removed
-	for name, c := range n.claims {
-		i := slices.IndexFunc(ev.Claims, func(p ClaimConfig) bool { return p.Name == name })
+	n.pending.claims = append([]ClaimConfig{}, ev.Claims...) // not nil, even if there are none: the old claims still have to be removed
+	n.pending.forget(now)
+	for _, c := range n.inOrder() {
+		i := slices.IndexFunc(ev.Claims, func(p ClaimConfig) bool { return p.Name == c.cfg.Name })
 		if c.replaced = i < 0 || !c.cfg.Same(ev.Claims[i]); !c.replaced {
 			c.tune(now, ev.Claims[i])
 		}
+	}
+	for _, c := range n.inOrder() {
+		makeWay(now, c)
 	}
 	n.reports.layOut()
 	n.tracked.forget(ev.Claims)
@@ -302,22 +306,27 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 // replaceClaims ends the claims that a reload has removed or changed, once they are released, and starts the new
 // ones.
 func (n *Node) replaceClaims(now time.Time) {
-	if n.pending == nil {
+	if n.pending.claims == nil {
 		return
 	}
+	n.pending.dismiss(now)
 	for _, c := range n.inOrder() {
-		if c.replaced && c.is(Idle) {
+		if admit(now, c); c.replaced && c.is(Idle) {
+			if !slices.ContainsFunc(n.pending.claims, func(p ClaimConfig) bool { return p.Name == c.cfg.Name }) {
+				delete(n.history.tenures, c.cfg.Name) // if the name comes back, the time in between was no gap
+			}
 			for _, in := range c.instances {
+				n.pending.note(now, in)
 				in.drive(now, vrrp.Stop{})
 			}
 			n.keeper.End(c.cfg.Name)
 			delete(n.claims, c.cfg.Name)
 			n.agenda.changed()
-			n.emit(End{c.cfg.Name})
+			n.emit(End{Claim: c.cfg.Name})
 		}
 	}
 	waiting := false
-	for _, p := range n.pending {
+	for _, p := range n.pending.claims {
 		if old := n.claims[p.Name]; old != nil {
 			waiting = waiting || old.replaced
 			continue
@@ -329,15 +338,15 @@ func (n *Node) replaceClaims(now time.Time) {
 		}
 		n.claims[p.Name] = made
 		n.agenda.changed()
-		n.emit(Begin{p.Name})
+		n.emit(Begin{Claim: p.Name})
 		n.track(now)
 		for _, in := range made.instances {
-			in.begin(now, vrrp.Start{})
+			in.begin(now, n.pending.start(now, in))
 		}
 	}
 	n.reports.layOut()
-	if !waiting && len(n.claims) <= len(n.pending) {
-		n.pending = nil
+	if !waiting && len(n.claims) <= len(n.pending.claims) {
+		n.pending.claims = nil
 	}
 }
 

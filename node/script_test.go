@@ -202,6 +202,13 @@ func (s *scriptRun) command(line string) error {
 		w.step(Tracked{Tracker{File, arg(1)}, number})
 	case "link":
 		w.step(Link{Interface: arg(1), Up: arg(2) == "up"})
+	case "hear": // hear INSTANCE PRIORITY: one advert
+		priority, err := strconv.ParseUint(arg(2), 10, 8)
+		v := w.node.instance(arg(1)).cfg.VRRP
+		w.step(Advert{Instance: v.Name, Source: v.Source.Next(), Packet: vrrp.Packet{
+			Version: v.Version, VRID: v.VRID, Priority: uint8(priority), AdvertInterval: v.AdvertInterval, Addresses: v.Addresses,
+		}})
+		return err
 	case "speaks": // speaks INSTANCE [ADDRESS]
 		source, _ := netip.ParseAddr(arg(2))
 		w.step(Speaks{Instance: arg(1), Source: source})
@@ -737,6 +744,10 @@ func setting(cfg *setup, key, value string) error {
 		c := cfg.Claims[0]
 		c.Name, c.Group, c.Instances = value, true, []InstanceConfig{c.Instances[0], testInstance("VI_2", 52)}
 		cfg.Claims = []ClaimConfig{c}
+	case "members": // the numbers of the first claim's instances, as in 13 for VI_1 and VI_3
+		c := cfg.Claims[0]
+		c.Instances = numbered(value)
+		cfg.Claims = append([]ClaimConfig{c}, cfg.Claims[1:]...)
 	case "second": // another claim with one instance
 		c := cfg.Claims[0]
 		c.Name, c.Instances = "VI_2", []InstanceConfig{testInstance("VI_2", 52)}
@@ -745,4 +756,12 @@ func setting(cfg *setup, key, value string) error {
 		err = errors.New("unknown key")
 	}
 	return err
+}
+
+// numbered returns an instance for each digit: VI_1 with VRID 51, and so on.
+func numbered(digits string) (all []InstanceConfig) {
+	for _, d := range digits {
+		all = append(all, testInstance("VI_"+string(d), vrrp.VRID(50+d-'0')))
+	}
+	return all
 }

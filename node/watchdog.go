@@ -140,7 +140,7 @@ func (w *watchdog) settle(now time.Time) {
 // timing returns WatchdogTimeout for the present claims and those of a pending reload.
 func (w *watchdog) timing() (want, most time.Duration) {
 	cfg := w.n.cfg
-	cfg.Claims = slices.Clip(w.n.pending)
+	cfg.Claims = slices.Clip(w.n.pending.claims)
 	for _, name := range w.n.claimNames() {
 		cfg.Claims = append(cfg.Claims, w.n.claims[name].cfg)
 	}

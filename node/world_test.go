@@ -473,9 +473,9 @@ func (w *world) describe(a Action) string {
 	}
 	switch a := a.(type) {
 	case Begin:
-		return a.Claim + ": begin"
+		return strings.TrimSpace(a.Claim + ": begin " + a.Instance)
 	case End:
-		return a.Claim + ": end"
+		return strings.TrimSpace(a.Claim + ": end " + a.Instance)
 	case SendAdvert:
 		return fmt.Sprintf("%s: advert, priority %d", a.Instance, a.Packet.Priority)
 	case StoreToken:

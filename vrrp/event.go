@@ -16,6 +16,8 @@ type Start struct {
 	// Goodbye says that the previous run of this router was MASTER and died without saying goodbye. The machine
 	// first sends a priority-0 advert on its behalf.
 	Goodbye bool
+	// Vacant says that the master said goodbye just before this start. The machine waits only for the skew time, as if it had heard that.
+	Vacant bool
 }
 
 // Tick makes the machine do what is due. Send it at Deadline or later.

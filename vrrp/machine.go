@@ -137,7 +137,9 @@ func (m *Machine) stepInit(now time.Time, ev Event) {
 		if ev.Goodbye {
 			m.sayGoodbye()
 		}
-		m.listen(now, "started")
+		if m.listen(now, "started"); ev.Vacant && m.state == StateBackup {
+			m.masterGoes(now)
+		}
 	case SetPriority:
 		m.setPriority(ev.Priority)
 	case SetFault:

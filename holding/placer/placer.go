@@ -294,6 +294,10 @@ func (pl *Placer) converge(claim string, h *held, want []holding.Address) error 
 		}
 	}
 	pl.places.put(gone, false)
+	gone = slices.DeleteFunc(gone, func(a holding.Address) bool { // another held claim is about to add it, behind a gate that is armed already
+		to := pl.places.get(a.Place())
+		return to.claim != claim && pl.held[to.claim] != nil
+	})
 	if len(gone) > 0 {
 		if err := pl.Freed(gone); err != nil {
 			return err

@@ -40,7 +40,7 @@ var aside = map[string]bool{ //nolint:gochecknoglobals // a table
 	"explore.World.check": true, "explore.World.trace": true, "explore.World.lines": true,
 	"node.Node.cfg": true, "node.Node.out": true, "node.Node.history": true, "node.claim.cfg": true, "node.Node.kept": true,
 	"arbiter.Report.Clock": true, "arbiter.Report.Problems": true, "arbiter.ClaimReport.Since": true, "arbiter.Verdict.Why": true,
-	"vrrp.Machine.counters": true, "node.held.adopted": true, "node.idle.told": true, "node.idle.last": true, "node.idle.lastAt": true,
+	"vrrp.Machine.counters": true, "node.held.adopted": true, "node.instance.left": true, "node.idle.told": true, "node.idle.last": true, "node.idle.lastAt": true,
 	// What follows from the others, or only says when addresses get a longer lifetime.
 	"node.claim.turn": true, "node.agenda.wide": true, "node.agenda.swept": true, "node.lifetime.extend": true, "explore.kernel.gone": true,
 	"node.held.extension": true, "node.instance.advert": true, "vrrp.Machine.advert": true,

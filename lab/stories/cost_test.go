@@ -96,13 +96,19 @@ func manyPair(b *testing.B, instances int, system string) (n1, n2 *machine, star
 	case "keepalived":
 		start = (*machine).keepalived
 	case "lease":
-		w := net.machine("w1", 13)
-		need(b, "etcd")
-		url := "http://" + w.addr + ":2379"
-		w.start("etcd", "--max-txn-ops", "10000", "--data-dir", filepath.Join(w.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
-		extra = fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n insecure on\n}\nwitness {\n endpoints %s\n}\n", n1.addr, n2.addr, url)
+		extra = leaseBlocks(net, n1, n2)
 	}
 	return n1, n2, start, extra
+}
+
+// leaseBlocks starts an etcd on a third machine, and returns the blocks that put two nodes into mode lease with it.
+func leaseBlocks(net *bench, n1, n2 *machine) string {
+	net.t.Helper()
+	w := net.machine("w1", 13)
+	need(net.t, "etcd")
+	url := "http://" + w.addr + ":2379"
+	w.start("etcd", "--max-txn-ops", "10000", "--data-dir", filepath.Join(w.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
+	return fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n insecure on\n}\nwitness {\n endpoints %s\n}\n", n1.addr, n2.addr, url)
 }
 
 // BenchmarkMoves moves 1020 instances at once: the preferred node starts beside a holder, and then stops in order. It reports how long

@@ -106,8 +106,9 @@ type daemon struct {
 	balancing  balancing
 	guards     map[string]*guardSet
 	observers  observers
-	strangers  context.CancelFunc // stops the work of logStrangers
-	retired    map[string]retired // claims that a reload removes or changes, until they are released
+	strangers  context.CancelFunc           // stops the work of logStrangers
+	retired    map[string]retired           // claims that a reload removes or changes, until they are released
+	dismissed  map[string]settings.Instance // instances that a reload takes out of their groups, until they have ended
 	lanes      *lanes.Lanes
 	fifos      *fifo.Pipes // notify FIFOs
 	bus        *bus.Bus
@@ -286,6 +287,7 @@ func newDaemon(opt Options) *daemon {
 		guards:    map[string]*guardSet{},
 		observers: observers{on: map[observed]observer{}},
 		retired:   map[string]retired{},
+		dismissed: map[string]settings.Instance{},
 		ungated:   map[string]error{},
 		commands:  commands{waiting: map[uint64]chan response{}},
 		events:    make(chan node.Event, eventQueue),

@@ -22,9 +22,9 @@ import (
 func (d *daemon) do(a node.Action) node.Event {
 	switch a := a.(type) {
 	case node.Begin:
-		d.begin(a.Claim)
+		d.begin(a)
 	case node.End:
-		d.end(a.Claim)
+		d.end(a)
 	case node.SendAdvert:
 		d.sendAdvert(a)
 	case node.StoreToken:

@@ -42,6 +42,7 @@ func (d *daemon) keepLinks() {
 	for _, name := range sortedKeys(d.retired) {
 		add(d.retired[name].instances)
 	}
+	add(d.dismissed)
 	add(d.settings.Instances)
 	d.links.Keep(all)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/holding/routing"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/vrrp"
 )
 
 // loop owns the node. It handles one event at a time and carries out its actions in order, until ctx has ended and
@@ -258,7 +259,11 @@ func (d *daemon) doAll(results []node.Event, actions []node.Action) []node.Event
 			announcements = append(announcements, a)
 		case node.ProbeAddresses:
 			probes = append(probes, a)
-		case node.SendAdvert, node.Tell, node.Stopped:
+		case node.SendAdvert:
+			if a.Packet.Priority == vrrp.PriorityLeaving { // a reload may be taking its addresses off
+				place()
+			}
+		case node.Tell, node.Stopped:
 		case node.Question:
 			if a.Request.Kind != arbiter.RequestHolds { // that one says nothing about this node
 				finish()

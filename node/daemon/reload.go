@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -325,34 +326,71 @@ func (d *daemon) retire(next *settings.Settings) {
 		}
 		d.retired[old.Name] = r
 	}
-	for name, r := range d.retired {
-		if slices.ContainsFunc(next.Node.Claims, func(c node.ClaimConfig) bool { return c.Name == name && c.Same(r.config) }) {
-			delete(d.retired, name)
+	d.resume(next)
+}
+
+// resume gives the new settings to the retired claims that can go on with them. It reports whether there were any. A sync group
+// that gains an instance of another claim goes on with its old settings until that claim has ended.
+func (d *daemon) resume(next *settings.Settings) bool {
+	ready := map[string]node.ClaimConfig{}
+	for _, c := range next.Node.Claims {
+		if r, is := d.retired[c.Name]; is && c.Same(r.config) {
+			ready[c.Name] = c
 		}
 	}
+	for before := -1; before != len(ready); { // a group that waits keeps others waiting
+		before = len(ready)
+		users := d.users(ready)
+		maps.DeleteFunc(ready, func(_ string, c node.ClaimConfig) bool { return users.block(c) })
+	}
+	for name := range ready {
+		for in, set := range d.retired[name].instances {
+			if !slices.Contains(next.Claims[name].Instances, in) {
+				d.dismissed[in] = set
+			}
+		}
+		delete(d.retired, name)
+	}
+	return len(ready) > 0
+}
+
+// users are claims by the instances and guarded services that they use.
+type users map[string]string
+
+// users returns the retired claims, except for some.
+func (d *daemon) users(but map[string]node.ClaimConfig) users {
+	all := users{}
+	for name, r := range d.retired {
+		if _, left := but[name]; !left {
+			for _, thing := range uses(r.config) {
+				all[thing] = name
+			}
+		}
+	}
+	return all
+}
+
+// block reports whether the claim needs something that another one uses.
+func (u users) block(c node.ClaimConfig) bool {
+	return slices.ContainsFunc(uses(c), func(thing string) bool { return u[thing] != "" && u[thing] != c.Name })
 }
 
 // reconfigure returns the event that gives the node the claims of the settings, but not those that have an instance or a
 // guarded service of a retired claim: they follow when that one has ended. Otherwise both would use the same socket, and
 // one would stop what the other one starts.
 func (d *daemon) reconfigure() node.Reconfigure {
-	users := map[string]string{} // retired claims by what they use
-	for name, r := range d.retired {
-		for _, thing := range uses(r.config) {
-			users[thing] = name
-		}
-	}
+	users := d.users(nil)
 	d.reloads.waiting = false
 	var claims []node.ClaimConfig
 	for _, c := range d.settings.Node.Claims {
-		if slices.ContainsFunc(uses(c), func(thing string) bool {
-			user, used := users[thing]
-			return used && user != c.Name
-		}) {
-			d.reloads.waiting = true
+		if !users.block(c) {
+			claims = append(claims, c)
 			continue
 		}
-		claims = append(claims, c)
+		d.reloads.waiting = true
+		if r, runs := d.retired[c.Name]; runs && c.Same(r.config) {
+			claims = append(claims, r.config)
+		}
 	}
 	return node.Reconfigure{Claims: claims, Members: d.settings.Node.Members, Timing: d.settings.Node.Timing}
 }
@@ -360,6 +398,9 @@ func (d *daemon) reconfigure() node.Reconfigure {
 // reconfigureAgain returns the events that begin the claims which have waited and need not any more. The node has forgotten the values
 // of trackers that only they use, and trackers report nothing but changes.
 func (d *daemon) reconfigureAgain() []node.Event {
+	if d.resume(d.settings) {
+		d.followClaims()
+	}
 	var all []node.Event
 	for tracker, value := range d.values {
 		all = append(all, node.Tracked{Tracker: tracker, Value: value})
@@ -395,10 +436,7 @@ func (d *daemon) adopt(next *settings.Settings) (stopped bool) {
 		d.log.Error("the gate cannot be updated: an address that somebody adds by hand could answer for a moment", "err", err)
 	}
 	d.measureGate()
-	d.observers.stale = true
-	d.keepLinks()
-	d.openRouted(sortedKeys(d.added))
-	d.updateExtras()
+	d.followClaims()
 	d.startTrackers(next.Trackers)
 	d.logStrangers()
 	d.tellAddresses()
@@ -407,6 +445,14 @@ func (d *daemon) adopt(next *settings.Settings) (stopped bool) {
 	d.metrics.Keep(metricsAt(next.Config.Cluster, next.Self))
 	d.api.Use(next.Config.API, next.Self.Addr)
 	return d.step(d.reconfigure())
+}
+
+// followClaims applies what the claims need on this host beside their addresses.
+func (d *daemon) followClaims() {
+	d.observers.stale = true
+	d.keepLinks()
+	d.openRouted(sortedKeys(d.added))
+	d.updateExtras()
 }
 
 // claim returns the settings that the claim uses now.
@@ -419,6 +465,9 @@ func (d *daemon) claim(name string) settings.Claim {
 
 // instance returns the settings that the instance uses now.
 func (d *daemon) instance(name string) settings.Instance {
+	if in, ok := d.dismissed[name]; ok {
+		return in
+	}
 	for _, r := range d.retired {
 		if in, ok := r.instances[name]; ok {
 			return in
@@ -427,9 +476,13 @@ func (d *daemon) instance(name string) settings.Instance {
 	return d.settings.Instances[name]
 }
 
-// begin opens what a claim needs.
-func (d *daemon) begin(name string) {
-	set := d.claim(name)
+// begin opens what a claim needs, or an instance that is added to a group.
+func (d *daemon) begin(a node.Begin) {
+	if a.Instance != "" {
+		d.openAdverts(a.Instance)
+		return
+	}
+	name, set := a.Claim, d.claim(a.Claim)
 	for _, in := range set.Instances {
 		d.openAdverts(in)
 	}
@@ -438,22 +491,29 @@ func (d *daemon) begin(name string) {
 	d.observers.stale = true
 }
 
-// end closes what a claim needed.
-func (d *daemon) end(name string) {
-	for _, in := range d.claim(name).Instances {
-		if a := d.adverts[in]; a != nil {
-			a.Close()
+// end closes what a claim needed, or an instance that is taken out of a group.
+func (d *daemon) end(a node.End) {
+	name, instances := a.Claim, d.claim(a.Claim).Instances
+	if a.Instance != "" {
+		instances = []string{a.Instance}
+	}
+	for _, in := range instances {
+		if s := d.adverts[in]; s != nil {
+			s.Close()
 			delete(d.adverts, in)
 		}
 	}
-	for _, in := range d.claim(name).Instances {
+	for _, in := range instances {
 		if _, stays := d.settings.Instances[in]; !stays {
 			d.deleted(in)
 		}
+		delete(d.dismissed, in)
 	}
 	d.observers.stale = true
-	go d.guards[name].close() // it may have to wait for a command
-	delete(d.guards, name)
-	delete(d.retired, name)
+	if a.Instance == "" {
+		go d.guards[name].close() // it may have to wait for a command
+		delete(d.guards, name)
+		delete(d.retired, name)
+	}
 	d.keepLinks()
 }

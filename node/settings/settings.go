@@ -259,15 +259,19 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 		c.GuardLimit += g.StopTimeout + guardKill // they are stopped one after the other
 		set.Guards = append(set.Guards, service(g))
 	}
-	version := fmt.Appendf(nil, "%+v %+v", set.Guards, set.Always)
-	for _, in := range members {
+	for i, in := range members {
 		set.Instances = append(set.Instances, in.Name)
-		version = fmt.Appendf(version, "%+v%v", s.Instances[in.Name].Socket, s.Instances[in.Name].Near)
+		c.Instances[i].Version = version(s.Instances[in.Name].Socket, s.Instances[in.Name].Near)
 	}
-	sum := sha256.Sum256(version)
-	c.Version = hex.EncodeToString(sum[:16])
+	c.Version = version(set.Guards, set.Always)
 	s.Claims[name] = set
 	s.Node.Claims = append(s.Node.Claims, c)
+}
+
+// version returns a short text that changes with the settings.
+func version(settings ...any) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%+v", settings))
+	return hex.EncodeToString(sum[:16])
 }
 
 // guardKill is how long the kernel may take to end a killed service.
