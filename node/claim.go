@@ -159,6 +159,7 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 	}
 	if c.holds() {
 		c.sharing.reload(c.cfg.addresses(), cfg.addresses())
+		c.permission.Has(now, cfg.things()) // new addresses wait for the witness
 	}
 	c.cfg = cfg
 	c.permission.Guards(cfg.guardLimit())

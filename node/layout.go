@@ -21,10 +21,12 @@ import (
 // sharing says how the addresses of a held claim deviate from the configuration, because of a reload or of another
 // node's layout.
 type sharing struct {
-	fresh   []string // added by a reload; other nodes may still have them
-	removed []string // removed by a reload; may still be on this host
-	without []string // not added, because another node has or may have them
-	why     string   // which node has them; empty: not known
+	fresh   []string  // added by a reload; other nodes may still have them
+	removed []string  // removed by a reload; may still be on this host
+	without []string  // not added, because another node has or may have them
+	why     string    // which node has them; empty: not known
+	asked   []string  // those of without that only wait for the witness to record them
+	from    time.Time // before then, fresh ones are left to a node with another layout, which may be taking them
 }
 
 // reload notes the differences between the old and the new addresses.
@@ -159,13 +161,13 @@ func (c *claim) shares(now time.Time) bool {
 	if !c.n.reports.differs() && len(s.fresh)+len(s.without) == 0 {
 		return false
 	}
-	without, why := c.at(now).taken()
+	without, asked, why := sight{c, now, &c.turn.wake}.withheld()
 	s.fresh = slices.DeleteFunc(s.fresh, func(a string) bool { return !slices.Contains(without, a) })
 	if why != "" && why != s.why {
 		c.n.tell(Warning, c.cfg.Name, "held without "+strings.Join(without, " and "), why)
 	}
 	s.why = why
-	return !slices.Equal(without, s.without)
+	return !slices.Equal(without, s.without) || !slices.Equal(asked, s.asked)
 }
 
 // addAddresses adds the claim's addresses or extends them, without those that another node has in another claim.
@@ -192,13 +194,29 @@ func (c *claim) addAddresses(now, until time.Time) {
 
 // share updates which addresses the claim is held without, because another node has them in another claim.
 func (s sight) share() {
-	s.sharing.without, _ = s.taken()
+	s.sharing.without, s.sharing.asked, _ = s.withheld()
 	s.tellThings()
+}
+
+// withheld returns the addresses that must not be on this host now: those of taken, and fresh ones that another node may be taking
+// at this instant. asked are those that only wait for the witness.
+func (s sight) withheld() (addrs, asked []string, why string) {
+	addrs, why = s.taken()
+	for _, a := range s.cfg.addresses() {
+		switch {
+		case !slices.Contains(s.sharing.fresh, a) || slices.Contains(addrs, a):
+		case s.n.reports.differ && s.early(s.sharing.from):
+			addrs = append(addrs, a)
+		case s.permission.Unrecorded(s.now, a):
+			addrs, asked = append(addrs, a), append(asked, a)
+		}
+	}
+	return addrs, asked, why
 }
 
 // tellThings tells the witness which addresses and services this node has with the claim.
 func (s sight) tellThings() {
-	s.permission.Has(s.now, slices.Concat(left(s.cfg.addresses(), s.sharing.without), s.sharing.removed, s.cfg.services()))
+	s.permission.Has(s.now, slices.Concat(left(s.cfg.addresses(), left(s.sharing.without, s.sharing.asked)), s.sharing.removed, s.cfg.services()))
 }
 
 // gone notes that the addresses which a reload removed from the claim are off this host, so that other nodes can add

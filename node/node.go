@@ -299,6 +299,7 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 		makeWay(now, c)
 	}
 	n.reports.layOut()
+	n.reports.compare(now)
 	n.tracked.forget(ev.Claims)
 	n.track(now)
 }

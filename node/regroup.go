@@ -96,6 +96,9 @@ func regroup(now time.Time, c *claim, cfg ClaimConfig) error {
 		if err != nil {
 			return err
 		}
+		if _, moved := c.n.pending.ended[in.name()]; moved {
+			c.sharing.from = now.Add(offerFor) // its former claim was offered to the others
+		}
 		in.apart = true
 		members = append(members, in)
 	}

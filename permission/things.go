@@ -47,6 +47,13 @@ func (c *Claim) Elsewhere(now time.Time, thing string) (witness.ClaimRecord, boo
 	return c.k.lease.Elsewhere(now, c.name, thing)
 }
 
+// Unrecorded reports whether the claim is held by a lease, and no record of this node lists the thing yet. Until one does, another node may
+// take the thing in a claim of another name.
+func (c *Claim) Unrecorded(now time.Time, thing string) bool {
+	_, by := c.Until(now)
+	return by == arbiter.ByLease && !c.k.lease.Lists(thing)
+}
+
 // hasElsewhere returns the claim of another name in which this node has, or is about to have, something that r
 // asks for; empty: there is none.
 func (c *Claim) hasElsewhere(r arbiter.Request) string {

@@ -132,3 +132,11 @@ func (l *Lease) Elsewhere(now time.Time, claim, thing string) (ClaimRecord, bool
 	}
 	return ClaimRecord{}, false
 }
+
+// Lists reports whether the record of a claim that this node holds lists the thing. Whoever takes the thing later sees that.
+func (l *Lease) Lists(thing string) bool {
+	return slices.ContainsFunc(l.things.in[thing], func(claim string) bool {
+		_, held := l.held[claim]
+		return held && !l.claims[claim].Record.Released
+	})
+}
