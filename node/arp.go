@@ -97,7 +97,7 @@ func (l *link) probed(now time.Time, ev AddressesProbed) {
 // sighted notes that another station uses an address of a claim that is held here, and asks the peers: if the station
 // is one of them, the tokens decide.
 func (l *link) sighted(now time.Time, which arbiter.Station) {
-	if !l.c.is(Held) {
+	if !l.c.is(Held) || heldWithout(l.c, which.Address) {
 		return // the station may be the holder
 	}
 	if l.See(now, which) != nil && l.c.n.cfg.Mode.Consults() {

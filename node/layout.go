@@ -32,12 +32,17 @@ type sharing struct {
 // reload notes the differences between the old and the new addresses.
 func (h *sharing) reload(before, after []string) {
 	h.fresh = append(left(after, before), h.fresh...)
-	h.removed = append(left(before, after), h.removed...)
+	h.removed = append(left(left(before, after), h.without), h.removed...)
 }
 
 // left returns the elements of a that are not in b.
 func left(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(x string) bool { return slices.Contains(b, x) })
+}
+
+// heldWithout reports whether the claim is held without this address of its configuration.
+func heldWithout(c *claim, a netip.Addr) bool {
+	return len(c.sharing.without) > 0 && slices.ContainsFunc(c.cfg.Instances, func(in InstanceConfig) bool { return slices.Contains(c.sharing.without, in.named(a)) })
 }
 
 // layOut updates the digest of the layout. It has to be called after each change. Addresses that a reload has removed
@@ -96,10 +101,10 @@ func (c ClaimConfig) things() []string { return slices.Concat(c.addresses(), c.s
 // servicePrefix marks a service in a list of addresses.
 const servicePrefix = "service:"
 
-// has returns the addresses and services of the claim that may be on this host: addresses while the claim is held,
-// services while they may run.
+// has returns the addresses and services of the claim that may be on this host: addresses until the claim is
+// released, because its permission covers them for as long, and services while they may run.
 func (s sight) has() (all []string) {
-	if s.holds() {
+	if s.holds() || s.is(Leaving) {
 		all = append(left(s.cfg.addresses(), s.sharing.without), s.sharing.removed...)
 	}
 	if s.services.held.state != guardsOff {

@@ -209,7 +209,7 @@ func (d *daemon) stepAt(now time.Time, ev node.Event) (still time.Time, stopped 
 			d.beat() // neither many events in a row nor many slow effects mean that the loop hangs
 			now = d.wakeUp()
 		}
-		actions := d.node.Step(now, queue[i])
+		actions := d.node.Step(now, d.complete(queue[i]))
 		if len(actions) > 0 { // otherwise now is still right: a thousand results need one reading of the clock
 			now = time.Time{}
 			queue = d.doAll(queue, actions)

@@ -398,14 +398,23 @@ func (d *daemon) reconfigure() node.Reconfigure {
 // reconfigureAgain returns the events that begin the claims which have waited and need not any more. The node has forgotten the values
 // of trackers that only they use, and trackers report nothing but changes.
 func (d *daemon) reconfigureAgain() []node.Event {
-	if d.resume(d.settings) {
-		d.followClaims()
-	}
 	var all []node.Event
 	for tracker, value := range d.values {
 		all = append(all, node.Tracked{Tracker: tracker, Value: value})
 	}
-	return append(all, d.reconfigure())
+	return append(all, node.Reconfigure{})
+}
+
+// complete fills in a Reconfigure at the moment at which the node gets it. A group must not get its new settings earlier: until then
+// the node does not know its new addresses, and would not leave out those that another node has.
+func (d *daemon) complete(ev node.Event) node.Event {
+	if _, is := ev.(node.Reconfigure); !is {
+		return ev
+	}
+	if d.resume(d.settings) {
+		d.followClaims()
+	}
+	return d.reconfigure()
 }
 
 // uses names the instances and guarded services of a claim.
@@ -437,6 +446,7 @@ func (d *daemon) adopt(next *settings.Settings) (stopped bool) {
 	}
 	d.measureGate()
 	d.followClaims()
+	d.unmute()
 	d.startTrackers(next.Trackers)
 	d.logStrangers()
 	d.tellAddresses()
@@ -444,7 +454,18 @@ func (d *daemon) adopt(next *settings.Settings) (stopped bool) {
 	d.alerts.use(next.Config)
 	d.metrics.Keep(metricsAt(next.Config.Cluster, next.Self))
 	d.api.Use(next.Config.API, next.Self.Addr)
-	return d.step(d.reconfigure())
+	return d.step(node.Reconfigure{})
+}
+
+// unmute looks again whether instances can send whose virtual interfaces did not exist when the configuration was read. One that
+// joins a group would put it in FAULT otherwise.
+func (d *daemon) unmute() {
+	for _, in := range d.settings.Instances {
+		if len(in.Links) > 0 && in.Speaks.Why != "" {
+			d.setSources(d.settings)
+			return
+		}
+	}
 }
 
 // followClaims applies what the claims need on this host beside their addresses.

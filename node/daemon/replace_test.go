@@ -68,7 +68,7 @@ func TestClaimWaitsForItsThings(t *testing.T) {
 		if len(events) != 2 || events[0] != ready {
 			t.Fatalf("%s: the node does not hear again what the tracker has said, but %v", step.what, events)
 		}
-		for _, c := range events[1].(node.Reconfigure).Claims {
+		for _, c := range d.complete(events[1]).(node.Reconfigure).Claims {
 			got = append(got, c.Name)
 		}
 		slices.Sort(got)
