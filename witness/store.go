@@ -81,8 +81,8 @@ func (l *Lease) noteTerm(now time.Time, term uint64) {
 
 // wentBack returns how the observation shows that the store was emptied or restored to an older state, even if it
 // was written to since; empty: it does not show that. The signs are a revision that has gone back, a record that is
-// missing, a record that is older than the known one although the revision is not, and a newer record whose counter
-// has gone back.
+// missing, a record that is older than the known one although the revision is not, a newer record whose counter
+// has gone back, and another record with the version of the known one.
 func (l *Lease) wentBack(o Observation) string {
 	if o.Complete && o.Term != 0 && l.term != 0 && o.Term != l.term && o.Revision < l.revision {
 		return fmt.Sprintf("it was emptied or restored to an older state: its revision is %d and was %d", o.Revision, l.revision)
@@ -96,19 +96,23 @@ func (l *Lease) wentBack(o Observation) string {
 	if name := least(o.Nodes, func(name string, v Versioned[NodeRecord]) bool {
 		known := l.nodes[name]
 		less := v.Version > known.Version && v.Record.Incarnation == known.Record.Incarnation && v.Record.Beat < known.Record.Beat
-		return less || older(v.Version, known.Version)
+		return less || older(v.Version, known.Version) || v.Version == known.Version && v.Record != known.Record
 	}); name != "" {
 		return "it was restored to an older state: the record of " + name + " is outdated"
 	}
 	if v := o.Members; v.Version > l.members.Version && v.Record.Epoch < l.members.Record.Epoch || older(v.Version, l.members.Version) {
 		return "it was restored to an older state: the list of members is outdated"
 	}
+	if v := o.Members; v.Version != 0 && v.Version == l.members.Version && v.Record.Epoch != l.members.Record.Epoch {
+		return "it was restored to an older state: the list of members was written anew"
+	}
 	if l.Knows(o) {
 		return ""
 	}
 	if name := least(o.Claims, func(name string, v Versioned[ClaimRecord]) bool {
 		known := l.claims[name]
-		return v.Version > known.Version && v.Record.Token < known.Record.Token || older(v.Version, known.Version)
+		return v.Version > known.Version && v.Record.Token < known.Record.Token || older(v.Version, known.Version) ||
+			v.Version == known.Version && v.Record != known.Record
 	}); name != "" {
 		return "it was restored to an older state: the record of " + name + " is outdated"
 	}

@@ -80,3 +80,32 @@ func TestClaimWaitsForItsThings(t *testing.T) {
 		}
 	}
 }
+
+// TestGroupWaitsForItsNewMember moves an instance into a running group. The group goes on with its old addresses until the node gets
+// the new ones: only the node knows which of them another host has.
+func TestGroupWaitsForItsNewMember(t *testing.T) {
+	of := func(members string) *settings.Settings {
+		return settingsOf(t, "vrrp_sync_group G {\n group {\n"+members+"\n }\n}\n", "VI_1", "VI_2")
+	}
+	d := &daemon{retired: map[string]retired{}, guards: map[string]*guardSet{"G": {}, "VI_2": {}}, settings: of("VI_1")}
+	next := of("VI_1\nVI_2")
+	d.retire(next)
+	d.settings = next
+	has := func(when string, want int) {
+		t.Helper()
+		if got := len(d.claim("G").Addresses); got != want {
+			t.Errorf("%s the group has %d addresses, want %d", when, got, want)
+		}
+	}
+	if claims := d.reconfigure().Claims; len(claims) != 1 || len(claims[0].Instances) != 1 || !d.reloads.waiting {
+		t.Errorf("while VI_2 is released the node gets %+v, want the old group", claims)
+	}
+	has("while VI_2 is released", 1)
+	delete(d.retired, "VI_2")
+	d.reconfigureAgain()
+	has("before the node knows of the change", 1)
+	if !d.resume(next) || len(d.reconfigure().Claims[0].Instances) != 2 || d.reloads.waiting {
+		t.Error("the group does not get its new member")
+	}
+	has("afterwards", 2)
+}
