@@ -7,7 +7,6 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
-	"github.com/solovip/solovip/status"
 )
 
 // Story is a random sequence of acts. Each act has some faults, and then either a calm or one fault that stays. In
@@ -107,23 +106,12 @@ func (w *World) judge(want string, after time.Duration) {
 		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.runsGuard(i) }) {
 			continue // the claim is being handed over, and its guard is stopping
 		}
-		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.releases(i) }) {
-			continue // the same, a moment later: even in a calm, one request to the witness in 64 is late
-		}
 		if len(holders) == 0 && w.newDisk() {
 			continue
 		}
 		w.Check.Held(w.Now, c.Name, holders, want, after)
 	}
 	w.report()
-}
-
-// releases reports whether the node has let the claim go, and has waited for the witness no longer than one request may take.
-func (h *Host) releases(claim int) bool {
-	d := h.daemon
-	return d != nil && d.runs() && slices.ContainsFunc(d.node.Snapshot(h.boot()).Claims, func(c status.Claim) bool {
-		return c.Name == h.claimName(claim) && c.Phase == node.Releasing.String() && c.SinceMS < h.world.most.Timing.Renew.Milliseconds()
-	})
 }
 
 // newDisk reports whether a member refuses its promise because its disk is new.
