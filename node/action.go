@@ -22,6 +22,12 @@ type (
 	// End says that a claim has been released and is removed, or is about to begin anew with other settings: close
 	// what it needed. With an Instance, only that was taken out of a group that goes on.
 	End struct{ Claim, Instance string }
+	// Moved says that the old claim of an instance in Reconfigure.Moves no longer waits for the new one. With Done the instance
+	// belongs to the new claim now, with its socket. Otherwise it ends with the old claim, and begins anew.
+	Moved struct {
+		Instance string
+		Done     bool
+	}
 	// SendAdvert sends a VRRP packet to the destinations of the instance's adverts.
 	SendAdvert struct {
 		Instance string
@@ -157,6 +163,7 @@ const (
 
 func (Begin) action()           {}
 func (End) action()             {}
+func (Moved) action()           {}
 func (SendAdvert) action()      {}
 func (StoreToken) action()      {}
 func (StoreLeft) action()       {}

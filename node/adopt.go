@@ -34,6 +34,9 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 	if n.stopping || n.started.IsZero() {
 		return nil, errors.New("the daemon is starting or stopping")
 	}
+	if len(n.pending.moves) > 0 {
+		return nil, errors.New("a reload is still moving instances to other claims")
+	}
 	all := map[string]Kept{}
 	for _, c := range n.inOrder() {
 		k := Kept{Token: c.token, Lasts: c.permission.Lasts()}

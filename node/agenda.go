@@ -392,7 +392,9 @@ func (n *Node) instance(name string) *instance {
 	if n.agenda.named == nil {
 		n.agenda.named = map[string]*instance{}
 		for _, in := range n.instances() {
-			n.agenda.named[in.name()] = in
+			if in.role == regular {
+				n.agenda.named[in.name()] = in
+			}
 		}
 	}
 	return n.agenda.named[name]

@@ -29,6 +29,9 @@ type (
 		Claims  []ClaimConfig
 		Members arbiter.Members
 		Timing  witness.Timing
+		// Moves are the instances that stay master on their way to another claim: see [Moves]. Each stays in the list until Moved.
+		// So long, a group that goes on without it has to be in Claims with its old settings.
+		Moves []string
 	}
 	// GateMeasured says how long after its deadline the gate was measured to shut on this host.
 	GateMeasured struct{ Late time.Duration }

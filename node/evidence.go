@@ -111,7 +111,7 @@ func (s sight) unable() string {
 		return stops
 	case s.n.kept.Standby:
 		return "this node is in standby: `solovip standby off` ends that"
-	case s.replaced:
+	case s.replaced && !lends(s.claim):
 		return "a reload has removed or changed it"
 	case s.n.disk != "" && s.is(Idle): // a held claim needs no new token
 		return "this node's state cannot be stored: " + s.n.disk
@@ -120,8 +120,11 @@ func (s sight) unable() string {
 		return why
 	}
 	for _, in := range s.instances {
-		if in.fault != "" {
+		if in.fault != "" && in.role != departed {
 			return in.fault
+		}
+		if in.role == standIn && moving(in) == nil && s.is(Idle) {
+			return "another claim is still releasing " + in.name()
 		}
 	}
 	if s.early(s.failed.until) {
@@ -177,6 +180,9 @@ func (s sight) peer(p *peer) arbiter.Peer {
 
 // want says whether this node would like to have the claim, and why.
 func (s sight) want(in arbiter.Input) arbiter.Want {
+	if s.is(Idle, Storing) && inherits(s.claim) {
+		return arbiter.WantOffered
+	}
 	if !s.agreed(vrrp.StateBackup) {
 		return arbiter.WantNone
 	}
@@ -299,7 +305,7 @@ func (s sight) untried() string {
 // wish returns this node's priority for the claim, whether the claim was offered to it, and how many live peers come
 // before it.
 func (s sight) wish() permission.Wish {
-	w := permission.Wish{Priority: s.priority(), Offered: s.offer.toThis && s.offered(s.now)}
+	w := permission.Wish{Priority: s.priority(), Offered: s.offer.toThis && s.offered(s.now) || inherits(s.claim)}
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
 		cr, ok := p.report.Claim(s.cfg.Name)

@@ -36,8 +36,9 @@ func (h *held) settle(now time.Time, c *claim) {
 		c.letGo(now, farewell{why: c.verdict.Why}, c.at(now).cause())
 		return
 	}
-	if c.n.keeper.Needed() && !c.verdict.Until.Equal(c.armed) { // also if it is earlier: a reload can shorten it
-		c.armed = c.verdict.Until
+	until := deadline(c)
+	if c.n.keeper.Needed() && !until.Equal(c.armed) { // also if it is earlier: a reload can shorten it
+		c.armed = until
 		c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
 		if c.n.cfg.ByLifetime {
 			c.extend = now
@@ -46,7 +47,7 @@ func (h *held) settle(now time.Time, c *claim) {
 	if others := c.shares(now); h.extends(now, c) || others {
 		c.extend = now.Add(extendEvery)
 		c.again(c.extend)
-		c.addAddresses(now, c.verdict.Until)
+		c.addAddresses(now, until)
 	}
 	if c.n.keeper.Needed() {
 		c.again(c.permission.RenewAt(now, c.verdict.Until))

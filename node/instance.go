@@ -22,14 +22,19 @@ type instance struct {
 	fault    string    // why it may not be master; empty: it may
 	left     time.Time // when it last said goodbye
 	apart    bool      // the present Step adds it to its group or takes it out: its changes of state are not those of the group
-	advert   Action    // the last SendAdvert: the next one is usually the same, and then needs no memory
+	role     role
+	advert   Action // the last SendAdvert: the next one is usually the same, and then needs no memory
 }
 
 // newInstance returns an instance in INIT. The error names it.
 func newInstance(c *claim, cfg InstanceConfig) (*instance, error) {
 	cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
 	m, err := vrrp.New(cfg.VRRP)
-	return &instance{claim: c, cfg: cfg, machine: m, mute: cfg.Mute}, err
+	in := &instance{claim: c, cfg: cfg, machine: m, mute: cfg.Mute}
+	if err == nil {
+		c.n.pending.expect(in)
+	}
+	return in, err
 }
 
 func (in *instance) name() string { return in.cfg.VRRP.Name }
@@ -37,6 +42,9 @@ func (in *instance) name() string { return in.cfg.VRRP.Name }
 // begin starts the machine. If the claim has a fault it starts in FAULT, so that notify scripts do not see a BACKUP
 // first.
 func (in *instance) begin(now time.Time, start vrrp.Start) {
+	if in.role == standIn {
+		return
+	}
 	for _, o := range in.claim.instances {
 		if o.fault != "" {
 			in.drive(now, vrrp.SetFault{Fault: true, Why: o.fault})

@@ -35,6 +35,7 @@ func (c *claim) letGo(now time.Time, f farewell, cause fencing.Cause) {
 	}
 	c.n.tell(level, c.cfg.Name, "letting go", f.why)
 	c.permission.Spend(c.token)
+	giveBack(c)
 	f.forced = !c.permission.Permitted(now)
 	l := &leaving{farewell: f, retry: now.Add(retryEvery)}
 	c.enter(now, l)

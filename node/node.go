@@ -289,9 +289,10 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 	}
 	n.pending.claims = append([]ClaimConfig{}, ev.Claims...) // not nil, even if there are none: the old claims still have to be removed
 	n.pending.forget(now)
+	n.pending.beginMoves(now, n, ev.Moves)
 	for _, c := range n.inOrder() {
 		i := slices.IndexFunc(ev.Claims, func(p ClaimConfig) bool { return p.Name == c.cfg.Name })
-		if c.replaced = i < 0 || !c.cfg.Same(ev.Claims[i]); !c.replaced {
+		if c.replaced = i < 0 || c.replaced && spent(c) || !c.cfg.Same(ev.Claims[i]); !c.replaced {
 			c.tune(now, ev.Claims[i])
 		}
 	}
@@ -311,6 +312,7 @@ func (n *Node) replaceClaims(now time.Time) {
 		return
 	}
 	n.pending.dismiss(now)
+	n.pending.advance(now, n)
 	for _, c := range n.inOrder() {
 		if admit(now, c); c.replaced && c.is(Idle) {
 			if !slices.ContainsFunc(n.pending.claims, func(p ClaimConfig) bool { return p.Name == c.cfg.Name }) {
@@ -344,9 +346,13 @@ func (n *Node) replaceClaims(now time.Time) {
 		for _, in := range made.instances {
 			in.begin(now, n.pending.start(now, in))
 		}
+		if inherits(made) {
+			made.settle(now)
+		}
 	}
+	n.pending.succeed(now, n)
 	n.reports.layOut()
-	if !waiting && len(n.claims) <= len(n.pending.claims) {
+	if !waiting && len(n.pending.moves) == 0 && len(n.claims) <= len(n.pending.claims) {
 		n.pending.claims = nil
 	}
 }

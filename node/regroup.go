@@ -11,13 +11,15 @@ import (
 )
 
 // A reload may add instances to a sync group, or take them out. The group stays held, and its other instances notice nothing. Their
-// addresses come and go like those of a single instance (layout.go). An instance that moves to another claim ends and begins anew.
+// addresses come and go like those of a single instance (layout.go).
+// An instance that moves to another claim ends and begins anew, unless it can stay master (moving.go).
 
 // pending is what remains to be done of a reload.
 type pending struct {
 	claims    []ClaimConfig     // they wait until the claims that they replace have been released; nil: the reload is done
 	dismissed []*instance       // taken out of their groups by the present Step, and not stopped yet
 	ended     map[string]ending // by instance
+	moves     map[string]*move  // the same
 }
 
 // ending is what an instance knew when a reload ended it. It serves the instance that begins with the same name.
@@ -38,6 +40,9 @@ const (
 
 // note records what an instance knows that is about to be stopped.
 func (p *pending) note(now time.Time, in *instance) {
+	if in.role != regular {
+		return
+	}
 	m := in.machine
 	e := ending{at: now, cfg: in.cfg}
 	switch last := later(m.MasterHeard(), in.left); {
@@ -96,10 +101,10 @@ func regroup(now time.Time, c *claim, cfg ClaimConfig) error {
 		if err != nil {
 			return err
 		}
-		if _, moved := c.n.pending.ended[in.name()]; moved {
+		if _, moved := c.n.pending.ended[in.name()]; moved && in.role == regular {
 			c.sharing.from = now.Add(offerFor) // its former claim was offered to the others
 		}
-		in.apart = true
+		in.apart = in.role == regular
 		members = append(members, in)
 	}
 	for _, in := range c.instances {
@@ -130,6 +135,9 @@ func makeWay(now time.Time, c *claim) {
 // master says goodbye.
 func (p *pending) dismiss(now time.Time) {
 	for _, in := range p.dismissed {
+		if in.role != regular {
+			continue
+		}
 		in.claim.n.tell(Info, in.name(), "taken out of sync group "+in.claim.cfg.Name, "a reload")
 		in.drive(now, vrrp.Stop{})
 		in.claim.n.emit(End{Claim: in.claim.cfg.Name, Instance: in.name()})

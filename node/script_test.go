@@ -312,7 +312,11 @@ func (s *scriptRun) reload(words []string) error {
 		return err
 	}
 	s.w.cfg = cfg
-	s.w.step(reload(agreed(cfg)))
+	ev := reload(agreed(cfg))
+	for _, m := range Moves(s.w.node, ev.Claims) {
+		ev.Moves = append(ev.Moves, m.Instance)
+	}
+	s.w.step(ev)
 	return nil
 }
 
@@ -748,6 +752,13 @@ func setting(cfg *setup, key, value string) error {
 		c := cfg.Claims[0]
 		c.Instances = numbered(value)
 		cfg.Claims = append([]ClaimConfig{c}, cfg.Claims[1:]...)
+	case "single": // a claim for each of these instances, in place of all others
+		c := cfg.Claims[0]
+		c.Group, cfg.Claims = false, nil
+		for _, in := range numbered(value) {
+			c.Name, c.Instances = in.VRRP.Name, []InstanceConfig{in}
+			cfg.Claims = append(cfg.Claims, c)
+		}
 	case "second": // another claim with one instance
 		c := cfg.Claims[0]
 		c.Name, c.Instances = "VI_2", []InstanceConfig{testInstance("VI_2", 52)}

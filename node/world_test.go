@@ -476,6 +476,8 @@ func (w *world) describe(a Action) string {
 		return strings.TrimSpace(a.Claim + ": begin " + a.Instance)
 	case End:
 		return strings.TrimSpace(a.Claim + ": end " + a.Instance)
+	case Moved:
+		return fmt.Sprintf("%s: moved: %t", a.Instance, a.Done)
 	case SendAdvert:
 		return fmt.Sprintf("%s: advert, priority %d", a.Instance, a.Packet.Priority)
 	case StoreToken:

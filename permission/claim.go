@@ -18,10 +18,11 @@ type Claim struct {
 	k       *Keeper
 	name    string
 	tokens  *tokens
-	ballot  *Ballot // nil: this mode has no promises
-	busy    bool    // this node has the claim, or is taking it
-	has     string  // see Has
-	replies []reply // answers that wait until the promise is on disk
+	ballot  *Ballot  // nil: this mode has no promises
+	busy    bool     // this node has the claim, or is taking it
+	has     string   // see Has
+	things  []string // see Consists
+	replies []reply  // answers that wait until the promise is on disk
 
 	bid       arbiter.Token // the token with which members were asked to let this node hold
 	turn      time.Time     // no round is opened before this time; zero: not decided yet

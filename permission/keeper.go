@@ -73,10 +73,10 @@ type Keeper struct {
 	vouchedFor   uint64            // with vouched: the epoch of the list of members that this is about
 	agreedBefore arbiter.Members   // by which the others may hold, while this node's file has a mode without permission; empty: none
 	claims       map[string]*Claim
-	in           map[string]*Claim  // by address or service: the claim that has it in this node's configuration
-	tokens       map[string]*tokens // by claim, including claims that are not configured here
-	away         *arbiter.Token     // the highest token of claims that are not configured here; nil: not computed yet
-	lease        *witness.Lease     // nil: the mode has no lease
+	in           map[string][]*Claim // by address or service: the claims that have it; two while a reload moves it
+	tokens       map[string]*tokens  // by claim, including claims that are not configured here
+	away         *arbiter.Token      // the highest token of claims that are not configured here; nil: not computed yet
+	lease        *witness.Lease      // nil: the mode has no lease
 	promises     *Promises
 }
 
@@ -99,7 +99,7 @@ const freshFor = time.Second
 func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	k := &Keeper{
 		set: set, left: kept.Left, trusted: kept.Trusted, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}, emit: emit, fresh: freshFor, request: kept.Incarnation, bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0,
-		others: map[string]*other{}, claims: map[string]*Claim{}, in: map[string]*Claim{}, tokens: map[string]*tokens{}, starts: map[string]uint64{}, strangers: map[string]time.Time{},
+		others: map[string]*other{}, claims: map[string]*Claim{}, in: map[string][]*Claim{}, tokens: map[string]*tokens{}, starts: map[string]uint64{}, strangers: map[string]time.Time{},
 	}
 	if !k.Needed() {
 		if kept.Enrolled.Members.Mode.Permits() && !kept.untouched(set.Witness) {

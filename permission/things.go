@@ -2,7 +2,6 @@ package permission
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,11 +16,16 @@ import (
 
 // Consists sets which addresses and guarded services the claim has in this node's configuration.
 func (c *Claim) Consists(of []string) {
-	maps.DeleteFunc(c.k.in, func(_ string, in *Claim) bool { return in == c })
-	for _, thing := range of {
-		c.k.in[thing] = c
+	in := c.k.in
+	for _, thing := range c.things {
+		if in[thing] = slices.DeleteFunc(in[thing], func(o *Claim) bool { return o == c }); len(in[thing]) == 0 {
+			delete(in, thing)
+		}
 	}
-	c.has = strings.Join(of, " ")
+	for _, thing := range of {
+		in[thing] = append(in[thing], c)
+	}
+	c.things, c.has = of, strings.Join(of, " ")
 	if c.k.lease != nil {
 		c.k.lease.Consists(c.name, of)
 	}
@@ -58,9 +62,10 @@ func (c *Claim) Unrecorded(now time.Time, thing string) bool {
 // asks for; empty: there is none.
 func (c *Claim) hasElsewhere(r arbiter.Request) string {
 	for thing := range strings.FieldsSeq(r.Has) {
-		o := c.k.in[thing]
-		if o != nil && o != c && (o.busy || o.Doubtful() || o.ballot != nil && o.ballot.Running()) && slices.Contains(strings.Fields(o.has), thing) {
-			return o.name
+		for _, o := range c.k.in[thing] {
+			if o != c && (o.busy || o.Doubtful() || o.ballot != nil && o.ballot.Running()) && slices.Contains(strings.Fields(o.has), thing) {
+				return o.name
+			}
 		}
 	}
 	return ""

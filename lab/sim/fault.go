@@ -372,9 +372,12 @@ func (w *World) faultReload(h *Host) {
 func (h *Host) edit() {
 	w := h.world
 	claim := w.Rand.IntN(len(h.kernel))
-	if w.chance(3) {
+	switch {
+	case w.Shape.Renames:
+		h.renamed = !h.renamed
+	case w.chance(3):
 		h.without[claim] = !h.without[claim]
-	} else {
+	default:
 		h.revision[claim]++
 	}
 	if d := h.daemon; d != nil {

@@ -48,10 +48,18 @@ func (h *Host) reload() {
 		}
 		d.file = h.file
 		d.configurePlacer()
-		d.step(node.Reconfigure{Claims: h.claimConfigs(), Members: h.file.members, Timing: h.file.Timing})
+		d.step(node.Reconfigure{Claims: h.claimConfigs(), Members: h.file.members, Timing: h.file.Timing, Moves: d.moves()})
 		// A script that was not tracked before now runs for the first time.
 		d.after(h.world.upTo(scriptTakes), func() { d.step(node.Tracked{Tracker: node.Tracker{Name: scriptName}, Value: node.Up(!h.scriptDown)}) })
 	})
+}
+
+// moves returns the instances that stay master although the file has another name for their group.
+func (d *daemon) moves() (names []string) {
+	for _, m := range node.Moves(d.node, d.host.claimConfigs()) {
+		names = append(names, m.Instance)
+	}
+	return names
 }
 
 // anySetting returns one of the settings that files may have.

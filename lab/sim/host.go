@@ -47,6 +47,7 @@ type Host struct {
 
 	linkDown, scriptDown bool
 	unplumbed            bool   // its interface is gone, with all addresses
+	renamed              bool   // its file has the other names for the claims
 	standby              bool   // set by the operator
 	outlawed             bool   // the operator has fenced a claim and not cleared it yet
 	revision             []int  // of each claim's configuration

@@ -31,6 +31,8 @@ type Shape struct {
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,
 	// and nobody has to take over a claim that another node holds under another name. Only a second holder is an error.
 	Names bool
+	// Renames says that reloads rename the sync groups, which have no guards then. Only OneHolder can be judged, as with Names.
+	Renames bool
 }
 
 // Setting is the part of the configuration that may differ between the files of two hosts.
@@ -193,7 +195,7 @@ const otherName = "-too"
 // claimName returns the claim's name in the host's file.
 func (h *Host) claimName(claim int) string {
 	name := h.world.Shape.Claims[claim].Name
-	if h.world.Shape.Names && h.number%2 == 1 {
+	if h.world.Shape.Names && h.number%2 == 1 || h.renamed {
 		name += otherName
 	}
 	return name

@@ -42,8 +42,7 @@ func (d *daemon) do(a node.Action) node.Event {
 	case node.ArmGate:
 		return d.armGate(a)
 	case node.ShutGate:
-		d.leaves(d.host.world.Shape.claim(a.Claim))
-		d.host.kernel[d.host.world.Shape.claim(a.Claim)].armed = 0
+		d.shutGate(a.Claim)
 	case node.AddAddresses:
 		return node.AddressesDone{Claim: a.Claim, On: true, Err: d.addAddresses(a)}
 	case node.RemoveAddresses:
@@ -86,6 +85,10 @@ func (d *daemon) do(a node.Action) node.Event {
 				}
 			}
 		})
+	case node.Moved:
+		if a.Done {
+			d.host.world.Moved++
+		}
 	case node.End, node.Announce, node.Notify, node.OpenWatchdog, node.PetWatchdog:
 	}
 	return nil
@@ -168,8 +171,8 @@ func (d *daemon) persist(a node.Action) {
 func (d *daemon) armGate(a node.ArmGate) node.Event {
 	h, claim := d.host, d.host.world.Shape.claim(a.Claim)
 	k := &h.kernel[claim]
-	if a.Until.IsZero() {
-		return nil // the mode has no deadlines, and no gate
+	if a.Until.IsZero() || d.gave(a.Claim) {
+		return nil // the mode has no deadlines, or the claim no addresses
 	}
 	var err error
 	switch {
@@ -190,6 +193,13 @@ func (d *daemon) armGate(a node.ArmGate) node.Event {
 		return node.AddressesDone{Claim: a.Claim, On: true, Err: err}
 	}
 	return nil
+}
+
+func (d *daemon) shutGate(name string) {
+	if claim := d.host.world.Shape.claim(name); !d.gave(name) {
+		d.leaves(claim)
+		d.host.kernel[claim].armed = 0
+	}
 }
 
 // addAddresses checks the deadline before it adds the addresses, as the real daemon does: this process may have been
@@ -231,13 +241,23 @@ func (d *daemon) lifetime(a node.AddAddresses) time.Duration {
 
 func (d *daemon) removeAddresses(a node.RemoveAddresses) error {
 	h, claim := d.host, d.host.world.Shape.claim(a.Claim)
-	d.leaves(claim)
+	gave := d.gave(a.Claim)
+	if !gave {
+		d.leaves(claim)
+	}
 	if _, err := d.placer.Drop(a.Claim, h.world.Shape.virtual(claim)); err != nil {
 		return err
 	}
-	delete(d.added, a.Claim)
-	h.kernel[claim].remove()
+	if delete(d.added, a.Claim); !gave {
+		h.kernel[claim].remove()
+	}
 	return nil
+}
+
+// gave reports whether the addresses of a claim are held under its new name by now.
+func (d *daemon) gave(name string) bool {
+	s := d.host.world.Shape
+	return s.Renames && len(d.placer.Answers(name, s.virtual(s.claim(name)))) == 0
 }
 
 // probe asks by ARP who else answers for the addresses. ARP passes wherever adverts do.

@@ -95,6 +95,32 @@ func TestSimNamesDiffer(t *testing.T) {
 	}
 }
 
+// TestSimGroupsAreRenamed plays stories in which reloads rename the sync groups again and again, while all else may fail. A holder has
+// its addresses under both names for a moment. An address still has at most one holder.
+func TestSimGroupsAreRenamed(t *testing.T) {
+	moved := 0
+	for i := range uint64(*seeds) / 4 {
+		seed := *first + i
+		shape := sim.ShapeOf(seed)
+		if shape.Renames = true; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
+			continue
+		}
+		for i := range shape.Claims {
+			shape.Claims[i].Group, shape.Claims[i].Alone, shape.Claims[i].Always = true, true, false
+		}
+		w := sim.NewWorld(seed, shape)
+		w.Check.Only, w.Trace, w.Detail = sim.OneHolder, *detail > 0, *detail
+		sim.Story{Length: *length}.Tell(w)
+		if w.Run(*length); !w.Check.Fine() {
+			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
+		}
+		moved += w.Moved
+	}
+	if t.Logf("%d instances stayed master through a reload", moved); moved == 0 && *seeds >= 100 {
+		t.Error("the stories show nothing")
+	}
+}
+
 // TestSimTimingFollows plays stories in mode lease in which the timing of each node follows how long its renewals take, down
 // to that of advert_int 0.02. They are shorter, because a node then renews 70 times a second. Every other story is judged by
 // two holders, and the rest by the tokens.

@@ -29,6 +29,11 @@ func (w *World) act() {
 	for range 1 + w.Rand.IntN(10) {
 		w.After(w.upTo(length), w.fault)
 	}
+	if w.Shape.Renames {
+		for range 4 {
+			w.After(w.upTo(length), func() { w.faultReload(w.Hosts[w.Rand.IntN(w.Shape.Nodes)]) })
+		}
+	}
 	w.After(length, func() {
 		w.Calm()
 		w.tend(w.Now, w.rest)

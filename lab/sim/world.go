@@ -27,6 +27,8 @@ type World struct {
 	Detail time.Duration
 	// Digest, if not nil, gets every event, action and status. It has no effect on the run.
 	Digest *Digest
+	// Moved counts the instances that have stayed master while a reload moved them to another claim.
+	Moved int
 
 	most, least Setting // over all settings that the files may have
 	stranger    stranger

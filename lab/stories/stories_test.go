@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -303,62 +302,5 @@ func TestReload(t *testing.T) {
 	n1.stop()
 	if n1.has("10.98.0.102", "") {
 		t.Error("the stopped node still has an address")
-	}
-}
-
-// TestGroupChangesItsMembers reloads two nodes, one after the other, with other instances in their sync groups. The instances that
-// stay in their group stay on the holder all the time, and the addresses of the others follow.
-func TestGroupChangesItsMembers(t *testing.T) {
-	t.Parallel()
-	for _, mode := range []string{"vrrp", "lease"} {
-		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
-			b := newBench(t, "10.98.0")
-			n1, n2, cluster := b.machine("n1", 11), b.machine("n2", 12), ""
-			if mode == "lease" {
-				cluster = leaseBlocks(b, n1, n2)
-			}
-			vip := func(digit rune) string { return "10.98.0.10" + string(digit) }
-			// A layout has a word for each claim, and a digit for each instance. Groups are named after their first instance.
-			write := func(m *machine, layout string) string {
-				text := cluster
-				for members := range strings.FieldsSeq(layout) {
-					if !strings.HasSuffix(members, "alone") {
-						text += fmt.Sprintf("vrrp_sync_group G%c {\n group {\n VI_%s\n }\n}\n", members[0], strings.Join(strings.Split(members, ""), "\n VI_"))
-					}
-					for _, d := range strings.TrimSuffix(members, "alone") {
-						text += fmt.Sprintf("vrrp_instance VI_%c {\n interface eth0\n virtual_router_id 5%[1]c\n priority %d\n virtual_ipaddress {\n %s/24\n }\n}\n",
-							d, map[*machine]int{n1: 200, n2: 100}[m], vip(d))
-					}
-				}
-				return m.write("a.conf", text, 0o644)
-			}
-			holds := func(digits string) bool {
-				for _, d := range "1234" {
-					if n1.has(vip(d), "") != strings.ContainsRune(digits, d) || n2.has(vip(d), "") {
-						return false
-					}
-				}
-				return true
-			}
-			n1.solovip(write(n1, "1 4"))
-			b.await(20*time.Second, "n1 holds both groups", func() bool { return holds("14") }, n1)
-			n2.solovip(write(n2, "1 4"))
-			b.await(20*time.Second, "n2 is a backup", func() bool { return strings.Contains(n2.tail(), "Entering BACKUP STATE") }, n2)
-			for i, layout := range []string{"12 4", "123 4", "13 42", "12 43", "1 43 2alone", "12 43", "12 4", "1 4"} {
-				for _, m := range [][]*machine{{n2, n1}, {n1, n2}}[i%2] {
-					write(m, layout)
-					bin, _ := binary()
-					b.run("ip", "netns", "exec", b.ns(m.name), bin, "node", "--reload", "--run-dir", filepath.Join(m.dir, "run"))
-				}
-				b.await(20*time.Second, "n1 holds "+layout, func() bool { return holds(layout) }, n1, n2)
-			}
-			for m, never := range map[*machine]string{n1: `"letting go" claim=G`, n2: `-> MASTER" claim=VI_[14]`} {
-				log, err := os.ReadFile(filepath.Join(m.dir, "log"))
-				if err != nil || regexp.MustCompile(never).Match(log) {
-					t.Errorf("%s has logged %s (%v):\n%s", m.name, never, err, log)
-				}
-			}
-		})
 	}
 }

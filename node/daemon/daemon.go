@@ -109,6 +109,8 @@ type daemon struct {
 	strangers  context.CancelFunc           // stops the work of logStrangers
 	retired    map[string]retired           // claims that a reload removes or changes, until they are released
 	dismissed  map[string]settings.Instance // instances that a reload takes out of their groups, until they have ended
+	moving     map[string]moving            // instances that stay master on their way to another claim, until the old one is done with them
+	owners     map[string]string            // by instance: the claim for which its socket is open
 	lanes      *lanes.Lanes
 	fifos      *fifo.Pipes // notify FIFOs
 	bus        *bus.Bus
@@ -288,6 +290,8 @@ func newDaemon(opt Options) *daemon {
 		observers: observers{on: map[observed]observer{}},
 		retired:   map[string]retired{},
 		dismissed: map[string]settings.Instance{},
+		moving:    map[string]moving{},
+		owners:    map[string]string{},
 		ungated:   map[string]error{},
 		commands:  commands{waiting: map[uint64]chan response{}},
 		events:    make(chan node.Event, eventQueue),

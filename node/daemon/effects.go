@@ -25,6 +25,8 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.begin(a)
 	case node.End:
 		d.end(a)
+	case node.Moved:
+		d.moved(a)
 	case node.SendAdvert:
 		d.sendAdvert(a)
 	case node.StoreToken:

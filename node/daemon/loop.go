@@ -280,7 +280,7 @@ func (d *daemon) doAll(results []node.Event, actions []node.Action) []node.Event
 	d.probe(probes) // the node waits only a little longer for them than they take
 	finish()
 	d.spare.gates, d.spare.on = gates, on
-	if d.reloads.waiting && slices.ContainsFunc(actions, is[node.End]) {
+	if d.reloads.waiting && slices.ContainsFunc(actions, is[node.End]) || len(d.retired) > 0 && slices.ContainsFunc(actions, is[node.Moved]) {
 		results = append(results, d.reconfigureAgain()...)
 	}
 	d.awaitScripts()

@@ -334,7 +334,7 @@ func (d *daemon) retire(next *settings.Settings) {
 func (d *daemon) resume(next *settings.Settings) bool {
 	ready := map[string]node.ClaimConfig{}
 	for _, c := range next.Node.Claims {
-		if r, is := d.retired[c.Name]; is && c.Same(r.config) {
+		if r, is := d.retired[c.Name]; is && c.Same(r.config) && !d.lends(c.Name) {
 			ready[c.Name] = c
 		}
 	}
@@ -345,7 +345,7 @@ func (d *daemon) resume(next *settings.Settings) bool {
 	}
 	for name := range ready {
 		for in, set := range d.retired[name].instances {
-			if !slices.Contains(next.Claims[name].Instances, in) {
+			if !slices.Contains(next.Claims[name].Instances, in) && d.owners[in] == name {
 				d.dismissed[in] = set
 			}
 		}
@@ -362,7 +362,7 @@ func (d *daemon) users(but map[string]node.ClaimConfig) users {
 	all := users{}
 	for name, r := range d.retired {
 		if _, left := but[name]; !left {
-			for _, thing := range uses(r.config) {
+			for _, thing := range uses(d.keeps(r.config)) {
 				all[thing] = name
 			}
 		}
@@ -383,7 +383,7 @@ func (d *daemon) reconfigure() node.Reconfigure {
 	d.reloads.waiting = false
 	var claims []node.ClaimConfig
 	for _, c := range d.settings.Node.Claims {
-		if !users.block(c) {
+		if !users.block(c) && (!d.lends(c.Name) || !c.Same(d.retired[c.Name].config)) {
 			claims = append(claims, c)
 			continue
 		}
@@ -392,7 +392,7 @@ func (d *daemon) reconfigure() node.Reconfigure {
 			claims = append(claims, r.config)
 		}
 	}
-	return node.Reconfigure{Claims: claims, Members: d.settings.Node.Members, Timing: d.settings.Node.Timing}
+	return node.Reconfigure{Claims: claims, Members: d.settings.Node.Members, Timing: d.settings.Node.Timing, Moves: d.awaitedMoves()}
 }
 
 // reconfigureAgain returns the events that begin the claims which have waited and need not any more. The node has forgotten the values
@@ -431,6 +431,7 @@ func uses(c node.ClaimConfig) []string {
 
 // adopt applies new settings. Claims that changed are released with their old settings.
 func (d *daemon) adopt(next *settings.Settings) (stopped bool) {
+	d.planMoves(next)
 	d.retire(next)
 	if d.roster != nil {
 		next.Node.Members = asked(next.Config.Cluster, next.Node.Mode, d.roster.agreed(), d.settings.Node.Members, next.Node.Name)
@@ -489,23 +490,27 @@ func (d *daemon) instance(name string) settings.Instance {
 	if in, ok := d.dismissed[name]; ok {
 		return in
 	}
-	for _, r := range d.retired {
-		if in, ok := r.instances[name]; ok {
-			return in
-		}
+	if in, ok := d.retired[d.owners[name]].instances[name]; ok {
+		return in
 	}
 	return d.settings.Instances[name]
 }
 
 // begin opens what a claim needs, or an instance that is added to a group.
 func (d *daemon) begin(a node.Begin) {
-	if a.Instance != "" {
-		d.openAdverts(a.Instance)
-		return
-	}
 	name, set := a.Claim, d.claim(a.Claim)
-	for _, in := range set.Instances {
-		d.openAdverts(in)
+	instances := set.Instances
+	if a.Instance != "" {
+		instances = []string{a.Instance}
+	}
+	for _, in := range instances {
+		if d.owners[in] == "" { // else it is on its way from another claim
+			d.owners[in] = name
+			d.openAdverts(in)
+		}
+	}
+	if a.Instance != "" {
+		return
 	}
 	d.guards[name] = d.openGuards(name, set)
 	d.watchStrays(name, d.guards[name])
@@ -519,16 +524,19 @@ func (d *daemon) end(a node.End) {
 		instances = []string{a.Instance}
 	}
 	for _, in := range instances {
+		if d.owners[in] != name {
+			continue // it has moved to another claim, or has never arrived here
+		}
 		if s := d.adverts[in]; s != nil {
 			s.Close()
 			delete(d.adverts, in)
 		}
-	}
-	for _, in := range instances {
 		if _, stays := d.settings.Instances[in]; !stays {
 			d.deleted(in)
 		}
 		delete(d.dismissed, in)
+		delete(d.moving, in)
+		delete(d.owners, in)
 	}
 	d.observers.stale = true
 	if a.Instance == "" {
