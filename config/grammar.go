@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
@@ -303,8 +304,19 @@ func shown(keyword, value string) string {
 // mayBeCommand reports whether the value of a statement is a command, or looks like one after a misspelled keyword.
 func mayBeCommand(n *syntax.Node) bool {
 	keyword, value := n.Keyword(), n.Args()[0]
-	return isCommand(keyword) || keyword == "alert" || (value.Quoted || strings.HasPrefix(value.Text, "/")) && len(homes(keyword)) == 0
+	return isCommand(keyword) || keyword == "alert" || (value.Quoted || strings.HasPrefix(value.Text, "/")) && !keywords()[keyword]
 }
+
+// keywords returns the keywords of all sections.
+var keywords = sync.OnceValue(func() map[string]bool { //nolint:gochecknoglobals // a table
+	all := map[string]bool{}
+	for _, rows := range sections() {
+		for _, r := range rows {
+			all[r.keyword] = true
+		}
+	}
+	return all
+})
 
 // unknown adds a finding for a keyword that is not valid in its block. If the word clearly stands for the keyword of a
 // block, it returns that keyword's row and true, and the content of the block is checked as well.

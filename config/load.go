@@ -163,8 +163,14 @@ func (l *loader) dropRepeated(nodes []*syntax.Node) []*syntax.Node {
 		pos, via Pos
 		text     string
 	}
-	seen, told := make(map[block]bool), make(map[string]bool)
+	seen, told, at := make(map[block]bool), make(map[string]bool), make(map[Pos]int)
+	for _, n := range nodes {
+		at[n.Pos()]++
+	}
 	return slices.DeleteFunc(nodes, func(n *syntax.Node) bool {
+		if at[n.Pos()] == 1 {
+			return false // as nearly always: that saves printing it
+		}
 		b := block{n.Pos(), n.Head().Via, n.String()}
 		if !n.Block || !seen[b] {
 			seen[b] = true
@@ -184,14 +190,18 @@ const clusterFile = "cluster.conf"
 
 // parse reads a file with all files that it includes. The options are filled in.
 func (o Options) parse(path string) (*syntax.Tree, *Report) {
+	return syntax.Parse(path, o.syntax())
+}
+
+func (o Options) syntax() syntax.Options {
 	id := o.ConfigID
 	if id == "" {
 		id = shortName(o.Hostname)
 	}
-	return syntax.Parse(path, syntax.Options{
+	return syntax.Options{
 		FS: o.FS, Dir: o.Dir, ID: id, Getenv: o.Getenv, Random: o.Random, MaxLines: o.MaxLines, Level: level, Block: needsBlock, Harmless: harmless, Minor: func(n *syntax.Node) bool { return minor(n.Keyword(), n) }, Strict: ours, Agreed: agreed,
 		Vital: func(name string) bool { return filepath.Base(name) == clusterFile },
-	})
+	}
 }
 
 // loader turns a syntax tree into a Config.

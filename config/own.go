@@ -35,7 +35,9 @@ func (p Process) Apply(f own.Favour) error {
 func NetNamespace(path string, opt Options) own.Network {
 	opt = opt.filled()
 	l := &loader{Reader: reading.New(&Report{}, opt.host()), opt: opt, cfg: &Config{}}
-	tree, _ := opt.parse(path)
+	how := opt.syntax()
+	how.Only = "net_namespace"
+	tree, _ := syntax.Parse(path, how)
 	nodes := tree.Nodes
 	for _, n := range tree.Nodes {
 		if n.Keyword() == "global_defs" {

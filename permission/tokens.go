@@ -81,7 +81,13 @@ func (c *Claim) floor() arbiter.Token {
 			}
 		}
 	}
-	return max(c.Highest(), *k.away)
+	floor := max(c.Highest(), *k.away)
+	for _, thing := range c.things {
+		for _, other := range k.in[thing] { // while a reload moves it, its old claim is still there
+			floor = max(floor, other.Highest())
+		}
+	}
+	return floor
 }
 
 // Durable returns the highest token on this node's disk.

@@ -21,22 +21,23 @@ func dial(ctx context.Context, c virtual.Checker, network string) (net.Conn, err
 	if err == nil {
 		return conn, nil
 	}
+	return nil, unconnected(&c, err)
+}
+
+// unconnected returns the error for a connection that was not made.
+func unconnected(c *virtual.Checker, err error) error {
 	why := bare(err)
 	if call, ok := errors.AsType[*os.SyscallError](err); ok && (call.Syscall == "socket" || call.Syscall == "bind") {
 		why = unmadeError{why}
 	}
-	return nil, fmt.Errorf("connect %s: %w", c.Target, why)
+	return fmt.Errorf("connect %s: %w", c.Target, why)
 }
 
 // dialer returns the dialer for dial.
 func dialer(c virtual.Checker, network string) *net.Dialer {
 	// No keep-alive, because an attempt is shorter than the first keep-alive interval.
 	d := &net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: false}, KeepAlive: -1}
-	if c.Bind.Addr().IsValid() || c.Bind.Port() != 0 {
-		from := c.Bind
-		if !from.Addr().IsValid() {
-			from = netip.AddrPortFrom(unspecified(c.Target.Addr()), from.Port())
-		}
+	if from := source(c); from.IsValid() {
 		if network == "udp" {
 			d.LocalAddr = net.UDPAddrFromAddrPort(from)
 		} else {
@@ -49,6 +50,14 @@ func dialer(c virtual.Checker, network string) *net.Dialer {
 		}
 	}
 	return d
+}
+
+// source returns the address to which the checker's sockets are bound; invalid: none.
+func source(c virtual.Checker) netip.AddrPort {
+	if c.Bind.Addr().IsValid() || c.Bind.Port() == 0 {
+		return c.Bind
+	}
+	return netip.AddrPortFrom(unspecified(c.Target.Addr()), c.Bind.Port())
 }
 
 // prepare sets the checker's options on a socket. Its errors concern this host, not the target.

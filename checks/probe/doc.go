@@ -14,4 +14,6 @@
 //	ctx, cancel := context.WithTimeout(ctx, probe.Limit(checker))
 //	defer cancel()
 //	outcome := p.Probe(ctx)
+//
+// The two most common checks need no goroutine: see [Poller].
 package probe

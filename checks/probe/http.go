@@ -3,7 +3,9 @@ package probe
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +25,7 @@ func newHTTP(c virtual.Checker, check virtual.HTTPCheck) (Prober, error) {
 	if len(check.URLs) == 0 {
 		return nil, fmt.Errorf("%s has no url", check.Keyword())
 	}
-	p := httpProber{c: c, check: check, url: check.URLs[0]}
+	p := &httpProber{c: c, check: check, url: check.URLs[0]}
 	if p.url.Regex != nil {
 		var err error
 		if p.regex, err = regexp.Compile(p.url.Regex.Source); err != nil {
@@ -33,8 +35,27 @@ func newHTTP(c virtual.Checker, check virtual.HTTPCheck) (Prober, error) {
 	return p, nil
 }
 
-func (p httpProber) Probe(ctx context.Context) Outcome {
-	page, err := fetch(ctx, p.c, p.check, p.url)
+func (p *httpProber) Probe(ctx context.Context) Outcome {
+	return p.outcome(fetch(ctx, p.c, p.check, p.url))
+}
+
+// polled leaves TLS and regular expressions to goroutines, because they may compute for long.
+func (p *httpProber) polled() (*virtual.Checker, func(io.ReadWriter) Outcome, bool) {
+	return &p.c, p.talk, p.check.TLS == nil && p.regex == nil
+}
+
+func (p *httpProber) talk(conn io.ReadWriter) Outcome {
+	page, err := exchange(conn, false, p.check.Version, p.c.Target, p.url)
+	if errors.Is(err, errTimeout) {
+		err = errTimeout
+	}
+	if err != nil {
+		err = fmt.Errorf("%s%s: %w", p.c.Target, p.url, bare(err))
+	}
+	return p.outcome(page, err)
+}
+
+func (p *httpProber) outcome(page Page, err error) Outcome {
 	if err != nil {
 		return failed(err)
 	}
@@ -45,7 +66,7 @@ func (p httpProber) Probe(ctx context.Context) Outcome {
 }
 
 // judge returns why a page does not match the configuration; empty: it does.
-func (p httpProber) judge(page Page) string {
+func (p *httpProber) judge(page Page) string {
 	in := func(r virtual.StatusRange) bool { return r.First <= page.Status && page.Status <= r.Last }
 	switch {
 	case !slices.ContainsFunc(p.url.Status, in):
@@ -62,7 +83,7 @@ func (p httpProber) judge(page Page) string {
 }
 
 // matches reports whether the regular expression matches the body within the configured offsets.
-func (p httpProber) matches(body []byte) bool {
+func (p *httpProber) matches(body []byte) bool {
 	re := p.url.Regex
 	at := p.regex.FindIndex(body[min(re.Min, len(body)):])
 	return at != nil && (re.Max == 0 || at[0]+re.Min <= re.Max)

@@ -284,11 +284,5 @@ func find(t *testing.T, c virtual.Checker) Outcome {
 	if _, ok := c.Check.(virtual.FileCheck); ok {
 		return <-reports(t, c.Check.(virtual.FileCheck), Options{})
 	}
-	p, err := New(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), Limit(c))
-	defer cancel()
-	return p.Probe(ctx)
+	return soon(t, c, Limit(c))
 }

@@ -48,7 +48,7 @@ type Options struct {
 func New(c virtual.Checker) (Prober, error) {
 	switch check := c.Check.(type) {
 	case virtual.TCPCheck:
-		return tcpProber{c}, nil
+		return &tcpProber{c}, nil
 	case virtual.HTTPCheck:
 		return newHTTP(c, check)
 	case virtual.SMTPCheck:

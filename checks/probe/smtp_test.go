@@ -40,12 +40,16 @@ func program(t *testing.T, name string) string {
 // gets that far within this time.
 const shortly = time.Second
 
-// soon makes an attempt with a timeout.
+// soon makes an attempt with a timeout, in the way in which package runner does.
 func soon(t *testing.T, c virtual.Checker, limit time.Duration) Outcome {
 	t.Helper()
+	c.Timeout = limit
 	p, err := New(c)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if polled := AsPolled(p); polled != nil {
+		return poll(t, polled)[0]
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"io"
 
 	"github.com/solovip/solovip/config/virtual"
 )
@@ -9,7 +10,11 @@ import (
 // tcpProber implements TCP_CHECK: a connection has to succeed.
 type tcpProber struct{ c virtual.Checker }
 
-func (p tcpProber) Probe(ctx context.Context) Outcome {
+func (p *tcpProber) polled() (*virtual.Checker, func(io.ReadWriter) Outcome, bool) {
+	return &p.c, nil, true
+}
+
+func (p *tcpProber) Probe(ctx context.Context) Outcome {
 	conn, err := dial(ctx, p.c, "tcp")
 	if err != nil {
 		return failed(err)

@@ -65,6 +65,8 @@ type Runner struct {
 
 	// The fields below are only used by Run.
 	scheduler *checks.Scheduler
+	poller    *probe.Poller
+	polled    []ended // attempts that the poller has ended, and that are not processed yet
 	checks    map[lvs.CheckID]*check
 	network   lane
 	scripts   lane
@@ -103,6 +105,7 @@ type check struct {
 	id      lvs.CheckID
 	checker virtual.Checker
 	probers []probe.Prober // one for each page
+	polled  *probe.Attempt // the last attempt that the poller has begun; nil: none
 	lane    *lane
 	limit   time.Duration
 	ctx     context.Context //nolint:containedctx // ends when the check is removed
@@ -164,7 +167,7 @@ func (r *Runner) post(m message) {
 	}
 }
 
-// Run runs the checks until ctx ends, and then returns nil. The signature suits an errgroup. When Run
+// Run runs the checks until ctx ends, and then returns nil. An error means that it could not begin. When Run
 // returns, all attempts have ended.
 func (r *Runner) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -174,6 +177,11 @@ func (r *Runner) Run(ctx context.Context) error {
 		r.running.Wait()
 		close(r.results)
 	}()
+	var err error
+	if r.poller, err = probe.NewPoller(); err != nil {
+		return err
+	}
+	defer r.poller.Close()
 	timer := time.NewTimer(grain)
 	defer timer.Stop()
 	var wake <-chan struct{} // nil: the next turn is as soon as it may be
@@ -202,11 +210,17 @@ func (r *Runner) Run(ctx context.Context) error {
 
 // rest returns how long the loop may sleep if no message arrives.
 func (r *Runner) rest() time.Duration {
-	due := r.scheduler.Deadline()
-	if due.IsZero() {
-		return longest
+	rest, now := longest, time.Now()
+	if due := r.scheduler.Deadline(); !due.IsZero() {
+		rest = min(rest, due.Sub(boottime.Now()))
 	}
-	return min(due.Sub(boottime.Now()), longest)
+	if due := r.poller.Due(now); !due.IsZero() {
+		rest = min(rest, due.Sub(now))
+	}
+	if len(r.network.waiting) > 0 && r.network.running < r.network.most {
+		return 0
+	}
+	return rest
 }
 
 // turn processes all messages and starts the attempts that are due.
@@ -228,11 +242,7 @@ func (r *Runner) turn(ctx context.Context) {
 		case remove:
 			r.remove(now, m.id)
 		case ended:
-			m.check.lane.running--
-			r.logFailure(m.check, m.outcome)
-			r.act(r.scheduler.Step(now, checks.Done{
-				Attempt: m.attempt, OK: m.outcome.OK, Unknown: m.outcome.Unknown, Adjust: m.outcome.Adjust, Why: m.outcome.Why,
-			}))
+			r.end(now, m)
 		case noticed:
 			if r.checks[m.check.id] == m.check {
 				r.report(lvs.Result{Check: m.check.id, Up: m.outcome.OK, Adjust: m.outcome.Adjust, Why: m.outcome.Why})
@@ -242,6 +252,21 @@ func (r *Runner) turn(ctx context.Context) {
 	r.act(r.scheduler.Step(now, checks.Tick{}))
 	r.begin(&r.network)
 	r.begin(&r.scripts)
+	r.poller.Poll(time.Now())
+	for _, m := range r.polled {
+		r.end(now, m)
+	}
+	clear(r.polled)
+	r.polled = r.polled[:0]
+}
+
+// end processes the outcome of an attempt.
+func (r *Runner) end(now time.Time, m ended) {
+	m.check.lane.running--
+	r.logFailure(m.check, m.outcome)
+	r.act(r.scheduler.Step(now, checks.Done{
+		Attempt: m.attempt, OK: m.outcome.OK, Unknown: m.outcome.Unknown, Adjust: m.outcome.Adjust, Why: m.outcome.Why,
+	}))
 }
 
 // add starts a check. Its warmup is a multiple of slot.
@@ -283,7 +308,9 @@ func (r *Runner) remove(now time.Time, id lvs.CheckID) {
 	if c == nil {
 		return
 	}
-	c.cancel()
+	if c.cancel(); c.polled != nil {
+		r.poller.Cancel(c.polled)
+	}
 	delete(r.checks, id)
 	r.act(r.scheduler.Step(now, checks.Remove{ID: id}))
 }
@@ -310,6 +337,10 @@ func (r *Runner) begin(l *lane) {
 			continue // the check was removed while the attempt waited
 		}
 		l.running++
+		if p := probe.AsPolled(j.check.probers[j.attempt.Page]); p != nil {
+			j.check.polled = r.poller.Start(time.Now(), p, func(o probe.Outcome) { r.polled = append(r.polled, ended{j.check, j.attempt, o}) })
+			continue
+		}
 		select {
 		case r.jobs <- j:
 		default:

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // Options controls how a configuration is read. The zero value reads the files of this host.
@@ -45,6 +46,8 @@ type Options struct {
 	Agreed []string
 	// Strict contains the keywords of outermost blocks in which every wrong brace is an error.
 	Strict []string
+	// Only is the one keyword that the caller looks for. If the file cannot result in it, the tree is empty, which saves time.
+	Only string
 }
 
 // filled returns o with the defaults filled in.
@@ -181,6 +184,9 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 		})
 		return p
 	}
+	if opt.Only != "" && !slices.ContainsFunc(files[full], func(line string) bool { return mayBring(line, opt.Only) }) {
+		return p
+	}
 	for {
 		p.inside = len(p.blocks) > 0
 		it, ok := p.next()
@@ -197,6 +203,12 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 	})
 	p.report.Sort()
 	return p
+}
+
+// mayBring reports whether a line may result in the keyword: it has the word, includes a file, or has something that is replaced or left out.
+func mayBring(line, keyword string) bool {
+	odd := func(c rune) bool { return c == '$' || c == '\\' || c > unicode.MaxASCII || c < ' ' && c != '\t' }
+	return strings.Contains(line, keyword) || strings.Contains(line, "include") || strings.ContainsFunc(line, odd)
 }
 
 // parser builds the tree from the lines.
