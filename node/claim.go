@@ -157,6 +157,9 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 		c.replaced = true // replaceClaims tells why the new settings cannot be used
 		return
 	}
+	if c.is(Leaving) { // it will not add them any more, so no peer has to make way
+		c.sharing.without = append(c.sharing.without, left(cfg.addresses(), c.cfg.addresses())...)
+	}
 	if c.holds() {
 		c.sharing.reload(c.cfg.addresses(), cfg.addresses())
 		c.permission.Has(now, cfg.things()) // new addresses wait for the witness

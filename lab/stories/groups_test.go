@@ -12,7 +12,8 @@ import (
 )
 
 // grouped is a pair of nodes whose sync groups change. n1 has the higher priority. A layout has a word for each claim, and in it a digit
-// for each instance. A group is named after its first instance; a word that ends in "alone" is an instance without a group.
+// for each instance. A group is named after its first instance; a word that ends in "alone" is an instance without a group. Instance 3
+// has a virtual MAC.
 type grouped struct {
 	*bench
 	n1, n2  *machine
@@ -41,7 +42,7 @@ func (g *grouped) write(m *machine, layout string) string {
 		}
 		for _, d := range strings.TrimSuffix(members, "alone") {
 			text += fmt.Sprintf("vrrp_instance VI_%c {\n interface eth0\n virtual_router_id 5%[1]c\n priority %d\n virtual_ipaddress {\n 10.98.0.10%[1]c/24\n }\n"+
-				" virtual_routes {\n 10.99.%[1]c.0/24 dev eth0\n }\n}\n", d, map[*machine]int{g.n1: 200, g.n2: 100}[m])
+				" virtual_routes {\n 10.99.%[1]c.0/24 dev eth0\n }\n%[3]s}\n", d, map[*machine]int{g.n1: 200, g.n2: 100}[m], map[rune]string{'3': " use_vmac\n"}[d])
 		}
 	}
 	return m.write("a.conf", text, 0o644)
@@ -61,11 +62,21 @@ func (g *grouped) reload(turn int, layout string) {
 func (g *grouped) settles(layout string) {
 	g.t.Helper()
 	g.await(20*time.Second, "n1 holds "+layout, func() bool {
+		on1, on2 := g.addresses(g.n1), g.addresses(g.n2)
 		return !strings.ContainsFunc("1234", func(d rune) bool {
-			vip := "10.98.0.10" + string(d)
-			return g.n1.has(vip, "") != strings.ContainsRune(layout, d) || g.n2.has(vip, "")
+			vip := " 10.98.0.10" + string(d) + "/"
+			return strings.Contains(on1, vip) != strings.ContainsRune(layout, d) || strings.Contains(on2, vip)
 		})
 	}, g.n1, g.n2)
+}
+
+// addresses lists the addresses on all interfaces of a node.
+func (g *grouped) addresses(m *machine) string {
+	out, err := exec.Command("ip", "-n", g.ns(m.name), "-4", "-o", "addr").Output()
+	if err != nil {
+		g.t.Errorf("addresses of %s: %v", m.name, err)
+	}
+	return string(out)
 }
 
 // logged returns the parts of a node's log that match.

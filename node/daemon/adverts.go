@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"sync/atomic"
@@ -93,7 +94,7 @@ func (d *daemon) openAdverts(name string) {
 			}
 			d.post(*ev) // while the loop is behind, adverts wait in the kernel
 		},
-		Mended: func(why string) { d.mended.add(d.often, "socket", name, why) },
+		Mended: func(why string) { d.mended.add(d.often, "socket", cmp.Or(socket.Interface, name), why) }, // one line for all instances there
 	})
 }
 

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/status"
+)
+
+// played returns a node with these settings after the commands of a script.
+func played(t *testing.T, set string, commands ...string) *scriptRun {
+	t.Helper()
+	cfg := defaultConfig()
+	if err := settings(&cfg, strings.Fields(set)); err != nil {
+		t.Fatal(err)
+	}
+	w, err := newWorld(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &scriptRun{w: w}
+	for _, command := range commands {
+		if err := s.command(command); err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+	}
+	return s
+}
+
+// TestSlowReleaseReportsItsAddresses: while its services stop, a claim's permission still covers its addresses, and a peer with another
+// layout has to know that. An address that a reload adds meanwhile was never on this node, and the peer may keep it.
+func TestSlowReleaseReportsItsAddresses(t *testing.T) {
+	s := played(t, "mode=lease peers=n2 guarded", "start", "run 7s", "peer n2 claim=other holds has=10.0.0.200", "slow stop 5s", "standby on", "run 1s",
+		"reload addresses=10.0.0.100,10.0.0.200", "run 1s")
+	c := s.w.node.claims["VI_1"]
+	if has := c.said.Addresses; !c.is(Leaving) || c.holds() || !strings.Contains(has, "10.0.0.100") || strings.Contains(has, "10.0.0.200") {
+		t.Errorf("in phase %v the report has %q", c.phase.is(), has)
+	}
+}
+
+// TestRemovedClaimLeavesNoGap: the time for which a claim was not in the configuration is no outage.
+func TestRemovedClaimLeavesNoGap(t *testing.T) {
+	s := played(t, "mode=lease peers=n2 second", "start", "run 7s", "reload without VI_2", "run 20s", "reload second", "run 7s")
+	holdings := 0
+	for _, e := range s.w.node.Events(s.w.now) {
+		if e.Claim == "VI_2" && e.What == status.Holds {
+			if holdings++; e.GapMS > 10_000 {
+				t.Errorf("%+v", e)
+			}
+		}
+	}
+	if holdings != 2 {
+		t.Errorf("VI_2 was held %d times", holdings)
+	}
+}
