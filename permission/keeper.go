@@ -62,6 +62,7 @@ type Keeper struct {
 	told         arbiter.Tri // whether the operator was told that the witness is silent
 	request      uint64
 	bind         time.Duration // the longest promise of any run that the disk knows
+	inherited    time.Duration // bind at the start, in mode lease
 	lost         bool          // what earlier runs have promised is not known
 	bound        time.Duration // the longest promise of this run that the disk knows: see StoreToken
 	outlast      time.Duration // the disk has at least this Enrolled.Outlast
@@ -217,10 +218,17 @@ func (k *Keeper) forgotten(now time.Time) time.Time {
 	if k.Voting() || k.set.Witness {
 		return now.Add(max(k.bind, k.set.Timing.Wait))
 	}
-	if k.lease != nil && k.bind > k.set.Timing.Wait {
-		k.quietUntil = now.Add(k.bind)
-	}
+	k.inherited = k.bind
+	k.keepQuiet()
 	return time.Time{}
+}
+
+// keepQuiet makes this node take nothing while a promise of its previous run may last, if its own Wait does not cover that. A reload
+// may shorten the Wait right after the start.
+func (k *Keeper) keepQuiet() {
+	if k.lease != nil && k.inherited > k.set.Timing.Wait {
+		k.quietUntil = later(k.quietUntil, k.started.Add(k.inherited))
+	}
 }
 
 // LostBind is how long a promise that a disk has lost may bind its member. It is longer than any but very slow

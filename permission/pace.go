@@ -36,6 +36,7 @@ func (k *Keeper) configured() witness.Timing {
 // use makes the ballots use the timing, which the lease has already.
 func (k *Keeper) use(t witness.Timing) {
 	k.set.Timing, k.retimed = t, true
+	k.keepQuiet()
 	for _, c := range k.claims {
 		if c.ballot != nil {
 			c.ballot.Retime(t)

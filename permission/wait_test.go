@@ -1,6 +1,7 @@
 package permission
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -51,5 +52,23 @@ func TestWaitCoversASlowerTiming(t *testing.T) {
 	adopted.Adopt(1, until, c.Lasts())
 	if wait := next.Wait(now); wait != slow.Wait {
 		t.Errorf("in the next run: %v, want %v", wait, slow.Wait)
+	}
+}
+
+// TestReloadKeepsAnOldPromise restarts a node whose previous run has promised for as long as its own Wait, and then shortens that Wait.
+// Another node may still hold by the promise.
+func TestReloadKeepsAnOldPromise(t *testing.T) {
+	now, slow := tableNow, witness.WAN()
+	k, err := New(Settings{Name: "n1", Mode: arbiter.ModeLease, Members: cluster(arbiter.ModeLease, "n1", "n2"), Timing: slow},
+		Restored{Incarnation: 2, Before: 1, Bind: slow.Wait}, func(Action) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k.Start(now)
+	k.Retime(now.Add(time.Millisecond), witness.Fast())
+	for after, bound := range map[time.Duration]bool{slow.Wait - time.Millisecond: true, slow.Wait: false} {
+		if why := k.Bars(now.Add(after), false); strings.Contains(why, "made a promise") != bound {
+			t.Errorf("%v after the start: %q", after, why)
+		}
 	}
 }

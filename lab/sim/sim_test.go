@@ -70,6 +70,7 @@ func TestSimRareStories(t *testing.T) {
 		"the slowest node gets a faster timing during a round":      20010933,
 		"a program is replaced whose ledger lacks a clearing":       20006441,
 		"a restored witness has other records at the same versions": 40005932,
+		"a reload shortens the timing right after a restart":        50000927,
 	} {
 		if !play(seed, 0, false).Check.Fine() {
 			t.Errorf("%s: %s", what, failure(seed))
