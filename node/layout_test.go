@@ -3,7 +3,9 @@ package node
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/status"
 )
 
@@ -51,5 +53,24 @@ func TestRemovedClaimLeavesNoGap(t *testing.T) {
 	}
 	if holdings != 2 {
 		t.Errorf("VI_2 was held %d times", holdings)
+	}
+}
+
+// TestRemovedClaimIsReleased: a promise ends with the holder's release, even if a reload has renamed the claim on this node meanwhile.
+func TestRemovedClaimIsReleased(t *testing.T) {
+	s := played(t, "mode=quorum peers=n2,n3", "start", "peer n2 state=MASTER holds token=1", "advert n2 200", "run 7s")
+	members, digest := s.w.node.keeper.Members()
+	r := arbiter.Request{
+		ID: 1, Kind: arbiter.RequestPromise, From: "n2", To: "n1", Claim: "VI_1", Token: 1, Bind: time.Minute, Has: "10.0.0.100", Epoch: members.Epoch, Members: digest,
+	}
+	s.w.step(PeerAsked{Request: r})
+	if err := s.command("reload group=G"); err != nil {
+		t.Fatal(err)
+	}
+	before := s.w.node.claims["G"].permission.Bound(s.w.now)
+	r.ID, r.Kind = 2, arbiter.RequestReleased
+	s.w.step(PeerAsked{Request: r})
+	if after := s.w.node.claims["G"].permission.Bound(s.w.now); before.Node != "n2" || after.Node != "" {
+		t.Errorf("before the release G is bound to %q, after it to %q", before.Node, after.Node)
 	}
 }

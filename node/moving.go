@@ -56,8 +56,12 @@ type move struct {
 	from, to *instance // to is the stand-in; nil: its claim has not begun yet
 	until    time.Time // when the old claim stops waiting; zero: it has
 	since    time.Time // since when the new claim has the addresses; zero: not yet
+	undone   bool      // another reload has taken it back
 	founds   bool      // the new claim was not held before
 }
+
+// moveTakes returns how long the old claim waits for the new one: enough for a take, and for one renewal after it.
+func moveTakes(n *Node) time.Duration { return offerFor + 2*n.cfg.Timing.Wait }
 
 // beginMoves notes the instances that are to stay master. Earlier moves that are not among them have failed.
 func (p *pending) beginMoves(now time.Time, n *Node, names []string) {
@@ -68,13 +72,12 @@ func (p *pending) beginMoves(now time.Time, n *Node, names []string) {
 	for _, name := range names {
 		wanted[name] = true
 		if in := n.instance(name); in != nil && p.moves[name] == nil {
-			// That is enough for a take, and for one renewal after it.
-			p.moves[name] = &move{from: in, until: now.Add(offerFor + 2*n.cfg.Timing.Wait)}
+			p.moves[name] = &move{from: in, until: now.Add(moveTakes(n))}
 		}
 	}
 	for name, m := range p.moves {
 		if !wanted[name] && !m.until.IsZero() {
-			m.until = now
+			m.undone = true
 		}
 	}
 }
@@ -136,23 +139,20 @@ func (p *pending) advance(now time.Time, n *Node) {
 		return
 	}
 	n.agenda.all = true // the claims are settled here, whatever the event was about
-	for _, c := range n.inOrder() {
-		if !lends(c) {
-			continue
-		}
-		for _, in := range c.instances {
-			if m := moving(in); m != nil && m.from == in {
-				m.advance(now)
+	for _, name := range slices.Sorted(maps.Keys(p.moves)) {
+		if m := p.moves[name]; !m.until.IsZero() {
+			if m.advance(now); !lends(m.from.claim) {
+				m.from.claim.settle(now)
 			}
-		}
-		if !lends(c) {
-			c.settle(now)
 		}
 	}
 }
 
 func (m *move) advance(now time.Time) {
 	from := m.from.claim
+	if m.to != nil && m.to.claim.at(now).untried() != "" {
+		m.until = now.Add(moveTakes(from.n)) // the time counts from the first result of a new script
+	}
 	if why := m.obstacle(now); why != "" {
 		m.until = time.Time{}
 		from.n.tell(Warning, m.from.name(), "cannot stay master on the way to another claim", why)
@@ -168,16 +168,16 @@ func (m *move) advance(now time.Time) {
 func (m *move) obstacle(now time.Time) string {
 	from := m.from.claim
 	switch {
+	case m.undone || !running(m.from) || m.to != nil && !running(m.to):
+		return "another reload has changed its claims"
 	case !from.is(Held):
 		return from.cfg.Name + " is not held any more"
 	case !from.early(now, m.until):
-		return "the new claim was not held in time, or another reload has changed it"
+		return "the new claim was not held in time"
 	case m.to == nil:
 		return ""
 	}
 	switch to := m.to.claim; {
-	case !running(m.to):
-		return "another reload has changed the new claim"
 	case to.is(Leaving, Releasing):
 		return to.cfg.Name + " is not held any more"
 	case to.is(Idle) && to.verdict.Do == arbiter.Refuse && to.at(now).untried() == "" && (to.verdict.Peer != "" || to.at(now).unable() != ""):

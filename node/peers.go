@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/permission"
 )
 
 // peer is what is known about another member.
@@ -187,7 +188,9 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 	c := n.claims[r.Claim]
 	switch {
 	case c == nil:
-		a.Why = "no such claim here"
+		if a.Why = "no such claim here"; r.Kind == arbiter.RequestReleased {
+			permission.ReleasedFormer(n.keeper, r)
+		}
 	case r.Kind == arbiter.RequestHolds:
 		a.Token, a.Yes, a.Guards = c.permission.Known(), c.holds(), c.services.held.state != guardsOff
 		a.Takes = c.is(Storing)

@@ -397,6 +397,14 @@ func (c *Claim) Released(now time.Time, r arbiter.Request) {
 	}
 }
 
+// ReleasedFormer is Released for a claim that a reload has removed here. Its promise would keep this node from the same addresses in
+// another claim.
+func ReleasedFormer(k *Keeper, r arbiter.Request) {
+	if k.promises != nil {
+		k.promises.Release(r)
+	}
+}
+
 // OutOfReach says which members keep this node from getting permission now; empty: it can get permission. lacks returns
 // the name of a member that cannot promise, with the reason if it is reachable; empty: it can.
 func (k *Keeper) OutOfReach(now time.Time, lacks func(name string) string) string {

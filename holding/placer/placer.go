@@ -112,12 +112,11 @@ func (pl *Placer) Hold(claim string, want []holding.Address, lifetime func() tim
 	return pl.without(claim, h, missing, errors.Join(why...))
 }
 
-// Extension is a claim whose addresses have to be extended. Its fields are the arguments of Hold.
+// Extension is a claim whose addresses have to be extended. Claim and Want are as in Hold.
 type Extension struct {
-	Claim    string
-	Want     []holding.Address
-	Lifetime func() time.Duration // nil: the one that the claim has
-	For      time.Duration        // what Lifetime returns at present
+	Claim string
+	Want  []holding.Address
+	For   time.Duration // the new lifetime
 }
 
 // Extend extends the addresses of many claims at once. It returns the claims for which it did so, in a map that is valid until
@@ -132,9 +131,6 @@ func (pl *Placer) Extend(claims []Extension) map[string]bool {
 			continue
 		}
 		h := pl.held[c.Claim]
-		if c.Lifetime != nil {
-			h.lifetime = c.Lifetime
-		}
 		for _, a := range h.addresses {
 			all = append(all, vip.Extension{Address: a, Lifetime: c.For})
 		}

@@ -138,6 +138,28 @@ func TestInstancesStayMasterInOtherClaims(t *testing.T) {
 	}
 }
 
+// TestReloadsOvertakeMoves reloads the holder again while an instance is still on its way to another claim. All instances are master in
+// the end, and nothing of the moves is left that would refuse a take-over.
+func TestReloadsOvertakeMoves(t *testing.T) {
+	t.Parallel()
+	g := newGrouped(t, "lease", "12")
+	bin, _ := binary()
+	for _, layouts := range [][]string{{"1 2alone", "1 2"}, {"12", "1 2"}, {"12", "21"}, {"1alone 2alone", "21", "12"}} {
+		for _, m := range []*machine{g.n1, g.n2} {
+			for _, layout := range layouts {
+				g.write(m, layout)
+				g.run("ip", "netns", "exec", g.ns(m.name), bin, "node", "--reload", "--run-dir", filepath.Join(m.dir, "run"))
+			}
+		}
+		g.await(30*time.Second, fmt.Sprint("all is well after ", layouts), func() bool {
+			out, err := exec.Command(bin, "status", "--run-dir", filepath.Join(g.n1.dir, "run")).Output()
+			return err == nil && !strings.Contains(string(out), "INIT") && strings.Count(g.addresses(g.n1), " 10.98.0.10") == 2
+		}, g.n1, g.n2)
+	}
+	g.run("ip", "netns", "exec", g.ns(g.n1.name), bin, "node", "--take-over", "--run-dir", filepath.Join(g.n1.dir, "run"))
+	g.settles("12")
+}
+
 // monitor records the changes of a machine's IPv4 addresses and routes. The result ends that, and returns them.
 func (g *grouped) monitor(m *machine) (end func() string) {
 	var text strings.Builder

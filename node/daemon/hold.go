@@ -90,11 +90,7 @@ func (d *daemon) putOn(results []node.Event, all []node.AddAddresses) []node.Eve
 	due := d.spare.extensions[:0]
 	for _, a := range all {
 		if d.ungated[a.Claim] == nil && !late(a, now) && d.run.knows(a.Claim) {
-			e := placer.Extension{Claim: a.Claim, Want: wanted(a, d.claim(a.Claim).Addresses), For: d.lifetime(a, now)}
-			if !a.Until.IsZero() || !d.added[a.Claim].Until.IsZero() {
-				e.Lifetime = d.lifetimes(a)
-			}
-			due = append(due, e)
+			due = append(due, placer.Extension{Claim: a.Claim, Want: wanted(a, d.claim(a.Claim).Addresses), For: d.lifetime(a, now)})
 		}
 	}
 	extended := d.placer.Extend(due)
@@ -138,9 +134,16 @@ func (d *daemon) lifetime(a node.AddAddresses, now time.Time) time.Duration {
 	return max(left, node.ShortestLifetime) // the gate silences it in time; the lifetime is the fallback
 }
 
-// lifetimes returns a function that computes lifetime when it is called.
-func (d *daemon) lifetimes(a node.AddAddresses) func() time.Duration {
-	return func() time.Duration { return d.lifetime(a, boottime.Now()) }
+// lifetimes returns a function that computes lifetime when it is called, by the latest permission. After that has ended it returns 0:
+// a process that was frozen must not restore and announce the addresses that have expired meanwhile.
+func (d *daemon) lifetimes(claim string) func() time.Duration {
+	return func() time.Duration {
+		a, held := d.added[claim]
+		if now := boottime.Now(); held && !late(a, now) {
+			return d.lifetime(a, now)
+		}
+		return 0
+	}
 }
 
 // addAddresses adds the claim's addresses, or extends their lifetimes. It checks the deadline before and after,
@@ -158,7 +161,7 @@ func (d *daemon) addAddresses(a node.AddAddresses) error {
 	set := d.claim(a.Claim)
 	d.added[a.Claim] = a
 	d.route(a.Claim, gated(set.Routed))
-	err := d.placer.Hold(a.Claim, wanted(a, set.Addresses), d.lifetimes(a))
+	err := d.placer.Hold(a.Claim, wanted(a, set.Addresses), d.lifetimes(a.Claim))
 	if late(a, boottime.Now()) {
 		return errors.Join(errLate, err)
 	}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/cable"
@@ -64,7 +66,8 @@ func TestAnotherMACIsAnnounced(t *testing.T) {
 }
 
 // TestRestoredByTheLatestPermission: permissions may last shorter than the time between two extensions of an address. An address
-// that has to be restored in between gets the latest permission; by the one before, the node would let the claim go.
+// that has to be restored in between gets the latest permission; by the one before, the node would let the claim go. After the latest one
+// nothing is restored: the process was frozen, and another node holds.
 func TestRestoredByTheLatestPermission(t *testing.T) {
 	near, _ := cable.Pair(t)
 	near.Enter(t)
@@ -92,6 +95,10 @@ func TestRestoredByTheLatestPermission(t *testing.T) {
 	}
 	defer d.routing.Close()
 	d.openPlacer()
+	vip100 := d.claim("VI_1").Addresses[0]
+	if err := d.placer.Configure([]placer.Claim{{Name: "VI_1", Instances: []placer.Instance{{Addresses: []holding.Address{vip100}}}}}, nil, true); err != nil {
+		t.Fatal(err)
+	}
 	first := boottime.Now().Add(500 * time.Millisecond)
 	if done := d.putOn(nil, []node.AddAddresses{{Claim: "VI_1", Until: first}})[0]; done.(node.AddressesDone).Err != nil { //nolint:forcetypeassert // see putOn
 		t.Fatal(done)
@@ -100,6 +107,18 @@ func TestRestoredByTheLatestPermission(t *testing.T) {
 	await.That(t, "the first permission has ended", func() bool { return boottime.Now().After(first) })
 	if err := d.addAddresses(d.added["VI_1"]); err != nil { // what changed does
 		t.Error(err)
+	}
+	for _, left := range []time.Duration{time.Hour, -time.Millisecond} {
+		d.armAll([]node.ArmGate{{Claim: "VI_1", Until: boottime.Now().Add(left)}})
+		if err := kernel.Remove(vip100); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := d.placer.Changed(vip.AddressEvent{Interface: "veth0", Prefix: vip100.Prefix}); err != nil {
+			t.Fatal(err)
+		}
+		if here, err := vip.LocalAddresses(); err != nil || slices.Contains(here, vip100.Prefix.Addr()) != (left > 0) {
+			t.Errorf("with %v of the permission left the host has %v (%v)", left, here, err)
+		}
 	}
 }
 
