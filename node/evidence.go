@@ -111,6 +111,8 @@ func (s sight) unable() string {
 		return stops
 	case s.n.kept.Standby:
 		return "this node is in standby: `solovip standby off` ends that"
+	case s.replaced && !lends(s.claim) && spent(s.claim):
+		return "a reload has moved its instances to other claims"
 	case s.replaced && !lends(s.claim):
 		return "a reload has removed or changed it"
 	case s.n.disk != "" && s.is(Idle): // a held claim needs no new token

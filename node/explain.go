@@ -118,6 +118,8 @@ func (s outlook) ifNodeLost(name string) string {
 		return holder + " keeps the claim, but nobody could take over from it"
 	case name != holder:
 		return holder + " keeps the claim"
+	case taker == "" && s.n.reports.differs():
+		return "no other node is ready for this claim; one whose configuration has the addresses in another claim would take them"
 	case taker == "":
 		return "nobody would hold the claim: no other node is ready to take it"
 	case !votes:

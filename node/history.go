@@ -399,6 +399,9 @@ func tenant(s sight) (name string, token arbiter.Token, sign time.Time) {
 	if name != "" {
 		return name, token, sign
 	}
+	if p := underOtherName(s); p != nil {
+		return p.name, s.permission.Known(), p.seen
+	}
 	denies := func(other string) bool {
 		p := s.n.peers.by[other]
 		return other == s.n.cfg.Name || p != nil && s.peer(p).Holds == arbiter.No
@@ -415,6 +418,22 @@ func tenant(s sight) (name string, token arbiter.Token, sign time.Time) {
 		return "", 0, time.Time{} // an old advert, or a forged one
 	}
 	return holder, s.permission.Known(), m.MasterHeard()
+}
+
+// underOtherName returns the peer that has all addresses of the claim in other claims, as between the reloads of two nodes; nil: none has.
+func underOtherName(s sight) *peer {
+	if !s.n.reports.differs() {
+		return nil
+	}
+	addrs := s.cfg.addresses()
+	for _, name := range s.n.peers.nodes {
+		p := s.n.peers.by[name]
+		lacks := func(a string) bool { _, has := p.has(a, s.cfg.Name); return !has }
+		if len(addrs) > 0 && p.heard(s.now, s.n.keeper.Fresh()) && !slices.ContainsFunc(addrs, lacks) {
+			return p
+		}
+	}
+	return nil
 }
 
 // stationed returns the name of the node that sends adverts from an address, or else the address.

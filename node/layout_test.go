@@ -74,3 +74,23 @@ func TestRemovedClaimIsReleased(t *testing.T) {
 		t.Errorf("before the release G is bound to %q, after it to %q", before.Node, after.Node)
 	}
 }
+
+// TestHeldUnderAnotherName: between the reloads of two nodes the holder has the addresses in other claims than this node. They are
+// served, so neither the events nor the status say otherwise.
+func TestHeldUnderAnotherName(t *testing.T) {
+	for what, c := range map[string]struct{ set, peer string }{
+		"the group is renamed":     {"", "peer n2 claim=other state=MASTER holds token=1 has=10.0.0.100"},
+		"an instance is taken out": {"group=G", "peer n2 claim=G state=MASTER holds token=1 has=10.0.0.100 claim=VI_2 state=MASTER holds token=1 has=10.0.0.101"},
+	} {
+		s := played(t, "mode=lease peers=n2 "+c.set, "start", c.peer, "advert n2 200", "run 20s")
+		for _, e := range s.w.node.Events(s.w.now) {
+			if e.What == status.Nobody {
+				t.Errorf("%s: %+v", what, e)
+			}
+		}
+		problems := view{s.w.node, s.w.now}.filesDiffer()
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, "n2 holds 10.0.0.10") {
+			t.Errorf("%s: %+v", what, problems)
+		}
+	}
+}

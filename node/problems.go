@@ -610,6 +610,9 @@ func (v view) filesDiffer() []health.Problem {
 				comparable = false
 				continue
 			}
+			if text := v.splitUp(c, p, theirs); text != "" {
+				return differs(name, c.cfg.Name, text)
+			}
 			here, elsewhere := c.cfg.lacking(theirs, p.report.Problems)
 			if here != "" {
 				return differs(name, c.cfg.Name, fmt.Sprintf("its configuration lacks %s, which %s has: that would not be served here", here, name))
@@ -626,6 +629,24 @@ func (v view) filesDiffer() []health.Problem {
 		}
 	}
 	return nil
+}
+
+// splitUp names an address that is in the claim on one of two nodes, and in another claim on the other one; empty: none is known.
+func (v view) splitUp(c *claim, p *peer, theirs arbiter.ClaimReport) string {
+	const advice = ": use the same instances and groups in both configurations"
+	for _, a := range c.cfg.addresses() {
+		if other, has := p.has(a, c.cfg.Name); has && theirs.Holds {
+			return fmt.Sprintf("%s holds %s in claim %s", p.name, a, other.Claim) + advice
+		}
+	}
+	for _, a := range left(strings.Fields(theirs.Addresses), c.cfg.things()) {
+		for _, other := range v.n.inOrder() {
+			if slices.Contains(other.cfg.addresses(), a) {
+				return fmt.Sprintf("%s holds %s in this claim, and here it is in claim %s", p.name, a, other.cfg.Name) + advice
+			}
+		}
+	}
+	return ""
 }
 
 // lacking returns which addresses and services of the claim another node has and this configuration lacks, and the reverse. Only a node
