@@ -124,14 +124,13 @@ func (s *socket) Write(p []byte) (n int, err error) {
 func (s *socket) transfer(call uintptr, p []byte, flags uintptr) (int, error) {
 	for !s.late {
 		n, _, no := unix.RawSyscall6(call, uintptr(s.fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0) //nolint:gosec // within p
-		switch no {
-		case 0:
+		if no == 0 {
 			return int(n), nil //nolint:gosec // at most len(p)
-		case unix.EAGAIN:
-			s.wait()
-		default:
+		}
+		if no != unix.EAGAIN {
 			return 0, no
 		}
+		s.wait()
 	}
 	return 0, errTimeout
 }

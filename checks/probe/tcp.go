@@ -10,7 +10,7 @@ import (
 // tcpProber implements TCP_CHECK: a connection has to succeed.
 type tcpProber struct{ c virtual.Checker }
 
-func (p *tcpProber) polled() (*virtual.Checker, func(io.ReadWriter) Outcome, bool) {
+func (p *tcpProber) polled() (*virtual.Checker, func(io.ReadWriter) Outcome, bool) { //nolint:unparam // see Polled
 	return &p.c, nil, true
 }
 
