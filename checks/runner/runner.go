@@ -35,6 +35,9 @@ const (
 	// most. They stay together afterwards, and so wake this process less often.
 	together    = 16
 	longestSlot = 50 * time.Millisecond
+	// mostPolled is how many attempts the poller begins in one turn. More than that would delay the next turn, so they get
+	// goroutines, and with them other processors.
+	mostPolled = 64
 	// mostIdle is how many goroutines wait for another attempt at most. A new one would have to grow its stack again.
 	mostIdle = 256
 )
@@ -201,9 +204,9 @@ func (r *Runner) Run(ctx context.Context) error {
 			wake = nil
 			timer.Reset(grain - time.Since(turned))
 		case <-timer.C:
-			r.turn(ctx)
 			wake, turned = r.wake, time.Now()
-			timer.Reset(max(r.rest(), grain))
+			r.turn(ctx)
+			timer.Reset(max(r.rest(), grain-time.Since(turned)))
 		}
 	}
 }
@@ -337,7 +340,7 @@ func (r *Runner) begin(l *lane) {
 			continue // the check was removed while the attempt waited
 		}
 		l.running++
-		if p := probe.AsPolled(j.check.probers[j.attempt.Page]); p != nil {
+		if p := probe.AsPolled(j.check.probers[j.attempt.Page]); p != nil && n < mostPolled {
 			j.check.polled = r.poller.Start(time.Now(), p, func(o probe.Outcome) { r.polled = append(r.polled, ended{j.check, j.attempt, o}) })
 			continue
 		}
