@@ -352,9 +352,10 @@ func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) b
 		return !offered && k.roll.Departed(now, limit) // otherwise all other nodes have promised, so none of them runs the services
 	}
 	// The witness does not know of a holding by promises, and this node does not know to whom its previous run
-	// promised the claim. Who let go of it knows.
+	// promised the claim. A witness that was restored does not know of the last holdings. Who let go of it knows.
 	_, unreleased := k.lease.TakenFrom(c.name)
-	return unreleased || k.promises.Owing(c.name) || !offered && now.Sub(k.started) < k.configured().Wait+limit
+	unknown := now.Sub(k.started) < k.configured().Wait+limit || witness.Forgotten(k.lease, now, limit)
+	return unreleased || k.promises.Owing(c.name) || !offered && unknown
 }
 
 // FormerStopped reports whether all that FormerMayRun was about has ended since: the nodes that could still run services of the

@@ -419,6 +419,12 @@ func (l *Lease) TakenFrom(claim string) (node string, unreleased bool) {
 	return node, unreleased
 }
 
+// Forgotten reports whether the store may have lost the record of a holding that has ended less than limit ago. Then a record that
+// says "released" does not show that the last holder's guarded services are off.
+func Forgotten(l *Lease, now time.Time, limit time.Duration) bool {
+	return l.stores+l.starts > 0 && now.Before(l.watched().Add(limit))
+}
+
 // Settle says that no other node has anything of the claim any more, whoever had it before.
 func (l *Lease) Settle(claim string) { delete(l.from, claim) }
 

@@ -65,12 +65,13 @@ func TestSimStories(t *testing.T) {
 // TestSimRareStories plays stories that once broke a rule, and that only one seed in ten thousand tells.
 func TestSimRareStories(t *testing.T) {
 	for what, seed := range map[string]uint64{
-		"a take is in doubt at a restored witness":                  20007920,
-		"the witness is wiped twice, and then a node dies":          20010436,
-		"the slowest node gets a faster timing during a round":      20010933,
-		"a program is replaced whose ledger lacks a clearing":       20006441,
-		"a restored witness has other records at the same versions": 40005932,
-		"a reload shortens the timing right after a restart":        50000927,
+		"a take is in doubt at a restored witness":                          20007920,
+		"the witness is wiped twice, and then a node dies":                  20010436,
+		"the slowest node gets a faster timing during a round":              20010933,
+		"a program is replaced whose ledger lacks a clearing":               20006441,
+		"a restored witness has other records at the same versions":         40005932,
+		"a reload shortens the timing right after a restart":                50000927,
+		"a restored witness forgets a holder whose guard is still stopping": 50011122,
 	} {
 		if !play(seed, 0, false).Check.Fine() {
 			t.Errorf("%s: %s", what, failure(seed))
