@@ -390,16 +390,14 @@ func (c *Claim) Unsettle() {
 
 // Released handles a member's message that it has let go of the claim and has verified that.
 func (c *Claim) Released(now time.Time, r arbiter.Request) {
-	if c.k.promises != nil {
-		c.k.promises.Release(r)
-	}
+	ReleasedFormer(c.k, r)
 	if c.k.lease != nil {
 		c.k.lease.Hasten(now)
 	}
 }
 
-// ReleasedFormer is Released for a claim that a reload has removed here. Its promise would keep this node from the same addresses in
-// another claim.
+// ReleasedFormer is the part of Released that also concerns a claim which a reload has removed here. Its promise would keep this node from
+// the same addresses in another claim.
 func ReleasedFormer(k *Keeper, r arbiter.Request) {
 	if k.promises != nil {
 		k.promises.Release(r)
