@@ -54,6 +54,8 @@ type (
 	ArmGate struct {
 		Claim string
 		Until time.Time
+		// Prolongs says that nothing of the claim has changed since the last ArmGate, except that its lease was renewed.
+		Prolongs bool
 	}
 	// ShutGate silences the claim's addresses at once.
 	ShutGate struct{ Claim string }

@@ -19,6 +19,7 @@ type agenda struct {
 
 	waiting  queue     // claims that are due at some time
 	wide     time.Time // when something is due that concerns no single claim
+	renewal  earliest  // no claim's turn.renewal is before that
 	around   surroundings
 	turn     []*claim  // claims that the present Step settles
 	spared   []*claim  // claims that were due and rest: they are only due again
@@ -31,9 +32,12 @@ type agenda struct {
 
 // turn is a claim's place in the agenda.
 type turn struct {
-	wake  earliest // the next time at which the claim has to be settled, as found by its last settle
-	rest  rest     // whether ordinary news can change anything
-	place int      // index in the queue; -1: it is not in there
+	wake earliest // the next time at which the claim has to be settled, as found by its last settle
+	// renewal is when a resting holder has to be settled unless its lease is renewed before; zero: it is none. That is nearly always
+	// put off, for all claims at once, so it is not in the queue.
+	renewal time.Time
+	rest    rest // whether ordinary news can change anything
+	place   int  // index in the queue; -1: it is not in there
 }
 
 // queue has the claims in the order in which they are due. It implements heap.Interface.
@@ -81,7 +85,17 @@ func (q *queue) next() time.Time {
 func (a *agenda) changed() { a.order, a.named, a.all = nil, nil, true }
 
 // popDue notes the claims that are due.
-func (a *agenda) popDue(now time.Time) {
+func (a *agenda) popDue(now time.Time, n *Node) {
+	if passed(now, a.renewal.at) {
+		a.renewal = earliest{}
+		for _, c := range n.inOrder() {
+			if passed(now, c.turn.renewal) {
+				a.turn = append(a.turn, c)
+			} else {
+				a.renewal.add(c.turn.renewal)
+			}
+		}
+	}
 	for len(a.waiting) > 0 && !now.Before(a.waiting[0].due) {
 		a.turn = append(a.turn, heap.Pop(&a.waiting).(*claim)) //nolint:forcetypeassert // the queue has nothing else
 	}
@@ -91,9 +105,10 @@ func (a *agenda) popDue(now time.Time) {
 func (a *agenda) schedule(looked []*claim) {
 	if a.all {
 		clear(a.waiting)
-		a.waiting = a.waiting[:0]
+		a.waiting, a.renewal = a.waiting[:0], earliest{}
 	}
 	for _, c := range looked {
+		a.renewal.add(c.turn.renewal)
 		switch due := c.due(); {
 		case a.all && !due.IsZero():
 			a.waiting.Push(c)
@@ -130,6 +145,9 @@ func (c *claim) early(now, at time.Time) bool {
 // due returns when the claim has to be settled if there is no event before; zero: never.
 func (c *claim) due() time.Time {
 	d := c.turn.wake
+	if c.is(Held) {
+		d.add(c.extend)
+	}
 	for _, in := range c.instances {
 		d.add(in.machine.Deadline())
 	}
@@ -144,6 +162,9 @@ func (e *earliest) add(t time.Time) {
 		e.at = t
 	}
 }
+
+// passed reports whether the instant has come; zero: it never does.
+func passed(now, at time.Time) bool { return !at.IsZero() && !now.Before(at) }
 
 func later(a, b time.Time) time.Time {
 	if a.After(b) {
@@ -160,6 +181,7 @@ func (n *Node) Deadline() time.Time {
 	var d earliest
 	d.add(n.agenda.wide)
 	d.add(n.agenda.waiting.next())
+	d.add(n.agenda.renewal.at)
 	return d.at
 }
 
@@ -177,7 +199,7 @@ func (n *Node) call(now time.Time, ev Event) {
 	case allNow:
 		a.all = true
 	}
-	if !a.wide.IsZero() && !now.Before(a.wide) {
+	if passed(now, a.wide) {
 		a.owes = true
 	}
 	if n.pending.claims != nil || n.keeper.Awaited() {
@@ -199,7 +221,7 @@ func (n *Node) call(now time.Time, ev Event) {
 	// What is due has its Tick. If each event settled it, too, a host that is too slow for all claims at once would never
 	// finish with the events of all claims.
 	if _, tick := ev.(Tick); tick {
-		a.popDue(now)
+		a.popDue(now, n)
 	}
 	slices.SortFunc(a.turn, func(a, b *claim) int { return cmp.Compare(a.cfg.Name, b.cfg.Name) })
 	a.turn = slices.Compact(a.turn)

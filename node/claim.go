@@ -185,7 +185,7 @@ func (c *claim) settle(now time.Time) {
 	if c.n.started.IsZero() {
 		return
 	}
-	c.turn.wake = earliest{}
+	c.turn.wake, c.turn.renewal = earliest{}, time.Time{}
 	c.n.fencings.settle(now, c)
 	known := sight{c, now, &c.turn.wake}
 	peers := known.peers()
@@ -198,10 +198,15 @@ func (c *claim) settle(now time.Time) {
 		c.link.giveWay(now)
 	}
 	c.services.settle(now)
-	if !c.is(Idle, Leaving) {
+	c.turn.rest = rest{calm(now, c, in), c.n.agenda.around.number}
+	switch {
+	case c.is(Held) && c.n.keeper.Needed() && c.turn.rest.is:
+		c.turn.renewal = renewBy(now, c)
+	case c.is(Held) && c.n.keeper.Needed():
+		c.again(renewBy(now, c))
+	case !c.is(Idle, Leaving):
 		c.again(c.verdict.Until)
 	}
-	c.turn.rest = rest{calm(now, c, in), c.n.agenda.around.number}
 }
 
 // remember draws conclusions from the peers' reports and answers: which station answers ARP for a known holder, and

@@ -45,12 +45,7 @@ func (h *held) settle(now time.Time, c *claim) {
 		}
 	}
 	if others := c.shares(now); h.extends(now, c) || others {
-		c.extend = now.Add(extendEvery)
-		c.again(c.extend)
-		c.addAddresses(now, until)
-	}
-	if c.n.keeper.Needed() {
-		c.again(c.permission.RenewAt(now, c.verdict.Until))
+		h.extend(now, c)
 	}
 	if token := c.permission.Renew(now, c.token, c.priority()); token > max(c.token, h.storing) {
 		h.storing = token
@@ -59,9 +54,22 @@ func (h *held) settle(now time.Time, c *claim) {
 	c.link.settle(now)
 }
 
+// renewBy returns when a held claim has to be settled if its permission is not renewed.
+func renewBy(now time.Time, c *claim) time.Time {
+	by := earliest{c.verdict.Until}
+	by.add(c.permission.RenewAt(now, c.verdict.Until))
+	return by.at
+}
+
+// extend extends the lifetimes of the addresses.
+func (*held) extend(now time.Time, c *claim) {
+	c.extend = now.Add(extendEvery)
+	c.addAddresses(now, deadline(c))
+}
+
 // extends reports whether the lifetimes of the addresses are extended now.
 func (h *held) extends(now time.Time, c *claim) bool {
-	return h.extendsEarly(now, c) || !c.early(now, c.extend)
+	return !now.Before(c.extend) || h.extendsEarly(now, c)
 }
 
 // extendsEarly reports whether an advert was sent just now and the lifetimes have to be extended before the next one. That is done

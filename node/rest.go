@@ -25,8 +25,7 @@ type rest struct {
 
 // rests reports whether ordinary news has no consequences for the claim.
 func rests(now time.Time, c *claim) bool {
-	wake := c.turn.wake.at
-	if !c.turn.rest.is || c.turn.rest.under != c.n.agenda.around.number || !wake.IsZero() && !now.Before(wake) {
+	if !c.turn.rest.is || c.turn.rest.under != c.n.agenda.around.number || passed(now, c.turn.wake.at) || passed(now, c.turn.renewal) {
 		return false
 	}
 	if !c.is(Held) || !c.n.keeper.Needed() {
@@ -153,7 +152,8 @@ func (s *surroundings) heard(before, after arbiter.Report) {
 	}
 }
 
-// spare leaves out of the Step the claims that rest: their machines have handled the event, and nothing else follows from it.
+// spare leaves out of the Step the claims that rest: their machines have handled the event, and nothing else follows from it. Only
+// the lifetimes of their addresses may have to be extended.
 func (a *agenda) spare(now time.Time, ev Event) {
 	a.spared = a.spared[:0]
 	_, tick := ev.(Tick)
@@ -161,12 +161,17 @@ func (a *agenda) spare(now time.Time, ev Event) {
 		return
 	}
 	a.turn = slices.DeleteFunc(a.turn, func(c *claim) bool {
-		h, holds := c.phase.(*held)
-		spares := rests(now, c) && (!holds || !h.extendsEarly(now, c))
-		if spares {
-			a.spared = append(a.spared, c)
+		if !rests(now, c) {
+			return false
 		}
-		return spares
+		if h, holds := c.phase.(*held); holds && h.extends(now, c) {
+			if c.n.reports.differs() { // the next round will end its rest
+				return false
+			}
+			h.extend(now, c)
+		}
+		a.spared = append(a.spared, c)
+		return true
 	})
 }
 
@@ -175,14 +180,16 @@ func (a *agenda) prolong(now time.Time, n *Node, ev Event) {
 	if _, is := ev.(WitnessDone); !is || a.all || n.cfg.ByLifetime {
 		return
 	}
+	a.renewal = earliest{}
 	for _, c := range n.inOrder() {
-		if !c.turn.rest.is || !c.is(Held) || c.turn.rest.under != a.around.number {
-			continue
+		if c.turn.rest.is && c.turn.rest.under == a.around.number && c.is(Held) {
+			until, by := c.permission.Until(now)
+			if by == arbiter.ByLease && until.After(c.verdict.Until) && c.verdict.Until.After(now) {
+				c.verdict.Until, c.armed = until, until
+				c.turn.renewal = renewBy(now, c)
+				n.emit(ArmGate{Claim: c.cfg.Name, Until: until, Prolongs: true})
+			}
 		}
-		until, by := c.permission.Until(now)
-		if by == arbiter.ByLease && until.After(c.verdict.Until) && c.verdict.Until.After(now) {
-			c.verdict.Until, c.armed = until, until
-			n.emit(ArmGate{Claim: c.cfg.Name, Until: until})
-		}
+		a.renewal.add(c.turn.renewal)
 	}
 }

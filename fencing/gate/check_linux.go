@@ -45,7 +45,16 @@ func (g *Gate) lasting() []lasting {
 	return all
 }
 
-// Check compares the kernel's tables, number of rules, and guarded and hushed VIPs with what they should be.
+// sharing returns the sets of the VIPs that share a deadline. Unlike the others, they are not inherited.
+func (g *Gate) sharing() []lasting {
+	var all []lasting
+	for _, p := range g.layout.pairs {
+		all = append(all, lasting{p.shared, p.kind, g.shared.members})
+	}
+	return all
+}
+
+// Check compares the kernel's tables, number of rules, and guarded, hushed and sharing VIPs with what they should be.
 // It returns ErrGone if anything differs. Armed elements are not compared, because they expire by themselves;
 // Arm notices if one is missing.
 func (g *Gate) Check() error {
@@ -71,7 +80,7 @@ func (g *Gate) check() error {
 			return fmt.Errorf("check the gate: table %s is switched off (dormant): %w", t.Name, ErrGone)
 		}
 	}
-	for _, l := range g.lasting() {
+	for _, l := range append(g.lasting(), g.sharing()...) {
 		got, err := c.members(l.set, l.kind)
 		if isNotThere(err) {
 			err = ErrGone

@@ -13,6 +13,9 @@
 //	                                                           at most slack
 //	                                                           and two ticks earlier
 //
+// Many VIPs whose permissions are renewed together share one deadline: they are in the sets "shared", and the element of the
+// unspecified address in "armed" stands for all of them. See Gate.Prolong.
+//
 // VIPs can also be hushed: unless such a VIP is armed, this host does not answer ARP or neighbour discovery
 // for it. A standby hushes all VIPs that it might hold, in case an operator, a script or another program adds
 // one of them to this host.

@@ -58,7 +58,8 @@ type Gate struct {
 	vips   map[netip.Addr]bool
 	hushed map[netip.Addr]bool
 	armed  map[netip.Addr]time.Time // the deadlines in the kernel, on the boot clock
-	sock   *socket                  // for changes of elements; nil: not open
+	shared shared
+	sock   *socket // for changes of elements; nil: not open
 	gen    generation
 }
 
@@ -84,6 +85,7 @@ func Open(table string, log *slog.Logger) (*Gate, error) {
 		return nil, fmt.Errorf("open gate %q: a table's name is 1 to 64 of a-z, 0-9 and _", table)
 	}
 	g := &Gate{layout: newLayout(table), log: repeats.New(log, "found"), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
+	g.shared.members = map[netip.Addr]bool{}
 	if err := g.inherit(); err != nil {
 		return nil, fmt.Errorf("open gate %s: read the existing tables: %w", table, err)
 	}
@@ -166,7 +168,7 @@ func (g *Gate) Unguard(addrs []netip.Addr) error {
 		delete(g.vips, a)
 		delete(g.armed, a)
 	}
-	err = g.commit(func(c *socket) error {
+	err = g.commitWithout(addrs, func(c *socket) error {
 		return errors.Join(g.remove(c, addrs, vipsOf, 0), g.remove(c, addrs, armedOf, minHold))
 	})
 	if err != nil {
@@ -188,12 +190,20 @@ func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if err := g.armable(addrs); err != nil {
+		return err
+	}
+	return g.armAlone(until, addrs)
+}
+
+// armable returns an error if one of the VIPs is not guarded.
+func (g *Gate) armable(addrs []netip.Addr) error {
 	for _, a := range addrs {
 		if !g.vips[a] {
 			return fmt.Errorf("arm %s: it is not guarded", a)
 		}
 	}
-	return g.armUntil(until, addrs)
+	return nil
 }
 
 // armUntil makes the attempts of Arm.
@@ -291,7 +301,7 @@ func (g *Gate) shut(addrs []netip.Addr) error {
 	for _, a := range addrs {
 		delete(g.armed, a)
 	}
-	err := g.commit(func(c *socket) error {
+	err := g.commitWithout(addrs, func(c *socket) error {
 		return g.remove(c, addrs, armedOf, minHold)
 	})
 	if err != nil {
@@ -425,6 +435,7 @@ func (g *Gate) replace(from time.Time) (answer time.Time, err error) {
 	}
 	err = errors.Join(
 		g.eachSet(g.guarded(), 0, vipsOf, c.SetAddElements),
+		g.eachSet(sorted(g.shared.members), 0, sharedOf, c.SetAddElements),
 		g.eachSet(sorted(g.hushed), 0, hushedOf, c.SetAddElements))
 	if err != nil {
 		return time.Time{}, err
@@ -454,6 +465,7 @@ func (g *Gate) remove(c *socket, addrs []netip.Addr, of func(pair) *nftables.Set
 
 func vipsOf(p pair) *nftables.Set   { return p.vips }
 func armedOf(p pair) *nftables.Set  { return p.armed }
+func sharedOf(p pair) *nftables.Set { return p.shared }
 func hushedOf(p pair) *nftables.Set { return p.hushed }
 
 // eachSet applies a command to every set that some of the addresses belong to.
@@ -490,7 +502,7 @@ func sorted(addrs map[netip.Addr]bool) []netip.Addr {
 // plain returns the addresses sorted and without duplicates, or an error if one cannot be stored in a set.
 func plain(addrs []netip.Addr) ([]netip.Addr, error) {
 	for _, a := range addrs {
-		if !a.IsValid() || a.Is4In6() || (a.Zone() != "") != (kindOf(a) == linkLocal) || len(a.Zone()) >= nameBytes {
+		if !a.IsValid() || a.IsUnspecified() || a.Is4In6() || (a.Zone() != "") != (kindOf(a) == linkLocal) || len(a.Zone()) >= nameBytes {
 			return nil, fmt.Errorf("%q is not a plain IPv4 or IPv6 address, nor a link-local one with its interface", a)
 		}
 	}

@@ -403,6 +403,7 @@ func TestArmRefuses(t *testing.T) {
 		{"no deadline", time.Time{}, vip, true},
 		{"wall time", time.Now().Add(time.Minute), vip, false},
 		{"a VIP that is not guarded", boottime.Now().Add(time.Minute), vip2, false},
+		{"the address that stands for many", boottime.Now().Add(time.Minute), netip.IPv4Unspecified(), false},
 		{"no address", boottime.Now().Add(time.Minute), netip.Addr{}, false},
 		{"an address with a zone that needs none", boottime.Now().Add(time.Minute), netip.MustParseAddr("fd09::100%h0"), false},
 		{"a link-local address without its interface", boottime.Now().Add(time.Minute), netip.MustParseAddr("fe80::1"), false},
@@ -433,6 +434,8 @@ func TestThousandsOfVIPs(t *testing.T) {
 	check(t, g.Guard(many))
 	check(t, g.Arm(boottime.Now().Add(time.Minute), many))
 	check(t, g.Arm(boottime.Now().Add(time.Minute), many))
+	check(t, g.Prolong(boottime.Now().Add(time.Minute), many))
+	check(t, g.Prolong(boottime.Now().Add(time.Minute), many[:10]))
 	check(t, g.Check())
 	check(t, g.Shut(many))
 	check(t, g.Unguard(many))

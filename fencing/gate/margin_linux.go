@@ -43,7 +43,20 @@ func (g *Gate) Margins() (map[netip.Addr]time.Duration, error) {
 	}
 	after := g.deadlines()
 	maps.DeleteFunc(margins, func(a netip.Addr, _ time.Duration) bool { return !after[a].Equal(before[a]) })
+	for _, a := range g.sharers() {
+		if margin, known := margins[unspecified(a)]; known {
+			margins[a] = margin
+		}
+	}
+	maps.DeleteFunc(margins, func(a netip.Addr, _ time.Duration) bool { return a.IsUnspecified() })
 	return margins, nil
+}
+
+// sharers returns the VIPs that share a deadline.
+func (g *Gate) sharers() []netip.Addr {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return sorted(g.shared.members)
 }
 
 // deadlines returns a copy of the deadlines in the kernel.

@@ -18,6 +18,7 @@ func TestMargins(t *testing.T) {
 	vips := []netip.Addr{vip, vip6, vipLL}
 	check(t, g.Guard(append(vips, vip2)))
 	check(t, g.Arm(boottime.Now().Add(time.Minute), vips))
+	check(t, g.Prolong(boottime.Now().Add(2*time.Minute), vips[1:]))
 	margins, err := g.Margins()
 	check(t, err)
 	if len(margins) != len(vips) {

@@ -36,7 +36,8 @@ type RoutedConfig struct {
 func OpenRouted(cfg RoutedConfig, claims map[string][]netip.Addr) (*Routed, error) {
 	t := &nftables.Table{Name: cfg.Table, Family: nftables.TableFamilyINet}
 	r := &Routed{cfg: cfg, table: t, claims: claims, pairs: []pair{
-		newPair(t, 1, setVIPs, setArmed, "", ip4), newPair(t, 3, setVIPs6, setArmed6, "", ip6), newPair(t, 5, setVIPsLL, setArmedLL, "", linkLocal),
+		newPair(t, 1, setVIPs, setArmed, "", "", ip4), newPair(t, 3, setVIPs6, setArmed6, "", "", ip6),
+		newPair(t, 5, setVIPsLL, setArmedLL, "", "", linkLocal),
 	}}
 	return r, r.transact(r.install)
 }

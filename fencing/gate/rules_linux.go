@@ -28,6 +28,8 @@ const (
 	setVIPsLL, setArmedLL    = "vips6_link", "armed6_link"
 	setHushed, setHushed6    = "hushed", "hushed6"
 	setHushedLL              = "hushed6_link"
+	setShared, setShared6    = "shared", "shared6"
+	setSharedLL              = "shared6_link"
 	hookARPInput, hookARPOut = 0, 1 // NF_ARP_IN, NF_ARP_OUT
 )
 
@@ -54,11 +56,13 @@ func kindOf(a netip.Addr) kind {
 	return ip6
 }
 
-// pair is the sets of one table for one kind of keys. VIPs in vips are silent unless they are also in armed. For VIPs
-// in hushed, only queries for the address are dropped. hushed is nil in tables that see no such queries.
+// pair is the sets of one table for one kind of keys. VIPs in vips are silent unless they are also in armed or
+// in shared. VIPs in shared are silent unless the unspecified address is in common: see shared_linux.go. For VIPs in hushed, only
+// queries for the address are dropped. hushed is nil in tables that see no such queries.
 type pair struct {
-	vips, armed, hushed *nftables.Set
-	kind                kind
+	vips, armed, shared, hushed *nftables.Set
+	common                      *nftables.Set // the armed set whose keys are plain addresses of this family
+	kind                        kind
 }
 
 // chain is a base chain with its rules.
@@ -93,59 +97,62 @@ type layout struct {
 func newLayout(name string) *layout {
 	inet := &nftables.Table{Name: name, Family: nftables.TableFamilyINet}
 	arp := &nftables.Table{Name: name, Family: nftables.TableFamilyARP}
-	v4 := newPair(inet, 1, setVIPs, setArmed, "", ip4)
-	v6 := newPair(inet, 3, setVIPs6, setArmed6, setHushed6, ip6)
-	ll := newPair(inet, 6, setVIPsLL, setArmedLL, setHushedLL, linkLocal)
-	a4 := newPair(arp, 9, setVIPs, setArmed, setHushed, ip4)
+	v4 := newPair(inet, 1, setVIPs, setArmed, setShared, "", ip4)
+	v6 := newPair(inet, 5, setVIPs6, setArmed6, setShared6, setHushed6, ip6)
+	ll := newPair(inet, 9, setVIPsLL, setArmedLL, setSharedLL, setHushedLL, linkLocal)
+	ll.common = v6.armed
+	a4 := newPair(arp, 13, setVIPs, setArmed, setShared, setHushed, ip4)
 
-	const in, out = expr.MetaKeyIIFNAME, expr.MetaKeyOIFNAME
-	sources := [][]expr.Any{
+	const iif, oif = expr.MetaKeyIIFNAME, expr.MetaKeyOIFNAME
+	sources := slices.Concat(
 		drop(v4, isFamily(unix.NFPROTO_IPV4), network(ip4Source, ip4Bytes)),
 		drop(v6, isFamily(unix.NFPROTO_IPV6), network(ip6Source, ip6Bytes)),
-		drop(ll, isFamily(unix.NFPROTO_IPV6), on(out, network(ip6Source, ip6Bytes))...),
-	}
+		drop(ll, isFamily(unix.NFPROTO_IPV6), on(oif, network(ip6Source, ip6Bytes))...),
+	)
 	return &layout{
 		tables: []*nftables.Table{inet, arp},
 		pairs:  []pair{v4, v6, ll, a4},
 		chains: []chain{
-			{baseChain(inet, "prerouting", nftables.ChainHookPrerouting, *nftables.ChainPriorityRaw), [][]expr.Any{
+			{baseChain(inet, "prerouting", nftables.ChainHookPrerouting, *nftables.ChainPriorityRaw), slices.Concat(
 				drop(v4, isFamily(unix.NFPROTO_IPV4), network(ip4Dest, ip4Bytes)),
 				drop(v6, isFamily(unix.NFPROTO_IPV6), network(ip6Dest, ip6Bytes)),
-				drop(ll, isFamily(unix.NFPROTO_IPV6), on(in, network(ip6Dest, ip6Bytes))...),
+				drop(ll, isFamily(unix.NFPROTO_IPV6), on(iif, network(ip6Dest, ip6Bytes))...),
 				drop(v6, isND(ndSolicit), transport(ndTarget, ip6Bytes)),
-				drop(ll, isND(ndSolicit), on(in, transport(ndTarget, ip6Bytes))...),
-			}},
-			{baseChain(inet, "input", nftables.ChainHookInput, *nftables.ChainPriorityRaw), [][]expr.Any{
+				drop(ll, isND(ndSolicit), on(iif, transport(ndTarget, ip6Bytes))...),
+			)},
+			{baseChain(inet, "input", nftables.ChainHookInput, *nftables.ChainPriorityRaw), slices.Concat(
 				hush(v6, isND(ndSolicit), transport(ndTarget, ip6Bytes)),
-				hush(ll, isND(ndSolicit), on(in, transport(ndTarget, ip6Bytes))...),
-			}},
-			{baseChain(inet, "output", nftables.ChainHookOutput, *nftables.ChainPriorityRaw), append(slices.Clone(sources),
+				hush(ll, isND(ndSolicit), on(iif, transport(ndTarget, ip6Bytes))...),
+			)},
+			{baseChain(inet, "output", nftables.ChainHookOutput, *nftables.ChainPriorityRaw), slices.Concat(sources,
 				drop(v6, isND(ndAdvertise), transport(ndTarget, ip6Bytes)),
-				drop(ll, isND(ndAdvertise), on(out, transport(ndTarget, ip6Bytes))...),
+				drop(ll, isND(ndAdvertise), on(oif, transport(ndTarget, ip6Bytes))...),
 			)},
 			{baseChain(inet, "postrouting", nftables.ChainHookPostrouting, afterNAT), sources},
-			{baseChain(arp, "input", nftables.ChainHookRef(hookARPInput), 0), [][]expr.Any{
+			{baseChain(arp, "input", nftables.ChainHookRef(hookARPInput), 0), slices.Concat(
 				drop(a4, isRequestNotFrom(a4.vips), network(arpTarget, ip4Bytes)),
 				hush(a4, isRequestNotFrom(a4.hushed), network(arpTarget, ip4Bytes)),
-			}},
-			{baseChain(arp, "output", nftables.ChainHookRef(hookARPOut), 0), [][]expr.Any{
+			)},
+			{baseChain(arp, "output", nftables.ChainHookRef(hookARPOut), 0), slices.Concat(
 				drop(a4, nil, network(arpSender, ip4Bytes)),
-			}},
+			)},
 		},
 	}
 }
 
 // newPair describes the sets. IDs must be unique within a transaction; the pair uses those from id on.
-func newPair(t *nftables.Table, id uint32, vips, armed, hushed string, k kind) pair {
+func newPair(t *nftables.Table, id uint32, vips, armed, shared, hushed string, k kind) pair {
 	typ := map[kind]nftables.SetDatatype{
 		ip4: nftables.TypeIPAddr, ip6: nftables.TypeIP6Addr,
 		linkLocal: nftables.MustConcatSetType(nftables.TypeIFName, nftables.TypeIP6Addr),
 	}[k]
 	p := pair{
-		vips:  &nftables.Set{Table: t, ID: id, Name: vips, KeyType: typ, Concatenation: k == linkLocal},
-		armed: &nftables.Set{Table: t, ID: id + 1, Name: armed, KeyType: typ, Concatenation: k == linkLocal, HasTimeout: true},
-		kind:  k,
+		vips:   &nftables.Set{Table: t, ID: id, Name: vips, KeyType: typ, Concatenation: k == linkLocal},
+		armed:  &nftables.Set{Table: t, ID: id + 1, Name: armed, KeyType: typ, Concatenation: k == linkLocal, HasTimeout: true},
+		shared: &nftables.Set{Table: t, ID: id + 3, Name: shared, KeyType: typ, Concatenation: k == linkLocal},
+		kind:   k,
 	}
+	p.common = p.armed
 	if hushed != "" {
 		p.hushed = &nftables.Set{Table: t, ID: id + 2, Name: hushed, KeyType: typ, Concatenation: k == linkLocal}
 	}
@@ -160,24 +167,37 @@ func baseChain(t *nftables.Table, name string, hook *nftables.ChainHook, prio nf
 	}
 }
 
-// drop returns the rule for guarded VIPs.
-func drop(p pair, match []expr.Any, load ...expr.Any) []expr.Any {
-	return dropUnlessArmed(p.vips, p, match, load)
+// drop returns the rules for guarded VIPs: one for those with a deadline of their own, and one for those that share one.
+func drop(p pair, match []expr.Any, load ...expr.Any) [][]expr.Any {
+	address := *load[len(load)-1].(*expr.Payload) //nolint:forcetypeassert // each key ends with the address
+	address.DestRegister = 1
+	zero := make([]byte, address.Len)
+	unspecified := &expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: address.Len, Mask: zero, Xor: zero}
+	return [][]expr.Any{
+		dropUnlessArmed(p.vips, p, match, load),
+		slices.Concat(match, load, []expr.Any{isIn(p.shared), &address, unspecified, notIn(p.common), &expr.Verdict{Kind: expr.VerdictDrop}}),
+	}
 }
 
-// hush returns the rule for hushed VIPs.
-func hush(p pair, match []expr.Any, load ...expr.Any) []expr.Any {
-	return dropUnlessArmed(p.hushed, p, match, load)
+// hush returns the rule for hushed VIPs. Those that share a deadline are guarded, too, so they need no second one.
+func hush(p pair, match []expr.Any, load ...expr.Any) [][]expr.Any {
+	return [][]expr.Any{dropUnlessArmed(p.hushed, p, match, load)}
 }
 
 // dropUnlessArmed returns a rule that applies match, loads the key, and drops the packet if the key is in set
-// but not in the armed set.
+// but has no deadline.
 func dropUnlessArmed(set *nftables.Set, p pair, match, load []expr.Any) []expr.Any {
-	rule := slices.Concat(match, load)
-	return append(rule,
-		&expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID},
-		&expr.Lookup{SourceRegister: 1, SetName: p.armed.Name, SetID: p.armed.ID, Invert: true},
-		&expr.Verdict{Kind: expr.VerdictDrop})
+	return slices.Concat(match, load, []expr.Any{isIn(set), notIn(p.armed), notIn(p.shared), &expr.Verdict{Kind: expr.VerdictDrop}})
+}
+
+// isIn matches if the loaded key is in the set.
+func isIn(set *nftables.Set) *expr.Lookup {
+	return &expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID}
+}
+
+// notIn matches if the loaded key is not in the set.
+func notIn(set *nftables.Set) *expr.Lookup {
+	return &expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID, Invert: true}
 }
 
 // on loads the interface name and the address into consecutive registers, which is the key of kind linkLocal.
@@ -214,7 +234,7 @@ func isRequestNotFrom(vips *nftables.Set) []expr.Any {
 	return []expr.Any{
 		network(arpOperation, 2), equals(0, arpRequest),
 		network(arpSender, ip4Bytes),
-		&expr.Lookup{SourceRegister: 1, SetName: vips.Name, SetID: vips.ID, Invert: true},
+		notIn(vips),
 	}
 }
 
@@ -226,7 +246,7 @@ func (l *layout) install(c *nftables.Conn) error {
 		c.AddTable(t)
 	}
 	for _, p := range l.pairs {
-		for _, s := range []*nftables.Set{p.vips, p.armed, p.hushed} {
+		for _, s := range []*nftables.Set{p.vips, p.armed, p.shared, p.hushed} {
 			if s == nil {
 				continue
 			}

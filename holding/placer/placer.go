@@ -305,8 +305,11 @@ func (pl *Placer) converge(claim string, h *held, want []holding.Address) error 
 // heldByAnother reports whether a reload has moved the address to another claim that is held here, too.
 func (pl *Placer) heldByAnother(claim string, place holding.Place) bool {
 	at := pl.places.get(place)
+	if at.claim == claim {
+		return false
+	}
 	h := pl.held[at.claim]
-	return at.claim != claim && h != nil && slices.ContainsFunc(h.addresses, func(a holding.Address) bool { return a.Place() == place })
+	return h != nil && slices.ContainsFunc(h.addresses, func(a holding.Address) bool { return a.Place() == place })
 }
 
 // Drop removes the given addresses of a claim, and everything else that Hold added for it, with any prefix length.

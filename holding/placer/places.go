@@ -172,6 +172,11 @@ func (pl *Placer) Answers(claim string, addrs []holding.Address) []holding.Addre
 	return slices.Collect(pl.answers(claim, addrs))
 }
 
+// Moved reports whether Answers leaves the address out.
+func (pl *Placer) Moved(claim string, a holding.Address) bool {
+	return pl.heldByAnother(claim, a.Place())
+}
+
 func (pl *Placer) answers(claim string, addrs []holding.Address) iter.Seq[holding.Address] {
 	return func(yield func(holding.Address) bool) {
 		for _, a := range addrs {

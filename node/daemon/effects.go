@@ -105,6 +105,11 @@ const armTogether = 64
 // armAll arms gates and returns an event for each one that failed.
 func (d *daemon) armAll(gates []node.ArmGate) (failed []node.Event) {
 	for len(gates) > 0 {
+		if n := d.prolong(gates); n > 0 {
+			d.renewed(gates[:n])
+			gates = gates[n:]
+			continue
+		}
 		n := 1
 		for n < min(len(gates), armTogether) && gates[n].Until.Equal(gates[0].Until) {
 			n++
@@ -121,6 +126,36 @@ func (d *daemon) armAll(gates []node.ArmGate) (failed []node.Event) {
 		d.beat()
 	}
 	return failed
+}
+
+// shareFrom is from how many claims on it pays to let their addresses share one deadline in the gate.
+const shareFrom = 16
+
+// prolong arms the first gates by one deadline, if many of them are merely prolonged. It returns how many it has armed.
+func (d *daemon) prolong(gates []node.ArmGate) (n int) {
+	for n < len(gates) && gates[n].Prolongs && gates[n].Until.Equal(gates[0].Until) && d.ungated[gates[n].Claim] == nil {
+		n++
+	}
+	if n < shareFrom || d.gate == nil {
+		return 0
+	}
+	addrs := d.spare.gated[:0]
+	for _, a := range gates[:n] {
+		for _, addr := range d.claim(a.Claim).Addresses {
+			if !d.placer.Moved(a.Claim, addr) {
+				addrs = append(addrs, named(addr))
+			}
+		}
+	}
+	d.spare.gated = addrs
+	if err := d.gate.Prolong(gates[0].Until, addrs); err != nil {
+		d.log.Debug("the gates of many claims cannot be armed together; trying them apart", "err", err)
+		for i := range n {
+			gates[i].Prolongs = false
+		}
+		return 0
+	}
+	return n
 }
 
 // renewed notes how long the permissions last now. The addresses themselves are extended less often, and may have to be restored
@@ -328,13 +363,20 @@ func vips(addrs []vip.Address) []netip.Addr {
 
 // gated returns the addresses as the gate names them: link-local ones with their interface as zone.
 func gated(addrs []vip.Address) []netip.Addr {
-	all := vips(addrs)
-	for i, a := range all {
-		if a.Is6() && a.IsLinkLocalUnicast() {
-			all[i] = a.WithZone(addrs[i].Interface)
-		}
+	var all []netip.Addr
+	for _, a := range addrs {
+		all = append(all, named(a))
 	}
 	return all
+}
+
+// named is gated for one address.
+func named(addr vip.Address) netip.Addr {
+	a := addr.Prefix.Addr()
+	if a.Is6() && a.IsLinkLocalUnicast() {
+		return a.WithZone(addr.Interface)
+	}
+	return a
 }
 
 // keep stores what has to survive the end of the daemon.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"time"
@@ -226,6 +227,7 @@ func (d *daemon) stepAt(now time.Time, ev node.Event) (still time.Time, stopped 
 type spare struct {
 	events     []node.Event
 	gates      []node.ArmGate
+	gated      []netip.Addr
 	on         []node.AddAddresses
 	extensions []placer.Extension
 }
