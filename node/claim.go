@@ -130,7 +130,7 @@ func (c ClaimConfig) fixed() ClaimConfig {
 func (in InstanceConfig) fixed() InstanceConfig {
 	in.VRRP = in.VRRP.Fixed()
 	in.VRRP.ByPermission = false // follows from the mode
-	in.Tracks, in.Beside = nil, nil
+	in.Tracks, in.Beside, in.Unheld = nil, nil, nil
 	in.Address, in.Mute = netip.Addr{}, "" // properties of the host, not of the configuration
 	return in
 }

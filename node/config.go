@@ -99,6 +99,7 @@ type InstanceConfig struct {
 	VRRP      vrrp.Config
 	Interface string       // tells its link-local addresses from those of other links
 	Beside    []netip.Addr // virtual addresses that are not in its adverts
+	Unheld    []netip.Addr // those of its addresses that another instance holds
 	Address   netip.Addr   // source of its adverts; breaks ties
 	Mute      string       // why its adverts cannot be sent or heard at the start; empty: they can. See Speaks
 	Tracks    []Track

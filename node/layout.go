@@ -62,7 +62,7 @@ func (r *reports) layOut() {
 func (c ClaimConfig) addresses() []string {
 	var all, local []string
 	for _, in := range c.Instances {
-		for _, a := range slices.Concat(in.VRRP.Addresses, in.Beside) {
+		for _, a := range in.virtual() {
 			if a.IsLinkLocalUnicast() {
 				local = append(local, in.named(a))
 			} else {
@@ -75,6 +75,11 @@ func (c ClaimConfig) addresses() []string {
 	}
 	slices.Sort(all)
 	return all
+}
+
+// virtual returns the addresses that the instance puts on this host.
+func (in InstanceConfig) virtual() []netip.Addr {
+	return slices.DeleteFunc(slices.Concat(in.VRRP.Addresses, in.Beside), func(a netip.Addr) bool { return slices.Contains(in.Unheld, a) })
 }
 
 // named returns the address in a form that is unique on this host.
@@ -188,7 +193,7 @@ func (c *claim) addAddresses(now, until time.Time) {
 	c.at(now).share()
 	var without []netip.Addr
 	for _, in := range c.cfg.Instances {
-		for _, a := range slices.Concat(in.VRRP.Addresses, in.Beside) {
+		for _, a := range in.virtual() {
 			if slices.Contains(c.sharing.without, in.named(a)) {
 				without = append(without, a)
 			}

@@ -191,7 +191,7 @@ func (m *move) obstacle(now time.Time) string {
 func (m *move) covered(now time.Time) bool {
 	to := m.to.claim
 	withheld := func(a netip.Addr) bool { return heldWithout(to, a) }
-	if !to.is(Held) || slices.ContainsFunc(slices.Concat(m.to.cfg.VRRP.Addresses, m.to.cfg.Beside), withheld) {
+	if !to.is(Held) || slices.ContainsFunc(m.to.cfg.virtual(), withheld) {
 		m.since = time.Time{}
 		return false
 	}

@@ -24,14 +24,14 @@ func TestSolovip(t *testing.T) {
 		t.Fatalf("build solovip: %v\n%s", err, out)
 	}
 	runs := map[scenario.System][]string{
-		scenario.Quorum: {"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover"},
+		scenario.Quorum: {"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover", "address-twice"},
 		scenario.Veto:   {"vrrp-blocked", "vrrp-blocked-inbound", "power-off", "freeze", "handover", "isolation-hold", "isolation-hold-power-off", "isolation-fence", "isolation-fence-power-off"},
 		scenario.VRRP:   {"failover", "orderly-stop", "killed", "forged-advert"},
 	}
 	matrix := []string{"block-all-n1-to-n2", "block-arp-n1-n2", "block-witness-w1-to-n1", "block-all-n1-to-c1"}
 	// Package stories plays the scenarios that move the clock. These scenarios show as much as the ones left out:
-	// loss-30, default-firewall-both, three-nodes, dual-master.
-	beside := []string{"loss-5", "loss-15", "default-firewall", "default-firewall-witness", "three-nodes-last", "dual-master-blocked"}
+	// loss-30, default-firewall-both, three-nodes, dual-master, and address-twice in mode quorum.
+	beside := []string{"loss-5", "loss-15", "default-firewall", "default-firewall-witness", "three-nodes-last", "dual-master-blocked", "address-twice"}
 	for _, s := range scenario.Shipped() {
 		if s.On(scenario.Lease) && !s.MovesClock() && !slices.Contains(beside, s.Name) && (slices.Contains(matrix, s.Name) || !strings.HasPrefix(s.Name, "block-")) {
 			runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)

@@ -417,7 +417,19 @@ func (s *Settings) decided(claim string, in config.Instance) node.InstanceConfig
 	for _, a := range in.Excluded {
 		beside = append(beside, a.Prefix.Addr())
 	}
-	return node.InstanceConfig{VRRP: v, Interface: in.Interface, Beside: beside, Tracks: s.tracks(claim, in)}
+	return node.InstanceConfig{VRRP: v, Interface: in.Interface, Beside: beside, Unheld: unheld(in), Tracks: s.tracks(claim, in)}
+}
+
+// unheld returns the addresses of an instance that only another one puts on this host.
+func unheld(in config.Instance) (addrs []netip.Addr) {
+	all := slices.Concat(in.Addresses, in.Excluded)
+	for _, a := range all {
+		holds := func(other config.Address) bool { return !other.Unheld && other.Prefix.Addr() == a.Prefix.Addr() }
+		if a.Unheld && !slices.ContainsFunc(all, holds) {
+			addrs = append(addrs, a.Prefix.Addr())
+		}
+	}
+	return addrs
 }
 
 // Gated reports whether addresses are silenced by the kernel's gate.
