@@ -332,7 +332,7 @@ func (g *Gate) Close() error {
 		return fmt.Errorf("close the gate: still guarded: %s", list(g.guarded()))
 	}
 	g.drop()
-	_ = g.gen.conn.Close() // an error changes nothing
+	_ = g.gen.socket.Close() // an error changes nothing
 	c, err := dial()
 	if err != nil {
 		return fmt.Errorf("close the gate: %w", err)
@@ -357,7 +357,7 @@ func (g *Gate) Leave(addrs []netip.Addr) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.drop()
-	_ = g.gen.conn.Close() // an error changes nothing
+	_ = g.gen.socket.Close() // an error changes nothing
 	return nil
 }
 

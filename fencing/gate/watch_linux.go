@@ -5,7 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"time"
+	"unsafe"
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
@@ -18,7 +21,7 @@ const lookEvery = 100 * time.Millisecond
 
 // generation tracks the number of nftables transactions in a network namespace.
 type generation struct {
-	conn *netlink.Conn
+	socket *os.File // a blocking one: the Go runtime would be woken by each answer to another one
 	// checked is the kernel's counter at the last check of the tables. own is the number of
 	// our own transactions since.
 	checked, own uint32
@@ -26,42 +29,56 @@ type generation struct {
 
 // openGeneration opens a socket in the network namespace of the calling thread.
 func openGeneration() (generation, error) {
-	conn, err := netlink.Dial(unix.NETLINK_NETFILTER, nil)
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_NETFILTER)
 	if err != nil {
 		return generation{}, fmt.Errorf("open a netlink socket: %w", hint(err))
 	}
-	return generation{conn: conn}, nil
+	return generation{socket: os.NewFile(uintptr(fd), "nftables generation")}, nil
 }
+
+// generationHeaders is the size of struct nlmsghdr and struct nfgenmsg, which precede the attributes.
+const generationHeaders = unix.SizeofNlMsghdr + 4
 
 // now reads the kernel's counter.
 func (g *generation) now() (uint32, error) {
-	if err := g.conn.SetDeadline(time.Now().Add(answerLimit)); err != nil {
-		return 0, err
-	}
-	const family = 4 // size of struct nfgenmsg, which precedes the attributes
-	replies, err := g.conn.Execute(netlink.Message{
-		Header: netlink.Header{Type: unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_GETGEN, Flags: netlink.Request},
-		Data:   make([]byte, family),
-	})
+	var buffer [256]byte
+	answer, err := g.ask(buffer[:])
 	if err != nil {
 		return 0, fmt.Errorf("ask for the generation of nftables: %w", err)
 	}
-	for _, r := range replies {
-		if len(r.Data) < family {
-			continue
-		}
-		ad, err := netlink.NewAttributeDecoder(r.Data[family:])
-		if err != nil {
-			return 0, fmt.Errorf("read the generation of nftables: %w", err)
-		}
-		ad.ByteOrder = binary.BigEndian
-		for ad.Next() {
-			if ad.Type() == unix.NFTA_GEN_ID {
-				return ad.Uint32(), nil
-			}
+	ad, err := netlink.NewAttributeDecoder(answer[generationHeaders:])
+	if err != nil {
+		return 0, fmt.Errorf("read the generation of nftables: %w", err)
+	}
+	ad.ByteOrder = binary.BigEndian
+	for ad.Next() {
+		if ad.Type() == unix.NFTA_GEN_ID {
+			return ad.Uint32(), nil
 		}
 	}
 	return 0, errors.New("the kernel's answer has no generation of nftables")
+}
+
+// ask returns the kernel's answer, which has at least the headers. The kernel takes no lock for it, and answers before the request
+// returns. So raw system calls will do; the usual ones wake another thread, which costs more than the request.
+func (g *generation) ask(buffer []byte) ([]byte, error) {
+	binary.NativeEndian.PutUint32(buffer, generationHeaders) // linux/netlink.h: length, type, flags
+	binary.NativeEndian.PutUint16(buffer[4:], unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETGEN)
+	binary.NativeEndian.PutUint16(buffer[6:], unix.NLM_F_REQUEST)
+	fd := g.socket.Fd()
+	n, _, errno := unix.RawSyscall(unix.SYS_WRITE, fd, uintptr(unsafe.Pointer(&buffer[0])), generationHeaders)
+	if errno == 0 {
+		n, _, errno = unix.RawSyscall6(unix.SYS_RECVFROM, fd, uintptr(unsafe.Pointer(&buffer[0])), uintptr(len(buffer)), unix.MSG_DONTWAIT, 0, 0)
+	}
+	switch {
+	case errno != 0:
+		return nil, errno
+	case n < generationHeaders:
+		return nil, io.ErrUnexpectedEOF
+	case binary.NativeEndian.Uint16(buffer[4:]) == unix.NLMSG_ERROR:
+		return nil, hint(unix.Errno(-binary.NativeEndian.Uint32(buffer[unix.SizeofNlMsghdr:])))
+	}
+	return buffer[:n], nil
 }
 
 // Watch checks the tables whenever somebody else has changed anything in nftables, and restores them within a

@@ -43,10 +43,11 @@ func NewTimer() (*Timer, error) {
 // run sends a value for each expiration, until the timer is closed.
 func (t *Timer) run(c chan<- struct{}) {
 	var count [8]byte
-	for {
-		if _, err := t.file.Read(count[:]); err != nil {
-			return
-		}
+	expired := func(fd uintptr) bool { // it never blocks: see read
+		_, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&count)), uintptr(len(count)))
+		return errno == 0
+	}
+	for t.conn.Read(expired) == nil {
 		t.off.Store(true)
 		select {
 		case c <- struct{}{}:

@@ -82,16 +82,16 @@ func (s *setup) config(h *host, system scenario.System) string {
 		}
 		block(&b, "vrrp_sync_group "+s.job.Scenario.Group, nil, list("group", names))
 	}
+	more := netip.MustParseAddr("10.78.0.1")
 	for i, c := range s.job.Scenario.Claims {
 		own := []string{
 			"state BACKUP", "interface " + s.job.Scenario.Link(c), fmt.Sprintf("virtual_router_id %d", routerID+i),
 			fmt.Sprintf("priority %d", s.job.Scenario.Priority(c, h.Host)), "advert_int 1",
 		}
 		var extra []string
-		addr := netip.MustParseAddr("10.78.0.1")
 		for range c.Extra {
-			extra = append(extra, addr.String()+"/32")
-			addr = addr.Next()
+			extra = append(extra, more.String()+"/32")
+			more = more.Next()
 		}
 		block(&b, "vrrp_instance "+c.Name, s.settings(h, system, []string{scenario.InstanceBlock, c.Name}, own...),
 			list("virtual_ipaddress", []string{c.VIP.String()}), list("virtual_ipaddress_excluded", extra))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/nftables"
@@ -88,12 +89,27 @@ func (e *gateEye) look(i int) ([]netip.Addr, error) {
 			return nil, nil //nolint:nilerr // the library hides which error it was
 		}
 		for _, el := range elements {
-			if addr, ok := netip.AddrFromSlice(el.Key); ok && el.Expires > 0 {
+			switch addr, ok := netip.AddrFromSlice(el.Key); {
+			case !ok || el.Expires <= 0:
+			case addr.IsUnspecified():
+				armed = append(armed, e.sharing(i, set)...)
+			default:
 				armed = append(armed, addr)
 			}
 		}
 	}
 	return armed, nil
+}
+
+// sharing returns the addresses for which the unspecified one stands in a set of armed addresses.
+func (e *gateEye) sharing(i int, armed *nftables.Set) (all []netip.Addr) {
+	elements, _ := e.conns[i].GetSetElements(&nftables.Set{Table: armed.Table, Name: strings.Replace(armed.Name, "armed", "shared", 1)}) // the next look fails, too
+	for _, el := range elements {
+		if addr, ok := netip.AddrFromSlice(el.Key); ok {
+			all = append(all, addr)
+		}
+	}
+	return all
 }
 
 func (e *gateEye) drop(i int) {

@@ -40,7 +40,7 @@ var binary = sync.OnceValues(func() (string, error) {
 	}
 	built = dir
 	path := filepath.Join(dir, "solovip")
-	cmd := exec.Command("go", "build", "-o", path, "../../cmd/solovip")
+	cmd := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-o", path, "../../cmd/solovip")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is shipped
 	out, err := cmd.CombinedOutput()
 	if err != nil {

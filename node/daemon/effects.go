@@ -128,16 +128,13 @@ func (d *daemon) armAll(gates []node.ArmGate) (failed []node.Event) {
 	return failed
 }
 
-// shareFrom is from how many claims on it pays to let their addresses share one deadline in the gate.
+// shareFrom is from how many addresses on it pays to let them share one deadline in the gate.
 const shareFrom = 16
 
-// prolong arms the first gates by one deadline, if many of them are merely prolonged. It returns how many it has armed.
+// prolong arms the first gates by one deadline, if they are merely prolonged and have many addresses. It returns how many it has armed.
 func (d *daemon) prolong(gates []node.ArmGate) (n int) {
 	for n < len(gates) && gates[n].Prolongs && gates[n].Until.Equal(gates[0].Until) && d.ungated[gates[n].Claim] == nil {
 		n++
-	}
-	if n < shareFrom || d.gate == nil {
-		return 0
 	}
 	addrs := d.spare.gated[:0]
 	for _, a := range gates[:n] {
@@ -147,9 +144,11 @@ func (d *daemon) prolong(gates []node.ArmGate) (n int) {
 			}
 		}
 	}
-	d.spare.gated = addrs
+	if d.spare.gated = addrs; len(addrs) < shareFrom || d.gate == nil {
+		return 0
+	}
 	if err := d.gate.Prolong(gates[0].Until, addrs); err != nil {
-		d.log.Debug("the gates of many claims cannot be armed together; trying them apart", "err", err)
+		d.log.Debug("many addresses cannot be armed by one deadline; each gets its own", "err", err)
 		for i := range n {
 			gates[i].Prolongs = false
 		}

@@ -47,7 +47,7 @@ func (d *daemon) loop(ctx context.Context) error {
 		var done bool
 		select {
 		case ev := <-d.events:
-			done = d.step(ev) || d.together()
+			done = d.step(ev) || d.together(atOnce)
 		case <-timer.C:
 			// After a freeze, adverts may be waiting. They are handled before the time that has passed: otherwise
 			// this node would take over from a holder that is alive.
@@ -116,11 +116,14 @@ func (d *daemon) lookAround() {
 	d.beat()
 }
 
-// together handles the events that are waiting, up to a limit. A thousand adverts a second need the clock and the timer less
+// atOnce is how many waiting events the loop handles before it looks at anything else.
+const atOnce = 64
+
+// together handles the events that are waiting, up to the limit. A thousand adverts a second need the clock and the timer less
 // often that way: all of them have arrived before the clock is read.
-func (d *daemon) together() (stopped bool) {
+func (d *daemon) together(limit int) (stopped bool) {
 	var now time.Time
-	for range min(len(d.events), 64) {
+	for range min(len(d.events), limit) {
 		if now, stopped = d.stepAt(now, <-d.events); stopped { // only the loop takes events
 			return true
 		}
@@ -149,7 +152,7 @@ func (d *daemon) tick() (stopped bool) {
 // many.
 func (d *daemon) drain() (stopped, behind bool) {
 	if d.ears.Idle() { // as nearly always on a holder
-		return d.waiting(), false
+		return d.together(eventQueue), false
 	}
 	read, limit := make(chan struct{}), time.After(drained)
 	go func() {
@@ -159,25 +162,15 @@ func (d *daemon) drain() (stopped, behind bool) {
 	for {
 		select {
 		case ev := <-d.events:
-			if d.step(ev) {
+			if d.step(ev) || d.together(atOnce) {
 				return true, false
 			}
 		case <-read:
-			return d.waiting(), false
+			return d.together(eventQueue), false
 		case <-limit:
 			return false, true
 		}
 	}
-}
-
-// waiting handles the events that are waiting now.
-func (d *daemon) waiting() (stopped bool) {
-	for range len(d.events) {
-		if d.step(<-d.events) {
-			return true
-		}
-	}
-	return false
 }
 
 // step hands the node an event, and then the results of actions that are done at once, until there are none left.
