@@ -434,7 +434,7 @@ const detourFor = 10 * time.Second
 
 // Seen returns what host returns, and what is wrong between this node and others, as only this node may see it. The daemon adds it to
 // each report that it sends, so that every member can name it. It is not among the reports' own problems, because these decide when a
-// report is due. With many claims the result may be a second old.
+// report is due. With a thousand claims the result may be three seconds old.
 func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	return n.reports.seen.problems(now, n, func() []health.Problem { return slices.Concat(host(), view{n, now}.seen()) })
 }

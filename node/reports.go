@@ -137,9 +137,9 @@ type reviewed struct {
 	all []health.Problem
 }
 
-// problems returns what find finds, or has found up to 1 ms for each claim ago.
+// problems returns what find finds, or has found up to 3 ms for each claim ago.
 func (r *reviewed) problems(now time.Time, n *Node, find func() []health.Problem) []health.Problem {
-	if many := len(n.claims) > fewClaims; !many || r.at.IsZero() || now.Sub(r.at) >= time.Duration(len(n.claims))*time.Millisecond {
+	if many := len(n.claims) > fewClaims; !many || r.at.IsZero() || now.Sub(r.at) >= time.Duration(len(n.claims))*3*time.Millisecond {
 		r.at, r.all = now, find()
 	}
 	return r.all
