@@ -1,7 +1,9 @@
 package stories_test
 
 import (
+	"bytes"
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,7 +49,7 @@ func measureServers(b *testing.B, check, system string) {
 	}
 	begin := time.Now()
 	start(d, d.write("a.conf", manyServers(check, 3), 0o644))
-	d.lists(" -w 3", virtualServers*realServers)
+	d.lists("3", virtualServers*realServers)
 	b.ReportMetric(time.Since(begin).Seconds(), "start-s")
 	<-time.After(5 * time.Second) // until the work after the start is done
 	before, at := d.processorTime(), time.Now()
@@ -57,7 +59,7 @@ func measureServers(b *testing.B, check, system string) {
 	d.write("a.conf", strings.Replace(manyServers(check, 3), "weight 3", "weight 7", 1), 0o644)
 	begin = time.Now()
 	d.signal(syscall.SIGHUP)
-	d.lists(" -w 7", 1)
+	d.lists("7", 1)
 	b.ReportMetric(time.Since(begin).Seconds(), "reload-s")
 	d.stop()
 }
@@ -77,8 +79,20 @@ func manyServers(check string, weight int) string {
 	return conf.String()
 }
 
-// lists waits until the table of IPVS has n lines with a text.
-func (m *machine) lists(text string, n int) {
+// lists waits until the table of IPVS has n real servers with a weight. It reads the kernel's file: to start ipvsadm would take as long
+// as what is measured.
+func (m *machine) lists(weight string, n int) {
 	m.b.t.Helper()
-	m.b.await(time.Minute, fmt.Sprintf("%d lines with %q", n, text), func() bool { return strings.Count(strings.Join(m.table(), "\n")+"\n", text+"\n") == n }, m)
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(time.Minute); ; <-tick.C {
+		table, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/ip_vs", m.cmd.Process.Pid)) // it may not be there yet
+		found := bytes.Count(table, []byte(" "+weight+"      0"))                     // it is followed by the number of connections
+		if found == n {
+			return
+		}
+		if time.Now().After(end) {
+			m.b.t.Fatalf("%d real servers of %d have weight %s after a minute\n%s", found, n, weight, m.tail())
+		}
+	}
 }

@@ -40,14 +40,35 @@ var binary = sync.OnceValues(func() (string, error) {
 	}
 	built = dir
 	path := filepath.Join(dir, "solovip")
-	cmd := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-o", path, "../../cmd/solovip")
+	cmd := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-o", path+".built", "../../cmd/solovip")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is shipped
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build solovip: %w: %s", err, out)
 	}
-	return path, nil
+	return path, install(path+".built", path)
 })
+
+// install writes a program as dpkg does, 32 KiB at a time. Linux keeps the linker's own file in pieces of megabytes, and
+// counts a whole piece as the memory of a process that uses one page of it.
+func install(from, to string) error {
+	program, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
+	defer syscall.ForkLock.RUnlock()
+	file, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o755)
+	if err != nil {
+		return err
+	}
+	for piece := range slices.Chunk(program, 32<<10) {
+		if _, err = file.Write(piece); err != nil {
+			break
+		}
+	}
+	return errors.Join(err, file.Close())
+}
 
 func TestMain(m *testing.M) {
 	flag.Parse()

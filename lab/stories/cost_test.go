@@ -18,22 +18,23 @@ const perLink = 255
 
 // BenchmarkInstances measures what instances cost, in comparison with keepalived and the same configuration: processor
 // time in percent of a core, memory of all processes, the time until all addresses are there, and the time of an
-// orderly stop. A backup hears a keepalived that holds everything, or in mode lease a solovip.
+// orderly stop. The other node of the pair runs keepalived, or in mode lease solovip. In the role "alone" it was never started, so
+// the master cannot know whether it holds addresses in another cluster.
 //
 //	go test ./lab/stories -run - -bench Instances/master/1020
 func BenchmarkInstances(b *testing.B) {
 	if _, err := binary(); err != nil { // building it must not count as the first start
 		b.Fatal(err)
 	}
-	for _, role := range []string{"master", "backup"} {
+	for _, role := range []string{"master", "backup", "alone"} {
 		for _, instances := range []int{1, perLink, 4 * perLink} {
 			for _, system := range []string{"keepalived", "vrrp", "lease"} {
-				if role == "backup" && instances < 4*perLink {
+				if role != "master" && instances < 4*perLink {
 					continue
 				}
 				b.Run(fmt.Sprintf("%s/%d/%s", role, instances, system), func(b *testing.B) {
 					for b.Loop() {
-						measureInstances(b, instances, system, role == "backup")
+						measureInstances(b, instances, system, role)
 					}
 					b.ReportMetric(0, "ns/op")
 				})
@@ -42,17 +43,21 @@ func BenchmarkInstances(b *testing.B) {
 	}
 }
 
-func measureInstances(b *testing.B, instances int, system string, backup bool) {
+func measureInstances(b *testing.B, instances int, system, role string) {
 	b.Helper()
 	const window = 20 * time.Second
 	n1, n2, start, extra := manyPair(b, instances, system)
-	if backup {
-		conf := n2.write("a.conf", extra+manyInstances(instances, 200), 0o644)
+	startOther := func(priority int) {
+		conf := n2.write("a.conf", extra+manyInstances(instances, priority), 0o644)
 		if system == "lease" {
 			n2.solovip(conf)
 		} else {
 			n2.keepalived(conf)
 		}
+	}
+	backup := role == "backup"
+	if backup {
+		startOther(200)
 		n2.holdsAll(instances)
 	}
 	begin := time.Now()
@@ -60,6 +65,9 @@ func measureInstances(b *testing.B, instances int, system string, backup bool) {
 	if !backup {
 		n1.holdsAll(instances)
 		b.ReportMetric(time.Since(begin).Seconds(), "start-s")
+	}
+	if role == "master" {
+		startOther(50)
 	}
 	<-time.After(5 * time.Second) // until the work after the start is done
 	before, at := n1.processorTime(), time.Now()
