@@ -10,7 +10,8 @@ import (
 func Fence(s status.Snapshot, width int) string {
 	p := newPage(width)
 	p.verdict(s)
-	for i, c := range s.Claims {
+	for i, alike := range together(s.Claims, kindOfClaim) {
+		c := alike[0]
 		if i > 0 {
 			p.gap()
 		}
@@ -22,6 +23,7 @@ func Fence(s status.Snapshot, width int) string {
 			p.line("  change:  ", c.Needs)
 		}
 		p.ifLost(s, c)
+		p.likewise(alike[1:])
 	}
 	p.gap()
 	p.line("mode     ", s.Mode+": "+s.ModeInWords)

@@ -16,8 +16,9 @@ import (
 func Status(s status.Snapshot, now time.Time, width int) string {
 	p := newPage(width)
 	p.verdict(s)
-	for _, c := range s.Claims {
-		p.claim(s, c, now)
+	for _, alike := range together(s.Claims, kindOfClaim) {
+		p.claim(s, alike[0], now)
+		p.likewise(alike[1:])
 		p.gap()
 	}
 	if len(s.Claims) == 0 {
@@ -319,8 +320,12 @@ func heard(p status.Peer) string {
 
 func peerSays(p status.Peer) []string {
 	var says []string
-	for _, c := range p.Claims {
-		says = append(says, Reported(c))
+	for _, alike := range together(p.Claims, kindOfReport) {
+		text := Reported(alike[0])
+		if len(alike) > 1 {
+			text += fmt.Sprintf(", likewise %d more", len(alike)-1)
+		}
+		says = append(says, text)
 	}
 	switch {
 	case len(says) > 0:

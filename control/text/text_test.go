@@ -3,6 +3,7 @@ package text
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -227,4 +228,26 @@ func TestReasonIsToldOnce(t *testing.T) {
 	if got := Verdict(status.Judgement{Verdict: health.Down, Problems: []health.Problem{down, standby, other}}, "lb01", 200); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
+}
+
+// Among a hundred claims the ones that are different can be found, and every name is there.
+func TestManyClaims(t *testing.T) {
+	snap := load(t, "testdata/lease-holder.json")
+	usual, said := snap.Claims[0], snap.Peers[0].Claims[0]
+	usual.Instances, snap.Claims, snap.Peers[0].Claims = nil, nil, nil
+	for i := range 100 {
+		c, r := usual, said
+		c.Name, c.Token, c.SinceMS = fmt.Sprintf("VI_%02d", i), arbiter.Token(i+1), int64(i)*1000
+		r.Claim, r.Token = c.Name, c.Token
+		switch i {
+		case 40:
+			c.Conflicts = []status.Conflict{{Station: "02:00:00:00:00:09", Address: "10.0.0.140", Count: 1}}
+		case 70, 71:
+			c.Phase, c.State, c.Holder, c.HolderBy, c.Why = status.Idle, "BACKUP", snap.Peers[0].Name, "mesh", "another node holds it"
+			r.State, r.Holds = "MASTER", true
+		}
+		snap.Claims, snap.Peers[0].Claims = append(snap.Claims, c), append(snap.Peers[0].Claims, r)
+	}
+	golden.File(t, "testdata/many.status", Status(snap, night, 80))
+	golden.File(t, "testdata/many.fence", Fence(snap, 80))
 }

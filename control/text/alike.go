@@ -1,0 +1,69 @@
+package text
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/status"
+)
+
+// fewClaims is how many claims are all shown in full. Of more, the one that is different would be hard to find.
+const fewClaims = 8
+
+// together returns the things in groups of the same kind, in the order in which the kinds first appear. A few things are not
+// grouped.
+func together[T any, K comparable](all []T, kind func(T) K) (groups [][]T) {
+	place := map[K]int{}
+	for _, one := range all {
+		k := kind(one)
+		i, known := place[k]
+		if !known || len(all) <= fewClaims {
+			i, place[k] = len(groups), len(groups)
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], one)
+	}
+	return groups
+}
+
+// claimKind is what the status says about a claim, except for times and tokens.
+type claimKind struct {
+	name                                  string // only if there is something special to say
+	state, phase, holder, permission, why string
+	needs, witnessLost, peersLost         string
+	priority                              uint8
+	services                              status.Services
+}
+
+func kindOfClaim(c status.Claim) claimKind {
+	k := claimKind{
+		state: c.State, phase: c.Phase, holder: c.Holder, permission: c.Permission, why: c.Why,
+		witnessLost: c.WitnessLost, peersLost: c.PeersLost, priority: c.Priority, services: c.Services,
+	}
+	if !c.Served() {
+		k.needs = c.Needs
+	}
+	special := func(in status.Instance) bool { return in.Name != c.Name || in.Fault != "" || len(in.Weights) > 0 }
+	if c.Fenced != nil || len(c.Conflicts) > 0 || slices.ContainsFunc(c.Instances, special) {
+		k.name = c.Name
+	}
+	return k
+}
+
+// kindOfReport returns what a peer says about a claim, without the name, the token and the times.
+func kindOfReport(r arbiter.ClaimReport) string {
+	r.Claim, r.Token = "", 0
+	return Reported(r)
+}
+
+// likewise names the claims that stand like the one before.
+func (p *page) likewise(others []status.Claim) {
+	var names []string
+	for _, c := range others {
+		names = append(names, c.Name)
+	}
+	if len(names) > 0 {
+		p.line("  likewise    ", strings.Join(names, " "))
+	}
+}
