@@ -136,3 +136,14 @@ func TestPollerLeavesNothing(t *testing.T) {
 	}
 	await.That(t, "nothing is left", func() bool { return open() <= files && runtime.NumGoroutine() <= goroutines })
 }
+
+// A server cannot fill the log and the status with its answer.
+func TestLongAnswerIsCut(t *testing.T) {
+	c := answering(t, func(conn net.Conn) {
+		_, _ = io.WriteString(conn, "HTTP/1.0 500 "+strings.Repeat("x", 100_000)+"\r\n\r\n")
+	})
+	got := poll(t, polledOf(t, c, time.Minute))[0]
+	if got.OK || !strings.Contains(got.Why, "status 500") || len(got.Why) > 2*longestWhy {
+		t.Errorf("passed: %t, with a reason of %d bytes: %.80s", got.OK, len(got.Why), got.Why)
+	}
+}

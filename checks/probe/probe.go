@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/solovip/solovip/config/virtual"
@@ -97,8 +98,15 @@ func Limit(c virtual.Checker) time.Duration {
 // failed returns the outcome of a failed attempt, or of one that was not made.
 func failed(err error) Outcome {
 	_, unmade := errors.AsType[unmadeError](err)
-	return Outcome{Unknown: unmade, Why: err.Error()}
+	why := err.Error()
+	if len(why) > longestWhy {
+		why = strings.ToValidUTF8(why[:longestWhy], "") + "..."
+	}
+	return Outcome{Unknown: unmade, Why: why}
 }
+
+// longestWhy limits the reason of a failure, in bytes. It may quote a server's answer, and it is logged and kept.
+const longestWhy = 1000
 
 // unmadeError means that an attempt was not made, because of something on this host.
 type unmadeError struct{ error }
