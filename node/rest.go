@@ -45,7 +45,9 @@ func calm(now time.Time, c *claim, in arbiter.Input) bool {
 		return false
 	case c.cfg.Guarded || c.cfg.GuardedAlways || c.n.reports.differs() || len(s.fresh)+len(s.removed)+len(s.without) > 0:
 		return false
-	case c.link.Disputed() || !c.asking.since.IsZero() || now.Sub(c.offer.at) < offerFor || now.Sub(c.given.at) < offerFor:
+	case !c.asking.since.IsZero() && (!c.is(Held) || now.Sub(c.asking.since) <= askFor): // a holder never clears it
+		return false
+	case c.link.Disputed() || now.Sub(c.offer.at) < offerFor || now.Sub(c.given.at) < offerFor:
 		return false
 	}
 	switch p := c.phase.(type) {

@@ -78,3 +78,37 @@ func TestRestingHolderProlongs(t *testing.T) {
 		}
 	}
 }
+
+// A holder that has once asked its peers, as after a take-over by the next program, comes to rest again.
+func TestHolderRestsAfterAQuestion(t *testing.T) {
+	w := newSteady(t, 1, true)
+	w.step(w.advertOf(250))
+	c := w.node.claims["VI_0000"]
+	if c.asking.since.IsZero() {
+		t.Fatal("an advert of a higher priority is no reason to ask")
+	}
+	w.run(w.now.Add(10 * time.Second))
+	if !c.is(Held) || !rests(w.now, c) {
+		t.Errorf("the claim is %v, and rests: %t", c.phase.is(), rests(w.now, c))
+	}
+}
+
+// A resting holder's addresses do not expire, and it lets go when the renewals end, although nothing else happens.
+func TestRestingHolderKeepsItsTimes(t *testing.T) {
+	w := newSteady(t, 1, true)
+	c := w.node.claims["VI_0000"]
+	for range 50 {
+		w.run(w.now.Add(130 * time.Millisecond))
+		if left := c.extend.Sub(w.now); left <= 0 || left > extendEvery {
+			t.Fatalf("at %.3f the next extension is due in %v", seconds(w.now), left)
+		}
+	}
+	until := c.armed
+	w.node.Step(until.Add(-time.Nanosecond), Tick{})
+	if due := w.node.Deadline(); due.After(until) {
+		t.Errorf("the permission ends at %.3f, and the node is due at %.3f", seconds(until), seconds(due))
+	}
+	if w.node.Step(until, Tick{}); c.is(Held) {
+		t.Error("the claim is held after the end of its permission")
+	}
+}

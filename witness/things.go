@@ -88,6 +88,7 @@ func (l *Lease) overtake(now time.Time, s *Swap, claim string) {
 // know stores a claim's record.
 func (l *Lease) know(name string, c seenClaim) {
 	l.unchanged = unchanged{}
+	l.things.known = l.things.known && l.claims[name].Record.Released == c.Record.Released
 	if before := l.claims[name].Record.Has; before != c.Record.Has {
 		in := l.things.in
 		for thing := range strings.FieldsSeq(before) {
@@ -105,7 +106,7 @@ func (l *Lease) know(name string, c seenClaim) {
 }
 
 // Differ reports whether a record has something of this node's claims in a claim of another name. Then the
-// files of the nodes differ.
+// files of the nodes differ. Released records do not count: that of a claim which was renamed stays for ever.
 func (l *Lease) Differ() bool {
 	t := &l.things
 	if t.known {
@@ -114,7 +115,7 @@ func (l *Lease) Differ() bool {
 	t.known, t.differ = true, false
 	for thing, claims := range t.in {
 		ours, is := t.ours[thing]
-		t.differ = t.differ || is && slices.ContainsFunc(claims, func(claim string) bool { return claim != ours })
+		t.differ = t.differ || is && slices.ContainsFunc(claims, func(claim string) bool { return claim != ours && !l.claims[claim].Record.Released })
 	}
 	return t.differ
 }

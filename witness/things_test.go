@@ -36,8 +36,20 @@ func TestOneAddressUnderTwoNames(t *testing.T) {
 	}
 	b.pass(b.timing.Renew, "n1", "n2")
 	b.holdsNot("n1", "web")
-	if got := b.elsewhere("n1", "web"); got != "n2 in shop" {
+	if got := b.elsewhere("n1", "web"); got != "n2 in shop" || !b.leases["n1"].Differ() {
 		t.Errorf("n1 is back, and finds the address %q", got)
+	}
+	if b.leases["n2"].Differ() {
+		t.Error("a record that is released counts as another file")
+	}
+	// n1 gets it back under its name.
+	b.leases["n2"].Release("shop", "")
+	b.pass(b.timing.Wait, "n2", "n1")
+	b.take("n1", "web")
+	b.round("n2")
+	b.pass(b.timing.Renew, "n1", "n2")
+	if !b.leases["n2"].Differ() {
+		t.Error("a record that is held again does not count")
 	}
 }
 
