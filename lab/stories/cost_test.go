@@ -69,7 +69,7 @@ func measureInstances(b *testing.B, instances int, system, role string) {
 	if role == "master" {
 		startOther(50)
 	}
-	<-time.After(5 * time.Second) // until the work after the start is done
+	<-time.After(12 * time.Second) // until the work after the start is done: all systems announce their addresses again after 5 s
 	before, at := n1.processorTime(), time.Now()
 	<-time.After(window)
 	b.ReportMetric(100*(n1.processorTime()-before).Seconds()/time.Since(at).Seconds(), "cpu-%")
