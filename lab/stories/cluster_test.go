@@ -304,9 +304,10 @@ func TestClusterGrows(t *testing.T) {
 	if out, err := lb03.in("solovip", "join", "--yes", token); err == nil || !strings.Contains(out, "no member") {
 		t.Errorf("lb03 has left, and its invitation still counts: %v\n%s", err, out)
 	}
-	if out, _ := w1.in("solovip", "status"); strings.Contains(out, "lb03") {
-		t.Errorf("the witness misses lb03, which has left:\n%s", out)
-	}
+	b.await(10*time.Second, "the witness does not miss lb03, which has left", func() bool { // it hears of that from the nodes
+		out, _ := w1.in("solovip", "status")
+		return strings.Contains(out, "lb02") && !strings.Contains(out, "lb03")
+	})
 
 	for _, s := range []*systemd{w1, lb02, lb01} {
 		s.must(append(install, "/srv/1.1.0.rpm")...)
