@@ -72,6 +72,7 @@ func TestSimRareStories(t *testing.T) {
 		"a restored witness has other records at the same versions":         40005932,
 		"a reload shortens the timing right after a restart":                50000927,
 		"a restored witness forgets a holder whose guard is still stopping": 50011122,
+		"the interface returns while a reload has removed a claim":          60012941,
 	} {
 		if !play(seed, 0, false).Check.Fine() {
 			t.Errorf("%s: %s", what, failure(seed))
