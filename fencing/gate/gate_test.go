@@ -58,12 +58,12 @@ func (l *link) wantSilence(kind string, deadline time.Time) {
 }
 
 // renewed renews the permission three times, like a daemon that is then frozen. It returns the last deadline.
-func renewed(t *testing.T, g *Gate, vips []netip.Addr) (deadline time.Time) {
+func renewed(t *testing.T, arm func(time.Time, []netip.Addr) error, vips []netip.Addr) (deadline time.Time) {
 	t.Helper()
 	for range 3 {
 		until(boottime.Now().Add(150 * time.Millisecond))
 		deadline = boottime.Now().Add(500 * time.Millisecond)
-		check(t, g.Arm(deadline, vips))
+		check(t, arm(deadline, vips))
 	}
 	return deadline
 }
@@ -83,7 +83,7 @@ func TestVIPsFallSilentAtTheDeadline(t *testing.T) {
 	l.listen()
 	l.ask(vip, vip6, vipLL, vip2)
 	l.talk(vip)
-	deadline := renewed(t, g, vips)
+	deadline := renewed(t, g.Arm, vips)
 	until(deadline.Add(500 * time.Millisecond))
 	for _, kind := range []string{"arp 10.9.0.100", "ping 10.9.0.100", "udp 10.9.0.100", "nd fd09::100", "ping fd09::100", "nd fe80::100", "ping fe80::100"} {
 		l.wantSilence(kind, deadline)

@@ -12,17 +12,6 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 )
 
-// prolonged renews a shared deadline three times, like a daemon that is then frozen. It returns the last deadline.
-func prolonged(t *testing.T, g *Gate, vips []netip.Addr) (deadline time.Time) {
-	t.Helper()
-	for range 3 {
-		until(boottime.Now().Add(150 * time.Millisecond))
-		deadline = boottime.Now().Add(500 * time.Millisecond)
-		check(t, g.Prolong(deadline, vips))
-	}
-	return deadline
-}
-
 // VIPs that share a deadline fall silent at it, for all types of packets and not earlier, although they had a later one before.
 func TestVIPsFallSilentAtASharedDeadline(t *testing.T) {
 	l := newLink(t)
@@ -38,7 +27,7 @@ func TestVIPsFallSilentAtASharedDeadline(t *testing.T) {
 	l.listen()
 	l.ask(vip, vip6, vipLL, vip2)
 	l.talk(vip)
-	deadline := prolonged(t, g, vips)
+	deadline := renewed(t, g.Prolong, vips)
 	until(deadline.Add(500 * time.Millisecond))
 	for _, kind := range []string{"arp 10.9.0.100", "ping 10.9.0.100", "udp 10.9.0.100", "nd fd09::100", "ping fd09::100", "nd fe80::100", "ping fe80::100"} {
 		l.wantSilence(kind, deadline)
@@ -80,7 +69,7 @@ func TestVIPsLeaveASharedDeadline(t *testing.T) {
 			l.hold(vip2)
 			l.listen()
 			l.ask(vip, vip2)
-			ends := leave(t, g, prolonged(t, g, vips))
+			ends := leave(t, g, renewed(t, g.Prolong, vips))
 			check(t, g.Prolong(boottime.Now().Add(time.Minute), []netip.Addr{vip2}))
 			l.waitFor("ping 10.9.0.101", ends.Add(700*time.Millisecond))
 			l.wantSilence("ping 10.9.0.100", ends)

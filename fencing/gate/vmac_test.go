@@ -57,7 +57,7 @@ func TestVIPsOfAVirtualMACFallSilent(t *testing.T) {
 	asked := []netip.Addr{vips[0], vips[99], vips[199]}
 	l.ask(asked...)
 	l.talk(vips[0])
-	deadline := renewed(t, g, vips)
+	deadline := renewed(t, g.Arm, vips)
 	until(deadline.Add(300 * time.Millisecond))
 	for _, a := range asked {
 		l.wantSilence("arp "+a.String(), deadline)
