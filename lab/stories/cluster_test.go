@@ -304,10 +304,14 @@ func TestClusterGrows(t *testing.T) {
 	if out, err := lb03.in("solovip", "join", "--yes", token); err == nil || !strings.Contains(out, "no member") {
 		t.Errorf("lb03 has left, and its invitation still counts: %v\n%s", err, out)
 	}
-	b.await(10*time.Second, "the witness does not miss lb03, which has left", func() bool { // it hears of that from the nodes
-		out, _ := w1.in("solovip", "status")
-		return strings.Contains(out, "lb02") && !strings.Contains(out, "lb03")
+	var seen string
+	b.await(10*time.Second, "the witness notices that lb03 has stopped", func() bool { // it lists a former member while that is alive
+		seen, _ = w1.in("solovip", "status")
+		return !strings.Contains(strings.Join(strings.Fields(seen), " "), "lb03 10.97.0.14 yes")
 	})
+	if strings.Contains(seen, "lb03") {
+		t.Errorf("the witness misses lb03, which has left:\n%s", seen)
+	}
 
 	for _, s := range []*systemd{w1, lb02, lb01} {
 		s.must(append(install, "/srv/1.1.0.rpm")...)
