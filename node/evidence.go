@@ -351,7 +351,8 @@ func hearing(now time.Time, instances []*instance) *vrrp.Machine {
 	for _, in := range instances {
 		m := in.machine
 		// Adverts of priority 0 do not count, nor those heard before this node was master itself.
-		speaks := m.State() == vrrp.StateBackup && m.MasterPriority() != 0 && !m.MasterHeard().Before(m.Since())
+		listens := m.State() == vrrp.StateBackup || m.State() == vrrp.StateFault
+		speaks := listens && m.MasterPriority() != 0 && !m.MasterHeard().Before(m.Since())
 		if speaks && now.Sub(m.MasterHeard()) < m.MasterDownInterval() {
 			return m
 		}

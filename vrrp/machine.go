@@ -209,6 +209,7 @@ func (m *Machine) stepFault(now time.Time, ev Event) {
 	case Received:
 		if m.accepts(ev) {
 			m.note(now, ev) // only as evidence for the composer
+			m.masterInterval = ev.Packet.AdvertInterval
 		}
 	case SetPriority:
 		m.setPriority(ev.Priority)
