@@ -47,7 +47,11 @@ func (r *Reader) Each(nodes []*syntax.Node, keyword string, f func(*syntax.Node)
 func (r *Reader) Good(n *syntax.Node) []*syntax.Node { return r.Usable(n.Children) }
 
 // Usable returns the statements that have no errors. Blocks in r.Through are replaced by their content.
+// The caller must not change the result, which may be nodes itself.
 func (r *Reader) Usable(nodes []*syntax.Node) []*syntax.Node {
+	if !slices.ContainsFunc(nodes, func(n *syntax.Node) bool { return r.Bad[n] || r.Through[n] }) {
+		return nodes
+	}
 	var out []*syntax.Node
 	for _, n := range nodes {
 		if !r.Bad[n] {

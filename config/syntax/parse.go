@@ -242,12 +242,12 @@ func (p *parser) line(it item) {
 		p.statement(t, false)
 		return
 	}
-	before, pos := t.slice(0, i).trim(), posOf(t, i)
-	if before.s != "" {
+	pos, via := t.at(i)
+	if before := t.slice(0, i).trim(); before.s != "" {
 		p.statement(before, t.s[i] == '{')
 	}
 	if t.s[i] == '{' {
-		p.openBlock(pos, t.slice(i, i+1))
+		p.openBlock(pos, via)
 	} else {
 		p.closeBlock(pos)
 	}
@@ -255,12 +255,6 @@ func (p *parser) line(it item) {
 		it.t, it.kept = rest, false
 		p.stack[len(p.stack)-1].push(it)
 	}
-}
-
-// posOf returns the position where the byte at off was written.
-func posOf(t text, off int) Pos {
-	pos, _ := t.at(off)
-	return pos
 }
 
 // brace returns the offset of the first brace outside double quotes, or -1. A ${NAME} that is not defined is
@@ -422,7 +416,7 @@ func (n *Node) title() string {
 }
 
 // openBlock opens the block of the statement before the brace, which may be on an earlier line.
-func (p *parser) openBlock(pos Pos, brace text) {
+func (p *parser) openBlock(pos, via Pos) {
 	p.braces++
 	var n *Node
 	if s := *p.siblings(); len(s) > 0 && !s[len(s)-1].Block {
@@ -433,7 +427,6 @@ func (p *parser) openBlock(pos Pos, brace text) {
 	}
 	n.Block, n.Open = true, pos
 	if len(p.blocks) >= maxNesting {
-		_, via := brace.at(0)
 		p.report.Add(Finding{
 			Pos: pos, Via: via, Text: fmt.Sprintf("blocks more than %d deep: the rest is not read", maxNesting),
 			Remedy: "a } is missing somewhere above",

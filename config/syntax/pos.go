@@ -3,7 +3,6 @@ package syntax
 import (
 	"fmt"
 	"sort"
-	"strings"
 	"unicode/utf8"
 )
 
@@ -56,8 +55,10 @@ func (t text) at(off int) (pos, via Pos) {
 	if len(t.spans) == 0 {
 		return Pos{}, Pos{}
 	}
-	i := max(0, sort.Search(len(t.spans), func(i int) bool { return t.spans[i].off > off })-1)
-	sp := t.spans[i]
+	sp := t.spans[0]
+	if len(t.spans) > 1 {
+		sp = t.spans[max(0, sort.Search(len(t.spans), func(i int) bool { return t.spans[i].off > off })-1)]
+	}
 	if !sp.still && off > sp.off {
 		sp.pos.Col += utf8.RuneCountInString(t.s[sp.off:min(off, len(t.s))])
 	}
@@ -71,6 +72,9 @@ func (t text) at(off int) (pos, via Pos) {
 func (t text) slice(i, j int) text {
 	if i >= j {
 		return text{}
+	}
+	if i == 0 && len(t.spans) == 1 { // spans are never changed, so texts can share them
+		return text{s: t.s[:j], spans: t.spans}
 	}
 	out := text{s: t.s[i:j]}
 	for k, sp := range t.spans {
@@ -125,7 +129,7 @@ func made(s string, pos, via Pos) text {
 // blanks are the bytes that separate words, as in isspace(3).
 const blanks = " \t\v\f\r\n"
 
-func isBlank(b byte) bool { return strings.IndexByte(blanks, b) >= 0 }
+func isBlank(b byte) bool { return b == ' ' || b >= '\t' && b <= '\r' }
 
 // trim returns t without blanks at both ends.
 func (t text) trim() text {

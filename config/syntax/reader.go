@@ -116,7 +116,10 @@ func (l *lexer) physical(src *source) (t text, goesOn bool) {
 	raw := src.lines[src.next]
 	src.next++
 	pos := Pos{File: src.name, Line: src.next, Col: 1}
-	indent := len(raw) - len(strings.TrimLeft(raw, blanks))
+	indent := 0
+	for indent < len(raw) && isBlank(raw[indent]) {
+		indent++
+	}
 	t, end := l.clean(src, raw[indent:min(len(raw), indent+maxLineBytes)], Pos{File: pos.File, Line: pos.Line, Col: 1 + indent})
 	l.checkLength(t, raw, indent+end, pos)
 	if i := strings.IndexByte(t.s, 0); i >= 0 {
@@ -129,7 +132,7 @@ func (l *lexer) physical(src *source) (t text, goesOn bool) {
 		t = t.slice(0, i)
 	}
 	t = t.trim()
-	goesOn = strings.HasSuffix(strings.TrimRight(raw, blanks), `\`) || strings.HasSuffix(t.s, `\`)
+	goesOn = strings.HasSuffix(text{s: raw}.trim().s, `\`) || strings.HasSuffix(t.s, `\`)
 	return t, goesOn
 }
 

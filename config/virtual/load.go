@@ -67,7 +67,7 @@ var lastCounts = []string{
 
 // repeated warns about keywords that a block has more than once, with different values.
 func (l *loader) repeated(block *syntax.Node) {
-	before := make(map[string]string)
+	before := make(map[string]*syntax.Node)
 	for _, n := range l.Good(block) {
 		if n.Block {
 			l.repeated(n)
@@ -76,10 +76,10 @@ func (l *loader) repeated(block *syntax.Node) {
 		if !slices.Contains(lastCounts, n.Keyword()) {
 			continue
 		}
-		if was, given := before[n.Keyword()]; given && was != n.String() {
+		if was, given := before[n.Keyword()]; given && was.String() != n.String() {
 			l.Warn(n.Head(), "remove one of the two", "%s is given twice: the last one is used", n.Keyword())
 		}
-		before[n.Keyword()] = n.String()
+		before[n.Keyword()] = n
 	}
 }
 
