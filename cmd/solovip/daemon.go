@@ -33,6 +33,7 @@ func nodeCommand() *cli.Command {
 		&cli.StringFlag{Name: signumFlag, Usage: "print the number of the signal `NAME` as keepalived does (STOP, RELOAD, DATA, STATS or JSON), and exit"},
 		&cli.StringFlag{Name: workerFlag, Hidden: true, Usage: "used by the guardian: run as its worker `NAME`"})
 	c.Flags = append(c.Flags, keepalivedFlags()...)
+	rememberNames(c.Flags)
 	return c
 }
 

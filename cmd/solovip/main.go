@@ -191,8 +191,8 @@ func takesValue(command *cli.Command, word string) bool {
 	}
 	for _, f := range command.Flags {
 		if slices.Contains(f.Names(), name) {
-			_, isBool := f.(*cli.BoolFlag)
-			return !isBool
+			f, ok := f.(cli.DocGenerationFlag)
+			return ok && f.TakesValue()
 		}
 	}
 	return false
