@@ -1,7 +1,6 @@
 package own
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -34,31 +33,64 @@ func SpareMemory() {
 // sixteen of those at each access, and a start uses most of the program. The pages stay in the page cache, so the
 // next access costs only a microsecond.
 func releaseMemory() error {
-	debug.FreeOSMemory()
 	program, err := os.Readlink("/proc/self/exe")
 	if err != nil {
 		return err
 	}
-	maps, err := os.Open("/proc/self/maps")
+	all, err := mappings()
 	if err != nil {
 		return err
 	}
-	defer maps.Close()
-	for lines := bufio.NewScanner(maps); lines.Scan(); {
-		var from, to uintptr
+	for _, m := range all {
+		if m.file == "" && m.writable {
+			// With transparent huge pages, as in Debian, the kernel would fill the gaps of the heap again within a minute. The
+			// setting for the whole process is not used, because scripts and guarded services would inherit it.
+			_ = m.advise(unix.MADV_NOHUGEPAGE) // a kernel without them refuses
+		}
+	}
+	debug.FreeOSMemory()
+	for _, m := range all {
+		if m.file == program && !m.writable {
+			if err := m.advise(unix.MADV_DONTNEED); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// mapping is a range of this process's memory, see proc_pid_maps(5).
+type mapping struct {
+	from, to uintptr
+	writable bool
+	file     string // empty: it is anonymous
+}
+
+// mappings returns all ranges of this process's memory.
+func mappings() ([]mapping, error) {
+	text, err := os.ReadFile("/proc/self/maps")
+	if err != nil {
+		return nil, err
+	}
+	var all []mapping
+	for line := range strings.Lines(string(text)) {
+		var m mapping
 		var access string
-		if !strings.HasSuffix(lines.Text(), " "+program) {
-			continue
+		if _, err := fmt.Sscanf(line, "%x-%x %s", &m.from, &m.to, &access); err != nil {
+			return nil, err
 		}
-		if _, err := fmt.Sscanf(lines.Text(), "%x-%x %s", &from, &to, &access); err != nil {
-			return err
+		if m.writable = strings.Contains(access, "w"); strings.Contains(line, "/") {
+			m.file = strings.TrimSuffix(line[strings.IndexByte(line, '/'):], "\n")
 		}
-		if strings.Contains(access, "w") {
-			continue // the program's variables
-		}
-		if _, _, no := unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_DONTNEED); no != 0 {
-			return no
-		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+// advise calls madvise(2) for the range.
+func (m mapping) advise(advice uintptr) error {
+	if _, _, no := unix.Syscall(unix.SYS_MADVISE, m.from, m.to-m.from, advice); no != 0 {
+		return no
 	}
 	return nil
 }
