@@ -218,10 +218,13 @@ func (h *history) end(now time.Time, c *claim, former string) (let bool, why str
 		return true, c.verdict.Why
 	}
 	for _, in := range c.instances {
-		if m := in.machine; m.State() == vrrp.StateBackup && m.MasterPriority() == 0 {
-			if from, _ := stationed(c.at(now), m.MasterAddr()); from == former {
-				return true, former + " let go in order"
-			}
+		m := in.machine
+		switch from, _ := stationed(c.at(now), m.MasterAddr()); {
+		case from != former:
+		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
+			return true, former + " let go in order"
+		case c.is(Held) && !h.n.cfg.Mode.Consults() && m.MasterPriority() != 0 && now.Sub(m.MasterHeard()) < m.MasterDownInterval()/2:
+			return true, fmt.Sprintf("preempted: %s has priority %d, this node %d", former, m.MasterPriority(), m.Priority())
 		}
 	}
 	p := h.n.peers.by[former]
