@@ -108,12 +108,11 @@ func (r *Routed) install() error {
 	priority := nftables.ChainPriority(r.cfg.Priority)
 	r.chain(baseChain(r.table, "input", nftables.ChainHookInput, priority), expr.MetaKeyIIFNAME, ip4Dest, ip6Dest)
 	r.chain(baseChain(r.table, "output", nftables.ChainHookOutput, priority), expr.MetaKeyOIFNAME, ip4Source, ip6Source)
+	var all []netip.Addr // a message for each claim would bring more answers than the socket has room for
 	for _, claim := range slices.Sorted(maps.Keys(r.claims)) {
-		if err := r.add(r.claims[claim]); err != nil {
-			return err
-		}
+		all = append(all, r.claims[claim]...)
 	}
-	return nil
+	return r.add(all)
 }
 
 // chain adds a chain that drops packets with a VIP at these offsets in the header, except neighbour

@@ -57,3 +57,18 @@ func TestRoutedAlone(t *testing.T) {
 		t.Errorf("rules without a claim:\n%s", rules)
 	}
 }
+
+// TestRoutedAloneForManyClaims: a reload sets the rules for all held claims at once.
+func TestRoutedAloneForManyClaims(t *testing.T) {
+	newLink(t)
+	claims := map[string][]netip.Addr{}
+	for a := netip.MustParseAddr("10.50.0.1"); len(claims) < 1020; a = a.Next() {
+		claims[a.String()] = []netip.Addr{a}
+	}
+	r, err := OpenRouted(RoutedConfig{Table: "solovip_test"}, claims)
+	check(t, err)
+	t.Cleanup(r.Close)
+	if n := strings.Count(nft(t, "list", "ruleset"), "10.50."); n != len(claims) {
+		t.Errorf("the rules have %d addresses of %d", n, len(claims))
+	}
+}
