@@ -122,6 +122,15 @@ func lookUp(name string) (index int, err error) {
 // host has it, or those of the interface. keepalived also sends from an address that the host lacks. If it is another
 // node's, that node's kernel drops the adverts, and both hold the virtual addresses (measured).
 func (c Config) sources() ([]netip.Addr, error) {
+	sources, err := c.hostSources()
+	if err != nil || c.Base == "" || c.Base == c.Interface {
+		return sources, err
+	}
+	return vip.Lent(c.Interface, sources)
+}
+
+// hostSources is sources, without regard to an interface that lies on top of Base.
+func (c Config) hostSources() ([]netip.Addr, error) {
 	c.Interface = cmp.Or(c.Base, c.Interface)
 	if !c.Source.IsValid() {
 		far := slices.ContainsFunc(c.Peers, func(p netip.Addr) bool { return !p.IsLinkLocalUnicast() })

@@ -197,7 +197,7 @@ func (s *Speaker) tend(voices checked) {
 func (s *Speaker) use(conn *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.conn = conn
+	s.conn, s.missed = conn, 0
 	s.forget()
 	if s.closed {
 		s.hangUp()
@@ -330,7 +330,7 @@ const mostMissed = 3
 func (s *Speaker) Unsent() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.missed < mostMissed {
+	if s.missed < mostMissed || s.conn == nil { // without a connection the state says why
 		return nil
 	}
 	return s.fails
@@ -364,8 +364,8 @@ func (s *Speaker) Send(p vrrp.Packet) error {
 	}
 	if s.fails, s.missed = nil, s.missed+1; len(errs) == 0 {
 		s.missed = 0
-	} else if s.fails = cmp.Or(errors.Unwrap(errs[0]), errs[0]); errors.Is(errs[0], rawip.ErrInterface) { // without the addresses
-		s.missed = 0 // tend reports it
+	} else {
+		s.fails = cmp.Or(errors.Unwrap(errs[0]), errs[0]) // without the addresses
 	}
 	return errors.Join(errs...)
 }

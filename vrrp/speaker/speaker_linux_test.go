@@ -56,13 +56,19 @@ func begin(t *testing.T, ns cable.Namespace) *peer {
 // beginNear runs a Speaker that accepts adverts only from near.
 func beginNear(t *testing.T, ns cable.Namespace, near Near) *peer {
 	t.Helper()
+	return beginOn(t, ns, near, rawip.Config{Interface: "veth0"})
+}
+
+// beginOn runs a Speaker with these settings of its socket.
+func beginOn(t *testing.T, ns cable.Namespace, near Near, socket rawip.Config) *peer {
+	t.Helper()
 	p := &peer{heard: map[netip.Addr]int{}}
 	note := func(do func()) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		do()
 	}
-	socket := rawip.Config{Interface: "veth0", VRID: 51, Virtual: func(a netip.Addr) bool { return a == vip }}
+	socket.VRID, socket.Virtual = 51, func(a netip.Addr) bool { return a == vip }
 	ctx, cancel := context.WithCancel(context.Background())
 	ended, opened := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -257,5 +263,40 @@ func TestFirewallDropsAdverts(t *testing.T) {
 	cable.Run(t, "nft", "delete table ip t")
 	if err := near.Send(p); err != nil || near.Unsent() != nil {
 		t.Errorf("without the rule: %v, %v", err, near.Unsent())
+	}
+}
+
+// TestNoRouteToThePeer: the interface is well, so the state does not say why the adverts do not leave.
+func TestNoRouteToThePeer(t *testing.T) {
+	ns, _ := cable.Pair6(t)
+	near := beginOn(t, ns, nil, rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("fd77::2")}})
+	p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second, Addresses: []netip.Addr{netip.MustParseAddr("fe80::100")}}
+	for range mostMissed {
+		if near.Send(p) == nil {
+			t.Fatal("there is a route")
+		}
+	}
+	if why := near.Unsent(); why == nil || !strings.Contains(why.Error(), "network is unreachable") {
+		t.Errorf("the cause is %v", why)
+	}
+}
+
+// TestByAVirtualMAC: adverts cannot leave by an interface that is down, nor with a link-local source that only its base has.
+func TestByAVirtualMAC(t *testing.T) {
+	ns, _ := cable.Pair6(t)
+	cable.Run(t, "ip", "link", "add", "vrrp.51", "link", "veth0", "type", "macvlan")
+	cable.Run(t, "ip", "link", "set", "vrrp.51", "addrgenmode", "none")
+	near := beginOn(t, ns, nil, rawip.Config{Interface: "vrrp.51", Base: "veth0", Group: netip.MustParseAddr("ff02::12")})
+	for _, step := range []struct{ act, why string }{
+		{"link set vrrp.51 up", "does not have the address fe80::1"},
+		{"address add fe80::1/64 dev vrrp.51 nodad", ""},
+		{"link set vrrp.51 down", "vrrp.51 is down"},
+	} {
+		cable.Run(t, "ip", strings.Fields(step.act)...)
+		near.Look()
+		await.That(t, "the state after "+step.act, func() bool {
+			s := near.state()
+			return strings.Contains(s.Why, step.why) && s.Source.IsValid() == (step.why == "")
+		})
 	}
 }

@@ -2,6 +2,7 @@ package vip
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -50,24 +51,24 @@ func Own(iface string, six, far bool, virtual func(netip.Addr) bool) ([]netip.Ad
 	if six {
 		family, name, rank = netlink.FAMILY_V6, "IPv6", rank6(far)
 	}
-	var list []netlink.Addr
-	err = whole(func() (err error) {
-		list, err = netlink.AddrList(link, family)
-		return err
-	})
+	socket, err := requestSocket()
+	var list []listed
+	if err == nil {
+		defer socket.Close()
+		list, err = addressesOn(socket, link.Attrs().Index, family)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("list addresses of %s: %w", iface, err)
 	}
-	slices.SortStableFunc(list, func(a, b netlink.Addr) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(list, func(a, b listed) int { return cmp.Compare(rank(a), rank(b)) })
 	var own []netip.Addr
 	for _, entry := range list {
-		prefix, ok := prefixOf(entry.IPNet)
-		switch {
-		case !ok || virtual != nil && virtual(prefix.Addr()):
-		case !six || !untried(entry.Flags):
-			own = append(own, prefix.Addr())
-		case entry.Flags&unix.IFA_F_DADFAILED == 0 && len(own) == 0:
-			return nil, fmt.Errorf("interface %s is still checking its address %v (duplicate address detection): %w", iface, prefix.Addr(), ErrInterface)
+		switch addr := entry.prefix.Addr(); {
+		case virtual != nil && virtual(addr):
+		case !six || !untried(entry.flags):
+			own = append(own, addr)
+		case entry.flags&unix.IFA_F_DADFAILED == 0 && len(own) == 0:
+			return nil, fmt.Errorf("interface %s is still checking its address %v (duplicate address detection): %w", iface, addr, ErrInterface)
 		}
 	}
 	if len(own) == 0 {
@@ -77,25 +78,50 @@ func Own(iface string, six, far bool, virtual func(netip.Addr) bool) ([]netip.Ad
 	return own, nil
 }
 
-func rank4(a netlink.Addr) int {
+// Lent returns those of the host's addresses from which it can send by an interface that lies on top of another one, such as a
+// macvlan. A link-local IPv6 address has to be on that interface, too. The error wraps ErrInterface if there are none, or if the
+// interface is missing or down.
+func Lent(iface string, own []netip.Addr) ([]netip.Addr, error) {
+	link, err := netlink.LinkByName(iface)
+	if err != nil {
+		return nil, linkError(iface, err)
+	}
+	if link.Attrs().Flags&net.FlagUp == 0 {
+		return nil, fmt.Errorf("interface %s is down: the log says why it cannot be set up: %w", iface, ErrInterface)
+	}
+	first := own[0]
+	if !first.Is6() || !first.IsLinkLocalUnicast() {
+		return own, nil
+	}
+	there, err := Own(iface, true, false, nil)
+	if err != nil && !errors.Is(err, ErrInterface) {
+		return nil, err
+	}
+	if own = slices.DeleteFunc(own, func(a netip.Addr) bool { return !slices.Contains(there, a) }); len(own) == 0 {
+		return nil, fmt.Errorf("interface %s does not have the address %v yet: the log says why: %w", iface, first, ErrInterface)
+	}
+	return own, nil
+}
+
+func rank4(a listed) int {
 	r := 0
-	if a.Scope != unix.RT_SCOPE_UNIVERSE {
+	if a.scope != unix.RT_SCOPE_UNIVERSE {
 		r += 2
 	}
-	if a.Flags&unix.IFA_F_SECONDARY != 0 {
+	if a.flags&unix.IFA_F_SECONDARY != 0 {
 		r++
 	}
 	return r
 }
 
 // rank6 also puts deprecated and temporary addresses last.
-func rank6(far bool) func(netlink.Addr) int {
-	return func(a netlink.Addr) int {
+func rank6(far bool) func(listed) int {
+	return func(a listed) int {
 		r := 0
-		if (a.Scope == unix.RT_SCOPE_LINK) == far {
+		if (a.scope == unix.RT_SCOPE_LINK) == far {
 			r += 2
 		}
-		if a.Flags&(unix.IFA_F_DEPRECATED|unix.IFA_F_TEMPORARY) != 0 {
+		if a.flags&(unix.IFA_F_DEPRECATED|unix.IFA_F_TEMPORARY) != 0 {
 			r++
 		}
 		return r

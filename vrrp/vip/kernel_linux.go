@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -27,6 +26,7 @@ type Kernel struct {
 	requests map[int]*nl.SocketHandle // for the few that it does not, by netlink family
 	extend   *nl.SocketHandle         // for Extend: Watch does not report what this socket changes
 	messages extensions
+	stations stations
 	arp      *os.File // packet socket that only sends, on any interface
 
 	mu sync.Mutex
@@ -40,7 +40,7 @@ func Open() (*Kernel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open netlink socket: %w", err)
 	}
-	socket, err := nl.Subscribe(unix.NETLINK_ROUTE) // without a group: a plain request socket
+	socket, err := requestSocket()
 	if err != nil {
 		routes.Close()
 		return nil, fmt.Errorf("open netlink socket: %w", err)
@@ -61,7 +61,7 @@ func Open() (*Kernel, error) {
 	}
 	return &Kernel{
 		routes:    routes,
-		requests:  map[int]*nl.SocketHandle{unix.NETLINK_ROUTE: {Socket: socket}},
+		requests:  map[int]*nl.SocketHandle{unix.NETLINK_ROUTE: socket},
 		extend:    &nl.SocketHandle{Socket: extend},
 		arp:       os.NewFile(uintptr(fd), "arp"),
 		promoting: map[int]bool{},
@@ -244,29 +244,22 @@ func (k *Kernel) Entries(iface string) ([]holding.Entry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", err)
 	}
-	var list []netlink.Addr
-	err = whole(func() (err error) {
-		list, err = k.routes.AddrList(link, netlink.FAMILY_ALL)
-		return err
-	})
-	if err != nil {
+	four, err4 := addressesOn(k.requests[unix.NETLINK_ROUTE], link.Attrs().Index, unix.AF_INET)
+	six, err6 := addressesOn(k.requests[unix.NETLINK_ROUTE], link.Attrs().Index, unix.AF_INET6)
+	if err := errors.Join(err4, err6); err != nil {
 		return nil, fmt.Errorf("list addresses of %s: %w", iface, err)
 	}
-	entries := make([]holding.Entry, 0, len(list))
-	for _, a := range list {
-		prefix, ok := prefixOf(a.IPNet)
-		if !ok {
-			continue
-		}
+	entries := make([]holding.Entry, 0, len(four)+len(six))
+	for _, a := range append(four, six...) {
 		e := holding.Entry{
-			Address:    Address{Prefix: prefix, Interface: iface, Label: a.Label, Scope: strconv.Itoa(a.Scope)},
-			Deprecated: a.Flags&unix.IFA_F_DEPRECATED != 0,
+			Address:    Address{Prefix: a.prefix, Interface: iface, Label: a.label, Scope: strconv.Itoa(a.scope), Broadcast: a.broadcast},
+			Deprecated: a.flags&unix.IFA_F_DEPRECATED != 0,
 		}
-		if brd, ok := netip.AddrFromSlice(a.Broadcast.To4()); ok {
-			e.Broadcast = brd
+		if a.peer.IsValid() {
+			e.Prefix = netip.PrefixFrom(a.prefix.Addr(), a.peer.BitLen())
 		}
-		if uint32(a.ValidLft) != math.MaxUint32 {
-			e.Lifetime = max(time.Duration(a.ValidLft)*time.Second, time.Nanosecond) // never 0, which means for ever
+		if a.valid != math.MaxUint32 {
+			e.Lifetime = max(time.Duration(a.valid)*time.Second, time.Nanosecond) // never 0, which means for ever
 		}
 		entries = append(entries, e)
 	}
@@ -383,14 +376,4 @@ func explain(err error) error {
 	default:
 		return err
 	}
-}
-
-// prefixOf converts an address with its mask. It returns false for anything else.
-func prefixOf(ipNet *net.IPNet) (netip.Prefix, bool) {
-	if ipNet == nil {
-		return netip.Prefix{}, false
-	}
-	addr, ok := netip.AddrFromSlice(ipNet.IP)
-	ones, _ := ipNet.Mask.Size()
-	return netip.PrefixFrom(addr.Unmap(), ones), ok
 }

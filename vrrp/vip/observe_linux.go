@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mdlayher/packet"
@@ -140,8 +142,7 @@ func conflictFilter(addrs []netip.Addr) ([]bpf.RawInstruction, error) {
 	return bpf.Assemble(append(program, bpf.RetConstant{Val: 0}))
 }
 
-// isOurs reports whether an interface of this host has the hardware address. It reads them each time:
-// interfaces come and go, and conflicts are rare.
+// isOurs reports whether an interface of this host has the hardware address.
 //
 // All nodes of a virtual router have its hardware address (RFC 9568 section 7.3). A packet from such an address
 // was received, so it came from another node.
@@ -149,6 +150,13 @@ func (k *Kernel) isOurs(mac MAC) (bool, error) {
 	if bytes.HasPrefix(mac[:], []byte{0, 0, 0x5e, 0}) {
 		return false, nil
 	}
+	s := &k.stations
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.changed.Swap(false) && time.Since(s.listed) < sightingEvery {
+		return s.own[mac], nil
+	}
+	s.listed = time.Time{}
 	var links []netlink.Link
 	err := whole(func() (err error) {
 		links, err = k.routes.LinkList()
@@ -157,12 +165,23 @@ func (k *Kernel) isOurs(mac MAC) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("list interfaces: %w", explain(err))
 	}
+	s.own, s.listed = map[MAC]bool{}, time.Now()
 	for _, l := range links {
-		if hw := l.Attrs().HardwareAddr; len(hw) == len(mac) && MAC(hw) == mac {
-			return true, nil
+		if hw := l.Attrs().HardwareAddr; len(hw) == len(mac) {
+			s.own[MAC(hw)] = true
 		}
 	}
-	return false, nil
+	return s.own[mac], nil
+}
+
+// stations has the hardware addresses of this host, for all observers. A new master announces hundreds of addresses at once, and
+// listing hundreds of interfaces for each of them would keep the sockets busy for many seconds.
+type stations struct {
+	changed atomic.Bool // Watch has seen an interface change
+
+	mu     sync.Mutex // guards the fields below
+	own    map[MAC]bool
+	listed time.Time
 }
 
 // sighting is a station that claims an address.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/netip"
 	"slices"
 
@@ -20,7 +19,12 @@ import (
 // block. If the kernel has to drop notifications meanwhile, Watch reads everything again and reports the
 // difference; so a change that is undone quickly may not be reported.
 func (k *Kernel) Watch(ctx context.Context, emit func(Event)) error {
-	w := watcher{state: newState(), emit: emit}
+	w := watcher{state: newState(), emit: func(ev Event) {
+		if _, is := ev.(LinkEvent); is {
+			k.stations.changed.Store(true)
+		}
+		emit(ev)
+	}}
 	for {
 		err := w.follow(ctx, k)
 		switch {
@@ -290,36 +294,6 @@ func parseLink(data []byte) (index int, l linkState, ok bool) {
 
 // parseAddress parses an RTM_NEWADDR or RTM_DELADDR. ok is false unless it is for IPv4 or IPv6.
 func parseAddress(data []byte) (a addressOn, l life, ok bool) {
-	if len(data) < unix.SizeofIfAddrmsg {
-		return a, l, false
-	}
-	message := nl.DeserializeIfAddrmsg(data)
-	attributes, err := nl.ParseRouteAttr(data[unix.SizeofIfAddrmsg:])
-	if err != nil || message.Family != unix.AF_INET && message.Family != unix.AF_INET6 {
-		return a, l, false
-	}
-	l.valid = math.MaxUint32 // for ever
-	flags := int(message.Flags)
-	var address, local netip.Addr
-	for _, attribute := range attributes {
-		switch attribute.Attr.Type {
-		case unix.IFA_ADDRESS:
-			address, _ = netip.AddrFromSlice(attribute.Value)
-		case unix.IFA_LOCAL:
-			local, _ = netip.AddrFromSlice(attribute.Value)
-		case unix.IFA_FLAGS: // the header has room for only eight flags
-			if len(attribute.Value) == 4 {
-				flags = int(binary.NativeEndian.Uint32(attribute.Value))
-			}
-		case unix.IFA_CACHEINFO:
-			if len(attribute.Value) >= unix.SizeofIfaCacheinfo {
-				l.valid = nl.DeserializeIfaCacheInfo(attribute.Value).Valid
-			}
-		}
-	}
-	if !local.IsValid() {
-		local = address // IPv6 sends a local address only together with that of a peer
-	}
-	l.untried = message.Family == unix.AF_INET6 && untried(flags)
-	return addressOn{int(message.Index), netip.PrefixFrom(local, int(message.Prefixlen))}, l, local.IsValid()
+	is, ok := parseListed(data)
+	return is.addressOn, life{valid: is.valid, untried: is.prefix.Addr().Is6() && untried(is.flags)}, ok
 }
