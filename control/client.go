@@ -132,11 +132,21 @@ func get[S any](ctx context.Context, c *Client, path string) (S, error) {
 // Watch calls fn with the daemon's status: at once, after each change, and every second. It returns fn's error, nil
 // when ctx ends, or an ErrUnreachable when the daemon ends or stops answering.
 func (c *Client) Watch(ctx context.Context, fn func(status.Snapshot) error) error {
+	return follow(ctx, c, "/v1/snapshot", fn)
+}
+
+// WatchRoles is Watch for the roles of a node.
+func (c *Client) WatchRoles(ctx context.Context, fn func(status.Roles) error) error {
+	return follow(ctx, c, "/v1/roles", fn)
+}
+
+// follow does the work of Watch.
+func follow[S any](ctx context.Context, c *Client, path string, fn func(S) error) error {
 	within, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silent := time.AfterFunc(silentWithin, cancel)
 	defer silent.Stop()
-	body, err := c.send(within, http.MethodGet, "/v1/snapshot?watch=1", nil)
+	body, err := c.send(within, http.MethodGet, path+"?watch=1", nil)
 	if err != nil {
 		return ended(ctx, err)
 	}
@@ -145,7 +155,7 @@ func (c *Client) Watch(ctx context.Context, fn func(status.Snapshot) error) erro
 	lines.Buffer(nil, maxSnapshotBytes)
 	for lines.Scan() {
 		silent.Reset(silentWithin)
-		snap, err := decode[status.Snapshot](lines.Bytes())
+		snap, err := decode[S](lines.Bytes())
 		if err != nil {
 			return err
 		}

@@ -36,7 +36,12 @@ func (s *Server) routes() []Route {
 		{
 			Method: http.MethodGet, Path: "/v1/snapshot", Summary: "The status of a node and of its cluster, as `solovip status --json` shows it",
 			Query:  map[string]string{"watch": "1: send a status now, after each change and every second, each as a line of JSON"},
-			Answer: status.Snapshot{}, handler: offered(s.Snapshot != nil, snapshots(node)),
+			Answer: status.Snapshot{}, handler: offered(s.Snapshot != nil, snapshots(node, essenceOf)),
+		},
+		{
+			Method: http.MethodGet, Path: "/v1/roles", Summary: "Which instances are MASTER on a node, and which BFD sessions are up. With many claims it costs much less than the status",
+			Query:  map[string]string{"watch": "1: send it now, after each change and every second, each time as a line of JSON"},
+			Answer: status.Roles{}, handler: offered(s.Roles != nil, snapshots(&asker[status.Roles]{snapshot: s.Roles}, essenceOfRoles)),
 		},
 		{
 			Method: http.MethodGet, Path: "/v1/healthz", Summary: "Whether the node's loop answers",
@@ -97,7 +102,7 @@ func order[C any](path, summary string, offers bool, do func(context.Context, C)
 }
 
 // snapshots answers with the node's status, once or again and again.
-func snapshots(a *asker[status.Snapshot]) http.HandlerFunc {
+func snapshots[S any](a *asker[S], essenceOf func(S) essence) http.HandlerFunc {
 	watchers := make(chan struct{}, maxWatchers)
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Query().Get("watch") {
@@ -107,7 +112,7 @@ func snapshots(a *asker[status.Snapshot]) http.HandlerFunc {
 			select {
 			case watchers <- struct{}{}:
 				defer func() { <-watchers }()
-				watch(w, r, a)
+				watch(w, r, a, essenceOf)
 			default:
 				refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("%d clients are watching already: end one of them", maxWatchers))
 			}

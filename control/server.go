@@ -41,6 +41,8 @@ type Server struct {
 	// Snapshot returns the status of the node. It is called from several goroutines, but never twice at the same
 	// time. While it blocks, requests are answered with 503.
 	Snapshot func() status.Snapshot
+	// Roles returns what the virtual servers of the node depend on. It is called like Snapshot.
+	Roles func() status.Roles
 	// Handover hands a claim of this node over to another node; empty: to the best one. It returns what happens
 	// now, or the reason for refusing.
 	Handover func(ctx context.Context, claim, to string) (string, error)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/status"
@@ -18,7 +19,7 @@ const (
 )
 
 // watch sends a line for each change, until the client or the daemon ends the connection.
-func watch(w http.ResponseWriter, r *http.Request, a *asker[status.Snapshot]) {
+func watch[S any](w http.ResponseWriter, r *http.Request, a *asker[S], essenceOf func(S) essence) {
 	snap, err := a.ask(r.Context())
 	if err != nil {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
@@ -37,11 +38,7 @@ func watch(w http.ResponseWriter, r *http.Request, a *asker[status.Snapshot]) {
 	var toldAt time.Time
 	for {
 		if is := essenceOf(snap); !is.equal(told) || time.Since(toldAt) >= tellEvery {
-			line, err := json.Marshal(snap)
-			if err != nil {
-				panic("control: encode snapshot: " + err.Error()) // our own type always encodes
-			}
-			if write(w, append(line, '\n')) != nil {
+			if write(w, append(encode(snap), '\n')) != nil {
 				return // the client is gone or does not read
 			}
 			told, toldAt = is, time.Now()
@@ -75,10 +72,7 @@ func essenceOf(s status.Snapshot) essence {
 		p := &s.Peers[i]
 		p.AgeMS, p.DirectMS, p.BeatMS = 0, 0, 0
 	}
-	s.BFD = append([]status.BFD{}, s.BFD...)
-	for i := range s.BFD {
-		s.BFD[i].SinceMS = 0
-	}
+	s.BFD = ageless(s.BFD)
 	s.Claims = append([]status.Claim{}, s.Claims...)
 	for i := range s.Claims {
 		c := &s.Claims[i]
@@ -95,9 +89,27 @@ func essenceOf(s status.Snapshot) essence {
 			c.Instances[j].SinceMS, c.Instances[j].Adverts = 0, status.Adverts{}
 		}
 	}
-	b, err := json.Marshal(s)
+	return encode(s)
+}
+
+func essenceOfRoles(r status.Roles) essence {
+	r.BFD = ageless(r.BFD)
+	return encode(r)
+}
+
+// ageless returns a copy of the sessions without their ages.
+func ageless(all []status.BFD) []status.BFD {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].SinceMS = 0
+	}
+	return all
+}
+
+func encode(v any) []byte {
+	b, err := json.Marshal(v)
 	if err != nil {
-		panic("control: encode snapshot: " + err.Error()) // our own type always encodes
+		panic("control: encode snapshot: " + err.Error()) // our own types always encode
 	}
 	return b
 }

@@ -59,6 +59,19 @@ func (e Extras) Links() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
+// Texts returns the text of each item.
+func (e Extras) Texts() []string {
+	return slices.Concat(texts(e.Addresses), texts(e.Routes), texts(e.Rules))
+}
+
+func texts[T fmt.Stringer](all []T) []string {
+	list := make([]string, len(all))
+	for i, x := range all {
+		list[i] = x.String()
+	}
+	return list
+}
+
 // Empty reports whether e has no items.
 func (e Extras) Empty() bool { return len(e.Addresses)+len(e.Routes)+len(e.Rules) == 0 }
 
@@ -81,9 +94,16 @@ func among[T fmt.Stringer](all []T, texts []string) []T {
 
 // without compares items by their texts, which are complete for routes and rules.
 func without[T fmt.Stringer](a, b []T) []T {
+	if len(a) == 0 {
+		return nil
+	}
+	unwanted := make(map[string]bool, len(b))
+	for _, y := range b {
+		unwanted[y.String()] = true
+	}
 	var left []T
 	for _, x := range a {
-		if !slices.ContainsFunc(b, func(y T) bool { return x.String() == y.String() }) {
+		if len(b) == 0 || !unwanted[x.String()] {
 			left = append(left, x)
 		}
 	}

@@ -28,6 +28,7 @@ type Balancer struct {
 	byService map[ServiceKey][]*server // the virtual servers that have a service, in the order of the file
 	checks    map[CheckID]*check
 	here      map[netip.Addr]bool
+	followed  map[netip.Addr]bool // the addresses of virtual servers with ha_suspend
 	masters   map[string]bool
 	overrides map[overrideKey]Override
 
@@ -60,7 +61,7 @@ type check struct {
 
 // New returns a balancer in its initial state. It returns an error if the configuration cannot be applied to a kernel.
 func New(cfg Config) (*Balancer, error) {
-	if err := cfg.validate(); err != nil {
+	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	b := &Balancer{
@@ -85,8 +86,9 @@ func (b *Balancer) configure(cfg Config) {
 	for _, s := range b.servers {
 		before[s.cfg.Name] = s
 	}
-	b.cfg, b.servers, b.users = cfg, nil, make(map[CheckID][]*real)
+	b.cfg, b.servers, b.users = cfg, nil, make(map[CheckID][]*real, len(b.users))
 	b.growing, b.byService = make(map[*real]bool), make(map[ServiceKey][]*server)
+	b.followed = make(map[netip.Addr]bool)
 	for _, v := range cfg.Servers {
 		s := newServer(v, before[v.Name])
 		for _, r := range s.reals {
@@ -100,6 +102,9 @@ func (b *Balancer) configure(cfg Config) {
 		for _, k := range v.Keys {
 			b.kernel.ours[k] = true
 			b.byService[k] = append(b.byService[k], s)
+			if v.Follows {
+				b.followed[k.Addr.Addr()] = true
+			}
 		}
 		b.servers = append(b.servers, s)
 		b.dirty[s] = true
@@ -159,8 +164,7 @@ func (b *Balancer) apply(now time.Time, ev Event) {
 	case Applied:
 		b.applied(now, ev.Err)
 	case Address:
-		b.here[ev.Addr] = ev.Here
-		b.runChecks()
+		b.address(ev)
 	case Instance:
 		b.masters[ev.Name] = ev.Master
 	case Operate:
@@ -181,6 +185,14 @@ func (b *Balancer) start(now time.Time) {
 	b.read(now)
 }
 
+// address notes that an address has come or gone. A failover brings a thousand of them, and most concern no check.
+func (b *Balancer) address(ev Address) {
+	b.here[ev.Addr] = ev.Here
+	if b.followed[ev.Addr] {
+		b.runChecks()
+	}
+}
+
 func (b *Balancer) tick(now time.Time) {
 	if due := b.kernel.readAt; !due.IsZero() && !now.Before(due) {
 		b.read(now)
@@ -194,7 +206,7 @@ func (b *Balancer) tick(now time.Time) {
 
 // reconfigure replaces the configuration of a running balancer.
 func (b *Balancer) reconfigure(now time.Time, cfg Config) {
-	if err := cfg.validate(); err != nil {
+	if err := cfg.Validate(); err != nil {
 		b.tell(true, "", "the new configuration is not used", err.Error())
 		return
 	}
@@ -262,28 +274,23 @@ func (b *Balancer) runChecks() {
 	if !b.started {
 		return
 	}
-	want := make(map[CheckID]bool)
-	for _, s := range b.servers {
-		if b.suspended(s) {
-			continue
+	var stop, start []CheckID
+	for id, c := range b.checks {
+		want := slices.ContainsFunc(b.users[id], func(r *real) bool { return !b.suspended(r.server) })
+		if c.running && !want {
+			stop = append(stop, id)
+		} else if want && !c.running {
+			start = append(start, id)
 		}
-		for _, r := range s.reals {
-			for _, c := range r.cfg.Checks {
-				want[c.ID] = true
-			}
-		}
+		c.running = want
 	}
-	for _, id := range slices.Sorted(maps.Keys(b.checks)) {
-		if c := b.checks[id]; c.running && !want[id] {
-			c.running = false
-			b.emit(StopCheck{id})
-		}
+	slices.Sort(stop)
+	slices.Sort(start)
+	for _, id := range stop {
+		b.emit(StopCheck{id})
 	}
-	for _, id := range slices.Sorted(maps.Keys(want)) {
-		if c := b.checks[id]; !c.running {
-			c.running = true
-			b.emit(StartCheck{id})
-		}
+	for _, id := range start {
+		b.emit(StartCheck{id})
 	}
 }
 

@@ -81,8 +81,8 @@ type Check struct {
 	Alpha bool // counts as down until the first result
 }
 
-// validate returns an error if a configuration is not valid.
-func (c Config) validate() error {
+// Validate returns an error if the configuration cannot be applied to a kernel. New returns the same one.
+func (c Config) Validate() error {
 	names := make(map[string]bool)
 	for _, v := range c.Servers {
 		if names[v.Name] {

@@ -14,6 +14,19 @@ import (
 // Snapshot returns the state of the node for the status.
 func (n *Node) Snapshot(now time.Time) status.Snapshot { return view{n, now}.snapshot() }
 
+// Masters returns the instances that are in state MASTER and whose claims are held.
+func Masters(n *Node) []string {
+	all := []string{}
+	for _, c := range n.inOrder() {
+		for _, in := range c.instances {
+			if c.is(Held) && in.machine.State() == vrrp.StateMaster {
+				all = append(all, in.name())
+			}
+		}
+	}
+	return all
+}
+
 // view is the state of the node at one instant.
 type view struct {
 	n   *Node

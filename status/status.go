@@ -78,6 +78,12 @@ type BFD struct {
 	Why      string `json:"why,omitempty"` // why it is down
 }
 
+// Roles is the part of a node's status on which its virtual servers depend. It costs little, however many claims there are.
+type Roles struct {
+	Masters []string `json:"masters"` // the instances that are MASTER and have their addresses, in the order of their claims
+	BFD     []BFD    `json:"bfd,omitempty"`
+}
+
 // Missing is a route, rule or static address that should be on this host and is not.
 type Missing struct {
 	Claim string `json:"claim,omitempty"` // empty: it belongs to the host

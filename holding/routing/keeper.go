@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 
@@ -21,9 +22,9 @@ const Host = ""
 // Config is what a Keeper needs. None of the functions may call the Keeper.
 type Config struct {
 	Log *slog.Logger
-	// Record stores what may be on this host, by claim, before it is. If this process dies, its successor finds it
+	// Record stores what may be on this host for a claim, before it is. If this process dies, its successor finds it
 	// there. Only Hold and Drop call Record, never Watch.
-	Record func(on map[string]holding.Extras) error
+	Record func(claim string, e holding.Extras) error
 	// Mended is called with what others had removed, once that is restored.
 	Mended func(claim, found string)
 }
@@ -35,7 +36,10 @@ type Keeper struct {
 
 	mu      sync.Mutex // guards the fields below
 	on      map[string]*kept
-	changed chan struct{} // closed when something may have been lost or restored
+	users   map[string]int         // by the text of an item: how often the claims in on have it
+	lacking map[string]bool        // the claims of which something is lost
+	beside  map[holding.Place]bool // see Beside
+	changed chan struct{}          // closed when something may have been lost or restored
 }
 
 // kept is what is on this host for a claim.
@@ -43,10 +47,12 @@ type kept struct {
 	holding.Extras
 	host map[string]bool   // by text: items that the host had by its own configuration
 	lost map[string]string // by text: items that are missing, and why
+	// undo removes an item as it was added, by text. Its interface may have another name by then.
+	undo map[string]func() error
 }
 
 func newKept(e holding.Extras) *kept {
-	return &kept{Extras: e, host: map[string]bool{}, lost: map[string]string{}}
+	return &kept{Extras: e, host: map[string]bool{}, lost: map[string]string{}, undo: map[string]func() error{}}
 }
 
 // New returns a Keeper that takes over what the previous run has recorded. It needs CAP_NET_ADMIN.
@@ -55,9 +61,13 @@ func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open netlink socket for routes: %w", err)
 	}
-	k := &Keeper{Config: cfg, kernel: kernel{routes}, on: map[string]*kept{}, changed: make(chan struct{})}
+	k := &Keeper{
+		Config: cfg, kernel: kernel{routes}, on: map[string]*kept{}, users: map[string]int{}, lacking: map[string]bool{},
+		beside: map[holding.Place]bool{}, changed: make(chan struct{}),
+	}
 	for claim, e := range left {
 		k.on[claim] = newKept(e)
+		k.count(e, 1)
 	}
 	return k, nil
 }
@@ -78,15 +88,37 @@ func (k *Keeper) Hold(claim string, want holding.Extras) error {
 		h = newKept(holding.Extras{})
 	}
 	before := h.Extras
-	if err := k.record(claim, before.Join(want)); err != nil {
+	if err := k.Record(claim, before.Join(want)); err != nil {
 		return err
 	}
 	k.on[claim] = h
 	h.Extras = want
+	k.count(before, -1)
+	k.count(want, 1)
 	k.remove(claim, h, before.Without(want))
-	fresh := want.Without(before)
-	k.put(claim, h, func(text string) bool { return has(fresh, text) })
-	return k.record(claim, want)
+	fresh := map[string]bool{}
+	for _, text := range want.Without(before).Texts() {
+		fresh[text] = true
+	}
+	k.put(claim, h, fresh)
+	return k.Record(claim, want)
+}
+
+// count changes the number of users of each item.
+func (k *Keeper) count(e holding.Extras, by int) {
+	for _, text := range e.Texts() {
+		if k.users[text] += by; k.users[text] == 0 {
+			delete(k.users, text)
+		}
+	}
+}
+
+// Beside reports whether an address is a static one that was found behind an address of the host's own. Other nodes know
+// the host by that one, also if the static address comes first after a restart of the network. Any goroutine may call Beside.
+func (k *Keeper) Beside(iface string, addr netip.Addr) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.beside[holding.Place{Interface: iface, Addr: addr}]
 }
 
 // identical reports whether both consist of the same slices.
@@ -95,24 +127,6 @@ func identical(a, b holding.Extras) bool {
 }
 
 func same[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
-
-func has(e holding.Extras, text string) bool {
-	return slices.ContainsFunc(e.Addresses, func(a holding.Address) bool { return a.String() == text }) ||
-		slices.ContainsFunc(e.Routes, func(r holding.Route) bool { return r.String() == text }) ||
-		slices.ContainsFunc(e.Rules, func(r holding.Rule) bool { return r.String() == text })
-}
-
-// record stores what is on this host, with e for the claim.
-func (k *Keeper) record(claim string, e holding.Extras) error {
-	all := map[string]holding.Extras{}
-	for name, h := range k.on {
-		all[name] = h.Extras
-	}
-	if all[claim] = e; e.Empty() {
-		delete(all, claim)
-	}
-	return k.Record(all)
-}
 
 // Follow reports whether everything that a track_group tracks is present: first the present state, then each
 // change, until ctx ends.
@@ -146,8 +160,10 @@ func (k *Keeper) Drop(claim string) {
 		return
 	}
 	delete(k.on, claim)
+	delete(k.lacking, claim)
+	k.count(h.Extras, -1)
 	k.remove(claim, h, h.Extras)
-	if err := k.record(claim, holding.Extras{}); err != nil {
+	if err := k.Record(claim, holding.Extras{}); err != nil {
 		k.Log.Warn("the run state still lists routes that are removed", "err", err)
 	}
 }
@@ -191,18 +207,20 @@ func (k *Keeper) Sweep(claim string, e holding.Extras) {
 	k.remove(claim, newKept(marked), marked)
 }
 
-// remove removes items, the last ones first.
+// remove removes items that no claim has any more, the last ones first.
 func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 	off := func(text string, remove func() error) {
-		others := func(o *kept) bool { return o != h && has(o.Extras, text) }
-		shared := slices.ContainsFunc(slices.Collect(maps.Values(k.on)), others)
-		if !h.host[text] && !shared {
+		if !h.host[text] && k.users[text] == 0 {
+			if undo := h.undo[text]; undo != nil {
+				remove = undo
+			}
 			if err := remove(); err != nil {
 				k.Log.Error("removing a route or rule of a claim", "claim", claim, "what", text, "err", err)
 			}
 		}
 		delete(h.host, text)
 		delete(h.lost, text)
+		delete(h.undo, text)
 	}
 	for _, r := range slices.Backward(e.Rules) {
 		off(r.String(), func() error { return k.kernel.removeRule(r) })
@@ -212,21 +230,28 @@ func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 	}
 	for _, a := range slices.Backward(e.Addresses) {
 		off(a.String(), func() error { return k.kernel.removeAddress(a) })
+		delete(k.beside, a.Place())
 	}
 }
 
-// put adds what is missing. fresh reports whether an item is new; a missing new item was not removed by others.
-func (k *Keeper) put(claim string, h *kept, fresh func(text string) bool) {
+// put adds what is missing. fresh has the texts of the items that are new; a missing new item was not removed by others.
+func (k *Keeper) put(claim string, h *kept, fresh map[string]bool) {
 	defer func() {
+		if delete(k.lacking, claim); len(h.lost) > 0 {
+			k.lacking[claim] = true
+		}
 		close(k.changed)
 		k.changed = make(chan struct{})
 	}()
-	on := func(text string, marked, untracked bool, add func() error) {
-		first := fresh(text)
+	on := func(text string, marked, untracked bool, add func() (undo func() error, err error)) {
+		first := fresh[text]
 		if untracked && !first {
 			return
 		}
-		err := add()
+		undo, err := add()
+		if undo != nil && (err == nil || errors.Is(err, errThere)) {
+			h.undo[text] = undo
+		}
 		_, missing := h.lost[text]
 		switch {
 		case errors.Is(err, errThere):
@@ -250,12 +275,34 @@ func (k *Keeper) put(claim string, h *kept, fresh func(text string) bool) {
 		}
 	}
 	for _, a := range h.Addresses {
-		on(a.String(), false, false, func() error { return k.kernel.addAddress(a) })
+		on(a.String(), false, false, func() (func() error, error) { return k.kernel.addAddress(a) })
 	}
+	k.noteBeside(h.Addresses)
 	for _, r := range h.Routes {
-		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() error { return k.kernel.addRoute(r) })
+		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) { return k.kernel.addRoute(r) })
 	}
 	for _, r := range h.Rules {
-		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() error { return k.kernel.addRule(r) })
+		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) { return nil, k.kernel.addRule(r) })
+	}
+}
+
+// noteBeside notes which of the static IPv4 addresses are behind another address now. See Beside.
+func (k *Keeper) noteBeside(static []holding.Address) {
+	first := map[string]netip.Addr{}
+	for _, a := range static {
+		if !a.Prefix.Addr().Is4() || k.beside[a.Place()] {
+			continue
+		}
+		own, listed := first[a.Interface]
+		if !listed {
+			own = k.kernel.firstAddress(a.Interface)
+			if slices.ContainsFunc(static, func(s holding.Address) bool { return s.Prefix.Addr() == own }) {
+				own = netip.Addr{}
+			}
+			first[a.Interface] = own
+		}
+		if own.IsValid() {
+			k.beside[a.Place()] = true
+		}
 	}
 }

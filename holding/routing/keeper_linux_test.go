@@ -2,6 +2,7 @@ package routing
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"strings"
 	"sync"
@@ -33,11 +34,17 @@ func newHost(t *testing.T, left map[string]holding.Extras) *host {
 
 func openHost(t *testing.T, left map[string]holding.Extras) *host {
 	t.Helper()
-	h := &host{t: t, mended: make(chan string, 100)}
+	h := &host{t: t, record: map[string]holding.Extras{}, mended: make(chan string, 100)}
+	maps.Copy(h.record, left)
 	var err error
 	h.keeper, err = New(Config{
-		Log:    h.log.Logger(),
-		Record: func(on map[string]holding.Extras) error { h.record = on; return nil },
+		Log: h.log.Logger(),
+		Record: func(claim string, e holding.Extras) error {
+			if h.record[claim] = e; e.Empty() {
+				delete(h.record, claim)
+			}
+			return nil
+		},
 		Mended: func(_, found string) { h.mended <- found },
 	}, left)
 	must(t, err)
@@ -237,5 +244,43 @@ func TestMissingInterface(t *testing.T) {
 	}
 	if n := strings.Count(h.log.String(), "is not on;"); n > 6 {
 		t.Errorf("told %d times:\n%s", n, h.log.String())
+	}
+}
+
+// TestInterfaceIsRenamed: routes and addresses are removed from an interface that has got another name since they were added.
+func TestInterfaceIsRenamed(t *testing.T) {
+	h := newHost(t, nil)
+	route := via("10.20.0.0/16", "10.9.0.2")
+	route.Hops[0].Interface = "veth0"
+	h.hold("VI_1", holding.Extras{
+		Routes:    []holding.Route{route},
+		Addresses: []holding.Address{{Prefix: netip.MustParsePrefix("10.9.0.6/32"), Interface: "veth0", Label: "veth0:1"}},
+	})
+	for _, command := range []string{"link set veth0 down", "link set veth0 name lan0", "link set lan0 up", "route replace 10.20.0.0/16 via 10.9.0.2 dev lan0 proto 18"} {
+		h.ip(command) // kernels from 6.2 on rename an interface that is up, and then its routes stay
+	}
+	h.keeper.Drop("VI_1")
+	if left := h.ours() + h.ip("address show to 10.9.0.6"); left != "" {
+		t.Errorf("left are\n%s", left)
+	}
+}
+
+// TestStaticAddressBesideTheHosts: a static address that was added behind the host's own stays known as such when it comes first after a
+// restart of the network. One that is the only address of its interface is the host's own.
+func TestStaticAddressBesideTheHosts(t *testing.T) {
+	h := newHost(t, nil)
+	h.ip("link add only0 type veth peer name only1")
+	beside, only := netip.MustParsePrefix("10.9.0.6/24"), netip.MustParsePrefix("10.8.0.6/24")
+	h.hold(Host, holding.Extras{Addresses: []holding.Address{{Prefix: beside, Interface: "veth0"}, {Prefix: only, Interface: "only0"}}})
+	h.ip("address del 10.9.0.1/24 dev veth0")
+	await.That(t, "the static address is the first one", func() bool {
+		on := h.ip("-4 address show dev veth0")
+		return strings.Contains(on, "10.9.0.6/24") && !strings.Contains(on, "secondary")
+	})
+	if !h.keeper.Beside("veth0", beside.Addr()) {
+		t.Errorf("%v counts as the host's own address", beside)
+	}
+	if h.keeper.Beside("only0", only.Addr()) {
+		t.Errorf("%v does not count as the host's own address", only)
 	}
 }

@@ -19,13 +19,34 @@ var errThere = errors.New("it is there already")
 // kernel adds and removes addresses, routes and rules.
 type kernel struct{ *netlink.Handle }
 
-// addAddress adds an address with unlimited lifetime. It returns errThere if the address exists.
-func (k kernel) addAddress(a holding.Address) error {
+// addAddress adds an address with unlimited lifetime. It returns errThere if the address exists. undo removes it,
+// whatever name its interface has by then.
+func (k kernel) addAddress(a holding.Address) (undo func() error, err error) {
 	link, err := k.LinkByName(a.Interface)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return explain(k.AddrAdd(link, address(a)))
+	undo = func() error {
+		renamed := a
+		renamed.Label = "" // the kernel renames it, too
+		return gone(k.AddrDel(link, address(renamed)))
+	}
+	return undo, explain(k.AddrAdd(link, address(a)))
+}
+
+// firstAddress returns the first IPv4 address of an interface that reaches beyond its link; invalid: there is none.
+func (k kernel) firstAddress(iface string) netip.Addr {
+	link, err := k.LinkByName(iface)
+	if err != nil {
+		return netip.Addr{}
+	}
+	all, _ := k.AddrList(link, netlink.FAMILY_V4) // the next change asks again
+	for _, a := range all {
+		if addr, _ := netip.AddrFromSlice(a.IP); a.Scope == unix.RT_SCOPE_UNIVERSE {
+			return addr.Unmap()
+		}
+	}
+	return netip.Addr{}
 }
 
 // removeAddress removes exactly this address. A missing one is no error.
@@ -53,17 +74,18 @@ func address(a holding.Address) *netlink.Addr {
 }
 
 // addRoute adds a route before others to the same destination, or behind them. It returns errThere if the route exists.
-func (k kernel) addRoute(r holding.Route) error {
+// undo removes it, whatever names its interfaces have by then.
+func (k kernel) addRoute(r holding.Route) (undo func() error, err error) {
 	route, err := k.route(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if r.Append {
 		err = k.RouteAppend(route)
 	} else {
 		err = k.RouteAddEcmp(route) // without flags the kernel puts it before the others
 	}
-	return explain(err)
+	return func() error { return gone(k.RouteDel(route)) }, explain(err)
 }
 
 // removeRoute removes exactly this route. A missing one is no error.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -58,18 +58,37 @@ func (k *Keeper) follow(ctx context.Context) error {
 	}
 	defer socket.Close()
 	defer context.AfterFunc(ctx, socket.Close)()
-	k.restore()
+	look, failed := make(chan struct{}, 1), make(chan error, 1)
+	go func() { failed <- k.listen(socket, look) }()
+	for {
+		begin := time.Now()
+		k.restore()
+		select {
+		case <-time.After(restFor * time.Since(begin)):
+		case err := <-failed:
+			return err
+		}
+		select {
+		case <-look:
+		case err := <-failed:
+			return err
+		}
+	}
+}
+
+// restFor is how many times as long as a restore has taken the next one waits. Hundreds of claims that are released make as many
+// messages.
+const restFor = 4
+
+// listen puts a value into look after each message that matters, unless there is one. It returns when the socket fails.
+func (k *Keeper) listen(socket *nl.NetlinkSocket, look chan<- struct{}) error {
 	for {
 		messages, _, err := socket.Receive()
 		if err != nil {
 			return err
 		}
-		look := false
-		for _, m := range messages {
-			look = look || k.matters(m)
-		}
-		if look {
-			k.restore()
+		if len(look) == 0 && slices.ContainsFunc(messages, k.matters) {
+			look <- struct{}{} // nobody else fills it
 		}
 	}
 }
@@ -92,12 +111,7 @@ func (k *Keeper) matters(m syscall.NetlinkMessage) bool {
 			return true
 		}
 	}
-	for _, h := range k.on { // something new may be what a missing item needs
-		if len(h.lost) > 0 {
-			return true
-		}
-	}
-	return false
+	return len(k.lacking) > 0 // something new may be what a missing item needs
 }
 
 // leadsWhereOursDo reports whether the route has the same destination as one of ours.
@@ -126,9 +140,11 @@ func (k *Keeper) leadsWhereOursDo(data []byte) bool {
 
 // restore adds what is missing.
 func (k *Keeper) restore() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, claim := range slices.Sorted(maps.Keys(k.on)) {
-		k.put(claim, k.on[claim], func(string) bool { return false })
+	for _, claim := range k.Claims() {
+		k.mu.Lock()
+		if h := k.on[claim]; h != nil {
+			k.put(claim, h, nil)
+		}
+		k.mu.Unlock()
 	}
 }

@@ -1,13 +1,13 @@
 package vmac
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/google/nftables"
+	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
-
-	"github.com/solovip/solovip/holding"
 )
 
 // table is the name of the nftables table.
@@ -17,33 +17,61 @@ const table = "solovip_vmac"
 // MAC. They would make switches look for the virtual MAC at a standby until the holder sends again. VRRP's
 // multicast group needs no report: switches forward link-local multicast to all ports (RFC 4541 section 2.1.2).
 func (k *Keeper) hush() {
+	var names []nftables.SetElement
+	for _, l := range k.state.Links {
+		if l.MAC != "" {
+			name := make([]byte, unix.IFNAMSIZ)
+			copy(name, l.Name)
+			names = append(names, nftables.SetElement{Key: name})
+		}
+	}
+	err := k.install(names)
+	if k.hushed = err == nil && len(names) > 0; err != nil {
+		k.Log.Warn("switches may look for the virtual MAC at a standby for a moment", "err", err)
+	}
+}
+
+// namesPerMessage is how many elements of a set fit into a netlink attribute, which has 64 KiB at most.
+const namesPerMessage = 1024
+
+// install replaces the table by one for the interfaces with these names. Without names it only removes the table.
+func (k *Keeper) install(names []nftables.SetElement) (err error) {
 	if k.rules == nil {
-		var err error
 		if k.rules, err = nftables.New(nftables.AsLasting()); err != nil { // closing a connection can take seconds, because it waits for the kernel to clean up
-			k.Log.Warn("switches may look for the virtual MAC at a standby for a moment", "err", err)
-			return
+			return err
 		}
 	}
 	c := k.rules
 	t := &nftables.Table{Name: table, Family: nftables.TableFamilyINet}
 	c.AddTable(t) // so that DelTable does not fail
 	c.DelTable(t)
-	virtual := slices.DeleteFunc(slices.Clone(k.state.Links), func(l holding.Link) bool { return l.MAC == "" })
-	if len(virtual) > 0 {
-		c.AddTable(t)
-		chain := c.AddChain(&nftables.Chain{Table: t, Name: "output", Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookOutput, Priority: nftables.ChainPriorityFilter})
-		for _, l := range virtual {
-			name := make([]byte, unix.IFNAMSIZ)
-			copy(name, l.Name)
-			from := []expr.Any{&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: 1}, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: name}}
-			c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_IGMP)})
-			for _, kind := range []byte{131, 132, 133, 143} { // MLD reports and done, router solicitation
-				c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
-			}
-		}
+	if len(names) == 0 {
+		return c.Flush()
 	}
-	if err := c.Flush(); err != nil {
-		k.Log.Warn("switches may look for the virtual MAC at a standby for a moment", "err", err)
+	c.AddTable(t)
+	set := &nftables.Set{Table: t, Name: "interfaces", KeyType: nftables.TypeIFName, KeyByteOrder: binaryutil.NativeEndian}
+	err = c.AddSet(set, nil)
+	for some := range slices.Chunk(names, namesPerMessage) {
+		err = errors.Join(err, c.SetAddElements(set, some))
+	}
+	chain := c.AddChain(&nftables.Chain{Table: t, Name: "output", Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookOutput, Priority: nftables.ChainPriorityFilter})
+	from := []expr.Any{&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: 1}, &expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID}}
+	c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_IGMP)})
+	for _, kind := range []byte{131, 132, 133, 143} { // MLD reports and done, router solicitation
+		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
+	}
+	return errors.Join(err, c.Flush())
+}
+
+// auditRules makes the table again if somebody has removed it, as `nft flush ruleset` does.
+func (k *Keeper) auditRules() {
+	if !k.hushed {
+		return
+	}
+	if _, err := k.rules.ListTableOfFamily(table, nftables.TableFamilyINet); errors.Is(err, unix.ENOENT) {
+		if k.hush(); k.hushed {
+			k.Mended(table, "the nftables table was gone")
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 
@@ -29,17 +30,28 @@ type Config struct {
 	Record func(State) error
 	// Beat is called between steps that may each take long in the kernel.
 	Beat func()
+	// Mended is called with what others had changed about an interface, when that is restored.
+	Mended func(iface, found string)
 }
 
 // Keeper keeps the interfaces. Only one goroutine may call Keep; Watch may run beside it.
 type Keeper struct {
 	Config
 	kernel *netlink.Handle
-	rules  *nftables.Conn // nil: not needed yet
+	needed chan struct{} // has a value once there are interfaces to watch
 
-	mu    sync.Mutex // guards the fields below
-	state State
-	told  map[string]string // by interface: why it could not be created, as last logged
+	mu     sync.Mutex     // guards the fields below
+	rules  *nftables.Conn // nil: not needed yet
+	hushed bool           // the nftables table was made
+	state  State
+	made   map[string]place  // by interface: where it was last seen
+	told   map[string]string // by interface: why it could not be set up, as last logged
+}
+
+// place identifies an interface, whatever others do to its name or MAC.
+type place struct {
+	index, base int
+	ipv6        bool // it is configured for IPv6
 }
 
 // New returns a Keeper that takes over what the previous run has left. It needs CAP_NET_ADMIN.
@@ -51,7 +63,7 @@ func New(cfg Config, left State) (*Keeper, error) {
 	if left.Before == nil {
 		left.Before = map[string]int{}
 	}
-	return &Keeper{Config: cfg, kernel: kernel, state: left, told: map[string]string{}}, nil
+	return &Keeper{Config: cfg, kernel: kernel, needed: make(chan struct{}, 1), state: left, made: map[string]place{}, told: map[string]string{}}, nil
 }
 
 // Close closes the socket. The interfaces stay.
@@ -63,38 +75,55 @@ func (k *Keeper) Close() {
 }
 
 // Keep creates the missing interfaces, and removes those that this program created and that are no longer wanted,
-// with all their addresses.
+// with all their addresses. An interface that is wanted with another MAC, base or kind is created anew.
 func (k *Keeper) Keep(want []holding.Link) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if slices.Equal(k.state.Links, want) && len(k.told) == 0 {
+	if slices.Equal(k.state.Links, want) && len(k.told) == 0 && len(k.made) == len(want) {
 		return
 	}
 	before := k.state.Links
 	k.state.Links = union(want, before)
+	stays, bases := map[holding.Link]bool{}, map[string]bool{}
 	for _, l := range want {
 		k.remember(l.Base)
+		stays[identity(l)], bases[l.Base] = true, true
 	}
-	if err := k.Record(k.state); err != nil {
+	if err := k.record(); err != nil {
 		k.Log.Warn("the interfaces cannot be recorded: a crash would leave them behind", "err", err)
 	}
 	k.state.Links = slices.Clone(want)
 	for _, l := range before {
 		k.Beat()
-		if !slices.ContainsFunc(want, func(w holding.Link) bool { return w.Name == l.Name }) {
+		if !stays[identity(l)] {
 			k.remove(l)
 		}
 	}
-	k.restore()
+	k.hush()
+	k.restore(want)
 	for _, l := range before {
-		if !slices.ContainsFunc(want, func(w holding.Link) bool { return w.Base == l.Base }) {
+		if !bases[l.Base] {
 			k.putBack(l.Base)
 		}
 	}
-	if err := k.Record(k.state); err != nil {
+	if err := k.record(); err != nil {
 		k.Log.Warn("the run state still lists interfaces that are removed", "err", err)
 	}
-	k.hush()
+	select {
+	case k.needed <- struct{}{}:
+	default:
+	}
+}
+
+// identity returns what cannot be changed about an interface that exists.
+func identity(l holding.Link) holding.Link {
+	l.IPv4, l.IPv6 = false, false
+	return l
+}
+
+// record passes on a copy of the state, because Watch may change it.
+func (k *Keeper) record() error {
+	return k.Record(State{Links: k.state.Links, Before: maps.Clone(k.state.Before)})
 }
 
 func union(a, b []holding.Link) []holding.Link {
@@ -108,14 +137,15 @@ func union(a, b []holding.Link) []holding.Link {
 }
 
 func (k *Keeper) remove(l holding.Link) {
-	delete(k.told, l.Name)
-	link, err := k.kernel.LinkByName(l.Name)
-	if err == nil && isOurs(link, l) {
+	link, err := k.find(l)
+	if link != nil && err == nil {
 		err = k.kernel.LinkDel(link)
 	}
-	if err != nil && !errors.As(err, new(netlink.LinkNotFoundError)) {
+	if err != nil && !errors.Is(err, errForeign) && !errors.Is(err, unix.ENODEV) {
 		k.Log.Error("removing an interface of a virtual router", "interface", l.Name, "err", err)
 	}
+	delete(k.told, l.Name)
+	delete(k.made, l.Name)
 }
 
 // isOurs reports whether the interface looks as this package creates it.
@@ -128,11 +158,11 @@ func isOurs(link netlink.Link, l holding.Link) bool {
 	return is && m.HardwareAddr.String() == l.MAC
 }
 
-// restore creates the missing interfaces. It logs each failure once.
-func (k *Keeper) restore() {
-	for _, l := range k.state.Links {
-		k.Beat()
-		made, err := k.ensure(l)
+// restore makes these interfaces as they are wanted. It logs each failure once.
+func (k *Keeper) restore(links []holding.Link) {
+	var local linkLocals
+	for _, l := range links {
+		made, err := k.ensure(l, &local)
 		switch {
 		case err == nil:
 			delete(k.told, l.Name)
@@ -141,7 +171,7 @@ func (k *Keeper) restore() {
 			}
 		case k.told[l.Name] != err.Error():
 			k.told[l.Name] = err.Error()
-			k.Log.Warn("the interface of a virtual router cannot be created yet", "interface", l.Name, "on", l.Base, "err", err)
+			k.Log.Warn("the interface of a virtual router cannot be set up yet", "interface", l.Name, "on", l.Base, "err", err)
 		}
 	}
 }

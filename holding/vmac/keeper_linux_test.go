@@ -4,7 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +30,7 @@ type host struct {
 	keeper *Keeper
 	record State
 	log    await.Log
+	mended atomic.Int32
 	end    func()
 }
 
@@ -33,7 +38,10 @@ func openHost(t *testing.T, left State) *host {
 	t.Helper()
 	h := &host{t: t}
 	var err error
-	h.keeper, err = New(Config{Log: h.log.Logger(), Beat: func() {}, Record: func(s State) error { h.record = s; return nil }}, left)
+	h.keeper, err = New(Config{
+		Log: h.log.Logger(), Beat: func() {}, Record: func(s State) error { h.record = s; return nil },
+		Mended: func(_, _ string) { h.mended.Add(1) },
+	}, left)
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	here, ended := cable.Current(t), make(chan error)
@@ -111,6 +119,103 @@ func TestInterfaceComesAgain(t *testing.T) {
 	}
 	if rules := cable.Run(t, "nft", "list", "ruleset"); strings.Contains(rules, table) {
 		t.Errorf("rules are left:\n%s", rules)
+	}
+}
+
+// TestWhatOthersChange: name, MAC, ARP settings and nftables table are restored, and each time that is reported.
+func TestWhatOthersChange(t *testing.T) {
+	cable.Pair(t)
+	h := openHost(t, State{})
+	h.keeper.Keep(wanted("veth0"))
+	whole := func(links string) bool {
+		return there(links) && !strings.Contains(links, "other@") && strings.Contains(cable.Run(t, "nft", "list", "ruleset"), `"vrrp.51"`) &&
+			setting("veth0", "arp_ignore") == 1 && setting("veth0", "arp_announce") == 2 && setting("vrrp.51", "arp_ignore") == 1
+	}
+	h.until("all is set up", whole)
+	if n := h.mended.Load(); n > 0 {
+		t.Errorf("%d changes are reported, and nobody has made one", n)
+	}
+	rename := filepath.Join(t.TempDir(), "rename") // kernels before 6.2 rename only an interface that is down
+	must(t, os.WriteFile(rename, []byte("link set vrrp.51 down\nlink set vrrp.51 name other\n"), 0o600))
+	for _, act := range []string{
+		"ip link set vrrp.51 address 02:00:00:00:00:09",
+		"ip -batch " + rename,
+		"sysctl -qw net.ipv4.conf.veth0.arp_ignore=0 net.ipv4.conf.veth0.arp_announce=0 net.ipv4.conf.vrrp/51.arp_ignore=0",
+		"nft flush ruleset",
+	} {
+		before, words := h.mended.Load(), strings.Fields(act)
+		cable.Run(t, words[0], words[1:]...)
+		h.until("all is restored and reported after "+act, func(links string) bool { return whole(links) && h.mended.Load() > before })
+	}
+}
+
+// TestIPv6FollowsTheBase: adverts are sent from the link-local address of the base, so the interface has that address and no other
+// one, whatever happens to either.
+func TestIPv6FollowsTheBase(t *testing.T) {
+	cable.Pair(t)
+	h := openHost(t, State{})
+	h.ip("link set veth0 down") // as at boot: it has no link-local address yet
+	h.ip("link set veth0 addrgenmode eui64")
+	h.keeper.Keep([]holding.Link{{Name: "vrrp.51", Base: "veth0", MAC: mac, IPv6: true}})
+	addresses := func(iface string) (all []string) {
+		for line := range strings.Lines(h.ip("-6 -o address")) {
+			if words := strings.Fields(line); words[1] == iface {
+				all = append(all, words[3])
+			}
+		}
+		return all
+	}
+	for _, act := range []string{
+		"link set veth0 up",
+		"link set veth0 down|link set veth0 address 02:00:00:00:00:07|link set veth0 up",
+		"-6 address flush dev veth0|address add fe80::7/64 dev veth0",
+		"-6 address del fe80::7/64 dev vrrp.51",
+		"link set vrrp.51 down",
+		"link set veth0 mtu 1200|link set veth0 mtu 1400",
+	} {
+		for command := range strings.SplitSeq(act, "|") {
+			h.ip(command)
+		}
+		await.That(t, "the address of the base after "+act, func() bool {
+			base := addresses("veth0")
+			return len(base) == 1 && slices.Equal(addresses("vrrp.51"), base)
+		})
+	}
+}
+
+// TestReloadChangesTheMAC: an interface keeps its name and gets another MAC, and is removed at the end. Another family of
+// addresses leaves it as it is.
+func TestReloadChangesTheMAC(t *testing.T) {
+	cable.Pair(t)
+	h := openHost(t, State{})
+	other := wanted("veth0")
+	other[0].MAC = "00:00:5e:00:01:34"
+	h.keeper.Keep(other)
+	h.keeper.Keep(wanted("veth0"))
+	before := h.ip("-o link show vrrp.51")
+	both := wanted("veth0")
+	both[0].IPv6 = true
+	h.keeper.Keep(both)
+	if after := h.ip("-o link show vrrp.51"); !there(after) || strings.Fields(after)[0] != strings.Fields(before)[0] {
+		t.Errorf("before the second family\n%safter it\n%s", before, after)
+	}
+	h.keeper.Keep(nil)
+	if links := h.ip("-o link"); strings.Contains(links, "vrrp.51") {
+		t.Errorf("left are\n%s", links)
+	}
+}
+
+// TestManyInterfaces: the rules for as many virtual routers as a link can have fit into one transaction.
+func TestManyInterfaces(t *testing.T) {
+	cable.Pair(t)
+	h := openHost(t, State{})
+	var all []holding.Link
+	for id := 1; id <= 255; id++ { // without a base they are not created, which would take seconds
+		all = append(all, holding.Link{Name: fmt.Sprint("vrrp.", id), Base: "late0", MAC: fmt.Sprintf("00:00:5e:00:01:%02x", id), IPv4: true})
+	}
+	h.keeper.Keep(all)
+	if n := strings.Count(cable.Run(t, "nft", "list", "ruleset"), `"vrrp.`); n != len(all) {
+		t.Errorf("the rules name %d interfaces of %d", n, len(all))
 	}
 }
 

@@ -1,7 +1,6 @@
 package vmac
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -18,99 +17,201 @@ import (
 	"github.com/solovip/solovip/holding"
 )
 
-// ensure creates the interface unless it exists as wanted, and reports whether it did.
-func (k *Keeper) ensure(l holding.Link) (made bool, err error) {
+// ensure makes the interface as it is wanted, and reports whether it had to create it.
+func (k *Keeper) ensure(l holding.Link, local *linkLocals) (made bool, err error) {
 	base, err := k.kernel.LinkByName(l.Base)
 	if err != nil {
 		return false, err
 	}
-	link, err := k.kernel.LinkByName(l.Name)
-	switch {
-	case errors.As(err, new(netlink.LinkNotFoundError)):
-	case err != nil:
+	link, err := k.find(l)
+	if err != nil {
 		return false, err
-	case !isOurs(link, l):
-		return false, fmt.Errorf("an interface of that name is there already, of type %s: remove it, or give use_vmac or use_ipvlan another name", link.Type())
-	case link.Attrs().ParentIndex == base.Attrs().Index:
-		if link.Attrs().Flags&net.FlagUp == 0 {
-			return false, k.kernel.LinkSetUp(link)
+	}
+	if link != nil {
+		is, on := link.Attrs(), base.Attrs()
+		if is.Name == l.Name && is.ParentIndex == on.Index && (is.MTU >= leastMTU6 || is.MTU == on.MTU) {
+			return false, k.adjust(l, link, base, local)
 		}
-		return false, nil
-	default:
+		if is.Name != l.Name {
+			k.Mended(l.Name, "it was renamed to "+is.Name)
+		}
 		if err := k.kernel.LinkDel(link); err != nil {
 			return false, err
 		}
+	} else if at, was := k.made[l.Name]; was && at.base == base.Attrs().Index {
+		k.Mended(l.Name, "it was gone")
 	}
+	k.Beat()
+	delete(k.made, l.Name)
 	if l.IPVLAN != "" {
-		return true, k.makeIPVLAN(l, base)
+		link, err = k.makeIPVLAN(l, base)
+	} else {
+		link, err = k.make(l, base)
 	}
-	return true, k.make(l, base)
+	if err != nil {
+		return false, err
+	}
+	return true, k.adjust(l, link, base, local)
+}
+
+// leastMTU6 is the least MTU for IPv6 (RFC 8200 section 5). Below it the kernel forgets the IPv6 settings of an interface.
+const leastMTU6 = 1280
+
+// find returns the interface that was created for l, whatever name it has now; nil: there is none.
+func (k *Keeper) find(l holding.Link) (netlink.Link, error) {
+	if at, made := k.made[l.Name]; made {
+		link, err := k.kernel.LinkByIndex(at.index)
+		if err == nil && (link.Type() == "macvlan" || link.Type() == "ipvlan") { // one from another namespace may have got the index
+			return link, nil
+		}
+	}
+	link, err := k.kernel.LinkByName(l.Name)
+	switch {
+	case errors.As(err, new(netlink.LinkNotFoundError)):
+		return nil, nil //nolint:nilnil // as documented
+	case err == nil && !isOurs(link, l):
+		return nil, fmt.Errorf("%w, of type %s: remove it, or give use_vmac or use_ipvlan another name", errForeign, link.Type())
+	}
+	return link, err
+}
+
+var errForeign = errors.New("an interface of that name is there already")
+
+// adjust gives an interface that exists its MAC, the MTU and the link-local addresses of its base, and sets it up.
+func (k *Keeper) adjust(l holding.Link, link, base netlink.Link, local *linkLocals) error {
+	is := link.Attrs()
+	last, known := k.made[l.Name]
+	known = known && last.index == is.Index
+	k.made[l.Name] = place{is.Index, base.Attrs().Index, l.IPv6}
+	var errs []error
+	if l.MAC != "" && (!known || last.ipv6 != l.IPv6) {
+		errs = append(errs, k.configure(l, link, base))
+	}
+	if mac, err := net.ParseMAC(l.MAC); err == nil && !slices.Equal(mac, is.HardwareAddr) {
+		k.Mended(l.Name, "its MAC was "+is.HardwareAddr.String())
+		errs = append(errs, k.kernel.LinkSetHardwareAddr(link, mac))
+	}
+	if is.MTU != base.Attrs().MTU { // the kernel only ever lowers it
+		errs = append(errs, k.kernel.LinkSetMTU(link, base.Attrs().MTU))
+	}
+	if is.Flags&net.FlagUp == 0 {
+		err := k.kernel.LinkSetUp(link)
+		if errors.Is(err, unix.EADDRINUSE) {
+			err = fmt.Errorf("%w: another interface on %s has the MAC %s: `ip link` shows it; remove it", err, l.Base, l.MAC)
+		}
+		if err != nil {
+			return err
+		}
+		if known && k.told[l.Name] == "" && base.Attrs().Flags&net.FlagUp != 0 {
+			k.Mended(l.Name, "it was down")
+		}
+	}
+	if l.MAC != "" && l.IPv6 {
+		errs = append(errs, k.lendLinkLocals(link, base, local))
+	}
+	return errors.Join(errs...)
 }
 
 // makeIPVLAN creates an interface that has IP addresses of its own, but no hardware address.
-func (k *Keeper) makeIPVLAN(l holding.Link, base netlink.Link) error {
+func (k *Keeper) makeIPVLAN(l holding.Link, base netlink.Link) (netlink.Link, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.ParentIndex = l.Name, base.Attrs().Index
 	mode := netlink.IPVlanFlag(slices.Index(holding.IPVLANModes, l.IPVLAN)) // numbered as in linux/if_link.h
 	if err := k.kernel.LinkAdd(&netlink.IPVlan{LinkAttrs: attrs, Mode: netlink.IPVLAN_MODE_L2, Flag: mode}); err != nil {
-		return fmt.Errorf("make an ipvlan on %s: %w: is the module ipvlan available, and does the interface carry no macvlan?", l.Base, err)
+		return nil, fmt.Errorf("make an ipvlan on %s: %w: is the module ipvlan available, and does the interface carry no macvlan?", l.Base, err)
 	}
 	link, err := k.kernel.LinkByName(l.Name)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	err = errors.Join(k.set(link, map[int]int{rpFilter: reversePath()}), k.kernel.LinkSetUp(link))
+	err = errors.Join(k.set(l.Name, link.Attrs().Index, map[int]int{rpFilter: reversePath()}), k.kernel.LinkSetUp(link))
 	if err == nil && l.Address.IsValid() {
 		own := &net.IPNet{IP: l.Address.Addr().AsSlice(), Mask: net.CIDRMask(l.Address.Bits(), l.Address.Addr().BitLen())}
 		err = k.kernel.AddrReplace(link, &netlink.Addr{IPNet: own})
 	}
-	return err
+	return link, err
 }
 
 // addressByHand is the mode in which the kernel creates no link-local IPv6 address: IN6_ADDR_GEN_MODE_NONE.
 const addressByHand = 1
 
-// make creates the interface, and configures it and its base so that each answers only for its own addresses.
-func (k *Keeper) make(l holding.Link, base netlink.Link) error {
+// make creates an interface with a virtual MAC.
+func (k *Keeper) make(l holding.Link, base netlink.Link) (netlink.Link, error) {
 	mac, err := net.ParseMAC(l.MAC)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.ParentIndex, attrs.HardwareAddr = l.Name, base.Attrs().Index, mac
 	if err := k.kernel.LinkAdd(&netlink.Macvlan{LinkAttrs: attrs, Mode: netlink.MACVLAN_MODE_PRIVATE}); err != nil {
-		return fmt.Errorf("make a macvlan on %s: %w: is the module macvlan available, and does the interface carry no ipvlan?", l.Base, err)
+		return nil, fmt.Errorf("make a macvlan on %s: %w: is the module macvlan available, and does the interface carry no ipvlan?", l.Base, err)
 	}
-	link, err := k.kernel.LinkByName(l.Name)
-	if err != nil {
-		return err
-	}
-	if !l.IPv6 { // packets from the kernel's own address would teach switches the virtual MAC
-		_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+l.Name+"/disable_ipv6", []byte("1"), 0) // IPv6 may be off, or /proc/sys read-only
-	}
-	err = errors.Join(
-		k.kernel.LinkSetIP6AddrGenMode(link, addressByHand),
-		k.set(link, map[int]int{arpIgnore: 1, acceptLocal: 1, rpFilter: reversePath()}),
-		k.set(base, map[int]int{arpIgnore: max(1, k.state.Before[l.Base+"/arp_ignore"]), arpAnnounce: 2}),
-		k.kernel.LinkSetUp(link),
-	)
-	if err == nil && l.IPv6 {
-		err = k.lendLinkLocal(link, base)
-	}
-	return err
+	return k.kernel.LinkByName(l.Name)
 }
 
-// lendLinkLocal gives the interface the link-local address of its base as source for adverts. The address is
-// deprecated, so nothing else uses it.
-func (k *Keeper) lendLinkLocal(link, base netlink.Link) error {
-	list, err := k.kernel.AddrList(base, netlink.FAMILY_V6)
-	for _, a := range list {
-		if a.Scope == unix.RT_SCOPE_LINK {
-			lent := &netlink.Addr{IPNet: a.IPNet, Flags: unix.IFA_F_NODAD, ValidLft: math.MaxUint32, PreferedLft: 0}
-			return k.kernel.AddrReplace(link, lent)
+// configure makes an interface with a virtual MAC and its base each answer only for its own addresses.
+func (k *Keeper) configure(l holding.Link, link, base netlink.Link) error {
+	k.remember(l.Base)
+	mode := k.kernel.LinkSetIP6AddrGenMode(link, addressByHand)
+	if !l.IPv6 { // packets from the kernel's own address would teach switches the virtual MAC
+		disableIPv6(l.Name, "1")
+		mode = nil // the kernel may have no IPv6
+	}
+	return errors.Join(mode,
+		k.set(l.Name, link.Attrs().Index, map[int]int{arpIgnore: 1, acceptLocal: 1, rpFilter: reversePath()}),
+		k.set(l.Base, base.Attrs().Index, map[int]int{arpIgnore: max(1, k.state.Before[l.Base+"/arp_ignore"]), arpAnnounce: 2}),
+	)
+}
+
+// disableIPv6 sets the setting of that name.
+func disableIPv6(iface, to string) {
+	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+iface+"/disable_ipv6", []byte(to), 0) // IPv6 may be off, or /proc/sys read-only
+}
+
+// linkLocals are the permanent link-local IPv6 addresses of this host, by the index of their interface. They are listed when they
+// are first needed, once for all interfaces. Virtual addresses are not permanent.
+type linkLocals struct{ on map[int][]netlink.Addr }
+
+func (l *linkLocals) list(kernel *netlink.Handle) error {
+	if l.on != nil {
+		return nil
+	}
+	all, err := kernel.AddrList(nil, netlink.FAMILY_V6)
+	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
+		return err
+	}
+	l.on = map[int][]netlink.Addr{}
+	for _, a := range all {
+		if a.Scope == unix.RT_SCOPE_LINK && a.Flags&unix.IFA_F_PERMANENT != 0 {
+			l.on[a.LinkIndex] = append(l.on[a.LinkIndex], a)
 		}
 	}
-	return err
+	return nil
+}
+
+// lendLinkLocals gives the interface the link-local addresses of its base as sources for adverts, and removes those that the
+// base has lost. They are deprecated, so nothing else uses them.
+func (k *Keeper) lendLinkLocals(link, base netlink.Link, local *linkLocals) error {
+	if err := local.list(k.kernel); err != nil {
+		return err
+	}
+	want, there := local.on[base.Attrs().Index], local.on[link.Attrs().Index]
+	var errs []error
+	for _, a := range want {
+		if !slices.ContainsFunc(there, a.Equal) {
+			disableIPv6(link.Attrs().Name, "0") // the base has IPv6
+			errs = append(errs, k.kernel.AddrReplace(link, &netlink.Addr{IPNet: a.IPNet, Flags: unix.IFA_F_NODAD, ValidLft: math.MaxUint32, PreferedLft: 0}))
+		}
+	}
+	for _, a := range there {
+		if a.Flags&unix.IFA_F_DEPRECATED != 0 && !slices.ContainsFunc(want, a.Equal) {
+			_ = k.kernel.AddrDel(link, &a) // it may be gone already, and does no harm
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("give it the link-local address of %s: %w", base.Attrs().Name, err)
+	}
+	return nil
 }
 
 // reversePath returns the rp_filter for an interface with a virtual MAC. Packets arrive on it from addresses whose
@@ -136,11 +237,11 @@ var lent = map[string]int{"arp_ignore": arpIgnore, "arp_announce": arpAnnounce} 
 
 // remember records the original settings of a base interface.
 func (k *Keeper) remember(base string) {
-	if _, err := net.InterfaceByName(base); err != nil {
-		return
-	}
 	for name := range lent {
-		if _, known := k.state.Before[base+"/"+name]; !known {
+		if _, known := k.state.Before[base+"/"+name]; known {
+			continue
+		}
+		if _, err := k.kernel.LinkByName(base); err == nil {
 			k.state.Before[base+"/"+name] = setting(base, name)
 		}
 	}
@@ -151,7 +252,7 @@ func (k *Keeper) putBack(base string) {
 	link, err := k.kernel.LinkByName(base)
 	for name, number := range lent {
 		if before, known := k.state.Before[base+"/"+name]; known && err == nil {
-			err = k.set(link, map[int]int{number: before})
+			err = k.set(base, link.Attrs().Index, map[int]int{number: before})
 		}
 		delete(k.state.Before, base+"/"+name)
 	}
@@ -162,59 +263,32 @@ func (k *Keeper) putBack(base string) {
 
 // setting reads a setting of an interface. It returns 0 if the setting cannot be read.
 func setting(iface, name string) int {
-	text, err := os.ReadFile("/proc/sys/net/ipv4/conf/" + iface + "/" + name)
-	if err != nil {
-		return 0
-	}
-	n, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	n, _ := readSetting(iface, name)
 	return n
 }
 
+func readSetting(iface, name string) (int, error) {
+	text, err := os.ReadFile("/proc/sys/net/ipv4/conf/" + iface + "/" + name)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(strings.TrimSpace(string(text)))
+}
+
 // set changes settings of an interface. It uses netlink, because /proc/sys is read-only in containers.
-func (k *Keeper) set(link netlink.Link, to map[int]int) error {
+func (k *Keeper) set(iface string, index int, to map[int]int) error {
 	spec := nl.NewRtAttr(unix.IFLA_AF_SPEC, nil)
 	conf := spec.AddRtAttr(unix.AF_INET, nil).AddRtAttr(unix.IFLA_INET_CONF, nil)
 	for number, value := range to {
 		conf.AddRtAttr(number, nl.Uint32Attr(uint32(value)))
 	}
 	message := nl.NewIfInfomsg(unix.AF_UNSPEC)
-	message.Index = int32(link.Attrs().Index)
+	message.Index = int32(index)
 	request := nl.NewNetlinkRequest(unix.RTM_SETLINK, unix.NLM_F_ACK)
 	request.AddData(message)
 	request.AddData(spec)
 	if _, err := request.Execute(unix.NETLINK_ROUTE, 0); err != nil {
-		return fmt.Errorf("change the ARP settings of %s: %w", link.Attrs().Name, err)
+		return fmt.Errorf("change the ARP settings of %s: %w", iface, err)
 	}
 	return nil
-}
-
-// Watch creates interfaces again that disappear, until ctx ends (nil) or netlink fails (an error).
-func (k *Keeper) Watch(ctx context.Context) error {
-	for {
-		err := k.follow(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil //nolint:nilerr // ctx has ended
-		case errors.Is(err, unix.ENOBUFS): // messages were lost: follow begins with a full check
-		default:
-			return fmt.Errorf("watch interfaces: %w", err)
-		}
-	}
-}
-
-func (k *Keeper) follow(ctx context.Context) error {
-	socket, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_LINK)
-	if err != nil {
-		return err
-	}
-	defer socket.Close()
-	defer context.AfterFunc(ctx, socket.Close)()
-	for {
-		k.mu.Lock()
-		k.restore()
-		k.mu.Unlock()
-		if _, _, err := socket.Receive(); err != nil {
-			return err
-		}
-	}
 }

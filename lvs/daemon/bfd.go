@@ -75,7 +75,7 @@ func (s *sessions) leave() {
 func (s *sessions) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		if client, err := control.Dial(s.daemon.opt.RunDir); err == nil {
-			err = client.Watch(ctx, func(snap status.Snapshot) error { s.hear(snap.BFD); return nil })
+			err = client.WatchRoles(ctx, func(r status.Roles) error { s.hear(r.BFD); return nil })
 			s.daemon.log.Debug("lost the connection to the worker for VRRP, which reports BFD sessions", "err", err)
 		}
 		pause(ctx, tryAgain)

@@ -2,12 +2,10 @@ package daemon
 
 import (
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/lvs/settings"
 )
 
 // Check returns why a configuration without errors cannot be used for balancing.
 func Check(cfg *config.Config) error {
-	_, err := lvs.New(settings.New(cfg).LVS)
-	return err
+	return settings.New(cfg).LVS.Validate()
 }

@@ -67,6 +67,8 @@ type daemon struct {
 	follows  follows
 	beaten   time.Time // when Beat was last called
 
+	knowsAddresses bool // see followAddresses
+
 	kernel *kernel
 	checks *runner.Runner
 	lanes  *lanes.Lanes
@@ -196,8 +198,7 @@ func (d *daemon) read(context.Context) (settings.Settings, error) {
 		return settings.Settings{}, fileError{file: d.opt.File, idle: len(cfg.Virtual.Servers) == 0}
 	}
 	plan := settings.New(cfg)
-	_, err := lvs.New(plan.LVS) // an invalid configuration must not be used as the plan
-	return plan, err
+	return plan, plan.LVS.Validate()
 }
 
 // open creates everything that the loop needs, but starts nothing.
@@ -229,7 +230,6 @@ func (d *daemon) startAdapters(socket net.Listener) {
 	d.work.Go(func() error { return server.Serve(d.workCtx, socket) })
 	d.work.Go(func() error { d.kernel.run(d.workCtx); return nil })
 	d.work.Go(func() error { return d.checks.Run(d.workCtx) })
-	d.work.Go(func() error { d.watchAddresses(d.workCtx); return nil })
 }
 
 // post sends an event to the loop. It blocks while the queue is full.

@@ -75,9 +75,7 @@ func (d *daemon) loop(ctx context.Context) error {
 
 // begin passes on what is known before the first check, and starts the balancer.
 func (d *daemon) begin() {
-	for _, addr := range firstAddresses(d.log) {
-		d.step(lvs.Address{Addr: addr, Here: true})
-	}
+	d.followAddresses()
 	d.followInstance()
 	d.step(lvs.Start{})
 	// The results of a worker that died remain valid until the next checks, because the
@@ -160,6 +158,7 @@ func (d *daemon) reload(l latest.Result[settings.Settings]) (rests bool) {
 	d.plan = l.Value
 	d.useFIFOs()
 	d.log.Info("virtual servers reloaded", "file", d.opt.File, "virtual_servers", len(l.Value.LVS.Servers), "checks", len(l.Value.Checks))
+	d.followAddresses()
 	d.followInstance()
 	d.step(lvs.Reconfigure{Config: l.Value.LVS})
 	return false

@@ -3,7 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -16,34 +16,59 @@ import (
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-// firstAddresses returns the addresses of this host at startup.
-func firstAddresses(log *slog.Logger) []netip.Addr {
-	addrs, err := vip.LocalAddresses()
-	if err != nil {
-		log.Warn("virtual servers with ha_suspend wait until the addresses of this host are known", "err", err)
-	}
-	return addrs
-}
-
 // tryAgain is the delay before the kernel or the worker for VRRP is contacted again after a failure.
 const tryAgain = 500 * time.Millisecond
 
-// watchAddresses reports the addresses of this host as they appear and disappear, until ctx ends.
-func (d *daemon) watchAddresses(ctx context.Context) {
-	here := map[netip.Addr]bool{}
-	for ctx.Err() == nil {
-		if err := d.followAddresses(ctx, here); err != nil {
-			d.log.Warn("listing the addresses of this host again", "err", err)
-			pause(ctx, tryAgain)
+// followAddresses makes the balancer know the addresses of this host, from the first configuration with ha_suspend on. Nothing else
+// depends on them, and the kernel reports each extension of a lifetime: a thousand times a second with as many virtual addresses.
+func (d *daemon) followAddresses() {
+	if d.knowsAddresses || !slices.ContainsFunc(d.plan.LVS.Servers, func(v lvs.VirtualServer) bool { return v.Follows }) {
+		return
+	}
+	d.knowsAddresses = true
+	here := addresses{}
+	if err := here.list(d.step); err != nil {
+		d.log.Warn("virtual servers with ha_suspend wait until the addresses of this host are known", "err", err)
+	}
+	d.work.Go(func() error {
+		for d.workCtx.Err() == nil {
+			if err := here.watch(d.workCtx, d.post); err != nil {
+				d.log.Warn("listing the addresses of this host again", "err", err)
+				pause(d.workCtx, tryAgain)
+			}
+		}
+		return nil
+	})
+}
+
+// addresses are the addresses of this host, as they were last reported.
+type addresses map[netip.Addr]bool
+
+// list reports the addresses that have appeared or disappeared.
+func (here addresses) list(tell func(lvs.Event)) error {
+	all, err := vip.LocalAddresses()
+	if err != nil {
+		return err
+	}
+	gone := maps.Clone(here)
+	for _, addr := range all {
+		if delete(gone, addr); !here[addr] {
+			here[addr] = true
+			tell(lvs.Address{Addr: addr, Here: true})
 		}
 	}
+	for addr := range gone {
+		delete(here, addr)
+		tell(lvs.Address{Addr: addr})
+	}
+	return nil
 }
 
 var errLost = errors.New("the kernel's notifications have ended")
 
-// followAddresses lists all addresses after each change. The change itself is not evaluated, because the same
-// address may be on two interfaces.
-func (d *daemon) followAddresses(ctx context.Context, here map[netip.Addr]bool) error {
+// watch lists all addresses after each change, until ctx ends. The change itself would not do, because the same address may be on
+// two interfaces.
+func (here addresses) watch(ctx context.Context, tell func(lvs.Event)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	changes := make(chan netlink.AddrUpdate, 256)
@@ -51,33 +76,22 @@ func (d *daemon) followAddresses(ctx context.Context, here map[netip.Addr]bool) 
 	if err := netlink.AddrSubscribeWithOptions(changes, ctx.Done(), netlink.AddrSubscribeOptions{ErrorCallback: func(error) {}}); err != nil {
 		return err
 	}
-	for {
-		addrs, err := vip.LocalAddresses()
-		if err != nil {
-			return err
-		}
-		for addr := range here {
-			if !slices.Contains(addrs, addr) {
-				delete(here, addr)
-				d.post(lvs.Address{Addr: addr})
+	for changed := true; ; {
+		if changed && len(changes) == 0 { // one list includes all changes so far
+			if err := here.list(tell); err != nil {
+				return err
 			}
-		}
-		for _, addr := range addrs {
-			if !here[addr] {
-				here[addr] = true
-				d.post(lvs.Address{Addr: addr, Here: true})
-			}
+			changed = false
 		}
 		select {
-		case _, ok := <-changes:
+		case c, ok := <-changes:
 			if !ok {
 				return errLost
 			}
+			addr, _ := netip.AddrFromSlice(c.LinkAddress.IP)
+			changed = changed || !c.NewAddr || !here[addr.Unmap()] // else only its lifetime is new
 		case <-ctx.Done():
 			return nil
-		}
-		for len(changes) > 0 {
-			<-changes // the next list includes all changes so far
 		}
 	}
 }
@@ -125,8 +139,8 @@ func (d *daemon) follow(ctx context.Context, name string) {
 	}
 	for ctx.Err() == nil {
 		if client, err := control.Dial(d.opt.RunDir); err == nil {
-			err = client.Watch(ctx, func(s status.Snapshot) error {
-				tell(isMaster(s, name))
+			err = client.WatchRoles(ctx, func(r status.Roles) error {
+				tell(slices.Contains(r.Masters, name))
 				return nil
 			})
 			d.log.Debug("lost the connection to the worker for VRRP, which reports the state of the instance", "instance", name, "err", err)
@@ -134,18 +148,6 @@ func (d *daemon) follow(ctx context.Context, name string) {
 		tell(false)
 		pause(ctx, tryAgain)
 	}
-}
-
-// isMaster reports whether the instance is in state MASTER and its addresses are on this host.
-func isMaster(s status.Snapshot, name string) bool {
-	for _, c := range s.Claims {
-		for _, in := range c.Instances {
-			if in.Name == name {
-				return c.Phase == status.Held && in.State == "MASTER"
-			}
-		}
-	}
-	return false
 }
 
 // pause waits for the given time, or until ctx ends.

@@ -196,6 +196,7 @@ func (s Settings) server(v virtual.Server) lvs.VirtualServer {
 	if v.Sorry != nil {
 		out.Sorry = &lvs.Sorry{Addr: v.Sorry.Addr, Forwarding: forwarding(v.Sorry.Forwarding), Inhibit: v.Sorry.Inhibit}
 	}
+	out.Reals = slices.Grow(out.Reals, len(v.RealServers))
 	for _, r := range v.RealServers {
 		out.Reals = append(out.Reals, s.realServer(r))
 	}

@@ -31,7 +31,7 @@ func (d *daemon) setSources(s *settings.Settings) {
 			state, done := looked[on]
 			if !done {
 				socket := set.Socket
-				socket.Virtual = d.placer.Virtual(socket.Base)
+				socket.Virtual = d.noSource(set)
 				state = speaker.Ready(socket)
 				looked[on] = state
 			}
@@ -43,6 +43,16 @@ func (d *daemon) setSources(s *settings.Settings) {
 			s.Instances[in.VRRP.Name] = set
 		}
 	}
+}
+
+// noSource returns a function that reports which addresses of its interface an instance must not send from, unless it is told to.
+func (d *daemon) noSource(set settings.Instance) func(netip.Addr) bool {
+	iface := set.Socket.Base
+	virtual := d.placer.Virtual(iface)
+	if len(set.Socket.Peers) == 0 {
+		return virtual
+	}
+	return func(a netip.Addr) bool { return virtual(a) || d.routing.Beside(iface, a) } // peers may accept only one source
 }
 
 // advertised returns what an advert is about: its first address, or without any its virtual router.
@@ -75,7 +85,7 @@ func (d *daemon) tellAddresses() {
 func (d *daemon) openAdverts(name string) {
 	set := d.instance(name)
 	socket, log := set.Socket, d.log.With("instance", name)
-	socket.Virtual = d.placer.Virtual(socket.Base)
+	socket.Virtual = d.noSource(set)
 	// Where members send adverts from their addresses in the mesh, any other sender may follow another list of members.
 	knocks := d.mesh != nil && (!set.Speaks.Source.IsValid() || set.Speaks.Source == d.settings.Self.Addr)
 	var last atomic.Pointer[node.Event] // the next advert is usually the same, and then needs no memory

@@ -295,6 +295,7 @@ func (d *daemon) remember(claims ...string) error {
 		fresh[claim] = runClaim{
 			Token: d.store.token(claim), Gated: d.gate != nil, Addresses: d.placer.Wanted(claim, set.Addresses), Guards: set.GuardNames(),
 		}
+		d.run.listExtras(claim, d.run.data.Extras[claim].Join(set.Extras)) // which saves a write for each claim
 	}
 	return d.run.remember(fresh)
 }
@@ -317,6 +318,13 @@ func (d *daemon) rememberAll(actions []node.Action) {
 func (d *daemon) tidy() {
 	if err := d.run.tidy(); err != nil {
 		d.log.Warn("the run state still lists claims that are released", "err", err)
+	}
+}
+
+// tidySoon is tidy, unless the file has just been written. Then lookAround does it: a thousand releases would take seconds otherwise.
+func (d *daemon) tidySoon() {
+	if d.run.stale && !time.Now().Before(d.run.rested) {
+		d.tidy()
 	}
 }
 

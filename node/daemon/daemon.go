@@ -164,7 +164,7 @@ type daemon struct {
 	events    chan node.Event
 	appeared  chan vip.Event       // changes on the host's interfaces
 	kept      chan arbiter.Members // written into the cluster block, see keepBlock
-	snapshots chan chan status.Snapshot
+	questions chan func()
 	heirs     chan error    // for each request of a take-over: why the program's file cannot be the successor; nil: it can
 	leaves    chan struct{} // closed when the process has to end and leave everything as it is
 	work      *errgroup.Group
@@ -245,7 +245,7 @@ func (d *daemon) serve(ctx, work context.Context, cancel func(), socket net.List
 	if d.node, err = node.New(d.settings.Node, d.restored); err != nil { // a second time: claims whose guards could not be stopped must not be released
 		return err
 	}
-	server := control.Server{Snapshot: d.snapshot, Handover: d.handover, Standby: d.standby, TrustWitness: d.trustWitness, Take: d.take, Members: d.changeMembers, Fence: d.fence, ClearFence: d.clearFence, PauseGuards: d.pauseGuards, Logger: d.log}
+	server := control.Server{Snapshot: d.snapshot, Roles: d.roles, Handover: d.handover, Standby: d.standby, TrustWitness: d.trustWitness, Take: d.take, Members: d.changeMembers, Fence: d.fence, ClearFence: d.clearFence, PauseGuards: d.pauseGuards, Logger: d.log}
 	d.work.Go(func() error { return server.Serve(d.workCtx, socket) })
 	d.serveTCP()
 	d.alerts.use(d.settings.Config)
@@ -297,7 +297,7 @@ func newDaemon(opt Options) *daemon {
 		events:    make(chan node.Event, eventQueue),
 		appeared:  make(chan vip.Event),
 		kept:      make(chan arbiter.Members),
-		snapshots: make(chan chan status.Snapshot),
+		questions: make(chan func()),
 		heirs:     make(chan error),
 		leaves:    make(chan struct{}),
 		former:    map[string]node.Former{},
@@ -573,14 +573,22 @@ func (d *daemon) post(ev node.Event) {
 }
 
 // snapshot asks the loop for a snapshot. It blocks for as long as the loop is blocked.
-func (d *daemon) snapshot() status.Snapshot {
-	reply := make(chan status.Snapshot, 1)
+func (d *daemon) snapshot() status.Snapshot { return ask(d, d.snapshotNow) }
+
+// roles asks the loop what the worker for virtual servers follows. It blocks like snapshot.
+func (d *daemon) roles() status.Roles {
+	return ask(d, func() status.Roles { return status.Roles{Masters: node.Masters(d.node), BFD: d.sessions()} })
+}
+
+// ask lets the loop call a function, and returns the result; zero: the daemon is stopping.
+func ask[A any](d *daemon, question func() A) (answer A) {
+	done := make(chan struct{})
 	select {
-	case d.snapshots <- reply:
-		return <-reply
+	case d.questions <- func() { answer = question(); close(done) }:
+		<-done
 	case <-d.workCtx.Done():
-		return status.Snapshot{}
 	}
+	return answer
 }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K {

@@ -20,15 +20,28 @@ func (d *daemon) openRouting() error {
 	return err
 }
 
-// setExtras records which routes and rules may be on this host.
-func (r *runState) setExtras(on map[string]holding.Extras) error {
-	before := r.data.Extras
-	r.data.Extras = on
+// setExtras records which routes and rules of a claim may be on this host. If the file lists them all, tidy updates it after the
+// step. Those of the host change outside of a step.
+func (r *runState) setExtras(claim string, e holding.Extras) error {
+	before := r.data.Extras[claim]
+	r.listExtras(claim, e)
+	if claim != routing.Host && e.Without(before).Empty() {
+		r.stale = r.stale || !before.Without(e).Empty()
+		return nil
+	}
 	err := r.write()
 	if err != nil {
-		r.data.Extras = before
+		r.listExtras(claim, before)
 	}
 	return err
+}
+
+// listExtras changes what the next write lists for a claim.
+func (r *runState) listExtras(claim string, e holding.Extras) {
+	delete(r.encoded.extras, claim)
+	if r.data.Extras[claim] = e; e.Empty() {
+		delete(r.data.Extras, claim)
+	}
 }
 
 // addExtras adds the routes and rules of a held claim. If that fails, the claim is held all the same.

@@ -227,6 +227,7 @@ func (d *daemon) closeGate() {
 // takeOff removes the claim's addresses from this host for good.
 func (d *daemon) takeOff(claim string) error {
 	d.routing.Drop(claim)
+	d.run.listExtras(claim, holding.Extras{}) // they are listed even if it never came to adding them
 	off, err := d.placer.Drop(claim, d.claim(claim).Addresses)
 	if err == nil {
 		err = d.openForGood(off)

@@ -16,13 +16,16 @@ func (d *daemon) openLinks() error {
 		beat = func() {}
 	}
 	var err error
-	d.links, err = vmac.New(vmac.Config{Log: d.log, Record: d.run.setLinks, Beat: beat}, d.run.data.Links)
+	d.links, err = vmac.New(vmac.Config{
+		Log: d.log, Record: d.run.setLinks, Beat: beat,
+		Mended: func(iface, found string) { d.mended.add(d.often, "interface", iface, found) },
+	}, d.run.data.Links)
 	return err
 }
 
 // setLinks records which interfaces with virtual MACs may be on this host.
 func (r *runState) setLinks(s vmac.State) error {
-	r.data.Links = s
+	r.data.Links, r.encoded.links = s, nil
 	return r.write()
 }
 
@@ -30,11 +33,12 @@ func (r *runState) setLinks(s vmac.State) error {
 // the claims are released.
 func (d *daemon) keepLinks() {
 	var all []holding.Link
+	named := map[string]bool{}
 	add := func(instances map[string]settings.Instance) {
 		for _, name := range sortedKeys(instances) {
 			for _, l := range instances[name].Links {
-				if !slices.ContainsFunc(all, func(o holding.Link) bool { return o.Name == l.Name }) {
-					all = append(all, l)
+				if !named[l.Name] {
+					all, named[l.Name] = append(all, l), true
 				}
 			}
 		}

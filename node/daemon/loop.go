@@ -57,8 +57,8 @@ func (d *daemon) loop(ctx context.Context) error {
 			done = d.changed(ev)
 		case agreed := <-d.kept:
 			done = d.follow(agreed)
-		case reply := <-d.snapshots:
-			reply <- d.snapshotNow()
+		case answer := <-d.questions:
+			answer()
 		case <-beat.C:
 			d.lookAround()
 		case what := <-d.opt.Dump:
@@ -113,6 +113,8 @@ func (d *daemon) lookAround() {
 		d.note(d.node.Events(now)...)
 	}
 	d.patrolNow(now)
+	d.tidy()
+	d.run.restore()
 	d.beat()
 }
 
@@ -195,7 +197,7 @@ func (d *daemon) stepAt(now time.Time, ev node.Event) (still time.Time, stopped 
 		}
 	}
 	defer func() { d.note(d.node.Events(time.Time{})...) }()
-	defer d.tidy()
+	defer d.tidySoon()
 	defer d.observe()
 	queue := append(d.spare.events[:0], ev)
 	for i := 0; i < len(queue); i++ {
@@ -338,8 +340,8 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 				delete(links, ev.Interface)
 			default: // no first state
 			}
-		case reply := <-d.snapshots:
-			reply <- d.snapshotNow()
+		case answer := <-d.questions:
+			answer()
 		case ev := <-d.appeared:
 			d.changed(ev)
 		case <-beat:
@@ -402,6 +404,7 @@ func (d *daemon) startDelay() time.Duration {
 
 // finish lets the last scripts and messages complete after the node has stopped.
 func (d *daemon) finish(beat <-chan time.Time) error {
+	d.tidy()
 	d.closeWatchdog()
 	for _, o := range d.observers.on {
 		o.end()

@@ -277,11 +277,7 @@ func (d *daemon) snapshotNow() status.Snapshot {
 	for _, m := range d.routing.Missing() {
 		s.Missing = append(s.Missing, status.Missing{Claim: m.Claim, What: m.What, Why: m.Why})
 	}
-	for _, b := range d.bfd.Sessions() {
-		s.BFD = append(s.BFD, status.BFD{
-			Name: b.Name, Neighbor: b.Neighbor.String(), Up: b.State.Up, New: b.State.New, SinceMS: time.Since(b.Since).Milliseconds(), Why: b.State.Why,
-		})
-	}
+	s.BFD = d.sessions()
 	for _, f := range d.fifos.Status() {
 		s.FIFOs = append(s.FIFOs, status.FIFO{Path: f.Path, Waiting: f.Waiting, Lost: f.Lost, Error: f.Trouble})
 	}
@@ -293,6 +289,16 @@ func (d *daemon) snapshotNow() status.Snapshot {
 	}
 	s.Scripts, s.Metrics, s.API = d.scripts(), d.metrics.Status(), d.api.Status()
 	return s
+}
+
+// sessions returns the states of the BFD sessions.
+func (d *daemon) sessions() (all []status.BFD) {
+	for _, b := range d.bfd.Sessions() {
+		all = append(all, status.BFD{
+			Name: b.Name, Neighbor: b.Neighbor.String(), Up: b.State.Up, New: b.State.New, SinceMS: time.Since(b.Since).Milliseconds(), Why: b.State.Why,
+		})
+	}
+	return all
 }
 
 // What to type after a reload was refused.

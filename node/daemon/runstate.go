@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/holding"
@@ -31,9 +32,10 @@ type runState struct {
 	path  string
 	data  runData
 	stale bool // the file lists more than data
+	// rested is when ten times as long as the last write took has passed.
+	rested time.Time
 
-	encoded map[string]encodedClaim // what was last written of each claim
-	size    int                     // of the last text, in bytes
+	encoded encoded
 
 	// damage is the error that made the previous run's file unusable, and the name under which it is kept; nil:
 	// none. After damage, everything that the configuration names may be on this host, and every guarded service
@@ -66,7 +68,8 @@ func openRunState(dir string) (*runState, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the run state: %w", err)
 	}
-	r := &runState{path: filepath.Join(dir, "claims.json"), data: runData{Boot: boot, Claims: map[string]runClaim{}}, encoded: map[string]encodedClaim{}}
+	r := &runState{path: filepath.Join(dir, "claims.json"), data: runData{Boot: boot, Claims: map[string]runClaim{}}}
+	r.encoded = encoded{claims: map[string]encodedClaim{}, extras: map[string][]byte{}}
 	old, err := readRunData(r.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -75,6 +78,9 @@ func openRunState(dir string) (*runState, error) {
 		r.damage = errors.Join(fmt.Errorf("the run state is damaged, and kept as %s: %w", cmp.Or(aside, r.path), err), asideErr)
 	case old.Boot == boot:
 		r.data = *old
+	}
+	if r.data.Extras == nil {
+		r.data.Extras = map[string]holding.Extras{}
 	}
 	return r, nil
 }
@@ -147,6 +153,13 @@ func (r *runState) tidy() error {
 	return r.write()
 }
 
+// restore writes the file again if somebody has removed it, for example with the whole run directory.
+func (r *runState) restore() {
+	if _, err := os.Lstat(r.path); r.encoded.size > 0 && errors.Is(err, fs.ErrNotExist) {
+		_ = r.write() // the control socket makes the directory anew, and logs it
+	}
+}
+
 // leave records that a successor may adopt what is held, and with which tokens.
 func (r *runState) leave(left *leftBehind, kept map[string]node.Kept) error {
 	for name, k := range kept {
@@ -197,6 +210,14 @@ func keepRoom(dir string) error {
 	return err
 }
 
+// encoded has the parts of the file as they were last written. When a thousand claims move, the file is written for each of them.
+type encoded struct {
+	claims map[string]encodedClaim
+	extras map[string][]byte // by claim; none: they have changed
+	links  []byte            // nil: they have changed
+	size   int               // of the last text, in bytes
+}
+
 // encodedClaim is a claim of the run state, and its line in the file.
 type encodedClaim struct {
 	runClaim
@@ -208,37 +229,80 @@ func (c runClaim) equal(o runClaim) bool {
 	return c.Token == o.Token && c.Gated == o.Gated && c.Settled == o.Settled && slices.Equal(c.Addresses, o.Addresses) && slices.Equal(c.Guards, o.Guards)
 }
 
-// encode returns the text of the file, with one line for each claim. It encodes only the claims that have changed: when a thousand
-// claims move, the file is written for each of them.
+// encode returns the text of the file, with one line for each claim. It encodes only the parts that have changed.
 func (r *runState) encode() ([]byte, error) {
-	rest := r.data
-	rest.Claims = nil
-	text, err := json.MarshalIndent(rest, "", "\t")
+	text, err := json.MarshalIndent(runData{Boot: r.data.Boot, Left: r.data.Left}, "", "\t")
 	if err != nil {
 		return nil, err
 	}
-	text = append(slices.Grow(bytes.TrimSuffix(text, []byte("\n}")), r.size), ",\n\t\"claims\": {"...)
-	maps.DeleteFunc(r.encoded, func(name string, _ encodedClaim) bool { return !r.knows(name) })
-	for _, name := range sortedKeys(r.data.Claims) {
-		c := r.data.Claims[name]
-		e, known := r.encoded[name]
-		if !known || !e.equal(c) {
-			object, err := json.Marshal(map[string]runClaim{name: c})
-			if err != nil {
+	text = slices.Grow(bytes.TrimSuffix(text, []byte("\n}")), r.encoded.size)
+	if len(r.data.Links.Links)+len(r.data.Links.Before) > 0 {
+		if r.encoded.links == nil {
+			if r.encoded.links, err = member("links", r.data.Links); err != nil {
 				return nil, err
 			}
-			c.Addresses, c.Guards = slices.Clone(c.Addresses), slices.Clone(c.Guards)
-			e = encodedClaim{c, object[1 : len(object)-1]} // without the braces
-			r.encoded[name] = e
 		}
-		text = append(append(append(text, "\n\t\t"...), e.line...), ',')
+		text = append(append(text, ",\n\t"...), r.encoded.links...)
 	}
-	r.size = len(text)
-	return append(bytes.TrimSuffix(text, []byte(",")), "\n\t}\n}\n"...), nil
+	if len(r.data.Extras) > 0 {
+		if text, err = appendObject(text, "extras", sortedKeys(r.data.Extras), r.extrasLine); err != nil {
+			return nil, err
+		}
+	}
+	maps.DeleteFunc(r.encoded.claims, func(name string, _ encodedClaim) bool { return !r.knows(name) })
+	if text, err = appendObject(text, "claims", sortedKeys(r.data.Claims), r.claimLine); err != nil {
+		return nil, err
+	}
+	r.encoded.size = len(text)
+	return append(text, "\n}\n"...), nil
+}
+
+// appendObject appends a member to the text of the file. Its value is an object with a line for each name.
+func appendObject(text []byte, key string, names []string, line func(name string) ([]byte, error)) ([]byte, error) {
+	text = fmt.Appendf(text, ",\n\t%q: {", key)
+	for _, name := range names {
+		l, err := line(name)
+		if err != nil {
+			return nil, err
+		}
+		text = append(append(append(text, "\n\t\t"...), l...), ',')
+	}
+	return append(bytes.TrimSuffix(text, []byte(",")), "\n\t}"...), nil
+}
+
+// member returns a member of a JSON object.
+func member(name string, value any) ([]byte, error) {
+	object, err := json.Marshal(map[string]any{name: value})
+	if err != nil {
+		return nil, err
+	}
+	return object[1 : len(object)-1], nil // without the braces
+}
+
+func (r *runState) extrasLine(name string) (line []byte, err error) {
+	if line = r.encoded.extras[name]; line == nil {
+		line, err = member(name, r.data.Extras[name])
+		r.encoded.extras[name] = line
+	}
+	return line, err
+}
+
+func (r *runState) claimLine(name string) ([]byte, error) {
+	c := r.data.Claims[name]
+	if e, known := r.encoded.claims[name]; known && e.equal(c) {
+		return e.line, nil
+	}
+	line, err := member(name, c)
+	if err == nil {
+		c.Addresses, c.Guards = slices.Clone(c.Addresses), slices.Clone(c.Guards)
+		r.encoded.claims[name] = encodedClaim{c, line}
+	}
+	return line, err
 }
 
 // write replaces the file. After a crash there is either the old file or the new one.
 func (r *runState) write() error {
+	defer func(begin time.Time) { r.rested = begin.Add(10 * time.Since(begin)) }(time.Now())
 	text, err := r.encode()
 	if err != nil {
 		return fmt.Errorf("encode the run state: %w", err)

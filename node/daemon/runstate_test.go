@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,6 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/vmac"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -180,5 +183,41 @@ func TestRunStateHasEachChange(t *testing.T) {
 	}
 	if next := opened(t, dir); next.damage != nil || len(next.data.Claims) > 0 {
 		t.Errorf("after all were released the next run finds %v, %v", next.data.Claims, next.damage)
+	}
+}
+
+// TestRunStateListsRoutesFirst: a route is in the file before setExtras returns. That it is gone may be written later. The parts of
+// the file that are encoded once have each change.
+func TestRunStateListsRoutesFirst(t *testing.T) {
+	dir := t.TempDir()
+	r := opened(t, dir)
+	var e holding.Extras
+	for _, to := range []string{"10.20.0.0/16", "10.21.0.0/16"} {
+		e = e.Join(holding.Extras{Routes: []holding.Route{{To: netip.MustParsePrefix(to)}}})
+		links := vmac.State{Links: []holding.Link{{Name: to}}}
+		if err := errors.Join(r.setLinks(links), r.setExtras("VI_1", e)); err != nil {
+			t.Fatal(err)
+		}
+		if next := opened(t, dir).data; !slices.Equal(next.Extras["VI_1"].Texts(), e.Texts()) || !slices.Equal(next.Links.Links, links.Links) {
+			t.Errorf("after %s the next run finds %+v", to, next)
+		}
+	}
+	if err := errors.Join(r.setExtras("VI_1", holding.Extras{}), r.tidy()); err != nil {
+		t.Fatal(err)
+	}
+	if next := opened(t, dir); next.damage != nil || len(next.data.Extras) > 0 {
+		t.Errorf("at the end the next run finds %v, %v", next.data.Extras, next.damage)
+	}
+}
+
+// TestRunStateIsRemoved: the file comes back, or a crash would leave everything behind.
+func TestRunStateIsRemoved(t *testing.T) {
+	dir := t.TempDir()
+	r := opened(t, dir)
+	if err := errors.Join(r.remember(map[string]runClaim{"VI_1": {Token: 3}}), os.Remove(r.path)); err != nil {
+		t.Fatal(err)
+	}
+	if r.restore(); !opened(t, dir).knows("VI_1") {
+		t.Error("the next run does not find the claim")
 	}
 }

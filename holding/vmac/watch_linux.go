@@ -1,0 +1,161 @@
+package vmac
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/holding"
+)
+
+const (
+	// gatherFor is how long changes are collected before they are looked at. They come in bursts.
+	gatherFor = 10 * time.Millisecond
+	// auditEvery is the interval at which the ARP settings and the nftables table are checked. The kernel does not report a
+	// change of these settings.
+	auditEvery = 2 * time.Second
+)
+
+// Watch restores what others change about the interfaces, until ctx ends (nil) or netlink fails (an error).
+func (k *Keeper) Watch(ctx context.Context) error {
+	select {
+	case <-k.needed:
+	case <-ctx.Done():
+		return nil
+	}
+	for {
+		err := k.follow(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return nil //nolint:nilerr // ctx has ended
+		case errors.Is(err, unix.ENOBUFS): // messages were lost: follow begins with a full check
+		default:
+			return fmt.Errorf("watch interfaces: %w", err)
+		}
+	}
+}
+
+// follow checks all interfaces, and then those that a change concerns, until the socket fails.
+func (k *Keeper) follow(ctx context.Context) error {
+	socket, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_LINK, unix.RTNLGRP_IPV6_IFADDR)
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	defer context.AfterFunc(ctx, socket.Close)()
+	k.locked(func() { k.restore(k.state.Links) })
+	var news []change
+	for due := time.Now().Add(auditEvery); ; {
+		messages, err := receive(socket, due)
+		if err != nil {
+			return err
+		}
+		if news = changes(news[:0], messages); len(news) > 0 {
+			for end := time.Now().Add(gatherFor); time.Now().Before(end); news = changes(news, messages) {
+				if messages, err = receive(socket, end); err != nil {
+					return err
+				}
+			}
+			k.locked(func() { k.restore(k.concerned(news)) })
+		}
+		if !time.Now().Before(due) {
+			k.locked(k.audit)
+			due = time.Now().Add(auditEvery)
+		}
+	}
+}
+
+func (k *Keeper) locked(do func()) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	do()
+}
+
+// receive returns the next messages, or none if the deadline comes first.
+func receive(socket *nl.NetlinkSocket, deadline time.Time) ([]syscall.NetlinkMessage, error) {
+	wait := unix.NsecToTimeval(max(time.Until(deadline), time.Millisecond).Nanoseconds())
+	if err := socket.SetReceiveTimeout(&wait); err != nil {
+		return nil, err
+	}
+	messages, _, err := socket.Receive()
+	if errors.Is(err, unix.EAGAIN) {
+		return nil, nil
+	}
+	return messages, err
+}
+
+// change names an interface that has changed, or whose link-local address has.
+type change struct {
+	index int
+	name  string // empty: the message has none
+}
+
+// changes appends the changes that the messages report. Virtual addresses are left out: each extension of a lifetime is reported.
+func changes(all []change, messages []syscall.NetlinkMessage) []change {
+	for _, m := range messages {
+		switch kind := m.Header.Type; {
+		case (kind == unix.RTM_NEWLINK || kind == unix.RTM_DELLINK) && len(m.Data) >= unix.SizeofIfInfomsg:
+			c := change{index: int(nl.DeserializeIfInfomsg(m.Data).Index)}
+			attributes, _ := nl.ParseRouteAttr(m.Data[unix.SizeofIfInfomsg:]) // then the index has to do
+			for _, a := range attributes {
+				if a.Attr.Type == unix.IFLA_IFNAME {
+					c.name = unix.ByteSliceToString(a.Value)
+				}
+			}
+			all = append(all, c)
+		case (kind == unix.RTM_NEWADDR || kind == unix.RTM_DELADDR) && len(m.Data) >= unix.SizeofIfAddrmsg:
+			if a := nl.DeserializeIfAddrmsg(m.Data); a.Scope == unix.RT_SCOPE_LINK && a.Flags&unix.IFA_F_PERMANENT != 0 {
+				all = append(all, change{index: int(a.Index)})
+			}
+		}
+	}
+	return all
+}
+
+// concerned returns the interfaces that the changes may concern, and those that are not as wanted yet.
+func (k *Keeper) concerned(news []change) []holding.Link {
+	indexes, names := map[int]bool{}, map[string]bool{}
+	for _, c := range news {
+		indexes[c.index], names[c.name] = true, true
+	}
+	return slices.DeleteFunc(slices.Clone(k.state.Links), func(l holding.Link) bool {
+		at := k.made[l.Name]
+		return !names[l.Name] && !names[l.Base] && !indexes[at.index] && !indexes[at.base] && k.told[l.Name] == ""
+	})
+}
+
+// audit restores what changes without a message, and tries again what has failed.
+func (k *Keeper) audit() {
+	k.auditRules()
+	var failed []holding.Link
+	bases := map[string]bool{}
+	for _, l := range k.state.Links {
+		at, made := k.made[l.Name]
+		switch {
+		case !made || k.told[l.Name] != "":
+			failed = append(failed, l)
+		case l.MAC != "":
+			k.auditSettings(l.Name, at.index, map[string]int{"arp_ignore": 1})
+			if !bases[l.Base] {
+				bases[l.Base] = true
+				k.auditSettings(l.Base, at.base, map[string]int{"arp_ignore": 1, "arp_announce": 2})
+			}
+		}
+	}
+	k.restore(failed)
+}
+
+// auditSettings raises the ARP settings of an interface that are below the given values.
+func (k *Keeper) auditSettings(iface string, index int, least map[string]int) {
+	for name, value := range least {
+		if is, err := readSetting(iface, name); err == nil && is < value && k.set(iface, index, map[int]int{lent[name]: value}) == nil {
+			k.Mended(iface, fmt.Sprintf("its %s was %d", name, is))
+		}
+	}
+}
