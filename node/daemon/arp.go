@@ -210,6 +210,25 @@ type observers struct {
 	on    map[observed]observer
 }
 
+// closeWithin is how long closing the sockets of all observers may take.
+const closeWithin = 500 * time.Millisecond
+
+// end closes the sockets of all observers at the same time. The kernel needs some 10 ms for each, and when a process ends, it closes
+// one after the other: with 250 interfaces that would last longer than a permission.
+func (all *observers) end() {
+	for _, o := range all.on {
+		o.end()
+	}
+	late := time.After(closeWithin)
+	for _, o := range all.on {
+		select {
+		case <-o.ended:
+		case <-late:
+			return
+		}
+	}
+}
+
 // observed is what one observer listens to.
 type observed struct {
 	iface string
@@ -220,6 +239,7 @@ type observed struct {
 type observer struct {
 	claims map[netip.Addr]string
 	end    context.CancelFunc
+	ended  chan struct{} // closed after its socket
 }
 
 // observedAtOnce is how many addresses one observer listens for. The kernel's socket filter has room for a few more.
@@ -253,8 +273,10 @@ func (d *daemon) observe() {
 	}
 	for on, claims := range wanted {
 		ctx, cancel := context.WithCancel(d.workCtx)
-		d.observers.on[on] = observer{claims, cancel}
+		o := observer{claims, cancel, make(chan struct{})}
+		d.observers.on[on] = o
 		d.work.Go(func() error {
+			defer close(o.ended)
 			d.observeOn(ctx, on.iface, claims)
 			return nil
 		})

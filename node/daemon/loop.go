@@ -76,6 +76,7 @@ func (d *daemon) loop(ctx context.Context) error {
 		case r := <-d.reloads.reader.Results():
 			var left bool
 			if done, left = d.loaded(r); left {
+				d.observers.end()
 				close(d.leaves)
 				select {} // nothing that is held may be changed any more
 			}
@@ -406,9 +407,7 @@ func (d *daemon) startDelay() time.Duration {
 func (d *daemon) finish(beat <-chan time.Time) error {
 	d.tidy()
 	d.closeWatchdog()
-	for _, o := range d.observers.on {
-		o.end()
-	}
+	d.observers.end()
 	for _, g := range d.guards {
 		if g.stopLooking != nil {
 			g.stopLooking() // nobody is left to stop what it would find
