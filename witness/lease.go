@@ -159,7 +159,9 @@ func NewLease(cfg Config) *Lease {
 		wishes: map[string]wish{},
 		things: newThings(),
 	}
-	maps.Copy(l.former, cfg.Held)
+	for claim, g := range cfg.Held {
+		l.former[claim], l.used[claim] = g, true // its addresses are on this host, also before the claim is adopted
+	}
 	return l
 }
 

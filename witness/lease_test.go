@@ -521,3 +521,20 @@ func TestUnsettledRelease(t *testing.T) {
 		}
 	}
 }
+
+// TestLeftInPlaceIsNotReleased: the next program hears of the records before it has adopted anything, while it waits for the state of its
+// interfaces. The record of the previous run then must not count as abandoned: the addresses are still served.
+func TestLeftInPlaceIsNotReleased(t *testing.T) {
+	b := newBench(t, "n1")
+	b.take("n1", "web")
+	token, until, _ := b.leases["n1"].Permission("web")
+	b.leases["n1"] = witness.NewLease(witness.Config{
+		Node: "n1", Incarnation: 2, Timing: b.timing, Held: map[string]witness.Grant{"web": {Token: token, Until: until}},
+	})
+	b.round("n1")
+	b.leases["n1"].Use("web")
+	b.pass(2*b.timing.Wait, "n1")
+	if now := b.holds("n1", "web"); now != token || b.store.claim("web").Released {
+		t.Errorf("token %d has become %d; the record is %+v", token, now, b.store.claim("web"))
+	}
+}
