@@ -1,0 +1,58 @@
+package stories_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestAnInterfaceForEachInstance is a router with an instance and a route on each of 200 networks. All instances move to the
+// preferred node, which is then reloaded and upgraded. No worker hangs, and the holder keeps each claim with its token. The test
+// needs both processors, so it runs alone.
+func TestAnInterfaceForEachInstance(t *testing.T) {
+	const networks = 200
+	net := newBench(t, "10.96.0")
+	n1, n2 := net.machine("n1", 11), net.machine("n2", 12)
+	each := func(line string) string {
+		var all strings.Builder
+		for i := range networks {
+			all.WriteString(strings.ReplaceAll(line, "#", fmt.Sprint(i)) + "\n")
+		}
+		return all.String()
+	}
+	net.run("ip", "-n", net.ns(n1.name), "-batch", n1.write("links", each("link add v# type veth peer name v# netns "+net.ns(n2.name)), 0o644))
+	for i, m := range []*machine{n1, n2} {
+		net.run("ip", "-n", net.ns(m.name), "-batch", m.write("addresses", each(fmt.Sprintf("address add 172.20.#.%d/24 dev v#\nlink set v# up", 11+i)), 0o644))
+	}
+	blocks := leaseBlocks(net, n1, n2)
+	start := func(m *machine, priority int) {
+		m.solovip(m.write("a.conf", blocks+each(fmt.Sprintf("vrrp_instance VI_# {\ninterface v#\nvirtual_router_id 1\npriority %d\nadvert_int 2\n"+
+			"virtual_ipaddress {\n10.#.1.1/24\n}\nvirtual_routes {\n172.21.#.0/24 via 172.20.#.1 dev v#\n}\n}", priority)), 0o644))
+	}
+	tokens := func() []string { return regexp.MustCompile(`"token": ?\d+`).FindAllString(n1.says("--json"), -1) }
+	settled := func() bool { _, code := n1.command("status"); return code == 0 }
+	start(n2, 100)
+	n2.holdsAll(networks)
+	start(n1, 200)
+	n1.holdsAll(networks)
+	net.await(time.Minute, "all is well after the move", settled, n1, n2)
+	before := tokens()
+	n1.must("node", "--reload")
+	n1.must("node", "--take-over")
+	net.await(time.Minute, "all is well after the take-over", settled, n1, n2)
+	if after := tokens(); len(before) < networks || !slices.Equal(after, before) {
+		t.Errorf("the tokens were %v, and are %v", before, after)
+	}
+	log, err := os.ReadFile(filepath.Join(n1.dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if bad := regexp.MustCompile(`.*(a worker hangs|letting go|somebody has changed).*`).Find(log); bad != nil {
+		t.Errorf("n1 says: %s", bad)
+	}
+}
