@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/rawip"
 )
@@ -40,6 +41,11 @@ type interopVariant struct {
 	ah       bool
 	ends
 	oldSum bool // old_unicast_checksum
+}
+
+func TestMain(m *testing.M) {
+	await.Together(6)
+	m.Run()
 }
 
 // TestKeepalived runs a machine against a real keepalived, in real time. Each is on one end of a cable, the

@@ -2,15 +2,13 @@ package netns_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/turns"
@@ -28,17 +26,7 @@ func TestMain(m *testing.M) {
 	}
 	// With the race detector a program sleeps for a second before it exits. The guarded service would seem not to stop.
 	os.Setenv("GORACE", "atexit_sleep_ms=0")
-	flag.Parse()
-	// Scenarios mostly wait for timers, so more of them than there are processors can run at once. With six on two
-	// processors, programs took seconds to start. An explicit flag takes precedence.
-	const together = 3
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
-	if !given && runtime.GOMAXPROCS(0) < together {
-		if err := flag.Set("test.parallel", strconv.Itoa(together)); err != nil {
-			panic(err) // there is no such flag
-		}
-	}
+	await.Together(3) // with six on two processors, programs took seconds to start
 	os.Exit(m.Run())
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -12,15 +11,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // built is the directory of the solovip under test; empty: it was not built.
@@ -71,17 +70,7 @@ func install(from, to string) error {
 }
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	// The tests mostly wait for timers, so more of them than there are processors can run at once. An explicit flag
-	// takes precedence.
-	const together = 6
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
-	if !given && runtime.GOMAXPROCS(0) < together {
-		if err := flag.Set("test.parallel", strconv.Itoa(together)); err != nil {
-			panic(err) // there is no such flag
-		}
-	}
+	await.Together(6)
 	code := m.Run()
 	if built != "" {
 		_ = os.RemoveAll(built) // a temporary directory
