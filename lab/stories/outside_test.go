@@ -291,7 +291,7 @@ func TestDamagedProgram(t *testing.T) {
 		}
 	}
 	install(whole)
-	m.start(program, "node", "-f", m.write("solovip.conf", aloneConf, 0o644), "--run-dir", filepath.Join(m.dir, "run"), "--state-dir", filepath.Join(m.dir, "state"))
+	m.start(program, "node", "-f", m.write("solovip.conf", patientConf, 0o644), "--run-dir", filepath.Join(m.dir, "run"), "--state-dir", filepath.Join(m.dir, "state"))
 	up := func() bool { return m.has("192.168.60.30", "") && m.serves() }
 	b.await(20*time.Second, "n1 holds the address", up, m)
 
@@ -314,14 +314,14 @@ func TestDamagedProgram(t *testing.T) {
 // The service that runs is stopped as it was started, and the other one is started.
 func TestTakeOverWithAnotherService(t *testing.T) {
 	t.Parallel()
-	m, conf := alone(t)
+	m, conf := aloneWith(t, patientConf)
 	former := m.number("pid")
 	text, err := os.ReadFile(conf)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m.write("serve2", strings.ReplaceAll(serve, "/pid", "/pid2"), 0o644)
-	m.write("solovip.conf", strings.NewReplacer("/serve", "/serve2", "/pid", "/pid2", "advert_int 0.3", "advert_int 1").Replace(string(text)), 0o644)
+	m.write("solovip.conf", strings.NewReplacer("/serve", "/serve2", "/pid", "/pid2").Replace(string(text)), 0o644)
 	if out := m.must("node", "--take-over"); !strings.Contains(out, "it could not keep VI_1") {
 		t.Errorf("the command does not say that the claim was released: %s", out)
 	}
@@ -336,7 +336,7 @@ func TestTakeOverWithAnotherService(t *testing.T) {
 // so it has to wait for the end of the pause.
 func TestPauseOutlastsAnUpgrade(t *testing.T) {
 	t.Parallel()
-	m, _ := alone(t)
+	m, _ := aloneWith(t, patientConf)
 	m.must("guard", "pause", "VI_1")
 	worker := m.worker()
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "`solovip guard resume VI_1` ends that") || m.worker() != worker {

@@ -39,10 +39,20 @@ const serve = "echo $$ > @DIR@/pid\nexec sleep 1000\n"
 // alone returns a single load balancer that holds its address and guards a service.
 func alone(t *testing.T) (m *machine, conf string) {
 	t.Helper()
+	return aloneWith(t, aloneConf)
+}
+
+// patientConf is aloneConf for stories about a take-over. The next program has two advert intervals to start in, and on a machine
+// that plays many stories at once it may need more than 0.6 s.
+var patientConf = strings.Replace(aloneConf, "advert_int 0.3", "advert_int 1.5", 1)
+
+// aloneWith is alone with another configuration.
+func aloneWith(t *testing.T, text string) (m *machine, conf string) {
+	t.Helper()
 	b := newBench(t, "192.168.60")
 	m = b.machine("n1", 11)
 	m.write("serve", serve, 0o644)
-	conf = m.write("solovip.conf", aloneConf, 0o644)
+	conf = m.write("solovip.conf", text, 0o644)
 	m.solovip(conf)
 	b.await(20*time.Second, "n1 holds the address, and its service runs", func() bool { return m.has("192.168.60.30", "") && m.serves() }, m)
 	return m, conf
