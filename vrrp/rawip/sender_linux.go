@@ -182,6 +182,30 @@ func (s *Sender) Stands() error {
 	return err
 }
 
+// Routed returns an error if this host has no route to any of the peers. An interface that is down has no routes at all, which is
+// not reported here.
+func (s *Sender) Routed() error {
+	if link, err := net.InterfaceByIndex(s.index); err == nil && link.Flags&net.FlagRunning == 0 {
+		return nil
+	}
+	dialer := net.Dialer{LocalAddr: &net.UDPAddr{IP: s.config.Source.AsSlice()}, Control: func(_, _ string, c syscall.RawConn) error {
+		var bound error
+		return errors.Join(c.Control(func(fd uintptr) { bound = unix.BindToDevice(int(fd), s.config.Interface) }), bound)
+	}}
+	var none error
+	for _, peer := range s.config.Peers {
+		conn, err := dialer.Dial("udp", netip.AddrPortFrom(peer, 9).String()) // looks for the route, and sends nothing
+		if err == nil {
+			_ = conn.Close() // nothing was sent by it
+		}
+		if !errors.Is(err, unix.ENETUNREACH) && !errors.Is(err, unix.EHOSTUNREACH) {
+			return nil
+		}
+		none = fmt.Errorf("this host has no route to unicast_peer %s: add one", peer)
+	}
+	return none
+}
+
 // Place returns where the adverts of the other nodes for this instance arrive.
 func (s *Sender) Place() Place {
 	local := s.config.Group

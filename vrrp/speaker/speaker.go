@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/vrrp"
@@ -33,6 +35,9 @@ type Config struct {
 	Near   Near
 	// Conflict returns why the instance must not send, whatever the state of its interface; empty: it may.
 	Conflict func() string
+	// NeedsRoute says that the instance cannot send once its adverts have failed because there is no route to any peer. Set it if
+	// only adverts keep the peers from taking over.
+	NeedsRoute bool
 	// Known is the state that the owner assumes at first. Only differences are reported.
 	Known State
 	// Tell is called with each change of the state. While it blocks, no connection of this host is looked after.
@@ -50,6 +55,8 @@ type Speaker struct {
 	Config
 	failing time.Time // since when it could not be opened; only for Ears.Run
 	lost    string    // why the last connection became useless, until there is another one; only for Ears.Run
+
+	unrouted atomic.Bool // adverts have failed, and no route to a peer was found since
 
 	mu     sync.Mutex // guards the fields below
 	conn   *conn      // nil: adverts cannot be sent
@@ -160,7 +167,7 @@ func (s *Speaker) tend(voices checked) {
 	if conn != nil {
 		why := s.fallen(voices, conn)
 		if why == "" {
-			s.tell(State{Source: conn.Source()})
+			s.tellRouted(conn)
 			return
 		}
 		s.lost = why
@@ -174,7 +181,7 @@ func (s *Speaker) tend(voices checked) {
 			s.Mended(s.lost)
 			s.lost = ""
 		}
-		s.tell(State{Source: conn.Source()})
+		s.tellRouted(conn)
 		return
 	}
 	if s.failing.IsZero() {
@@ -186,6 +193,24 @@ func (s *Speaker) tend(voices checked) {
 	} else {
 		s.tell(State{Why: err.Error()})
 	}
+	s.lookAfter(wait)
+}
+
+// tellRouted reports the state of a connection that stands. Routes are looked for only after adverts have failed: an instance
+// may bring its own when it becomes master.
+func (s *Speaker) tellRouted(conn *conn) {
+	if s.unrouted.Swap(false) {
+		if err := conn.Routed(); err != nil {
+			s.unrouted.Store(true)
+			s.tell(State{Why: err.Error()})
+			s.lookAfter(reopenAfter)
+			return
+		}
+	}
+	s.tell(State{Source: conn.Source()})
+}
+
+func (s *Speaker) lookAfter(wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.closed {
@@ -366,6 +391,10 @@ func (s *Speaker) Send(p vrrp.Packet) error {
 		s.missed = 0
 	} else {
 		s.fails = cmp.Or(errors.Unwrap(errs[0]), errs[0]) // without the addresses
+	}
+	if s.NeedsRoute && s.missed >= mostMissed && len(errs) == len(s.Socket.Peers) && !errors.Is(s.fails, os.ErrPermission) {
+		s.unrouted.Store(true)
+		s.Look()
 	}
 	return errors.Join(errs...)
 }

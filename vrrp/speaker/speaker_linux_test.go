@@ -76,7 +76,7 @@ func beginOn(t *testing.T, ns cable.Namespace, near Near, socket rawip.Config) *
 		ns.Enter(t)
 		ears := NewEars()
 		p.Speaker = Open(Config{
-			Socket: socket, Ears: ears, Near: near, Log: slog.New(slog.DiscardHandler), Known: Ready(socket),
+			Socket: socket, Ears: ears, Near: near, Log: slog.New(slog.DiscardHandler), Known: Ready(socket), NeedsRoute: true,
 			Conflict: func() (why string) { note(func() { why = p.bars }); return why },
 			Tell:     func(s State) { note(func() { p.told = append(p.told, s) }) },
 			Heard:    func(_ vrrp.Packet, source netip.Addr) { note(func() { p.heard[source]++ }) },
@@ -266,7 +266,7 @@ func TestFirewallDropsAdverts(t *testing.T) {
 	}
 }
 
-// TestNoRouteToThePeer: the interface is well, so the state does not say why the adverts do not leave.
+// TestNoRouteToThePeer: an instance whose adverts do not leave cannot send, until the route is back.
 func TestNoRouteToThePeer(t *testing.T) {
 	ns, _ := cable.Pair6(t)
 	near := beginOn(t, ns, nil, rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("fd77::2")}})
@@ -278,6 +278,12 @@ func TestNoRouteToThePeer(t *testing.T) {
 	}
 	if why := near.Unsent(); why == nil || !strings.Contains(why.Error(), "network is unreachable") {
 		t.Errorf("the cause is %v", why)
+	}
+	await.That(t, "it cannot send", func() bool { return strings.Contains(near.state().Why, "no route to unicast_peer fd77::2") })
+	cable.Run(t, "ip", "-6", "route", "add", "default", "via", "fe80::2", "dev", "veth0")
+	await.That(t, "it finds the route by itself", func() bool { return near.state().Source.IsValid() })
+	if err := near.Send(p); err != nil {
+		t.Error(err)
 	}
 }
 
