@@ -26,9 +26,10 @@ func (k *Keeper) hush() {
 		}
 	}
 	err := k.install(names)
-	if k.hushed = err == nil && len(names) > 0; err != nil {
+	if err != nil && !k.failed {
 		k.Log.Warn("switches may look for the virtual MAC at a standby for a moment", "err", err)
 	}
+	k.hushed, k.failed = len(names) > 0, err != nil
 }
 
 // namesPerMessage is how many elements of a set fit into a netlink attribute, which has 64 KiB at most.
@@ -63,13 +64,17 @@ func (k *Keeper) install(names []nftables.SetElement) (err error) {
 	return errors.Join(err, c.Flush())
 }
 
-// auditRules makes the table again if somebody has removed it, as `nft flush ruleset` does.
+// auditRules makes the table again if that has failed, or if somebody has removed it, as `nft flush ruleset` does.
 func (k *Keeper) auditRules() {
 	if !k.hushed {
 		return
 	}
+	if k.failed {
+		k.hush()
+		return
+	}
 	if _, err := k.rules.ListTableOfFamily(table, nftables.TableFamilyINet); errors.Is(err, unix.ENOENT) {
-		if k.hush(); k.hushed {
+		if k.hush(); !k.failed {
 			k.Mended(table, "the nftables table was gone")
 		}
 	}

@@ -42,7 +42,8 @@ type Keeper struct {
 
 	mu     sync.Mutex     // guards the fields below
 	rules  *nftables.Conn // nil: not needed yet
-	hushed bool           // the nftables table was made
+	hushed bool           // the nftables table is wanted
+	failed bool           // the last attempt to make that table has failed
 	state  State
 	made   map[string]place  // by interface: where it was last seen
 	told   map[string]string // by interface: why it could not be set up, as last logged
@@ -52,6 +53,7 @@ type Keeper struct {
 type place struct {
 	index, base int
 	ipv6        bool // it is configured for IPv6
+	unsettled   bool // its settings could not be changed: the audit tries again
 }
 
 // New returns a Keeper that takes over what the previous run has left. It needs CAP_NET_ADMIN.

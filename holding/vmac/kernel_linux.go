@@ -82,11 +82,13 @@ func (k *Keeper) adjust(l holding.Link, link, base netlink.Link, local *linkLoca
 	is := link.Attrs()
 	last, known := k.made[l.Name]
 	known = known && last.index == is.Index
-	k.made[l.Name] = place{is.Index, base.Attrs().Index, l.IPv6}
+	now := place{index: is.Index, base: base.Attrs().Index, ipv6: l.IPv6, unsettled: known && last.unsettled}
 	var errs []error
 	if l.MAC != "" && (!known || last.ipv6 != l.IPv6) {
-		errs = append(errs, k.configure(l, link, base))
+		err := k.configure(l, link, base)
+		errs, now.unsettled = append(errs, err), err != nil
 	}
+	k.made[l.Name] = now
 	if mac, err := net.ParseMAC(l.MAC); err == nil && !slices.Equal(mac, is.HardwareAddr) {
 		k.Mended(l.Name, "its MAC was "+is.HardwareAddr.String())
 		errs = append(errs, k.kernel.LinkSetHardwareAddr(link, mac))
