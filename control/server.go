@@ -198,3 +198,28 @@ func write(w http.ResponseWriter, b []byte) error {
 	}
 	return rc.Flush()
 }
+
+// Excuse answers all requests on a listener from Listen with 503 and the reason, until end is called. The listener stays open.
+func Excuse(l net.Listener, why string) (end func()) {
+	socket := l.(*listener).Listener.(*net.UnixListener) //nolint:forcetypeassert // Listen returns nothing else
+	srv := &http.Server{
+		Handler:           http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusServiceUnavailable, why) }),
+		ReadHeaderTimeout: requestWithin,
+	}
+	srv.SetKeepAlivesEnabled(false)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = srv.Serve(fair.Limit(borrowed{socket}, maxConns)) // it ends with srv
+	}()
+	return func() {
+		_ = srv.Close() // the clients ask again
+		<-ended
+		_ = socket.SetDeadline(time.Time{}) // it fails only if the socket is closed
+	}
+}
+
+// borrowed is a listener that stays open: Close only interrupts Accept.
+type borrowed struct{ *net.UnixListener }
+
+func (b borrowed) Close() error { return b.SetDeadline(time.Now()) }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -55,4 +56,36 @@ func TestAnInterfaceForEachInstance(t *testing.T) {
 	if bad := regexp.MustCompile(`.*(a worker hangs|letting go|somebody has changed).*`).Find(log); bad != nil {
 		t.Errorf("n1 says: %s", bad)
 	}
+}
+
+// TestMemberWithoutItsAddress starts a member before DHCP has answered, and later kills its worker while the host has a wrong
+// address. Both times the daemon stays, says what it waits for, and takes part when the address is there.
+func TestMemberWithoutItsAddress(t *testing.T) {
+	t.Parallel()
+	net := newBench(t, "10.96.1")
+	n1, n2 := net.machine("n1", 11), net.machine("n2", 12)
+	conf := leaseBlocks(net, n1, n2) + "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.96.1.100/24\n}\n}\n"
+	address := func(verb, a string) { net.run("ip", "-n", net.ns(n1.name), "address", verb, a+"/24", "dev", "eth0") }
+	waits := func(text string) {
+		net.await(20*time.Second, "n1 says: "+text, func() bool { out, code := n1.command("status"); return code != 0 && strings.Contains(out, text) }, n1)
+	}
+	well := func() bool { _, code := n1.command("status"); return code == 0 }
+	address("delete", n1.addr)
+	n1.solovip(n1.write("a.conf", conf, 0o644))
+	n2.solovip(n2.write("a.conf", conf, 0o644))
+	waits("this host has no address yet")
+	address("add", n1.addr)
+	net.await(time.Minute, "all is well after the start", well, n1, n2)
+
+	address("delete", n1.addr)
+	address("add", "10.96.1.77")
+	if err := syscall.Kill(n1.worker(), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	waits("waiting for 10.96.1.11, the address of n1")
+	net.await(time.Minute, "only n2 holds", func() bool { return n2.has("10.96.1.100", "") && !n1.has("10.96.1.100", "") }, n1, n2)
+	address("delete", "10.96.1.77")
+	address("add", n1.addr)
+	net.await(time.Minute, "all is well after the crash", well, n1, n2)
+	n1.stop()
 }

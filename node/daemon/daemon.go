@@ -227,6 +227,9 @@ func (d *daemon) serve(ctx, work context.Context, cancel func(), socket net.List
 	first, err := d.firstConfig(ctx)
 	if err == nil {
 		d.startUp(ctx, first.config)
+		first, err = d.awaitAddress(ctx, socket, first)
+	}
+	if err == nil {
 		err = d.open(first.config)
 	}
 	if err != nil {
