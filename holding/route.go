@@ -20,6 +20,8 @@ type Extras struct {
 	Rules     []Rule    `json:"rules,omitempty"`
 	// Groups has, by the name of a track_group, the texts of the items it tracks.
 	Groups map[string][]string `json:"groups,omitempty"`
+	// Beside has the texts of the addresses that were found behind one of the host's own. Only the run state has it.
+	Beside []string `json:"beside,omitempty"`
 }
 
 // Tracked returns e with the item, by its text, in the group. Without a group it returns e unchanged.
@@ -36,7 +38,12 @@ func (e Extras) Tracked(group, text string) Extras {
 
 // Group returns the items that a track_group tracks.
 func (e Extras) Group(name string) Extras {
-	return Extras{among(e.Addresses, e.Groups[name]), among(e.Routes, e.Groups[name]), among(e.Rules, e.Groups[name]), nil}
+	return e.Only(e.Groups[name])
+}
+
+// Only returns the items that have one of the texts. Groups are left out.
+func (e Extras) Only(texts []string) Extras {
+	return Extras{Addresses: among(e.Addresses, texts), Routes: among(e.Routes, texts), Rules: among(e.Rules, texts)}
 }
 
 // Links returns the interfaces that are tracked because an item names them. As in keepalived, these are neither those of
@@ -77,12 +84,12 @@ func (e Extras) Empty() bool { return len(e.Addresses)+len(e.Routes)+len(e.Rules
 
 // Join returns the items of both, those of e first. Groups are left out.
 func (e Extras) Join(o Extras) Extras {
-	return Extras{join(e.Addresses, o.Addresses), join(e.Routes, o.Routes), join(e.Rules, o.Rules), nil}
+	return Extras{Addresses: join(e.Addresses, o.Addresses), Routes: join(e.Routes, o.Routes), Rules: join(e.Rules, o.Rules)}
 }
 
 // Without returns the items of e that are not in o. Groups are left out.
 func (e Extras) Without(o Extras) Extras {
-	return Extras{without(e.Addresses, o.Addresses), without(e.Routes, o.Routes), without(e.Rules, o.Rules), nil}
+	return Extras{Addresses: without(e.Addresses, o.Addresses), Routes: without(e.Routes, o.Routes), Rules: without(e.Rules, o.Rules)}
 }
 
 func join[T fmt.Stringer](a, b []T) []T { return slices.Concat(a, without(b, a)) }

@@ -68,6 +68,9 @@ func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 	for claim, e := range left {
 		k.on[claim] = newKept(e)
 		k.count(e, 1)
+		for _, a := range e.Only(e.Beside).Addresses {
+			k.beside[a.Place()] = true
+		}
 	}
 	return k, nil
 }
@@ -88,7 +91,7 @@ func (k *Keeper) Hold(claim string, want holding.Extras) error {
 		h = newKept(holding.Extras{})
 	}
 	before := h.Extras
-	if err := k.Record(claim, before.Join(want)); err != nil {
+	if err := k.record(claim, h, before.Join(want)); err != nil {
 		return err
 	}
 	k.on[claim] = h
@@ -101,7 +104,20 @@ func (k *Keeper) Hold(claim string, want holding.Extras) error {
 		fresh[text] = true
 	}
 	k.put(claim, h, fresh)
-	return k.Record(claim, want)
+	return k.record(claim, h, want)
+}
+
+// record stores the items for a successor, which would remove them. So it leaves out those of the host's own configuration.
+func (k *Keeper) record(claim string, h *kept, e holding.Extras) error {
+	if len(h.host) > 0 {
+		e = e.Without(e.Only(slices.Collect(maps.Keys(h.host))))
+	}
+	for _, a := range e.Addresses {
+		if k.beside[a.Place()] {
+			e.Beside = append(e.Beside, a.String())
+		}
+	}
+	return k.Record(claim, e)
 }
 
 // count changes the number of users of each item.
@@ -275,7 +291,11 @@ func (k *Keeper) put(claim string, h *kept, fresh map[string]bool) {
 		}
 	}
 	for _, a := range h.Addresses {
+		hosts := h.host[a.String()]
 		on(a.String(), false, false, func() (func() error, error) { return k.kernel.addAddress(a) })
+		if hosts { // also if a restart of the network has removed it, and this program was the first to add it again
+			h.host[a.String()] = true
+		}
 	}
 	k.noteBeside(h.Addresses)
 	for _, r := range h.Routes {

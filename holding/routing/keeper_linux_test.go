@@ -169,9 +169,20 @@ func TestWhatTheHostHas(t *testing.T) {
 	if now := h.ip("route"); !strings.HasPrefix(now, "default via 10.9.0.3") || strings.Count(now, "default") != 2 {
 		t.Errorf("the routes are\n%s", now)
 	}
-	h.keeper.Drop(Host)
-	if after := h.ip("route") + h.ip("rule") + h.ip("address show dev veth0"); after != before {
-		t.Errorf("the host had\n%s\nand has\n%s", before, after)
+	for _, by := range []string{"the same run", "a successor"} {
+		if by == "a successor" {
+			h.hold(Host, own)
+			h.end()
+			h = openHost(t, h.record)
+			h.hold(Host, own)
+		} else {
+			h.ip("address del 10.9.0.5/32 dev veth0")
+			await.That(t, "the address is back", func() bool { return strings.Contains(h.ip("address"), "10.9.0.5/32") })
+		}
+		h.keeper.Drop(Host)
+		if after := h.ip("route") + h.ip("rule") + h.ip("address show dev veth0"); after != before {
+			t.Errorf("the host had\n%s\nand after %s has\n%s", before, by, after)
+		}
 	}
 }
 
@@ -266,21 +277,27 @@ func TestInterfaceIsRenamed(t *testing.T) {
 }
 
 // TestStaticAddressBesideTheHosts: a static address that was added behind the host's own stays known as such when it comes first after a
-// restart of the network. One that is the only address of its interface is the host's own.
+// restart of the network, also to a successor. One that is the only address of its interface is the host's own.
 func TestStaticAddressBesideTheHosts(t *testing.T) {
 	h := newHost(t, nil)
 	h.ip("link add only0 type veth peer name only1")
 	beside, only := netip.MustParsePrefix("10.9.0.6/24"), netip.MustParsePrefix("10.8.0.6/24")
-	h.hold(Host, holding.Extras{Addresses: []holding.Address{{Prefix: beside, Interface: "veth0"}, {Prefix: only, Interface: "only0"}}})
+	static := holding.Extras{Addresses: []holding.Address{{Prefix: beside, Interface: "veth0"}, {Prefix: only, Interface: "only0"}}}
+	h.hold(Host, static)
 	h.ip("address del 10.9.0.1/24 dev veth0")
 	await.That(t, "the static address is the first one", func() bool {
 		on := h.ip("-4 address show dev veth0")
 		return strings.Contains(on, "10.9.0.6/24") && !strings.Contains(on, "secondary")
 	})
-	if !h.keeper.Beside("veth0", beside.Addr()) {
-		t.Errorf("%v counts as the host's own address", beside)
-	}
-	if h.keeper.Beside("only0", only.Addr()) {
-		t.Errorf("%v does not count as the host's own address", only)
+	for run := range 3 {
+		if !h.keeper.Beside("veth0", beside.Addr()) {
+			t.Errorf("run %d: %v counts as the host's own address", run, beside)
+		}
+		if h.keeper.Beside("only0", only.Addr()) {
+			t.Errorf("run %d: %v does not count as the host's own address", run, only)
+		}
+		h.end()
+		h = openHost(t, h.record)
+		h.hold(Host, static)
 	}
 }
