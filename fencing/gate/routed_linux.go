@@ -22,7 +22,8 @@ type Routed struct {
 	table  *nftables.Table
 	pairs  []pair // the armed sets are not used
 	claims map[string][]netip.Addr
-	sock   *socket // nil: not open
+	sock   *socket   // nil: not open
+	failed time.Time // when Restore last did
 }
 
 // RoutedConfig holds the options of the table.
@@ -66,6 +67,30 @@ func (r *Routed) Set(claim string, addrs []netip.Addr) error {
 	}
 	return nil
 }
+
+// Restore makes the table again if somebody has removed it or its rules, as a reload of a firewall does. It reports whether it did.
+// After an error it does nothing for retryAfter: each attempt may make the kernel look for a module.
+func (r *Routed) Restore() (gone bool, err error) {
+	if len(r.claims) == 0 || time.Since(r.failed) < retryAfter {
+		return false, nil
+	}
+	err = r.transact(func() error {
+		if err := r.sock.raw.SetReadDeadline(time.Now().Add(answerLimit)); err != nil {
+			return err
+		}
+		rules, err := r.sock.GetRules(r.table, &nftables.Chain{Name: "input"})
+		if gone = isNotThere(err) || err == nil && len(rules) == 0; gone {
+			return r.install()
+		}
+		return err
+	})
+	if err != nil {
+		r.failed = time.Now()
+	}
+	return gone && err == nil, err
+}
+
+const retryAfter = 10 * time.Second
 
 // Close closes the socket and leaves the table in the kernel.
 func (r *Routed) Close() {

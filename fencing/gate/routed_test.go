@@ -11,7 +11,7 @@ import (
 
 // TestRoutedAlone: neighbours find a VIP that is only used for routing, but it answers nobody until its claim
 // is gone. Other VIPs answer. Rules left by a previous run are replaced by the next one. If somebody flushes
-// all rules, the next change restores them.
+// all rules, Restore or the next change makes them again.
 func TestRoutedAlone(t *testing.T) {
 	l := newLink(t)
 	cfg := RoutedConfig{Table: "solovip_test", Priority: -1, Counters: true}
@@ -44,6 +44,13 @@ func TestRoutedAlone(t *testing.T) {
 	}
 	if rules := nft(t, "list", "ruleset"); !strings.Contains(rules, "counter packets") || !strings.Contains(rules, "filter - 1") {
 		t.Errorf("no counters, or another priority:\n%s", rules)
+	}
+	for _, act := range []string{"list ruleset", "flush ruleset", "flush table inet solovip_test"} {
+		nft(t, strings.Fields(act)...)
+		gone, err := r.Restore()
+		if rules := nft(t, "list", "ruleset"); err != nil || gone == (act == "list ruleset") || !strings.Contains(rules, "drop") || !strings.Contains(rules, vip.String()) {
+			t.Errorf("after nft %s: %v, %v:\n%s", act, gone, err, rules)
+		}
 	}
 	nft(t, "flush", "ruleset")
 	check(t, r.Set("B", []netip.Addr{vip2}))

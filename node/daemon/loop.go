@@ -116,6 +116,7 @@ func (d *daemon) lookAround() {
 	d.patrolNow(now)
 	d.tidy()
 	d.run.restore()
+	d.restoreRouted()
 	d.beat()
 }
 

@@ -36,3 +36,12 @@ func (d *daemon) route(claim string, addrs []netip.Addr) {
 		d.log.Error("the rules for no_accept cannot be set: these addresses answer", "claim", claim, "err", err)
 	}
 }
+
+// restoreRouted makes the rules for no_accept again if somebody has removed them.
+func (d *daemon) restoreRouted() {
+	if gone, err := d.routed.Restore(); err != nil {
+		d.often.Error("the rules for no_accept cannot be checked or restored: these addresses may answer", "err", err)
+	} else if gone {
+		d.mended.add(d.often, "address", routedTable, "the nftables rules for no_accept were gone")
+	}
+}
