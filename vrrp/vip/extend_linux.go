@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
@@ -97,6 +98,9 @@ func (k *Kernel) request4(index int, a Address, seconds, flags int) *nl.NetlinkR
 	if a.Broadcast.IsValid() && !a.Broadcast.IsUnspecified() {
 		request.AddData(nl.NewRtAttr(unix.IFA_BROADCAST, a.Broadcast.AsSlice()))
 	}
+	if k.hasVirtualMAC(index) {
+		request.AddData(nl.NewRtAttr(unix.IFA_RT_PRIORITY, nl.Uint32Attr(behindBase)))
+	}
 	if a.Label != "" {
 		request.AddData(nl.NewRtAttr(unix.IFA_LABEL, nl.ZeroTerminated(a.Label)))
 	}
@@ -107,6 +111,25 @@ func (k *Kernel) request4(index int, a Address, seconds, flags int) *nl.NetlinkR
 		request.AddData(nl.NewRtAttr(unix.IFA_CACHEINFO, life.Serialize()))
 	}
 	return request
+}
+
+// behindBase is the metric of the route to the subnet of an address on an interface with a virtual MAC. It is greater than those that
+// DHCP clients give to the route of the interface below. So the host sends by that one, and from its own address.
+const behindBase = 32768
+
+// hasVirtualMAC reports whether the interface is a private macvlan on top of another interface of this host.
+func (k *Kernel) hasVirtualMAC(index int) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if is, known := k.macvlans[index]; known {
+		return is
+	}
+	link, err := k.routes.LinkByIndex(index)
+	m, is := link.(*netlink.Macvlan)
+	if is = is && m.Mode == netlink.MACVLAN_MODE_PRIVATE && m.NetNsID < 0; err == nil {
+		k.macvlans[index] = is
+	}
+	return is
 }
 
 // extendAll extends several addresses with one message and returns the first error. The kernel replies to each

@@ -32,6 +32,7 @@ type Kernel struct {
 	mu sync.Mutex
 	// promoting has the indexes of the interfaces whose promote_secondaries is on; guarded by mu.
 	promoting map[int]bool
+	macvlans  map[int]bool // by index: the answers of hasVirtualMAC; guarded by mu
 }
 
 // Open opens the sockets. It needs CAP_NET_ADMIN and CAP_NET_RAW.
@@ -60,11 +61,11 @@ func Open() (*Kernel, error) {
 		return nil, fmt.Errorf("open packet socket for ARP: %w", explain(err))
 	}
 	return &Kernel{
-		routes:    routes,
-		requests:  map[int]*nl.SocketHandle{unix.NETLINK_ROUTE: socket},
-		extend:    &nl.SocketHandle{Socket: extend},
-		arp:       os.NewFile(uintptr(fd), "arp"),
-		promoting: map[int]bool{},
+		routes:   routes,
+		requests: map[int]*nl.SocketHandle{unix.NETLINK_ROUTE: socket},
+		extend:   &nl.SocketHandle{Socket: extend},
+		arp:      os.NewFile(uintptr(fd), "arp"),
+		macvlans: map[int]bool{}, promoting: map[int]bool{},
 	}, nil
 }
 

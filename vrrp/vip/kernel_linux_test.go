@@ -155,6 +155,22 @@ func TestVIPSurvivesDeletionOfPrimary(t *testing.T) {
 	wantAddresses(t, k, "10.9.0.100/24")
 }
 
+// A VIP on an interface with a virtual MAC has a route to its subnet. The host prefers that of its own address, also if it is
+// added later, and with the metric of a DHCP client.
+func TestHostDoesNotSendFromAVirtualMAC(t *testing.T) {
+	cable.Pair(t)
+	cable.Run(t, "ip", "link", "add", "vrrp.51", "link", "veth0", "up", "type", "macvlan", "mode", "private")
+	k, a := openKernel(t), on("10.9.0.100/24")
+	a.Interface = "vrrp.51"
+	must(t, k.Add(a, time.Minute))
+	cable.Run(t, "ip", "address", "delete", "10.9.0.1/24", "dev", "veth0")
+	cable.Run(t, "ip", "address", "add", "10.9.0.1/24", "dev", "veth0", "metric", "1024")
+	must(t, k.Extend([]Extension{{a, time.Minute}}))
+	if route := cable.Run(t, "ip", "route", "get", "10.9.0.2"); !strings.Contains(route, "dev veth0 src 10.9.0.1 ") {
+		t.Errorf("the host sends by %s", route)
+	}
+}
+
 // The kernel by itself removes a VIP that nobody renews, and only that address, although it is the first of its subnet.
 func TestLifetimeEnds(t *testing.T) {
 	cable.Pair(t)
