@@ -381,6 +381,8 @@ func TestOtherLinks(t *testing.T) {
 		10.0.0.100
 		10.1.0.100 dev eth1
 		10.1.0.101 dev eth1
+		10.0.0.101 use_vmac
+		10.6.0.100 dev eth5 use_vmac
 	}
 	virtual_ipaddress_excluded {
 		10.2.0.100 dev eth2
@@ -401,7 +403,7 @@ func TestOtherLinks(t *testing.T) {
 	for _, track := range s.Node.Claims[0].Instances[0].Tracks {
 		got = append(got, track.String())
 	}
-	if want := []string{"interface eth1", "interface eth2", "interface eth3", "interface eth4"}; !slices.Equal(got, want) {
+	if want := []string{"interface eth1", "interface eth2", "interface eth3", "interface eth4", "interface eth5"}; !slices.Equal(got, want) {
 		t.Errorf("it tracks %q, want %q", got, want)
 	}
 }

@@ -63,6 +63,9 @@ func (s *Settings) tracks(claim string, in config.Instance) []node.Track {
 func otherLinks(in config.Instance) []string {
 	names := slices.Clone(in.ExtraLinks)
 	for _, a := range slices.Concat(in.Addresses, in.Excluded) {
+		if i := slices.IndexFunc(in.Links, func(l holding.Link) bool { return l.Name == a.Interface }); i >= 0 {
+			a.Interface = in.Links[i].Base // the interface with the virtual MAC is solovip's own, and follows that one
+		}
 		if a.Interface != "" && a.Interface != in.Interface && !a.Untracked {
 			names = append(names, a.Interface)
 		}
