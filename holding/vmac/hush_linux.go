@@ -2,11 +2,13 @@ package vmac
 
 import (
 	"errors"
+	"net"
 	"slices"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -17,33 +19,64 @@ const table = "solovip_vmac"
 // MAC. They would make switches look for the virtual MAC at a standby until the holder sends again. VRRP's
 // multicast group needs no report: switches forward link-local multicast to all ports (RFC 4541 section 2.1.2).
 func (k *Keeper) hush() {
-	var names []nftables.SetElement
+	var names, lent []nftables.SetElement
 	for _, l := range k.state.Links {
 		if l.MAC != "" {
-			name := make([]byte, unix.IFNAMSIZ)
-			copy(name, l.Name)
-			names = append(names, nftables.SetElement{Key: name})
+			names, lent = append(names, element(l.Name, nil)), append(lent, k.lent[l.Name]...)
 		}
 	}
-	err := k.install(names)
+	err := k.install(names, lent)
 	if err != nil && !k.failed {
 		k.Log.Warn("switches may look for the virtual MAC at a standby for a moment", "err", err)
 	}
 	k.hushed, k.failed = len(names) > 0, err != nil
 }
 
+// hushLent stops an interface from answering for the link-local addresses of its base. Otherwise a neighbour that asks for a
+// standby, or pings all hosts, would get an answer from the virtual MAC.
+func (k *Keeper) hushLent(iface string, addrs []netlink.Addr) {
+	var now []nftables.SetElement
+	for _, a := range addrs {
+		now = append(now, element(iface, a.IP))
+	}
+	before := k.lent[iface]
+	if slices.EqualFunc(before, now, func(a, b nftables.SetElement) bool { return slices.Equal(a.Key, b.Key) }) {
+		return
+	}
+	k.lent[iface] = now
+	if k.failed || len(before) > 0 || errors.Join(k.rules.SetAddElements(lentSet(), now), k.rules.Flush()) != nil {
+		k.hush() // which takes longer with hundreds of interfaces
+	}
+}
+
+// element returns the element of a set for the name of an interface, which an address may follow.
+func element(iface string, addr net.IP) nftables.SetElement {
+	name := make([]byte, unix.IFNAMSIZ)
+	copy(name, iface)
+	return nftables.SetElement{Key: append(name, addr...)}
+}
+
+// lentSet returns the set of interfaces with the addresses that they have got from their bases.
+func lentSet() *nftables.Set {
+	return &nftables.Set{
+		Table: &nftables.Table{Name: table, Family: nftables.TableFamilyINet}, Name: "lent",
+		KeyType: nftables.MustConcatSetType(nftables.TypeIFName, nftables.TypeIP6Addr),
+	}
+}
+
 // namesPerMessage is how many elements of a set fit into a netlink attribute, which has 64 KiB at most.
 const namesPerMessage = 1024
 
 // install replaces the table by one for the interfaces with these names. Without names it only removes the table.
-func (k *Keeper) install(names []nftables.SetElement) (err error) {
+func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 	if k.rules == nil {
 		if k.rules, err = nftables.New(nftables.AsLasting()); err != nil { // closing a connection can take seconds, because it waits for the kernel to clean up
 			return err
 		}
 	}
 	c := k.rules
-	t := &nftables.Table{Name: table, Family: nftables.TableFamilyINet}
+	sources := lentSet()
+	t := sources.Table
 	c.AddTable(t) // so that DelTable does not fail
 	c.DelTable(t)
 	if len(names) == 0 {
@@ -51,7 +84,10 @@ func (k *Keeper) install(names []nftables.SetElement) (err error) {
 	}
 	c.AddTable(t)
 	set := &nftables.Set{Table: t, Name: "interfaces", KeyType: nftables.TypeIFName, KeyByteOrder: binaryutil.NativeEndian}
-	err = c.AddSet(set, nil)
+	err = errors.Join(c.AddSet(set, nil), c.AddSet(sources, nil))
+	for some := range slices.Chunk(lent, namesPerMessage) {
+		err = errors.Join(err, c.SetAddElements(sources, some))
+	}
 	for some := range slices.Chunk(names, namesPerMessage) {
 		err = errors.Join(err, c.SetAddElements(set, some))
 	}
@@ -59,6 +95,19 @@ func (k *Keeper) install(names []nftables.SetElement) (err error) {
 	from := []expr.Any{&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: 1}, &expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID}}
 	c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_IGMP)})
 	for _, kind := range []byte{131, 132, 133, 143} { // MLD reports and done, router solicitation
+		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
+	}
+	// Router advertisements would give the interface an address that all nodes have, and a default route.
+	chainIn := c.AddChain(&nftables.Chain{Table: t, Name: "input", Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookInput, Priority: nftables.ChainPriorityFilter})
+	to := []expr.Any{&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: 1}, from[1]}
+	c.AddRule(&nftables.Rule{Table: t, Chain: chainIn, Exprs: says(to, unix.IPPROTO_ICMPV6, 134)})
+	from = []expr.Any{
+		&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1}, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{unix.NFPROTO_IPV6}},
+		&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: 1},
+		&expr.Payload{DestRegister: 2, Base: expr.PayloadBaseNetworkHeader, Offset: 8, Len: net.IPv6len}, // the source address
+		&expr.Lookup{SourceRegister: 1, SetName: sources.Name, SetID: sources.ID},
+	}
+	for _, kind := range []byte{129, 136} { // echo reply, neighbour advertisement
 		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
 	}
 	return errors.Join(err, c.Flush())

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
@@ -40,13 +41,16 @@ type Keeper struct {
 	kernel *netlink.Handle
 	needed chan struct{} // has a value once there are interfaces to watch
 
+	filtered atomic.Bool // see Filtered
+
 	mu     sync.Mutex     // guards the fields below
 	rules  *nftables.Conn // nil: not needed yet
 	hushed bool           // the nftables table is wanted
 	failed bool           // the last attempt to make that table has failed
 	state  State
-	made   map[string]place  // by interface: where it was last seen
-	told   map[string]string // by interface: why it could not be set up, as last logged
+	made   map[string]place                 // by interface: where it was last seen
+	lent   map[string][]nftables.SetElement // by interface: the link-local addresses that it has got from its base
+	told   map[string]string                // by interface: why it could not be set up, as last logged
 }
 
 // place identifies an interface, whatever others do to its name or MAC.
@@ -65,7 +69,10 @@ func New(cfg Config, left State) (*Keeper, error) {
 	if left.Before == nil {
 		left.Before = map[string]int{}
 	}
-	return &Keeper{Config: cfg, kernel: kernel, needed: make(chan struct{}, 1), state: left, made: map[string]place{}, told: map[string]string{}}, nil
+	return &Keeper{
+		Config: cfg, kernel: kernel, needed: make(chan struct{}, 1), state: left,
+		made: map[string]place{}, lent: map[string][]nftables.SetElement{}, told: map[string]string{},
+	}, nil
 }
 
 // Close closes the socket. The interfaces stay.
@@ -148,6 +155,7 @@ func (k *Keeper) remove(l holding.Link) {
 	}
 	delete(k.told, l.Name)
 	delete(k.made, l.Name)
+	delete(k.lent, l.Name)
 }
 
 // isOurs reports whether the interface looks as this package creates it.

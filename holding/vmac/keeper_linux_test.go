@@ -13,8 +13,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/mdlayher/packet"
+	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
@@ -122,14 +124,15 @@ func TestInterfaceComesAgain(t *testing.T) {
 	}
 }
 
-// TestWhatOthersChange: name, MAC, ARP settings and nftables table are restored, and each time that is reported.
+// TestWhatOthersChange: name, MAC, ARP settings, rp_filter and nftables table are restored, and each time that is reported.
 func TestWhatOthersChange(t *testing.T) {
 	cable.Pair(t)
 	h := openHost(t, State{})
 	h.keeper.Keep(wanted("veth0"))
 	whole := func(links string) bool {
 		return there(links) && !strings.Contains(links, "other@") && strings.Contains(cable.Run(t, "nft", "list", "ruleset"), `"vrrp.51"`) &&
-			setting("veth0", "arp_ignore") == 1 && setting("veth0", "arp_announce") == 2 && setting("vrrp.51", "arp_ignore") == 1
+			setting("veth0", "arp_ignore") == 1 && setting("veth0", "arp_announce") == 2 && setting("vrrp.51", "arp_ignore") == 1 &&
+			max(setting("all", "rp_filter"), setting("vrrp.51", "rp_filter")) != strictPath
 	}
 	h.until("all is set up", whole)
 	if n := h.mended.Load(); n > 0 {
@@ -141,12 +144,19 @@ func TestWhatOthersChange(t *testing.T) {
 		"ip link set vrrp.51 address 02:00:00:00:00:09",
 		"ip -batch " + rename,
 		"sysctl -qw net.ipv4.conf.veth0.arp_ignore=0 net.ipv4.conf.veth0.arp_announce=0 net.ipv4.conf.vrrp/51.arp_ignore=0",
+		"sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.vrrp/51.rp_filter=1",
+		"sysctl -qw net.ipv4.conf.all.rp_filter=1 net.ipv4.conf.vrrp/51.rp_filter=0",
 		"nft flush ruleset",
 	} {
 		before, words := h.mended.Load(), strings.Fields(act)
 		cable.Run(t, words[0], words[1:]...)
 		h.until("all is restored and reported after "+act, func(links string) bool { return whole(links) && h.mended.Load() > before })
 	}
+	if h.keeper.Filtered() {
+		t.Error("arp_filter is reported, and is off")
+	}
+	cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.all.arp_filter=1", "net.ipv4.conf.vrrp/51.arp_filter=1")
+	await.That(t, "arp_filter is reported, and off for the interface", func() bool { return h.keeper.Filtered() && setting("vrrp.51", "arp_filter") == 0 })
 }
 
 // TestIPv6FollowsTheBase: adverts are sent from the link-local address of the base, so the interface has that address and no other
@@ -253,6 +263,7 @@ func TestBelowComesLate(t *testing.T) {
 type heard struct {
 	virtual atomic.Int32 // from the virtual MAC
 	groups  atomic.Int32 // IGMP from another MAC
+	arps    atomic.Int32 // other ARP
 	poison  atomic.Int32 // ARP that claims another MAC for the virtual address
 }
 
@@ -277,6 +288,8 @@ func listen(t *testing.T) *heard {
 				h.virtual.Add(1)
 			case n >= 42 && kind == unix.ETH_P_ARP && net.IP(frame[28:32]).String() == "10.9.0.100":
 				h.poison.Add(1)
+			case kind == unix.ETH_P_ARP:
+				h.arps.Add(1)
 			case n >= 42 && kind == unix.ETH_P_IP && frame[23] == unix.IPPROTO_IGMP:
 				h.groups.Add(1)
 			}
@@ -332,4 +345,64 @@ func TestStandbyIsSilent(t *testing.T) {
 		t.Errorf("%d answers say that the address is at veth0's own MAC", n)
 	}
 	near.Enter(t)
+}
+
+// TestStandbyIsSilentForItsOwnAddress: the interface has the link-local address of its base, but only the base answers for it.
+func TestStandbyIsSilentForItsOwnAddress(t *testing.T) {
+	near, far := cable.Pair6(t)
+	host := openHost(t, State{})
+	host.keeper.Keep([]holding.Link{{Name: "vrrp.51", Base: "veth0", MAC: mac, IPv6: true}})
+	await.That(t, "it has the address", func() bool { return strings.Contains(host.ip("address show dev vrrp.51"), "fe80::1/64") })
+	far.Enter(t)
+	h := listen(t)
+	veth0, err := net.InterfaceByName("veth0")
+	must(t, err)
+	conn, err := net.ListenPacket("ip6:ipv6-icmp", "::")
+	must(t, err)
+	defer func() { _ = conn.Close() }()
+	must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
+	const echo, reply = 128, 129
+	for n, to := range []string{"fe80::1", "ff02::1", "fe80::1"} { // the last reply comes behind all others
+		_, err := conn.WriteTo([]byte{echo, 0, 0, 0, 0, 0, 0, byte(n)}, &net.IPAddr{IP: net.ParseIP(to), Zone: fmt.Sprint(veth0.Index)})
+		for got := make([]byte, 100); err == nil && (got[0] != reply || got[7] != byte(n)); {
+			_, _, err = conn.ReadFrom(got)
+		}
+		must(t, err)
+	}
+	speak(t, "10.9.0.2", "10.9.0.1")
+	await.That(t, "all frames were counted", func() bool { return h.arps.Load() > 0 })
+	if n := h.virtual.Load(); n > 0 {
+		t.Errorf("%d frames came from the virtual MAC", n)
+	}
+	near.Enter(t)
+}
+
+// TestRouterAdvertisement: only the base takes a route from it, also if somebody has switched accept_ra on again.
+func TestRouterAdvertisement(t *testing.T) {
+	near, far := cable.Pair6(t)
+	host := openHost(t, State{})
+	host.keeper.Keep([]holding.Link{{Name: "vrrp.51", Base: "veth0", MAC: mac, IPv6: true}})
+	cable.Run(t, "sysctl", "-qw", "net.ipv6.conf.vrrp/51.accept_ra=2", "net.ipv6.conf.veth0.accept_ra=2")
+	cable.Run(t, "ip", "address", "add", "fe80::100/64", "dev", "vrrp.51", "nodad")
+	far.Enter(t)
+	veth0, err := net.InterfaceByName("veth0")
+	must(t, err)
+	conn, err := net.ListenPacket("ip6:ipv6-icmp", "::")
+	must(t, err)
+	defer func() { _ = conn.Close() }()
+	near.Enter(t)
+	advertisement := []byte{134, 0, 0, 0, 64, 0, 7, 8, 0, 0, 0, 0, 0, 0, 0, 0} // a default router for 1800 s: RFC 4861 section 4.2
+	for _, to := range []string{"fe80::100", "fe80::1"} {
+		_, err = ipv6.NewPacketConn(conn).WriteTo(advertisement, &ipv6.ControlMessage{HopLimit: 255, IfIndex: veth0.Index}, &net.IPAddr{IP: net.ParseIP(to)})
+		must(t, err)
+		await.That(t, "the router has found "+to, func() bool {
+			far.Enter(t)
+			defer near.Enter(t)
+			return strings.Contains(host.ip("neigh show to "+to), "lladdr")
+		})
+	}
+	await.That(t, "the base has the route", func() bool { return strings.Contains(host.ip("-6 route show default"), "dev veth0") })
+	if routes := host.ip("-6 route show default"); strings.Contains(routes, "vrrp.51") {
+		t.Errorf("the routes are\n%s", routes)
+	}
 }

@@ -155,19 +155,20 @@ func (k *Keeper) make(l holding.Link, base netlink.Link) (netlink.Link, error) {
 func (k *Keeper) configure(l holding.Link, link, base netlink.Link) error {
 	k.remember(l.Base)
 	mode := k.kernel.LinkSetIP6AddrGenMode(link, addressByHand)
-	if !l.IPv6 { // packets from the kernel's own address would teach switches the virtual MAC
-		disableIPv6(l.Name, "1")
+	setIPv6(l.Name, "accept_ra", "0") // the nftables table does the same, for hosts where this fails
+	if !l.IPv6 {                      // packets from the kernel's own address would teach switches the virtual MAC
+		setIPv6(l.Name, "disable_ipv6", "1")
 		mode = nil // the kernel may have no IPv6
 	}
 	return errors.Join(mode,
-		k.set(l.Name, link.Attrs().Index, map[int]int{arpIgnore: 1, acceptLocal: 1, rpFilter: reversePath()}),
+		k.set(l.Name, link.Attrs().Index, map[int]int{arpIgnore: 1, arpFilter: 0, acceptLocal: 1, rpFilter: reversePath()}),
 		k.set(l.Base, base.Attrs().Index, map[int]int{arpIgnore: max(1, k.state.Before[l.Base+"/arp_ignore"]), arpAnnounce: 2}),
 	)
 }
 
-// disableIPv6 sets the setting of that name.
-func disableIPv6(iface, to string) {
-	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+iface+"/disable_ipv6", []byte(to), 0) // IPv6 may be off, or /proc/sys read-only
+// setIPv6 changes an IPv6 setting of an interface.
+func setIPv6(iface, name, to string) {
+	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+iface+"/"+name, []byte(to), 0) // IPv6 may be off, or /proc/sys read-only
 }
 
 // linkLocals are the permanent link-local IPv6 addresses of this host, by the index of their interface. They are listed when they
@@ -198,10 +199,11 @@ func (k *Keeper) lendLinkLocals(link, base netlink.Link, local *linkLocals) erro
 		return err
 	}
 	want, there := local.on[base.Attrs().Index], local.on[link.Attrs().Index]
+	k.hushLent(link.Attrs().Name, want)
 	var errs []error
 	for _, a := range want {
 		if !slices.ContainsFunc(there, a.Equal) {
-			disableIPv6(link.Attrs().Name, "0") // the base has IPv6
+			setIPv6(link.Attrs().Name, "disable_ipv6", "0") // the base has IPv6
 			errs = append(errs, k.kernel.AddrReplace(link, &netlink.Addr{IPNet: a.IPNet, Flags: unix.IFA_F_NODAD, ValidLft: math.MaxUint32, PreferedLft: 0}))
 		}
 	}
@@ -221,14 +223,21 @@ func (k *Keeper) lendLinkLocals(link, base netlink.Link, local *linkLocals) erro
 // one and that for all interfaces.
 func reversePath() int {
 	if setting("all", "rp_filter") > 0 {
-		return 2 // loose
+		return loosePath
 	}
 	return 0
 }
 
+// Values of rp_filter: RFC 3704 sections 2.2 and 2.4.
+const (
+	strictPath = 1
+	loosePath  = 2
+)
+
 // Numbers of linux/ip.h: IPV4_DEVCONF_.
 const (
 	rpFilter    = 8
+	arpFilter   = 13
 	arpAnnounce = 18
 	arpIgnore   = 19
 	acceptLocal = 23

@@ -17,7 +17,7 @@ import (
 const (
 	// gatherFor is how long changes are collected before they are looked at. They come in bursts.
 	gatherFor = 10 * time.Millisecond
-	// auditEvery is the interval at which the ARP settings and the nftables table are checked. The kernel does not report a
+	// auditEvery is the interval at which the ARP settings, rp_filter and the nftables table are checked. The kernel does not report a
 	// change of these settings.
 	auditEvery = 2 * time.Second
 )
@@ -133,8 +133,10 @@ func (k *Keeper) concerned(news []change) []holding.Link {
 // audit restores what changes without a message, and tries again what has failed.
 func (k *Keeper) audit() {
 	k.auditRules()
+	needsARP := slices.ContainsFunc(k.state.Links, func(l holding.Link) bool { return l.MAC != "" && l.IPv4 })
+	k.filtered.Store(needsARP && setting("all", "arp_filter") != 0)
 	var failed []holding.Link
-	bases := map[string]bool{}
+	bases, everywhere := map[string]bool{}, setting("all", "rp_filter")
 	for _, l := range k.state.Links {
 		at, made := k.made[l.Name]
 		switch {
@@ -145,6 +147,12 @@ func (k *Keeper) audit() {
 			failed = append(failed, l)
 		case l.MAC != "":
 			k.auditSettings(l.Name, at.index, map[string]int{"arp_ignore": 1})
+			if max(everywhere, setting(l.Name, "rp_filter")) == strictPath && k.set(l.Name, at.index, map[int]int{rpFilter: loosePath}) == nil {
+				k.Mended(l.Name, "its rp_filter was strict")
+			}
+			if setting(l.Name, "arp_filter") != 0 && k.set(l.Name, at.index, map[int]int{arpFilter: 0}) == nil {
+				k.Mended(l.Name, "its arp_filter was on")
+			}
 			if !bases[l.Base] {
 				bases[l.Base] = true
 				k.auditSettings(l.Base, at.base, map[string]int{"arp_ignore": 1, "arp_announce": 2})
@@ -153,6 +161,10 @@ func (k *Keeper) audit() {
 	}
 	k.restore(failed)
 }
+
+// Filtered reports whether the host's net.ipv4.conf.all.arp_filter keeps the interfaces from answering ARP. It concerns all
+// interfaces, so the Keeper does not change it. Any goroutine may call Filtered.
+func (k *Keeper) Filtered() bool { return k.filtered.Load() }
 
 // auditSettings raises the ARP settings of an interface that are below the given values.
 func (k *Keeper) auditSettings(iface string, index int, least map[string]int) {

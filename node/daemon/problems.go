@@ -38,6 +38,10 @@ func (d *daemon) problems() []health.Problem {
 	for _, m := range d.routing.Missing() {
 		add(health.Network, m.Claim, m.What, fmt.Sprintf("%s is missing: %s", m.What, m.Why), "compare it with `ip route` and `ip address`; correct the configuration, then: systemctl reload solovip")
 	}
+	if d.links.Filtered() {
+		add(health.Network, "", "arp_filter", "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
+			"sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead")
+	}
 	for _, f := range d.fifos.Status() {
 		add(health.FIFO, "", f.Path, "the notify FIFO "+f.Path+" does not work: "+cmp.Or(f.Trouble, "nobody reads it"), "start the program that reads it")
 	}
