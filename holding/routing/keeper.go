@@ -27,6 +27,8 @@ type Config struct {
 	Record func(claim string, e holding.Extras) error
 	// Mended is called with what others had removed, once that is restored.
 	Mended func(claim, found string)
+	// Promote sets promote_secondaries for an interface.
+	Promote func(netlink.Link) error
 }
 
 // Keeper keeps the extras of claims on this host. Only one goroutine may call Hold and Drop; Watch may run beside them.
@@ -62,7 +64,7 @@ func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 		return nil, fmt.Errorf("open netlink socket for routes: %w", err)
 	}
 	k := &Keeper{
-		Config: cfg, kernel: kernel{routes}, on: map[string]*kept{}, users: map[string]int{}, lacking: map[string]bool{},
+		Config: cfg, kernel: kernel{routes, cfg.Promote}, on: map[string]*kept{}, users: map[string]int{}, lacking: map[string]bool{},
 		beside: map[holding.Place]bool{}, changed: make(chan struct{}),
 	}
 	for claim, e := range left {
@@ -102,6 +104,14 @@ func (k *Keeper) Hold(claim string, want holding.Extras) error {
 	fresh := map[string]bool{}
 	for _, text := range want.Without(before).Texts() {
 		fresh[text] = true
+	}
+	for _, a := range before.Addresses { // the text of an address does not have its label, broadcast address and scope
+		text := a.String()
+		if !h.host[text] && k.users[text] > 0 && !slices.Contains(want.Addresses, a) {
+			if fresh[text] = true; k.kernel.removeAddress(a) != nil {
+				delete(fresh, text) // it stays as it is, and must not count as the host's own
+			}
+		}
 	}
 	k.put(claim, h, fresh)
 	return k.record(claim, h, want)

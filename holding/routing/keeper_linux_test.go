@@ -4,9 +4,12 @@ import (
 	"context"
 	"maps"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/vishvananda/netlink"
 
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/internal/await"
@@ -39,6 +42,9 @@ func openHost(t *testing.T, left map[string]holding.Extras) *host {
 	var err error
 	h.keeper, err = New(Config{
 		Log: h.log.Logger(),
+		Promote: func(l netlink.Link) error {
+			return os.WriteFile("/proc/sys/net/ipv4/conf/"+l.Attrs().Name+"/promote_secondaries", []byte("1"), 0)
+		},
 		Record: func(claim string, e holding.Extras) error {
 			if h.record[claim] = e; e.Empty() {
 				delete(h.record, claim)
@@ -299,5 +305,28 @@ func TestStaticAddressBesideTheHosts(t *testing.T) {
 		h.end()
 		h = openHost(t, h.record)
 		h.hold(Host, static)
+	}
+}
+
+// TestStaticAddressComesFirst: the host's own address follows a static one in the same subnet. It stays when a reload changes the
+// label of that one, and when that one is removed.
+func TestStaticAddressComesFirst(t *testing.T) {
+	for _, last := range []string{"", "veth0:s"} {
+		t.Run("label "+last, func(t *testing.T) {
+			h := newHost(t, nil)
+			cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.all.promote_secondaries=0", "net.ipv4.conf.veth0.promote_secondaries=0")
+			a := holding.Address{Prefix: netip.MustParsePrefix("10.8.0.6/24"), Interface: "veth0"}
+			h.hold(Host, holding.Extras{Addresses: []holding.Address{a}})
+			h.ip("address add 10.8.0.1/24 dev veth0")
+			a.Label = last
+			h.hold(Host, holding.Extras{Addresses: []holding.Address{a}})
+			if on := h.ip("address"); !strings.Contains(on, "10.8.0.6/24") || !strings.Contains(on, last) {
+				t.Errorf("after the reload the host has\n%s", on)
+			}
+			h.keeper.Drop(Host)
+			if on := h.ip("address"); !strings.Contains(on, "10.8.0.1/24") || strings.Contains(on, "10.8.0.6/24") {
+				t.Errorf("at the end the host has\n%s", on)
+			}
+		})
 	}
 }

@@ -17,7 +17,10 @@ import (
 var errThere = errors.New("it is there already")
 
 // kernel adds and removes addresses, routes and rules.
-type kernel struct{ *netlink.Handle }
+type kernel struct {
+	*netlink.Handle
+	promote func(netlink.Link) error
+}
 
 // addAddress adds an address with unlimited lifetime. It returns errThere if the address exists. undo removes it,
 // whatever name its interface has by then.
@@ -29,7 +32,7 @@ func (k kernel) addAddress(a holding.Address) (undo func() error, err error) {
 	undo = func() error {
 		renamed := a
 		renamed.Label = "" // the kernel renames it, too
-		return gone(k.AddrDel(link, address(renamed)))
+		return k.deleteAddress(link, renamed)
 	}
 	return undo, explain(k.AddrAdd(link, address(a)))
 }
@@ -56,9 +59,19 @@ func (k kernel) removeAddress(a holding.Address) error {
 		return nil
 	}
 	if err == nil {
-		err = gone(k.AddrDel(link, address(a)))
+		err = k.deleteAddress(link, a)
 	}
 	return err
+}
+
+// deleteAddress removes an address, and leaves the others of its subnet. By default the kernel removes them with the first one.
+func (k kernel) deleteAddress(link netlink.Link, a holding.Address) error {
+	if a.Prefix.Addr().Is4() {
+		if err := k.promote(link); err != nil {
+			return gone(err)
+		}
+	}
+	return gone(k.AddrDel(link, address(a)))
 }
 
 func address(a holding.Address) *netlink.Addr {

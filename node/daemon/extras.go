@@ -14,7 +14,7 @@ import (
 func (d *daemon) openRouting() error {
 	var err error
 	d.routing, err = routing.New(routing.Config{
-		Log: d.log, Record: d.run.setExtras,
+		Log: d.log, Record: d.run.setExtras, Promote: d.kernel.PromoteSecondaries,
 		Mended: func(claim, found string) { d.mended.add(d.often, "route", claim, found) },
 	}, d.run.data.Extras)
 	return err

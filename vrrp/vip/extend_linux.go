@@ -46,7 +46,7 @@ func (k *Kernel) Extend(all []Extension) error {
 			if name := portion[i].Interface; indexes[name] == 0 {
 				link, err := k.index(name)
 				if err == nil {
-					err = k.promoteSecondaries(link)
+					err = k.PromoteSecondaries(link)
 				}
 				if err != nil {
 					return err

@@ -121,7 +121,7 @@ func (k *Kernel) put(a Address, lifetime time.Duration, flag int) error {
 	if a.Prefix.Addr().Is6() {
 		return k.put6(link.Attrs().Index, a.Prefix, seconds, flag)
 	}
-	if err := k.promoteSecondaries(link); err != nil {
+	if err := k.PromoteSecondaries(link); err != nil {
 		return err
 	}
 	_, err = k.request4(link.Attrs().Index, a, seconds, flag|unix.NLM_F_ACK).Execute(unix.NETLINK_ROUTE, 0)
@@ -154,7 +154,7 @@ func (k *Kernel) Remove(a Address) error {
 		return nil
 	}
 	if err == nil {
-		err = k.promoteSecondaries(link)
+		err = k.PromoteSecondaries(link)
 	}
 	if err == nil {
 		err = k.deleteAddress(link.Attrs().Index, a.Prefix, true)
@@ -185,7 +185,7 @@ func (k *Kernel) Delete(a Address) error {
 	}
 	// If this fails, which happens only if deleting fails, too, the VIP is deleted all the same: it is less
 	// harmful to lose an address of the host than to have two holders.
-	others := k.promoteSecondaries(link)
+	others := k.PromoteSecondaries(link)
 	for range maxPrefixLengths {
 		if a.Prefix.Addr().Is6() {
 			err = k.delete6(link.Attrs().Index, a.Prefix.Addr())
@@ -286,11 +286,11 @@ func whole(dump func() error) error {
 // linux/ip.h.
 const devconfPromoteSecondaries = 20
 
-// promoteSecondaries turns on net.ipv4.conf.<interface>.promote_secondaries, once for each interface. With it,
+// PromoteSecondaries turns on net.ipv4.conf.<interface>.promote_secondaries, once for each interface. With it,
 // when the first address of a subnet is removed, the kernel makes the next one the first instead of deleting
 // all. This matters if a VIP is the first address of its subnet, and has to be on before a lifetime can end
 // without the daemon. It uses netlink because /proc/sys is read-only in containers.
-func (k *Kernel) promoteSecondaries(link netlink.Link) error {
+func (k *Kernel) PromoteSecondaries(link netlink.Link) error {
 	index := link.Attrs().Index
 	k.mu.Lock()
 	done := k.promoting[index]
