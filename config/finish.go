@@ -16,6 +16,7 @@ const maxAdvertV3 = 4095 * 10 * time.Millisecond
 // in the same way as keepalived.
 func (l *loader) finishInstances() {
 	l.cfg.Instances = slices.Grow(l.cfg.Instances, len(l.drafts))
+	l.reserveNames()
 	for _, d := range l.drafts {
 		l.finishStrict(d)
 		l.finishElection(d)

@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/internal/script"
 )
 
@@ -62,6 +63,9 @@ type Options struct {
 	// Interface reports whether the host has an interface of that name that neither solovip nor keepalived creates. Default:
 	// the interfaces of this host.
 	Interface func(name string) bool
+	// Running are the interfaces with a virtual MAC that the node has now. They keep their names, whatever comes before their
+	// instances in the file. Default: none.
+	Running []holding.Link
 }
 
 func (o Options) filled() Options {
@@ -240,8 +244,9 @@ type loader struct {
 	places      map[Pos]int // the order of the blocks, by the words before their {
 	last        Pos         // where the last block begins
 
-	vmacPrefix, vmacAddrPrefix string          // vmac_prefix and vmac_addr_prefix
-	links                      map[string]bool // names of interfaces with a virtual MAC
+	vmacPrefix, vmacAddrPrefix string                // vmac_prefix and vmac_addr_prefix
+	links                      map[string]bool       // names of interfaces with a virtual MAC
+	staying                    map[virtualMAC]string // the names of those in Options.Running that the file still has
 }
 
 // read turns the whole tree into settings. Blocks that others refer to come first.

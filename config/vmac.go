@@ -98,29 +98,68 @@ func (l *loader) finishVMAC(d *draft) {
 	}
 }
 
+// virtualMAC identifies an interface with a virtual MAC, whatever its name is.
+type virtualMAC struct{ base, mac string }
+
+// reserveNames keeps the names of running interfaces for their instances. A name depends on how many instances before it have the
+// same virtual_router_id, and an instance whose interface gets another name loses its addresses.
+func (l *loader) reserveNames() {
+	l.links, l.staying = map[string]bool{}, map[virtualMAC]string{}
+	if len(l.opt.Running) == 0 {
+		return
+	}
+	possible, given := map[virtualMAC]bool{}, map[string]bool{}
+	for _, d := range l.drafts {
+		given[d.vmac.name] = true
+		for _, a := range slices.Concat(d.Addresses, d.Excluded, []Address{{}}) { // the last one stands for the instance's interface
+			base := cmp.Or(a.Interface, d.Interface)
+			possible[virtualMAC{base, d.mac(false)}], possible[virtualMAC{base, d.mac(true)}] = true, true
+		}
+	}
+	for _, k := range l.opt.Running {
+		if at := (virtualMAC{k.Base, k.MAC}); possible[at] && !given[k.Name] {
+			l.staying[at], l.links[k.Name] = k.Name, true
+		}
+	}
+}
+
+// mac returns the instance's virtual MAC for one address family.
+func (d *draft) mac(six bool) string {
+	switch given, _ := net.ParseMAC(d.vmac.mac); {
+	case len(given) == 6:
+		return given.String()
+	case d.vmac.mac != "":
+		return fmt.Sprintf("%s:%02x", d.vmac.mac, d.VRID)
+	case six:
+		return fmt.Sprintf("00:00:5e:00:02:%02x", d.VRID) // RFC 9568, section 7.3
+	}
+	return fmt.Sprintf("00:00:5e:00:01:%02x", d.VRID)
+}
+
 // link returns the name of the instance's interface with a virtual MAC on top of base, for one address
 // family. If there is none, it adds one, with the same name as in keepalived.
 func (l *loader) link(d *draft, base string, six bool, prefix, name string) string {
-	number := byte(1) // RFC 9568, section 7.3
-	if six {
-		number = 2
-	}
-	mac := fmt.Sprintf("00:00:5e:00:%02x:%02x", number, d.VRID)
-	switch given, _ := net.ParseMAC(d.vmac.mac); {
-	case len(given) == 6:
-		mac = given.String()
-	case d.vmac.mac != "":
-		mac = fmt.Sprintf("%s:%02x", d.vmac.mac, d.VRID)
-	}
+	mac := d.mac(six)
 	for i := range d.Links {
 		if k := &d.Links[i]; k.Base == base && k.MAC == mac {
 			k.IPv4, k.IPv6 = k.IPv4 || !six, k.IPv6 || six
 			return k.Name
 		}
 	}
-	name = l.linkName(d, six, prefix, name)
+	if was := l.staying[virtualMAC{base, mac}]; name == "" && isFormed(was, cmp.Or(prefix, "vrrp"), d.VRID) {
+		name = was
+		delete(l.staying, virtualMAC{base, mac})
+	} else {
+		name = l.linkName(d, six, prefix, name)
+	}
 	d.Links = append(d.Links, holding.Link{Name: name, Base: base, MAC: mac, IPv4: !six, IPv6: six})
 	return name
+}
+
+// isFormed reports whether linkName may have formed the name from this prefix.
+func isFormed(name, prefix string, vrid uint8) bool {
+	rest, has := strings.CutPrefix(name, prefix)
+	return has && strings.TrimLeft(rest, "0123456789") == fmt.Sprint(".", vrid)
 }
 
 // linkName returns the name for a new interface of an instance. It is the given name if neither an instance nor the host
@@ -143,9 +182,6 @@ func (l *loader) linkName(d *draft, six bool, prefix, name string) string {
 		default:
 			name = fmt.Sprintf("%s%d.%d", prefix, i, d.VRID)
 		}
-	}
-	if l.links == nil {
-		l.links = map[string]bool{}
 	}
 	l.links[name] = true
 	return name

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // TestVirtualMACs checks virtual MACs and IPVLAN: which interfaces are created, which one sends adverts, and
@@ -52,6 +53,33 @@ func TestVirtualMACs(t *testing.T) {
 		}
 		if strings.Join(got, "; ") != tt.want || in.AdvertBy != tt.adverts {
 			t.Errorf("%q, %q:\n got %q, adverts by %q\nwant %q, adverts by %q", tt.lines, tt.excluded, strings.Join(got, "; "), in.AdvertBy, tt.want, tt.adverts)
+		}
+	}
+}
+
+// TestRunningInterfacesKeepTheirNames: a reload that adds or removes an instance with the same virtual_router_id does not rename
+// the interface of another one.
+func TestRunningInterfacesKeepTheirNames(t *testing.T) {
+	instance := func(base, name string) string {
+		return fmt.Sprintf("vrrp_instance %s {\ninterface %[1]s\nvirtual_router_id 5\nuse_vmac %s\nvirtual_ipaddress {\n10.%c.0.3\n}\n}\n", base, name, base[3])
+	}
+	opt := testOptions()
+	for _, step := range []struct{ text, want string }{
+		{instance("eth1", ""), "[vrrp.5 on eth1]"},
+		{instance("eth0", "") + instance("eth1", ""), "[vrrp1.5 on eth0 vrrp.5 on eth1]"},
+		{instance("eth0", ""), "[vrrp1.5 on eth0]"},
+		{instance("eth0", "lan"), "[lan on eth0]"},
+		{instance("eth0", ""), "[vrrp.5 on eth0]"},
+		{instance("eth1", ""), "[vrrp.5 on eth1]"},
+	} {
+		opt.FS = fstest.MapFS{"x.conf": {Data: []byte(step.text)}}
+		cfg, _ := Load("x.conf", opt)
+		opt.Running = nil
+		for _, in := range cfg.Instances {
+			opt.Running = append(opt.Running, in.Links...)
+		}
+		if got := fmt.Sprint(opt.Running); got != step.want {
+			t.Fatalf("%s: the interfaces are %s, want %s", step.text, got, step.want)
 		}
 	}
 }

@@ -195,7 +195,7 @@ func CleanUp(ctx context.Context, opt Options, kill bool) error {
 func (d *daemon) planCleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, planWithin)
 	defer cancel()
-	cfg, err := awaitConfig(ctx, d.opt)
+	cfg, err := d.awaitConfig(ctx)
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/fencing/ledger"
+	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/holding/routing"
 	"github.com/solovip/solovip/holding/vmac"
@@ -100,7 +101,8 @@ type daemon struct {
 	placer     *placer.Placer
 	routing    *routing.Keeper
 	links      *vmac.Keeper
-	added      map[string]node.AddAddresses // by held claim
+	linked     atomic.Pointer[[]holding.Link] // what links keeps, for those who read the configuration
+	added      map[string]node.AddAddresses   // by held claim
 	mended     mended
 	expiry     expiry
 	balancing  balancing

@@ -15,6 +15,7 @@ func (d *daemon) openLinks() error {
 	if beat == nil { // a process that only cleans up has no guardian
 		beat = func() {}
 	}
+	d.linked.Store(new(d.run.data.Links.Links))
 	var err error
 	d.links, err = vmac.New(vmac.Config{
 		Log: d.log, Record: d.run.setLinks, Beat: beat,
@@ -48,6 +49,7 @@ func (d *daemon) keepLinks() {
 	}
 	add(d.dismissed)
 	add(d.settings.Instances)
+	d.linked.Store(&all)
 	d.links.Keep(all)
 }
 

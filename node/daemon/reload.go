@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -68,13 +69,17 @@ func exists(path string) bool {
 }
 
 // readConfig reads the configuration and logs its findings.
-func readConfig(opt Options, from *files) (*config.Config, error) {
-	return loadConfig(opt, config.Options{ConfigID: opt.ConfigID, FS: from})
+func (d *daemon) readConfig(from fs.FS) (*config.Config, error) {
+	by := config.Options{ConfigID: d.opt.ConfigID, FS: from}
+	if links := d.linked.Load(); links != nil {
+		by.Running = *links
+	}
+	return loadConfig(d.opt, by)
 }
 
 // awaitConfig reads the configuration, for as long as it takes or until ctx ends.
-func awaitConfig(ctx context.Context, opt Options) (*config.Config, error) {
-	reader := latest.New(0, func(context.Context) (*config.Config, error) { return readConfig(opt, newFiles()) })
+func (d *daemon) awaitConfig(ctx context.Context) (*config.Config, error) {
+	reader := latest.New(0, func(context.Context) (*config.Config, error) { return d.readConfig(newFiles()) })
 	reader.Ask()
 	select {
 	case r := <-reader.Results():
@@ -93,11 +98,11 @@ var errStopped = errors.New("stopped before there was a configuration")
 func (d *daemon) firstConfig(ctx context.Context) (configuration, error) {
 	from := newFiles()
 	disk := latest.New(0, func(context.Context) (configuration, error) {
-		cfg, err := readConfig(d.opt, from)
+		cfg, err := d.readConfig(from)
 		return configuration{config: cfg, files: from}, err
 	})
 	former := latest.New(0, func(context.Context) (configuration, error) {
-		cfg, err := loadConfig(d.opt, config.Options{ConfigID: d.opt.ConfigID, FS: os.DirFS(configCopy(d.opt.RunDir))})
+		cfg, err := d.readConfig(os.DirFS(configCopy(d.opt.RunDir)))
 		return configuration{config: cfg}, err
 	})
 	look := time.NewTicker(beatEvery)
@@ -166,7 +171,7 @@ func (d *daemon) keepCopy(r configuration) {
 func (d *daemon) planReload(context.Context) (configuration, error) {
 	r := configuration{files: newFiles()}
 	var err error
-	if r.config, err = readConfig(d.opt, r.files); err != nil {
+	if r.config, err = d.readConfig(r.files); err != nil {
 		return r, err
 	}
 	if err := r.config.Whole(); err != nil {

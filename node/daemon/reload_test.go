@@ -19,7 +19,7 @@ func TestAReloadDuringWriting(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := readConfig(d.opt, newFiles()); err != nil {
+		if _, err := d.readConfig(newFiles()); err != nil {
 			t.Errorf("%q: a start: %v", text, err)
 		}
 		if _, err := d.planReload(t.Context()); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
