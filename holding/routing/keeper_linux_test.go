@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"maps"
+	"net"
 	"net/netip"
 	"os"
 	"strings"
@@ -43,7 +44,9 @@ func openHost(t *testing.T, left map[string]holding.Extras) *host {
 	h.keeper, err = New(Config{
 		Log: h.log.Logger(),
 		Promote: func(l netlink.Link) error {
-			return os.WriteFile("/proc/sys/net/ipv4/conf/"+l.Attrs().Name+"/promote_secondaries", []byte("1"), 0)
+			now, err := net.InterfaceByIndex(l.Attrs().Index) // it may have been renamed
+			must(t, err)
+			return os.WriteFile("/proc/sys/net/ipv4/conf/"+now.Name+"/promote_secondaries", []byte("1"), 0)
 		},
 		Record: func(claim string, e holding.Extras) error {
 			if h.record[claim] = e; e.Empty() {
