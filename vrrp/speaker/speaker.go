@@ -35,8 +35,8 @@ type Config struct {
 	Near   Near
 	// Conflict returns why the instance must not send, whatever the state of its interface; empty: it may.
 	Conflict func() string
-	// NeedsRoute says that the instance cannot send once its adverts have failed because there is no route to any peer. Set it if
-	// only adverts keep the peers from taking over.
+	// NeedsRoute says that the instance cannot send while it hears a master and has no route to any peer. Set it if only adverts
+	// keep the peers from taking over.
 	NeedsRoute bool
 	// Known is the state that the owner assumes at first. Only differences are reported.
 	Known State
@@ -56,7 +56,8 @@ type Speaker struct {
 	failing time.Time // since when it could not be opened; only for Ears.Run
 	lost    string    // why the last connection became useless, until there is another one; only for Ears.Run
 
-	unrouted atomic.Bool // adverts have failed, and no route to a peer was found since
+	unrouted atomic.Bool               // adverts have failed, and no route to a peer was found since
+	rival    atomic.Pointer[time.Time] // until when the master that was heard meanwhile counts as alive
 
 	mu     sync.Mutex // guards the fields below
 	conn   *conn      // nil: adverts cannot be sent
@@ -197,9 +198,10 @@ func (s *Speaker) tend(voices checked) {
 }
 
 // tellRouted reports the state of a connection that stands. Routes are looked for only after adverts have failed: an instance
-// may bring its own when it becomes master.
+// may bring its own when it becomes master. And they matter only while another master is heard: a routing protocol
+// withdraws the route to a peer that has died.
 func (s *Speaker) tellRouted(conn *conn) {
-	if s.unrouted.Swap(false) {
+	if s.hasRival() && s.unrouted.Swap(false) {
 		if err := conn.Routed(); err != nil {
 			s.unrouted.Store(true)
 			s.tell(State{Why: err.Error()})
@@ -208,6 +210,22 @@ func (s *Speaker) tellRouted(conn *conn) {
 		}
 	}
 	s.tell(State{Source: conn.Source()})
+}
+
+func (s *Speaker) hasRival() bool {
+	until := s.rival.Load()
+	return until != nil && time.Now().Before(*until)
+}
+
+// noteRival notes an advert that arrives while this instance's own ones fail.
+func (s *Speaker) noteRival(p vrrp.Packet) {
+	had, until := s.hasRival(), time.Now()
+	if p.Priority != vrrp.PriorityLeaving {
+		until = until.Add(mostMissed * p.AdvertInterval)
+	}
+	if s.rival.Store(&until); had != s.hasRival() {
+		s.Look()
+	}
 }
 
 func (s *Speaker) lookAfter(wait time.Duration) {
@@ -295,6 +313,9 @@ func (h *hearing) hear(dg rawip.Datagram) {
 	}
 	if dg.Forged {
 		p.AuthData = [8]byte{1} // an invalid password: the node reports it once
+	}
+	if s.unrouted.Load() {
+		s.noteRival(p)
 	}
 	s.Heard(p, dg.Source)
 }
@@ -392,9 +413,9 @@ func (s *Speaker) Send(p vrrp.Packet) error {
 	} else {
 		s.fails = cmp.Or(errors.Unwrap(errs[0]), errs[0]) // without the addresses
 	}
-	if s.NeedsRoute && s.missed >= mostMissed && len(errs) == len(s.Socket.Peers) && !errors.Is(s.fails, os.ErrPermission) {
-		s.unrouted.Store(true)
-		s.Look()
+	lost := s.NeedsRoute && len(errs) > 0 && len(errs) == len(s.Socket.Peers) && !errors.Is(s.fails, os.ErrPermission)
+	if !s.unrouted.Swap(lost) && lost {
+		s.rival.Store(nil)
 	}
 	return errors.Join(errs...)
 }

@@ -266,11 +266,13 @@ func TestFirewallDropsAdverts(t *testing.T) {
 	}
 }
 
-// TestNoRouteToThePeer: an instance whose adverts do not leave cannot send, until the route is back.
+// TestNoRouteToThePeer: an instance whose adverts do not leave cannot send while it hears another master. It can again when that
+// one is silent, and when the route is back.
 func TestNoRouteToThePeer(t *testing.T) {
-	ns, _ := cable.Pair6(t)
+	ns, farNS := cable.Pair6(t)
 	near := beginOn(t, ns, nil, rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("fd77::2")}})
-	p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second, Addresses: []netip.Addr{netip.MustParseAddr("fe80::100")}}
+	far := beginOn(t, farNS, nil, rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("fd09::1")}})
+	p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: 200 * time.Millisecond, Addresses: []netip.Addr{netip.MustParseAddr("fe80::100")}}
 	for range mostMissed {
 		if near.Send(p) == nil {
 			t.Fatal("there is a route")
@@ -279,9 +281,15 @@ func TestNoRouteToThePeer(t *testing.T) {
 	if why := near.Unsent(); why == nil || !strings.Contains(why.Error(), "network is unreachable") {
 		t.Errorf("the cause is %v", why)
 	}
-	await.That(t, "it cannot send", func() bool { return strings.Contains(near.state().Why, "no route to unicast_peer fd77::2") })
+	mute := func() bool {
+		_ = far.Send(p) // the next one may get through
+		return strings.Contains(near.state().Why, "no route to unicast_peer fd77::2")
+	}
+	await.That(t, "it cannot send beside another master", mute)
+	await.That(t, "it takes part when it is alone", func() bool { return near.state().Source.IsValid() })
+	await.That(t, "it cannot send once more", mute)
 	cable.Run(t, "ip", "-6", "route", "add", "default", "via", "fe80::2", "dev", "veth0")
-	await.That(t, "it finds the route by itself", func() bool { return near.state().Source.IsValid() })
+	await.That(t, "it finds the route by itself", func() bool { return !mute() })
 	if err := near.Send(p); err != nil {
 		t.Error(err)
 	}
