@@ -13,10 +13,10 @@ import (
 // ErrIPv6Off says that an interface accepts no IPv6 addresses, because IPv6 is disabled there.
 var ErrIPv6Off = errors.New("IPv6 is disabled there: see sysctl net.ipv6.conf")
 
-// routeMetric is the metric of the route to an IPv6 address's subnet. The kernel adds and removes that route
-// with the address. It differs from the kernel's default of 256, so that the host's own route to the subnet is
-// a separate one, which does not expire with our lifetime.
-const routeMetric = 1024
+// routeMetric is the metric of the route to the subnet of an IPv6 address, or of an IPv4 address on a virtual MAC. The kernel adds
+// and removes that route with the address. The metric is greater than those that the kernel (256), `ip route` and systemd-networkd
+// (1024) use. So the host's own route to the subnet is a separate one, which comes first and does not expire with our lifetime.
+const routeMetric = 32768
 
 // put6 adds an IPv6 address. The address is used at once, without duplicate address detection, because the
 // permission already excludes other holders; keepalived does the same. And it is "deprecated", so that the host
@@ -28,6 +28,11 @@ func (k *Kernel) put6(index int, p netip.Prefix, seconds int, flags int) error {
 			return err
 		}
 	}
+	return k.send6(index, p, seconds, flags, 0)
+}
+
+// send6 sends an IPv6 address to the kernel, with flags for the request and for the address.
+func (k *Kernel) send6(index int, p netip.Prefix, seconds, flags int, options uint32) error {
 	valid := uint32(seconds)
 	if valid == 0 {
 		valid = math.MaxUint32 // for ever
@@ -38,6 +43,7 @@ func (k *Kernel) put6(index int, p netip.Prefix, seconds int, flags int) error {
 	request.AddData(message)
 	request.AddData(nl.NewRtAttr(unix.IFA_LOCAL, p.Addr().AsSlice()))
 	request.AddData(nl.NewRtAttr(unix.IFA_RT_PRIORITY, nl.Uint32Attr(routeMetric)))
+	request.AddData(nl.NewRtAttr(unix.IFA_FLAGS, nl.Uint32Attr(unix.IFA_F_NODAD|options)))
 	life := nl.IfaCacheInfo{IfaCacheinfo: unix.IfaCacheinfo{Valid: valid}}
 	request.AddData(nl.NewRtAttr(unix.IFA_CACHEINFO, life.Serialize()))
 	_, err := request.Execute(unix.NETLINK_ROUTE, 0)
@@ -75,6 +81,11 @@ func (k *Kernel) delete6(index int, addr netip.Addr) error {
 		return unix.EADDRNOTAVAIL
 	case err != nil:
 		return err
+	}
+	// With the last address of a subnet the kernel deletes the first route to it. That is the host's own if the host has a /128, as
+	// from DHCPv6. With noprefixroute it deletes none, and the route of this address expires by itself.
+	if !there.IsSingleIP() {
+		_ = k.send6(index, there, 1, unix.NLM_F_REPLACE, unix.IFA_F_NOPREFIXROUTE) // the address has to go in any case
 	}
 	return k.deleteAddress(index, there, true)
 }

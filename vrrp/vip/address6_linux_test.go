@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -65,6 +66,25 @@ func TestIPv6AddressComesAndGoes(t *testing.T) {
 	events.awaitAddress(t, "veth0", "fd09::100/64", false) // removed by the kernel
 	if routes := cable.Run(t, "ip", "-6", "route"); !strings.Contains(routes, own) {
 		t.Errorf("the host's own route has gone with the VIP:\n%s", routes)
+	}
+}
+
+// The host's route to the subnet has the metric of `ip route` and systemd-networkd. It does not get the lifetime of a VIP.
+func TestIPv6RouteOfTheHost(t *testing.T) {
+	for _, options := range []string{"proto static", "proto ra expires 90000"} {
+		t.Run(options, func(t *testing.T) {
+			cable.Pair(t)
+			cable.Run(t, "ip", strings.Fields("route add fd09::/64 dev veth0 metric 1024 "+options)...)
+			k := openKernel(t)
+			for range 2 {
+				must(t, k.Add(vip6, 5*time.Second))
+			}
+			must(t, k.Delete(vip6))
+			route := cable.Run(t, "ip", "-6", "route", "show", "fd09::/64", "metric", "1024")
+			if route == "" || regexp.MustCompile(`expires \d{1,2}sec`).MatchString(route) {
+				t.Errorf("the host's route is %q", route)
+			}
+		})
 	}
 }
 

@@ -99,7 +99,7 @@ func (k *Kernel) request4(index int, a Address, seconds, flags int) *nl.NetlinkR
 		request.AddData(nl.NewRtAttr(unix.IFA_BROADCAST, a.Broadcast.AsSlice()))
 	}
 	if k.hasVirtualMAC(index) {
-		request.AddData(nl.NewRtAttr(unix.IFA_RT_PRIORITY, nl.Uint32Attr(behindBase)))
+		request.AddData(nl.NewRtAttr(unix.IFA_RT_PRIORITY, nl.Uint32Attr(routeMetric)))
 	}
 	if a.Label != "" {
 		request.AddData(nl.NewRtAttr(unix.IFA_LABEL, nl.ZeroTerminated(a.Label)))
@@ -112,10 +112,6 @@ func (k *Kernel) request4(index int, a Address, seconds, flags int) *nl.NetlinkR
 	}
 	return request
 }
-
-// behindBase is the metric of the route to the subnet of an address on an interface with a virtual MAC. It is greater than those that
-// DHCP clients give to the route of the interface below. So the host sends by that one, and from its own address.
-const behindBase = 32768
 
 // hasVirtualMAC reports whether the interface is a private macvlan on top of another interface of this host.
 func (k *Kernel) hasVirtualMAC(index int) bool {
