@@ -75,8 +75,8 @@ func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 		}
 	}
 	c := k.rules
-	sources := lentSet()
-	t := sources.Table
+	addresses := lentSet()
+	t := addresses.Table
 	c.AddTable(t) // so that DelTable does not fail
 	c.DelTable(t)
 	if len(names) == 0 {
@@ -84,9 +84,9 @@ func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 	}
 	c.AddTable(t)
 	set := &nftables.Set{Table: t, Name: "interfaces", KeyType: nftables.TypeIFName, KeyByteOrder: binaryutil.NativeEndian}
-	err = errors.Join(c.AddSet(set, nil), c.AddSet(sources, nil))
+	err = errors.Join(c.AddSet(set, nil), c.AddSet(addresses, nil))
 	for some := range slices.Chunk(lent, namesPerMessage) {
-		err = errors.Join(err, c.SetAddElements(sources, some))
+		err = errors.Join(err, c.SetAddElements(addresses, some))
 	}
 	for some := range slices.Chunk(names, namesPerMessage) {
 		err = errors.Join(err, c.SetAddElements(set, some))
@@ -97,20 +97,31 @@ func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 	for _, kind := range []byte{131, 132, 133, 143} { // MLD reports and done, router solicitation
 		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
 	}
-	// Router advertisements would give the interface an address that all nodes have, and a default route.
-	chainIn := c.AddChain(&nftables.Chain{Table: t, Name: "input", Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookInput, Priority: nftables.ChainPriorityFilter})
-	to := []expr.Any{&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: 1}, from[1]}
-	c.AddRule(&nftables.Rule{Table: t, Chain: chainIn, Exprs: says(to, unix.IPPROTO_ICMPV6, 134)})
-	from = []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1}, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{unix.NFPROTO_IPV6}},
-		&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: 1},
-		&expr.Payload{DestRegister: 2, Base: expr.PayloadBaseNetworkHeader, Offset: 8, Len: net.IPv6len}, // the source address
-		&expr.Lookup{SourceRegister: 1, SetName: sources.Name, SetID: sources.ID},
-	}
-	for _, kind := range []byte{129, 136} { // echo reply, neighbour advertisement
-		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
-	}
+	deafen(c, set, addresses)
 	return errors.Join(err, c.Flush())
+}
+
+// deafen adds the rules for what must not reach these interfaces.
+func deafen(c *nftables.Conn, interfaces, lent *nftables.Set) {
+	t := lent.Table
+	chain := c.AddChain(&nftables.Chain{Table: t, Name: "input", Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookInput, Priority: nftables.ChainPriorityFilter})
+	name := &expr.Meta{Key: expr.MetaKeyIIFNAME, Register: 1}
+	to := []expr.Any{name, &expr.Lookup{SourceRegister: 1, SetName: interfaces.Name, SetID: interfaces.ID}}
+	multicast := []expr.Any{
+		&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1}, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{unix.NFPROTO_IPV6}},
+		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: 24, Len: 1}, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{0xff}},
+	}
+	forLent := []expr.Any{
+		name, &expr.Payload{DestRegister: 2, Base: expr.PayloadBaseTransportHeader, Offset: 8, Len: net.IPv6len}, // the target: RFC 4861 section 4.3
+		&expr.Lookup{SourceRegister: 1, SetName: lent.Name, SetID: lent.ID},
+	}
+	for _, rule := range [][]expr.Any{
+		says(to, unix.IPPROTO_ICMPV6, 134),                                // a router advertisement would bring an address that all nodes have
+		says(slices.Concat(to, multicast), unix.IPPROTO_ICMPV6, 128),      // a ping of all hosts
+		says(slices.Concat(multicast, forLent), unix.IPPROTO_ICMPV6, 135), // a neighbour solicitation: the base answers it
+	} {
+		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: rule})
+	}
 }
 
 // auditRules makes the table again if that has failed, or if somebody has removed it, as `nft flush ruleset` does.

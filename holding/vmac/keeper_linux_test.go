@@ -406,3 +406,33 @@ func TestRouterAdvertisement(t *testing.T) {
 		t.Errorf("the routes are\n%s", routes)
 	}
 }
+
+// TestStandbyHearsTheMaster: what the master sends from the virtual MAC arrives at a standby, whenever rp_filter was set.
+func TestStandbyHearsTheMaster(t *testing.T) {
+	for _, when := range []string{"before", "after"} {
+		t.Run(when, func(t *testing.T) {
+			near, far := cable.Pair(t)
+			filter := func() { cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=2") }
+			if when == "before" {
+				filter()
+			}
+			host := openHost(t, State{})
+			host.keeper.Keep(wanted("veth0"))
+			filter()
+			iface, err := net.InterfaceByName("vrrp.51")
+			must(t, err)
+			ear, err := net.ListenMulticastUDP("udp4", iface, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 18), Port: 9})
+			must(t, err)
+			defer func() { _ = ear.Close() }()
+			far.Enter(t)
+			defer near.Enter(t)
+			host.ip("link set veth0 address " + mac)
+			await.That(t, "the standby hears it", func() bool {
+				speak(t, "10.9.0.2", "224.0.0.18")
+				must(t, ear.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
+				_, err := ear.Read(make([]byte, 10))
+				return err == nil
+			})
+		})
+	}
+}

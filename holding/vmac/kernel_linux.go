@@ -160,10 +160,25 @@ func (k *Keeper) configure(l holding.Link, link, base netlink.Link) error {
 		setIPv6(l.Name, "disable_ipv6", "1")
 		mode = nil // the kernel may have no IPv6
 	}
-	return errors.Join(mode,
+	var hears error
+	if l.IPv4 && reversePath() != 0 {
+		hears = k.letHear(l.Name, link.Attrs().Index)
+	}
+	return errors.Join(mode, hears,
 		k.set(l.Name, link.Attrs().Index, map[int]int{arpIgnore: 1, arpFilter: 0, acceptLocal: 1, rpFilter: reversePath()}),
 		k.set(l.Base, base.Attrs().Index, map[int]int{arpIgnore: max(1, k.state.Before[l.Base+"/arp_ignore"]), arpAnnounce: 2}),
 	)
+}
+
+// letHear gives an interface an address that reaches nobody. The master's adverts come from the virtual MAC, so the kernel passes
+// them only to the interface with that MAC. With any rp_filter it drops them there if the interface has no IPv4 address, as on a standby.
+func (k *Keeper) letHear(iface string, index int) error {
+	none := &net.IPNet{IP: net.IPv4(127, 0, 112, 1), Mask: net.CIDRMask(32, 32)}
+	err := k.kernel.AddrAdd(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: iface, Index: index}}, &netlink.Addr{IPNet: none, Scope: unix.RT_SCOPE_HOST})
+	if errors.Is(err, unix.EEXIST) {
+		return nil
+	}
+	return err
 }
 
 // setIPv6 changes an IPv6 setting of an interface.

@@ -150,6 +150,9 @@ func (k *Keeper) audit() {
 			if max(everywhere, setting(l.Name, "rp_filter")) == strictPath && k.set(l.Name, at.index, map[int]int{rpFilter: loosePath}) == nil {
 				k.Mended(l.Name, "its rp_filter was strict")
 			}
+			if l.IPv4 && max(everywhere, setting(l.Name, "rp_filter")) > 0 {
+				_ = k.letHear(l.Name, at.index) // the next audit tries again
+			}
 			if setting(l.Name, "arp_filter") != 0 && k.set(l.Name, at.index, map[int]int{arpFilter: 0}) == nil {
 				k.Mended(l.Name, "its arp_filter was on")
 			}
