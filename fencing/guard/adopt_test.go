@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/deadfs"
 )
 
 // TestMain also implements the daemon that the tests below kill: it starts one guard according to its
@@ -291,7 +292,7 @@ func TestAStartThatIsNotCommittedHasNoEffect(t *testing.T) {
 	defer log.close()
 	follow := func(r *os.File) { log.follow(r, "start", 0) }
 	var pid int
-	_, err := startGated(t.Context(), sh("touch %s", p.path("effect")).Args, os.Environ(), new(cgroup), follow, func(p int) error {
+	_, err := startGated(t.Context(), sh("touch %s", p.path("effect")).Args, os.Environ(), new(cgroup), "", follow, func(p int) error {
 		pid = p
 		return context.Canceled
 	})
@@ -348,5 +349,37 @@ func TestParseStat(t *testing.T) {
 		if _, err := parseStat(bad); err == nil {
 			t.Errorf("%q is accepted", bad)
 		}
+	}
+}
+
+// A service that writes to its standard output survives its daemon, and the successor logs what it has written meanwhile.
+func TestOutputOutlastsTheDaemon(t *testing.T) {
+	p := newPlace(t)
+	start := sh("until [ -e %s ]; do sleep 0.01; done; echo in between && touch %s; exec sleep 1000", p.path("alone"), p.path("said"))
+	p.crash(start)
+	check(t, os.WriteFile(p.path("alone"), nil, 0o600))
+	await.That(t, "the service has written", func() bool { return p.exists("said") })
+	g := p.guard(Config{Start: start})
+	await.That(t, "the line is logged", func() bool { return strings.Contains(p.said.String(), "in between") })
+	check(t, g.Stop(t.Context()))
+	if p.exists("guard-web.out") {
+		t.Error("the pipe is left")
+	}
+}
+
+// A service is stopped although its pid file is on a file system that has stopped answering.
+func TestPIDFileDoesNotAnswer(t *testing.T) {
+	p := newPlace(t)
+	dir := p.path("disk")
+	check(t, os.Mkdir(dir, 0o755))
+	g := p.guard(Config{Start: sh("echo $$ >%s; echo $$ >%s/pid; exec sleep 1000", p.path("pid"), dir), PIDFile: dir + "/pid"})
+	check(t, g.Start(t.Context(), nil))
+	pid := p.pid("pid")
+	check(t, errors.Join(os.RemoveAll(dir), os.Symlink(deadfs.Mount(t), dir)))
+	stopped := make(chan error, 1)
+	go func() { stopped <- g.Stop(context.Background()) }()
+	await.That(t, "the stop ends", func() bool { return len(stopped) > 0 })
+	if err := <-stopped; err != nil || alive(pid) {
+		t.Errorf("it runs: %t, %v", alive(pid), err)
 	}
 }

@@ -54,6 +54,9 @@ func newCommands(cfg Config, file string, rec *record) *commands {
 	c := &commands{cfg: cfg, file: file, out: newOutput(cfg.Logger), closing: make(chan struct{})}
 	if rec != nil {
 		c.remember(rec)
+		if r, err := openOutput(outputOf(file)); err == nil { // else somebody else has started the service
+			c.output(starts)(r)
+		}
 	}
 	return c
 }
@@ -250,7 +253,7 @@ func (c *commands) spawn(ctx context.Context, rec *record) error {
 			c.cfg.Logger.Debug("cannot create a control group for the guarded service", "why", err)
 		}
 	}
-	ch, err := startGated(ctx, c.cfg.Start.Args, environment(rec), &rec.Cgroup, c.output(starts), func(pid int) error {
+	ch, err := startGated(ctx, c.cfg.Start.Args, environment(rec), &rec.Cgroup, outputOf(c.file), c.output(starts), func(pid int) error {
 		p, err := stat(pid)
 		if err != nil {
 			return err

@@ -23,9 +23,9 @@ type child struct {
 }
 
 // startProcess starts a program, in the control group unless that is empty. follow receives
-// the read end of the pipe for its output.
-func startProcess(cmd *exec.Cmd, group cgroup, follow func(*os.File)) (*child, error) {
-	r, w, err := os.Pipe()
+// the read end of the pipe for its output; see outputPipe for named.
+func startProcess(cmd *exec.Cmd, group cgroup, named string, follow func(*os.File)) (*child, error) {
+	r, w, err := outputPipe(named)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +57,32 @@ func startProcess(cmd *exec.Cmd, group cgroup, follow func(*os.File)) (*child, e
 	return c, nil
 }
 
+// outputPipe returns a pipe for the output of a program. With a path it is a named one, which outlasts this daemon: the program
+// has it open for reading too, so it gets no SIGPIPE until the next daemon opens it.
+func outputPipe(path string) (r, w *os.File, err error) {
+	if path == "" {
+		return os.Pipe()
+	}
+	_ = os.Remove(path) // that of an earlier start
+	if err := unix.Mkfifo(path, 0o600); err != nil {
+		return os.Pipe() // the service has to start, even if the run directory is full
+	}
+	fd, err := unix.Open(path, unix.O_RDWR|unix.O_CLOEXEC, 0) // blocking, as programs expect it
+	if err != nil {
+		return nil, nil, err
+	}
+	w = os.NewFile(uintptr(fd), path)
+	if r, err = openOutput(path); err != nil {
+		return nil, nil, errors.Join(err, w.Close())
+	}
+	return r, w, nil
+}
+
+// openOutput opens a named pipe of outputPipe for reading.
+func openOutput(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK|unix.O_NOFOLLOW, 0)
+}
+
 // gateScript waits for a line on descriptor 3 and then executes the program. If this daemon dies before it
 // has written the run file, there is no line, and the script exits without an effect.
 const gateScript = `IFS= read -r go <&3 && exec "$@" 3<&-`
@@ -65,7 +91,7 @@ const gateScript = `IFS= read -r go <&3 && exec "$@" 3<&-`
 // process ID, which does not change.
 //
 // The process starts in the control group. If that fails, it starts outside, and group is set to empty.
-func startGated(ctx context.Context, args, env []string, group *cgroup, follow func(*os.File), commit func(pid int) error) (*child, error) {
+func startGated(ctx context.Context, args, env []string, group *cgroup, named string, follow func(*os.File), commit func(pid int) error) (*child, error) {
 	if _, err := script.Find(ctx, args[0]); err != nil {
 		return nil, err
 	}
@@ -80,11 +106,11 @@ func startGated(ctx context.Context, args, env []string, group *cgroup, follow f
 		cmd.ExtraFiles = []*os.File{r}
 		return cmd
 	}
-	c, err := startProcess(program(), *group, follow)
+	c, err := startProcess(program(), *group, named, follow)
 	if err != nil && *group != "" {
 		group.remove()
 		*group = ""
-		c, err = startProcess(program(), "", follow)
+		c, err = startProcess(program(), "", named, follow)
 	}
 	_ = r.Close()
 	if err != nil {
@@ -110,7 +136,7 @@ func run(ctx context.Context, args, env []string, follow func(*os.File)) error {
 	cmd := exec.Command(program, args[1:]...) //nolint:noctx // its whole process group is killed below
 	cmd.Args[0] = args[0]
 	cmd.Env = env
-	c, err := startProcess(cmd, "", follow)
+	c, err := startProcess(cmd, "", "", follow)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -22,7 +23,39 @@ const staleAfter = 2 * time.Second
 // after the file was written, the file is stale and the process is another one with the same ID. sure reports
 // whether only root could have written the file. A file that another user can write is only a hint, because
 // that user could have any process killed by it.
+//
+// The file may be on a disk that does not answer, and the service has to be stopped all the same. So there is an error after
+// pidFileAnswers, and at once while that attempt hangs.
 func readPIDFile(file string) (p process, sure bool, err error) {
+	if _, hangs := hanging.Load(file); !hangs {
+		type result struct {
+			p    process
+			sure bool
+			err  error
+		}
+		done := make(chan result, 1)
+		go func() {
+			p, sure, err := readPID(file)
+			done <- result{p, sure, err}
+		}()
+		select {
+		case r := <-done:
+			return r.p, r.sure, r.err
+		case <-time.After(pidFileAnswers):
+			hanging.Store(file, true)
+			go func() { <-done; hanging.Delete(file) }()
+		}
+	}
+	return process{}, false, fmt.Errorf("pid file %s: its file system does not answer", file)
+}
+
+const pidFileAnswers = 2 * time.Second
+
+// hanging has the pid files of which a read hangs. It is global, like the threads that these reads block.
+var hanging sync.Map //nolint:gochecknoglobals // see above
+
+// readPID is readPIDFile without a time limit.
+func readPID(file string) (p process, sure bool, err error) {
 	// The owner of the directory can put anything there, for example a named pipe.
 	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if errors.Is(err, os.ErrNotExist) {

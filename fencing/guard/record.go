@@ -150,11 +150,15 @@ func Changed(cfg Config) bool {
 
 // forget removes a run file. The service has been verified to be stopped.
 func forget(file string) error {
+	_ = os.Remove(outputOf(file)) // there may be none
 	if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("remove the run file: %w", err)
 	}
 	return nil
 }
+
+// outputOf returns the named pipe for the output of the service with this run file.
+func outputOf(file string) string { return strings.TrimSuffix(file, fileSuffix) + ".out" }
 
 // Adopt returns a guard for each run file in the directory, created from the file alone. It is used to stop
 // what a crashed daemon has left, before anything else. names are further guards that may have been started.
