@@ -113,16 +113,18 @@ func (w *Watcher) open() {
 // arm adds an inotify watch for a directory. Repeated calls find a directory that was created or replaced.
 func (w *Watcher) arm(path string) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	d := w.dirs[path]
-	if w.inotify == nil {
+	d, inotify := w.dirs[path], w.inotify // both stay while the caller watches a file
+	w.mu.Unlock()
+	if inotify == nil {
 		return
 	}
 	wd := -1
-	_ = w.control(func(fd int) (err error) {
+	_ = control(inotify, func(fd int) (err error) { // without the lock: the directory may not answer
 		wd, err = unix.InotifyAddWatch(fd, path, changes)
 		return err
 	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if old := d.wd; old != wd {
 		d.wd = wd
 		w.forget(old)
@@ -138,7 +140,7 @@ func (w *Watcher) forget(wd int) {
 	}
 	if wd >= 0 {
 		// This fails if the directory is gone. Then the kernel has removed the watch already.
-		_ = w.control(func(fd int) error { _, err := unix.InotifyRmWatch(fd, uint32(wd)); return err })
+		_ = control(w.inotify, func(fd int) error { _, err := unix.InotifyRmWatch(fd, uint32(wd)); return err })
 	}
 }
 
@@ -163,9 +165,9 @@ func (w *Watcher) remove(f *file) {
 	}
 }
 
-// control calls f with the file descriptor of inotify. The caller holds the mutex.
-func (w *Watcher) control(f func(fd int) error) error {
-	raw, err := w.inotify.SyscallConn()
+// control calls f with the file descriptor of inotify.
+func control(inotify *os.File, f func(fd int) error) error {
+	raw, err := inotify.SyscallConn()
 	if err != nil {
 		return err
 	}

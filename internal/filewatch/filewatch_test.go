@@ -5,9 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/deadfs"
 )
 
 // content watches a file and stores its text.
@@ -151,5 +153,23 @@ func TestWatchEnds(t *testing.T) {
 			t.Errorf("left: %v, %v", w.inotify, w.dirs)
 		}
 		must(t, os.Remove(path))
+	}
+}
+
+// TestDirectoryDoesNotAnswer: a file on a sound disk is watched while another one is on a file system that hangs.
+func TestDirectoryDoesNotAnswer(t *testing.T) {
+	var w Watcher
+	dead, path := deadfs.Mount(t), filepath.Join(t.TempDir(), "f")
+	go w.Watch(t.Context(), filepath.Join(dead, "d", "f"), func() {})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var seen atomic.Pointer[string]
+	go w.Watch(ctx, path, func() {
+		text, _ := os.ReadFile(path) // it is missing at first
+		seen.Store(new(string(text)))
+	})
+	for _, text := range []string{"1", "2", "3"} {
+		put(t, path, text)
+		await.That(t, "seen: "+text, func() bool { return seen.Load() != nil && *seen.Load() == text })
 	}
 }
