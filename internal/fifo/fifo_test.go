@@ -2,6 +2,7 @@ package fifo
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -229,4 +230,24 @@ func TestPath(t *testing.T) {
 		info, err := os.Lstat(file)
 		return err == nil && info.Mode()&os.ModeNamedPipe != 0
 	})
+}
+
+// TestPipeMadeAnew: the program that reads the pipe is restarted, and makes it anew.
+func TestPipeMadeAnew(t *testing.T) {
+	t.Parallel()
+	p, path := newPipes(t), filepath.Join(t.TempDir(), "pipe")
+	p.Use(Config{Path: path})
+	await.That(t, "the pipe is there", func() bool { _, err := os.Stat(path); return err == nil })
+	for _, line := range []string{"one", "two"} {
+		pipe, err := os.OpenFile(path, os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.Tell(line)
+		_ = pipe.SetReadDeadline(time.Now().Add(20 * time.Second)) // a pipe has deadlines
+		got, err := bufio.NewReader(pipe).ReadString('\n')
+		if err = errors.Join(err, pipe.Close(), os.Remove(path), unix.Mkfifo(path, 0o600)); err != nil || got != line+"\n" {
+			t.Fatalf("read %q, want %s: %v", got, line, err)
+		}
+	}
 }

@@ -92,11 +92,17 @@ func (o *pipe) run(ctx context.Context) {
 		close(o.ended)
 	}
 	defer close(o.wrote)
-	defer file.Close() // the reader sees the end of the file after the last line
+	defer func() { _ = file.Close() }() // the reader sees the end of the file after the last line
 	for {
 		line, ok := o.next()
 		if !ok {
 			return
+		}
+		if len(o.cfg.Reader.Args) == 0 && o.replaced(file) { // a reader of our own still has the former pipe
+			_ = file.Close() // whatever is in it has no reader
+			if file = o.open(); file == nil {
+				return
+			}
 		}
 		// The kernel writes a line completely or not at all, even if other processes write, too (pipe(7), PIPE_BUF).
 		if _, err := file.WriteString(line); err != nil {
@@ -106,6 +112,13 @@ func (o *pipe) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// replaced reports whether the path leads to another file than this one, or to none. A reader may make its pipe anew when it starts.
+func (o *pipe) replaced(file *os.File) bool {
+	is, err := os.Lstat(o.cfg.Path)
+	was, _ := file.Stat()
+	return errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(is, was)
 }
 
 // next waits for the next line. It returns false when there will be none.
