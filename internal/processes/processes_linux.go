@@ -53,11 +53,17 @@ func (p Pattern) Count() (int, error) {
 			continue
 		}
 		text, err := os.ReadFile("/proc/" + pid + file)
-		if err == nil && p.means(text) { // an error means that the process has ended
+		if err == nil && p.means(text) && !isZombie(pid) { // an error means that the process has ended
 			n++
 		}
 	}
 	return n, nil
+}
+
+// isZombie reports whether all threads of a process have ended. It keeps its name until its parent has waited for it.
+func isZombie(pid string) bool {
+	text, err := os.ReadFile("/proc/" + pid + "/status")
+	return err != nil || bytes.Contains(text, []byte("\nState:\tZ")) && bytes.Contains(text, []byte("\nThreads:\t1\n"))
 }
 
 // means reports whether the pattern matches a process with this name or command line.

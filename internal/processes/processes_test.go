@@ -70,7 +70,8 @@ func TestCount(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ends = append(ends, func() { _ = in.Close(); _ = cmd.Wait() }) // it ends with an error
+		ends = append(ends, func() { _ = in.Close() })
+		t.Cleanup(func() { _ = in.Close(); _ = cmd.Wait() }) // it ends with an error, and is a zombie until then
 	}
 	await.That(t, "two run", is(name, 2))
 	await.That(t, "one of them with an argument", is(words, 1))
