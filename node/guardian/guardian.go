@@ -379,6 +379,13 @@ func (g *guardian) tick(n int) {
 			}
 			w.kill(true)
 		}
+		if g.stopping && !w.Beside && w.missed >= 2*limit { // it cannot end, and may wait in the kernel for a worker beside it
+			for _, o := range g.workers {
+				if o.Beside {
+					o.stop()
+				}
+			}
+		}
 	}
 	g.pet += n
 	if g.Watchdog > 0 && well && g.pet >= max(1, ticks(g.Watchdog)) {

@@ -54,15 +54,17 @@ func work(kind, diary string) int {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
 	link.Here()
-	write("start %d %v", os.Getpid(), link.Pause)
-	if kind == "stillborn" {
+	if kind != "stillborn" {
+		link.Beat()
+	}
+	fit := kind != "stillborn" && kind != "unfit" // the latter as after a long clean-up
+	if fit {
+		link.Notify("READY=1")
+	}
+	write("start %d %v", os.Getpid(), link.Pause) // only now: a test may kill it at once, and takes it for ready
+	if !fit {
 		return 7
 	}
-	link.Beat()
-	if kind == "unfit" { // as after a long clean-up
-		return 7
-	}
-	link.Notify("READY=1")
 	if kind == "leaves" {
 		link.Again()
 		return 0
