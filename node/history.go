@@ -176,9 +176,21 @@ func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 	default:
 		t.let, t.why = h.end(now, c, t.holder)
 		if t.gone = t.sign; t.let {
-			t.gone = by
+			t.gone = h.goodbye(c.at(now), t, by)
 		}
 	}
+}
+
+// goodbye returns when the last known holder said in an advert that it lets go, or by if that was earlier. Its last report and its
+// lease say for longer that it holds, if it was cut off at the same time.
+func (h *history) goodbye(s sight, t *tenure, by time.Time) time.Time {
+	for _, in := range s.instances {
+		m := in.machine
+		if from, _ := stationed(s, m.MasterAddr()); from == t.holder && m.MasterPriority() == 0 && m.MasterHeard().After(t.from) && m.MasterHeard().Before(by) {
+			return m.MasterHeard()
+		}
+	}
+	return by
 }
 
 // lastSign returns when the latest sign came that the last known holder held the claim. While a claim rests, signs are not noted.
