@@ -3,6 +3,7 @@ package lanes
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,6 +45,18 @@ func (l *Lanes) Run(lane string, work func(context.Context)) bool {
 		l.work.Go(func() error { l.serve(lane); return nil })
 	}
 	return true
+}
+
+// Waiting reports whether work has not begun yet in a lane whose name has the prefix.
+func (l *Lanes) Waiting(prefix string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for lane, queue := range l.queues {
+		if len(queue) > 0 && strings.HasPrefix(lane, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // serve does the work of a lane until none is left.

@@ -64,7 +64,8 @@ func TestMemberWithoutItsAddress(t *testing.T) {
 	t.Parallel()
 	net := newBench(t, "10.96.1")
 	n1, n2 := net.machine("n1", 11), net.machine("n2", 12)
-	conf := leaseBlocks(net, n1, n2) + "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.96.1.100/24\n}\n}\n"
+	conf := leaseBlocks(net, n1, n2) + "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.96.1.100/24\n}\n}\n" +
+		"guard web {\nprotects VI_1\nstart \"/bin/touch @DIR@/runs\"\nstop \"/bin/rm -f @DIR@/runs\"\nstatus \"/bin/test -e @DIR@/runs\"\n}\n"
 	address := func(verb, a string) { net.run("ip", "-n", net.ns(n1.name), "address", verb, a+"/24", "dev", "eth0") }
 	waits := func(text string) {
 		net.await(20*time.Second, "n1 says: "+text, func() bool { out, code := n1.command("status"); return code != 0 && strings.Contains(out, text) }, n1)
@@ -74,6 +75,12 @@ func TestMemberWithoutItsAddress(t *testing.T) {
 	n1.solovip(n1.write("a.conf", conf, 0o644))
 	n2.solovip(n2.write("a.conf", conf, 0o644))
 	waits("this host has no address yet")
+	runs := n1.write("runs", "", 0o644)
+	net.await(20*time.Second, "a service that the boot has started is stopped", func() bool { _, err := os.Stat(runs); return err != nil }, n1)
+	n1.write("a.conf", conf+"vrrp_instance VI_2 {\n", 0o644)
+	n1.signal(syscall.SIGHUP)
+	net.await(20*time.Second, "half a file is refused", func() bool { return strings.Contains(n1.tail(), "the one before it stays") }, n1)
+	n1.write("a.conf", conf, 0o644)
 	address("add", n1.addr)
 	net.await(time.Minute, "all is well after the start", well, n1, n2)
 

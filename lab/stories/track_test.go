@@ -1,6 +1,7 @@
 package stories_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -356,4 +357,41 @@ vrrp_script late {
 		}
 		m.stop()
 	})
+}
+
+// TestWhatOutlastsATakeOver upgrades a node in the middle of things: an operator has taken one instance out by a file, the process
+// of another one is being restarted, and the notify script of a third one waits for a slow one. Nothing changes by that.
+func TestWhatOutlastsATakeOver(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "192.168.63")
+	m := b.machine("p", 11)
+	m.write("slow", "#!/bin/sh\nuntil [ -e @DIR@/go ]; do sleep 0.1; done\n", 0o755)
+	m.write("any", "#!/bin/sh\necho $3 >>@DIR@/told\n", 0o755)
+	process := exec.Command(m.write("svoutlasts.sh", "#!/bin/sh\nread -r x\n", 0o755))
+	in, err := process.StdinPipe()
+	if err = errors.Join(err, process.Start()); err != nil {
+		t.Fatal(err)
+	}
+	instance := func(id int, more string) string {
+		return fmt.Sprintf("vrrp_instance VI_%d {\ninterface eth0\nvirtual_router_id %[1]d\nadvert_int 2\nvirtual_ipaddress {\n192.168.63.10%[1]d\n}\n%s\n}\n", id, more)
+	}
+	m.solovip(m.write("a.conf", "track_file out {\nfile @DIR@/out\ninit_file 0 overwrite\n}\nvrrp_track_process web {\nprocess svoutlasts.sh\nterminate_delay 600\n}\n"+
+		instance(1, "track_file {\nout\n}")+instance(2, "track_process {\nweb\n}")+instance(3, "notify_master @DIR@/slow\nnotify @DIR@/any"), 0o644))
+	holds := func(id int) bool { return m.has(fmt.Sprint("192.168.63.10", id), "") }
+	b.await(30*time.Second, "it holds all", func() bool { return holds(1) && holds(2) && holds(3) }, m)
+	m.write("out", "-254\n", 0o644)
+	_, _ = in.Close(), process.Wait() // it ends with an error
+	b.await(20*time.Second, "the first instance is out", func() bool { return !holds(1) }, m)
+
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "notify scripts wait") {
+		t.Errorf("while a script waits: %d, %s", code, out)
+	}
+	m.write("go", "", 0o644)
+	m.must("node", "--take-over")
+	b.await(20*time.Second, "the script is told", func() bool {
+		text, _ := os.ReadFile(filepath.Join(m.dir, "told"))
+		return strings.Contains(string(text), "MASTER")
+	}, m)
+	b.never(2*time.Second, "something changes", func() bool { return m.number("out") != -254 || holds(1) || !holds(2) }, m)
+	m.stop()
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/fifo"
 	"github.com/solovip/solovip/internal/latest"
@@ -77,10 +78,19 @@ func (d *daemon) loop(ctx context.Context) error {
 func (d *daemon) begin() {
 	d.followAddresses()
 	d.followInstance()
+	left := readResults(d.opt.RunDir, d.plan.Checks)
+	for _, r := range left {
+		c := d.plan.Checks[r.Check]
+		if f, is := c.Check.(virtual.FileCheck); is {
+			f.File.Overwrite = false // an operator may have taken a server out by that file
+			c.Check = f
+			d.plan.Checks[r.Check] = c
+		}
+	}
 	d.step(lvs.Start{})
 	// The results of a worker that died remain valid until the next checks, because the
 	// kernel's table is based on them.
-	if left := readResults(d.opt.RunDir, d.plan.Checks); len(left) > 0 {
+	if len(left) > 0 {
 		d.log.Info("the previous run was not shut down in order; its results are used until the next checks", "checks", len(left))
 		d.results(left)
 	}

@@ -2,17 +2,20 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -20,7 +23,7 @@ import (
 // that is to be used: a reload may have brought another one. Meanwhile the socket tells everybody what the node waits for.
 func (d *daemon) awaitAddress(ctx context.Context, socket net.Listener, first configuration) (configuration, error) {
 	for {
-		why := d.absent(first.config.Cluster)
+		why := d.absent(first.config)
 		if why == "" {
 			return first, nil
 		}
@@ -31,32 +34,78 @@ func (d *daemon) awaitAddress(ctx context.Context, socket net.Listener, first co
 		d.opt.Notify("STATUS=" + why)
 		d.opt.Notify(sd.SdNotifyReady) // the boot does not have to wait, and the virtual servers go on
 		end := control.Excuse(socket, why)
+		unguard := d.keepStopped(first.config)
 		err := d.untilMember(ctx, first.config.Cluster)
+		unguard()
 		end()
 		d.opt.Notify("STATUS=")
-		if err == nil {
-			first, err = d.firstConfig(ctx)
-		}
 		if err != nil {
 			return first, err
+		}
+		switch next, err := d.firstConfig(ctx); {
+		case errors.Is(err, errStopped):
+			return first, err
+		case err != nil || next.config.Whole() != nil: // as in a reload; the errors have been logged
+			d.log.Error("the configuration was read again and has errors: the one before it stays", "remedy", checkFile)
+		default:
+			first = next
+		}
+	}
+}
+
+// keepStopped stops the guarded services with run_on master whenever they run, until end is called. The boot may start them.
+func (d *daemon) keepStopped(cfg *config.Config) (end func()) {
+	ctx, cancel := context.WithCancel(d.workCtx)
+	var all sync.WaitGroup
+	var nodes []netip.Addr // any of them will do to find the services
+	for _, n := range cfg.Cluster.Nodes {
+		nodes = append(nodes, n.Addr)
+	}
+	if s, err := settings.New(cfg, nodes); err == nil { // else the start fails later, and says why
+		for name, set := range s.Claims {
+			if set.Always = nil; len(set.Guards) > 0 {
+				all.Go(func() { d.stopWhileWaiting(ctx, name, set) })
+			}
+		}
+	}
+	return func() {
+		cancel()
+		d.beating(all.Wait)
+	}
+}
+
+func (d *daemon) stopWhileWaiting(ctx context.Context, claim string, set settings.Claim) {
+	g := d.openGuards(claim, set)
+	defer g.close()
+	for pause(ctx, strayEvery) {
+		if g.strays(ctx) {
+			d.often.Warn("guarded services run on a node that takes no part: they are stopped", "claim", claim)
+			if err := g.only.Stop(ctx); err != nil && ctx.Err() == nil {
+				d.often.Error("guarded services cannot be shown to be stopped", "claim", claim, "err", err)
+			}
 		}
 	}
 }
 
 // absent returns what this host waits for; empty: nothing. A host that has never been a member, and has other addresses, probably
 // has the wrong file. It does not wait, so that its start fails.
-func (d *daemon) absent(c *config.Cluster) string {
+func (d *daemon) absent(cfg *config.Config) string {
+	c := cfg.Cluster
 	if c == nil {
 		return ""
 	}
 	host, err := vip.LocalAddresses()
-	if _, _, member := c.Host(host); member || err != nil {
+	var static []netip.Addr // nobody else adds them, so waiting would not help
+	for _, a := range cfg.Static.Addresses {
+		static = append(static, a.Prefix.Addr())
+	}
+	if _, _, member := c.Host(slices.Concat(host, static)); member || err != nil {
 		return ""
 	}
 	was, _ := within(diskAnswers, func() (stored, error) { return readStored(filepath.Join(d.opt.StateDir, "node.json")) }) // without it the host is new
 	for _, n := range c.Nodes {
 		if was.Cluster == c.Name && was.Node == n.Name {
-			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: give this host that address, or correct the cluster block and reload", n.Addr, n.Name, c.Name)
+			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: give this host that address, or correct the cluster block and restart solovip", n.Addr, n.Name, c.Name)
 		}
 	}
 	if !slices.ContainsFunc(host, netip.Addr.IsGlobalUnicast) {

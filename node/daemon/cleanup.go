@@ -344,19 +344,25 @@ func (d *daemon) cleanUp(ctx context.Context) error {
 			return fmt.Errorf("claim %s: %w", name, err)
 		}
 	}
+	d.beating(func() { d.stopOthers(ctx) })
+	return nil
+}
+
+// beating calls do, which may take long, and meanwhile tells the guardian that this process does not hang.
+func (d *daemon) beating(do func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		d.stopOthers(ctx)
+		do()
 	}()
 	beat := time.NewTicker(beatEvery)
 	defer beat.Stop()
 	for {
 		select {
 		case <-done:
-			return nil
+			return
 		case <-beat.C:
-			d.opt.Beat() // stopping a service may take long
+			d.opt.Beat()
 		}
 	}
 }

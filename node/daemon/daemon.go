@@ -149,6 +149,7 @@ type daemon struct {
 	reviewed   time.Time                            // when the node last looked for events that no step shows
 	spare      spare
 	asleep     asleep
+	succeeds   bool // another worker has run since the service was started
 	reloads    reloads
 	ledger     *ledger.Ledger
 	fencings   batch[fencing.Record] // waiting to be written to ledger
@@ -306,7 +307,7 @@ func newDaemon(opt Options) *daemon {
 		heirs:     make(chan error),
 		leaves:    make(chan struct{}),
 		former:    map[string]node.Former{},
-		up:        map[node.TrackerKind]map[string]bool{node.Script: {}, node.BFD: {}},
+		up:        map[node.TrackerKind]map[string]bool{node.Script: {}, node.BFD: {}, node.Process: {}},
 		bfd:       speaker.New(opt.Logger),
 		trackers:  map[node.Tracker]runningTracker{},
 		values:    map[node.Tracker]int{},

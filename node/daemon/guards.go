@@ -237,16 +237,22 @@ func (d *daemon) lookForStrays(ctx context.Context, claim string, g *guardSet) {
 		if !off {
 			continue
 		}
-		look, cancel := context.WithTimeout(ctx, 4*strayEvery)
-		state, _ := g.only.Running(look) // an unknown state is not reported
-		cancel()
+		runs := g.strays(ctx)
 		g.mu.Lock()
 		same := g.turn == turn
 		g.mu.Unlock()
-		if state == guard.Running && same {
+		if runs && same {
 			d.post(node.GuardsDone{Claim: claim, Stray: true})
 		}
 	}
+}
+
+// strays reports whether one of the services in only is known to run.
+func (g *guardSet) strays(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second) // a status command may be slow, or hang
+	defer cancel()
+	state, _ := g.only.Running(ctx) // an unknown state is not reported
+	return state == guard.Running
 }
 
 func guardLane(claim string, always bool) string {

@@ -18,16 +18,17 @@ import (
 // service, not when a worker that died is replaced.
 func (d *daemon) startUp(ctx context.Context, cfg *config.Config) {
 	hook := cfg.Global.Startup
-	if len(hook.Args) == 0 {
-		return
-	}
 	mark := filepath.Join(d.opt.RunDir, "startup")
 	parent, err := parentID()
-	if before, _ := durable.ReadFile(mark); err == nil && bytes.Equal(before, parent) { // without the file it has not run
+	before, _ := durable.ReadFile(mark) // without the file this is the first worker
+	if d.succeeds = err == nil && bytes.Equal(before, parent); d.succeeds {
 		return
 	}
 	if err == nil {
 		err = durable.Replace(mark, parent, 0o600)
+	}
+	if len(hook.Args) == 0 {
+		return
 	}
 	if err != nil {
 		d.log.Warn("startup_script runs again if this process dies: its run cannot be recorded", "err", err)

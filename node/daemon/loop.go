@@ -320,7 +320,7 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 		limit = releaseWithin // nobody holds the claims of the previous run, and others wait for their release
 	}
 	if d.left != nil {
-		for kind, up := range map[node.TrackerKind]map[string]bool{node.Script: d.left.Scripts, node.BFD: d.left.BFD} {
+		for kind, up := range map[node.TrackerKind]map[string]bool{node.Script: d.left.Scripts, node.BFD: d.left.BFD, node.Process: d.left.Processes} {
 			for _, name := range sortedKeys(up) {
 				t := node.Tracker{Kind: kind, Name: name}
 				d.step(node.Tracked{Tracker: t, Value: node.Up(up[name])})
@@ -391,12 +391,12 @@ func (d *daemon) trackedLinks() map[string]bool {
 }
 
 // startDelay returns how long the configuration delays the start of the instances. There is no delay if the
-// previous run held something, because other nodes wait for its release. The service manager does not have to wait:
-// startDelay reports that the daemon is ready.
+// previous run held something, because other nodes wait for its release, nor after a take-over. The service manager does not have
+// to wait: startDelay reports that the daemon is ready.
 func (d *daemon) startDelay() time.Duration {
 	g := d.settings.Config.Global
 	wait := max(g.StartupDelay, g.DelayAfterBoot-sinceBoot(boottime.Now()))
-	if wait <= 0 || len(d.restored.Former)+len(d.restored.Kept) > 0 {
+	if wait <= 0 || len(d.restored.Former) > 0 || d.left != nil {
 		return 0
 	}
 	d.log.Info("delaying the start of the instances", "after", wait)

@@ -140,7 +140,10 @@ func (d *daemon) runNotify(a node.Notify, c reading.Command, more ...string) {
 }
 
 // notifyLane returns the lane of the notify scripts of an instance or a sync group.
-func notifyLane(a node.Notify) string { return "notify " + kindOf(a) + " " + a.Name }
+func notifyLane(a node.Notify) string { return notifyLanes + kindOf(a) + " " + a.Name }
+
+// notifyLanes is how the names of these lanes begin.
+const notifyLanes = "notify "
 
 // useFIFOs switches to the FIFOs, the mail relay and the bus of the current settings.
 func (d *daemon) useFIFOs() {

@@ -24,10 +24,11 @@ var ErrLeft = errors.New("what is held was left in place for a successor")
 
 // leftBehind is what a run has left in place. Its successor holds it as soon as this run is dead.
 type leftBehind struct {
-	Mode    string               `json:"mode"`
-	Claims  map[string]leftClaim `json:"claims"`
-	Scripts map[string]bool      `json:"scripts,omitempty"` // whether each tracked script is up
-	BFD     map[string]bool      `json:"bfd,omitempty"`     // the same for BFD sessions
+	Mode      string               `json:"mode"`
+	Claims    map[string]leftClaim `json:"claims"`
+	Scripts   map[string]bool      `json:"scripts,omitempty"`   // whether each tracked script is up
+	BFD       map[string]bool      `json:"bfd,omitempty"`       // the same for BFD sessions
+	Processes map[string]bool      `json:"processes,omitempty"` // and for tracked processes
 }
 
 // leftClaim is the permission for one claim. Times are counted from the boot.
@@ -57,6 +58,9 @@ func atBoot(d time.Duration) time.Time {
 // programStarts is how long a program may take to print its version.
 const programStarts = 5 * time.Second
 
+// notifiedWithin is how long a take-over waits for notify scripts that have not begun yet. Those that run go on by themselves.
+const notifiedWithin = 3 * time.Second
+
 // tryHeirs runs the program's file once for each request of a take-over, and tells the loop the result. The file may be
 // damaged, for example by a full disk: then nothing would run afterwards, and nobody would stop the guarded services.
 func (d *daemon) tryHeirs(ctx context.Context) {
@@ -65,6 +69,8 @@ func (d *daemon) tryHeirs(ctx context.Context) {
 		case <-d.opt.TakeOver:
 		case <-ctx.Done():
 			return
+		}
+		for end := time.Now().Add(notifiedWithin); d.lanes.Waiting(notifyLanes) && time.Now().Before(end) && pause(ctx, cleanUpEvery); {
 		}
 		d.post(node.Busy{})                // the next program has to start within one permission
 		err := tryProgram(ctx, os.Args[0]) // the guardian has passed on its own name
@@ -94,6 +100,9 @@ func (d *daemon) leaveInPlace() error {
 	if len(d.retired) > 0 {
 		return errors.New("a reload is under way")
 	}
+	if d.lanes.Waiting(notifyLanes) {
+		return errors.New("notify scripts wait for one that still runs, and would be lost: try again when it has ended")
+	}
 	now := boottime.Now()
 	for _, c := range d.node.Snapshot(now).Claims {
 		if c.PausedMS > 0 { // a successor would start the services on which somebody is working
@@ -104,7 +113,10 @@ func (d *daemon) leaveInPlace() error {
 	if err != nil {
 		return err
 	}
-	left := &leftBehind{Mode: d.settings.Node.Mode.String(), Claims: map[string]leftClaim{}, Scripts: d.up[node.Script], BFD: d.up[node.BFD]}
+	left := &leftBehind{
+		Mode: d.settings.Node.Mode.String(), Claims: map[string]leftClaim{}, Scripts: d.up[node.Script], BFD: d.up[node.BFD],
+		Processes: d.up[node.Process],
+	}
 	for name, k := range kept {
 		until := k.Until()
 		if until.IsZero() {

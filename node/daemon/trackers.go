@@ -57,10 +57,14 @@ func (d *daemon) startTrackers(trackers []settings.Tracker) {
 		d.trackers[t.Tracker] = runningTracker{t, cancel}
 		switch t.Kind {
 		case node.File:
+			if d.reloads.done == 0 && (d.succeeds || d.left != nil) {
+				t.File.Overwrite = false // an operator may have taken this node out by that file
+			}
 			go d.watchFile(ctx, t) // not in d.work: its disk may never answer
 			continue
 		case node.Process:
-			d.work.Go(func() error { d.watchProcesses(ctx, t); return nil })
+			up, known := d.up[node.Process][t.Name]
+			d.work.Go(func() error { d.watchProcesses(ctx, t, up, known); return nil })
 			continue
 		case node.Static:
 			d.work.Go(func() error { d.watchStatic(ctx, t); return nil })
@@ -124,12 +128,11 @@ func (d *daemon) watchBFD(ctx context.Context, t settings.Tracker, up bool) {
 const countEvery = 500 * time.Millisecond
 
 // watchProcesses counts processes and reports whether the configured number is running, once that has been so for
-// the configured delay.
-func (d *daemon) watchProcesses(ctx context.Context, t settings.Tracker) {
+// the configured delay. up is the state before this run, or before a reload changed the tracker, if that is known.
+func (d *daemon) watchProcesses(ctx context.Context, t settings.Tracker, up, known bool) {
 	p := t.Process
 	ticker := time.NewTicker(countEvery)
 	defer ticker.Stop()
-	up, known := false, false
 	var since time.Time // when the count began to disagree with up; zero: it agrees
 	for {
 		n, err := p.Pattern.Count()
@@ -166,7 +169,7 @@ func (d *daemon) watchScript(ctx context.Context, t settings.Tracker, state hyst
 	defer ticker.Stop()
 	for {
 		env := []string{"SOLOVIP_CLAIM=" + t.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", d.holdings.token(t.Claim))}
-		err := script.Script{Args: s.Command.Args, User: s.User, Env: env}.Run(ctx, s.Timeout)
+		err := script.Script{Args: s.Command.Args, User: s.User, Env: env, Bound: true}.Run(ctx, s.Timeout)
 		if ctx.Err() != nil {
 			return
 		}
