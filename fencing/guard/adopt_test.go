@@ -33,6 +33,9 @@ func TestMain(m *testing.M) {
 	if err == nil {
 		err = g.Start(context.Background(), []string{"TOKEN=9"})
 	}
+	if err == nil && os.Getenv("GUARD_TEST_LINGER") != "" {
+		err = Linger(dir)
+	}
 	fmt.Println("started", err)
 	select {}
 }
@@ -352,8 +355,9 @@ func TestParseStat(t *testing.T) {
 	}
 }
 
-// A service that writes to its standard output survives its daemon, and the successor logs what it has written meanwhile.
+// A service that writes to its standard output survives a take-over, and the successor logs what it has written meanwhile.
 func TestOutputOutlastsTheDaemon(t *testing.T) {
+	t.Setenv("GUARD_TEST_LINGER", "1")
 	p := newPlace(t)
 	start := sh("until [ -e %s ]; do sleep 0.01; done; echo in between && touch %s; exec sleep 1000", p.path("alone"), p.path("said"))
 	p.crash(start)
@@ -382,4 +386,12 @@ func TestPIDFileDoesNotAnswer(t *testing.T) {
 	if err := <-stopped; err != nil || alive(pid) {
 		t.Errorf("it runs: %t, %v", alive(pid), err)
 	}
+}
+
+// A service that is left without a successor gets an error when it writes. It does not block when the pipe is full.
+func TestOutputWithoutADaemon(t *testing.T) {
+	p := newPlace(t)
+	p.crash(sh("until [ -e %s ]; do sleep 0.01; done; head -c 1000000 /dev/zero; touch %s", p.path("alone"), p.path("done")))
+	check(t, os.WriteFile(p.path("alone"), nil, 0o600))
+	await.That(t, "the service goes on", func() bool { return p.exists("done") })
 }

@@ -73,6 +73,9 @@ func (c *commands) close() {
 	c.closed.Do(func() {
 		close(c.closing)
 		c.wg.Wait()
+		if r, err := openOutput(outputOf(c.file)); err == nil { // the service runs, and after a reload another guard reads on at once
+			time.AfterFunc(time.Second, func() { _ = r.Close() })
+		}
 		c.out.close()
 	})
 }

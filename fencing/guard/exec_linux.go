@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -57,8 +58,7 @@ func startProcess(cmd *exec.Cmd, group cgroup, named string, follow func(*os.Fil
 	return c, nil
 }
 
-// outputPipe returns a pipe for the output of a program. With a path it is a named one, which outlasts this daemon: the program
-// has it open for reading too, so it gets no SIGPIPE until the next daemon opens it.
+// outputPipe returns a pipe for the output of a program. With a path it is a named one, which the next daemon can open: see [Linger].
 func outputPipe(path string) (r, w *os.File, err error) {
 	if path == "" {
 		return os.Pipe()
@@ -67,15 +67,35 @@ func outputPipe(path string) (r, w *os.File, err error) {
 	if err := unix.Mkfifo(path, 0o600); err != nil {
 		return os.Pipe() // the service has to start, even if the run directory is full
 	}
-	fd, err := unix.Open(path, unix.O_RDWR|unix.O_CLOEXEC, 0) // blocking, as programs expect it
-	if err != nil {
+	if r, err = openOutput(path); err != nil {
 		return nil, nil, err
 	}
-	w = os.NewFile(uintptr(fd), path)
-	if r, err = openOutput(path); err != nil {
-		return nil, nil, errors.Join(err, w.Close())
+	fd, err := unix.Open(path, unix.O_WRONLY|unix.O_CLOEXEC, 0) // blocking, as programs expect it
+	if err != nil {
+		return nil, nil, errors.Join(err, r.Close())
 	}
-	return r, w, nil
+	return r, os.NewFile(uintptr(fd), path), nil
+}
+
+// lingerFor is how long the output of a service stays open between two daemons. Without any a service gets SIGPIPE. It must not stay
+// open for good, because a service would block when the pipe is full.
+const lingerFor = 10 * time.Second
+
+// Linger keeps the output of the services in a run directory open for 10 s, even if this process ends. Call it before a successor
+// takes over, which reads on.
+func Linger(runDir string) error {
+	paths, _ := filepath.Glob(filepath.Join(escapeGlob(runDir), outputOf(filePrefix+"*"))) // the pattern is valid
+	cmd := exec.Command("sleep", fmt.Sprint(lingerFor.Seconds()))                          //nolint:noctx // it outlives this process
+	for _, path := range paths {
+		if r, err := openOutput(path); err == nil { // else its service has just stopped
+			defer r.Close()
+			cmd.ExtraFiles = append(cmd.ExtraFiles, r)
+		}
+	}
+	if len(cmd.ExtraFiles) == 0 {
+		return nil
+	}
+	return own.Start(cmd)
 }
 
 // openOutput opens a named pipe of outputPipe for reading.

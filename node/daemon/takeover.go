@@ -127,6 +127,9 @@ func (d *daemon) leaveInPlace() error {
 	if err := d.run.leave(left, kept); err != nil {
 		return err
 	}
+	if err := guard.Linger(d.opt.RunDir); err != nil {
+		d.log.Warn("a guarded service that writes to its standard output may get SIGPIPE", "err", err)
+	}
 	d.log.Info("leaving what is held in place for a successor", "claims", sortedKeys(kept))
 	return nil
 }
