@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"net/netip"
 
+	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
@@ -84,10 +86,23 @@ func (k *Kernel) delete6(index int, addr netip.Addr) error {
 	}
 	// With the last address of a subnet the kernel deletes the first route to it. That is the host's own if the host has a /128, as
 	// from DHCPv6. With noprefixroute it deletes none, and the route of this address expires by itself.
-	if !there.IsSingleIP() {
+	if k.hostRoutes(index, there) {
 		_ = k.send6(index, there, 1, unix.NLM_F_REPLACE, unix.IFA_F_NOPREFIXROUTE) // the address has to go in any case
 	}
 	return k.deleteAddress(index, there, true)
+}
+
+// hostRoutes reports whether an interface has a route to the subnet that has not come with one of this program's addresses.
+func (k *Kernel) hostRoutes(index int, p netip.Prefix) bool {
+	if p.IsSingleIP() {
+		return false
+	}
+	last := p.Addr().AsSlice() // the subnet's last address, which hardly anybody has
+	for i, b := range net.CIDRMask(p.Bits(), p.Addr().BitLen()) {
+		last[i] |= ^b
+	}
+	routes, err := k.routes.RouteGetWithOptions(last, &netlink.RouteGetOptions{OifIndex: index, FIBMatch: true})
+	return err == nil && len(routes) == 1 && routes[0].Dst.String() == p.Masked().String() && routes[0].Priority != routeMetric
 }
 
 // noIPv6 reports whether the error comes from a kernel without IPv6.

@@ -69,6 +69,17 @@ func TestIPv6AddressComesAndGoes(t *testing.T) {
 	}
 }
 
+// A host that has no address in the subnet does not keep a route to it. What it sent there would come from a virtual MAC.
+func TestIPv6RouteGoesWithTheAddress(t *testing.T) {
+	cable.Pair(t)
+	k := openKernel(t)
+	must(t, k.Add(vip6, 0))
+	must(t, k.Delete(vip6))
+	if route := cable.Run(t, "ip", "-6", "route", "show", "fd09::/64"); route != "" {
+		t.Errorf("left is %s", route)
+	}
+}
+
 // The host's route to the subnet has the metric of `ip route` and systemd-networkd. It does not get the lifetime of a VIP.
 func TestIPv6RouteOfTheHost(t *testing.T) {
 	for _, options := range []string{"proto static", "proto ra expires 90000"} {
