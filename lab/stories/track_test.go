@@ -375,8 +375,9 @@ func TestWhatOutlastsATakeOver(t *testing.T) {
 	instance := func(id int, more string) string {
 		return fmt.Sprintf("vrrp_instance VI_%d {\ninterface eth0\nvirtual_router_id %[1]d\nadvert_int 2\nvirtual_ipaddress {\n192.168.63.10%[1]d\n}\n%s\n}\n", id, more)
 	}
-	m.solovip(m.write("a.conf", "track_file out {\nfile @DIR@/out\ninit_file 0 overwrite\n}\nvrrp_track_process web {\nprocess svoutlasts.sh\nterminate_delay 600\n}\n"+
-		instance(1, "track_file {\nout\n}")+instance(2, "track_process {\nweb\n}")+instance(3, "notify_master @DIR@/slow\nnotify @DIR@/any"), 0o644))
+	conf := "track_file out {\nfile @DIR@/out\ninit_file 0 overwrite\n}\nvrrp_track_process web {\nprocess svoutlasts.sh\nterminate_delay 600\n}\n" +
+		instance(1, "track_file {\nout\n}") + instance(2, "track_process {\nweb\n}") + instance(3, "notify_master @DIR@/slow\nnotify @DIR@/any")
+	m.solovip(m.write("a.conf", conf, 0o644))
 	holds := func(id int) bool { return m.has(fmt.Sprint("192.168.63.10", id), "") }
 	b.await(30*time.Second, "it holds all", func() bool { return holds(1) && holds(2) && holds(3) }, m)
 	m.write("out", "-254\n", 0o644)
@@ -387,7 +388,11 @@ func TestWhatOutlastsATakeOver(t *testing.T) {
 		t.Errorf("while a script waits: %d, %s", code, out)
 	}
 	m.write("go", "", 0o644)
+	m.write("a.conf", "vrrp_script late {\nscript \"/bin/sleep 0.5\"\nweight 1\n}\n"+conf+instance(4, "track_script {\nlate\n}"), 0o644) // the next program waits for it
 	m.must("node", "--take-over")
+	if log, _ := os.ReadFile(filepath.Join(m.dir, "log")); strings.Contains(string(log), "somebody has added it") {
+		t.Errorf("it has removed what was left in place\n%s", m.tail())
+	}
 	b.await(20*time.Second, "the script is told", func() bool {
 		text, _ := os.ReadFile(filepath.Join(m.dir, "told"))
 		return strings.Contains(string(text), "MASTER")

@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp"
+	"github.com/solovip/solovip/vrrp/vip"
 )
 
 // loop owns the node. It handles one event at a time and carries out its actions in order, until ctx has ended and
@@ -30,8 +31,7 @@ func (d *daemon) loop(ctx context.Context) error {
 	defer timer.Close()
 	beat := time.NewTicker(beatEvery)
 	defer beat.Stop()
-	d.firstState(ctx, beat.C)
-	d.takePart()
+	d.takePart(d.firstState(ctx, beat.C))
 	d.opt.Notify(sd.SdNotifyReady)
 	stop := ctx.Done()
 	var limit <-chan time.Time
@@ -95,9 +95,12 @@ func (d *daemon) loop(ctx context.Context) error {
 	}
 }
 
-// takePart starts the node.
-func (d *daemon) takePart() {
+// takePart starts the node, and then handles the changes of the host that had to wait for that.
+func (d *daemon) takePart(early []vip.Event) {
 	d.step(node.Start{})
+	for _, ev := range early {
+		d.changed(ev)
+	}
 	for _, claim := range d.strays {
 		d.step(node.GuardsDone{Claim: claim, Stray: true})
 	}
@@ -307,8 +310,8 @@ const releaseWithin = 100 * time.Millisecond
 // firstState waits for what the first decision depends on: one state of each tracked interface and one result of
 // each tracked script. Without them, a node that cannot serve would start as one that can. It does not wait long:
 // a script that hangs must only delay the instances that need it. It also waits for opt.Pause and the configured
-// start delay.
-func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
+// start delay. It returns the addresses that were reported while what is left in place had no holder yet: they would have been removed.
+func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) (early []vip.Event) {
 	d.beat()
 	d.step(node.Tick{}) // opens the watchdog: if a required one is missing, nothing that was left in place is kept
 	waiting, limit := map[node.Event]bool{}, time.Second
@@ -345,12 +348,16 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 		case answer := <-d.questions:
 			answer()
 		case ev := <-d.appeared:
-			d.changed(ev)
+			if _, is := ev.(vip.AddressEvent); is && len(d.restored.Kept) > 0 {
+				early = append(early, ev)
+			} else {
+				d.changed(ev)
+			}
 		case <-beat:
 			d.beat()
 			d.step(node.Tick{}) // the watchdog has to be petted during the start, too
 		case <-ctx.Done():
-			return // the claims of the previous run are released all the same
+			return early // the claims of the previous run are released all the same
 		case <-enough:
 			for ev := range waiting {
 				d.log.Info("no state yet: only the instances that need it wait longer", "waited", limit, "missing", fmt.Sprintf("%+v", ev))
@@ -365,6 +372,7 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) {
 			rested = nil
 		}
 	}
+	return early
 }
 
 // linksWithin is how long firstState waits for the state of interfaces, also if the previous run held something. The kernel

@@ -133,6 +133,9 @@ func (d *daemon) watchProcesses(ctx context.Context, t settings.Tracker, up, kno
 	p := t.Process
 	ticker := time.NewTicker(countEvery)
 	defer ticker.Stop()
+	if known { // the last word of the tracker before a reload may still be on its way
+		d.post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
+	}
 	var since time.Time // when the count began to disagree with up; zero: it agrees
 	for {
 		n, err := p.Pattern.Count()
