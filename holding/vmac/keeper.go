@@ -56,8 +56,8 @@ type Keeper struct {
 // place identifies an interface, whatever others do to its name or MAC.
 type place struct {
 	index, base int
-	ipv6        bool // it is configured for IPv6
-	unsettled   bool // its settings could not be changed: the audit tries again
+	ipv6        bool  // it is configured for IPv6
+	unsettled   error // why its settings could not be changed; the audit tries again
 }
 
 // New returns a Keeper that takes over what the previous run has left. It needs CAP_NET_ADMIN.

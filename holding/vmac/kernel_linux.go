@@ -82,13 +82,12 @@ func (k *Keeper) adjust(l holding.Link, link, base netlink.Link, local *linkLoca
 	is := link.Attrs()
 	last, known := k.made[l.Name]
 	known = known && last.index == is.Index
-	now := place{index: is.Index, base: base.Attrs().Index, ipv6: l.IPv6, unsettled: known && last.unsettled}
-	var errs []error
+	now := place{index: is.Index, base: base.Attrs().Index, ipv6: l.IPv6, unsettled: last.unsettled}
 	if l.MAC != "" && (!known || last.ipv6 != l.IPv6) {
-		err := k.configure(l, link, base)
-		errs, now.unsettled = append(errs, err), err != nil
+		now.unsettled = k.configure(l, link, base)
 	}
 	k.made[l.Name] = now
+	errs := []error{now.unsettled}
 	if mac, err := net.ParseMAC(l.MAC); err == nil && !slices.Equal(mac, is.HardwareAddr) {
 		k.Mended(l.Name, "its MAC was "+is.HardwareAddr.String())
 		errs = append(errs, k.kernel.LinkSetHardwareAddr(link, mac))

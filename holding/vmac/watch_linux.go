@@ -140,7 +140,7 @@ func (k *Keeper) audit() {
 	for _, l := range k.state.Links {
 		at, made := k.made[l.Name]
 		switch {
-		case at.unsettled:
+		case at.unsettled != nil:
 			delete(k.made, l.Name) // so it is configured like a new one. An event must not do that: each attempt causes one
 			failed = append(failed, l)
 		case !made || k.told[l.Name] != "":
