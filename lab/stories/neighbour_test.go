@@ -282,4 +282,5 @@ const late = 1750 * time.Millisecond
 
 // volatile is what differs from host to host, and what solovip alone does with all addresses: it limits their lifetimes,
 // and deprecates those of IPv6.
-var volatile = regexp.MustCompile(`metric (?:256|1024) |expires \S+ |nodad |deprecated |^ \d+: (eth|[a-z]+\d?\.)|@if\d+|dynamic |\\ *valid_lft .*`)
+// That includes the metric of the route to an address's subnet: see docs/compatibility.md.
+var volatile = regexp.MustCompile(`metric (?:256|1024) | metric 32768|expires \S+ |nodad |deprecated |^ \d+: (eth|[a-z]+\d?\.)|@if\d+|dynamic |\\ *valid_lft .*`)
