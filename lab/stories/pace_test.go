@@ -19,6 +19,9 @@ import (
 // they slow down again, and the holder keeps its address. It runs alone: on a busy machine the timing is meant to stay slow.
 func TestTimingFollows(t *testing.T) {
 	lan := newBench(t, "10.97.0")
+	// All three hosts share a disk here. If it stalled for half a second, neither lease nor promise could be stored.
+	lan.run("mount", "-t", "tmpfs", "tmpfs", lan.dir)
+	t.Cleanup(func() { _ = exec.Command("umount", "-l", lan.dir).Run() })
 	n1, n2, w1, vip := lan.machine("n1", 11), lan.machine("n2", 12), lan.machine("w1", 13), lan.net+".100"
 	startAll("lease", w1, []*machine{n1, n2}, func(m *machine) string {
 		return "global_defs {\nvrrp_version 3\n}\n" + oneInstance(vip, map[*machine]int{n1: 150, n2: 100}[m], 200*time.Millisecond)
