@@ -347,6 +347,17 @@ func TestStandbyIsSilent(t *testing.T) {
 	near.Enter(t)
 }
 
+// openICMPv6 returns a raw socket in this namespace, and the interface to send by.
+func openICMPv6(t *testing.T) (net.PacketConn, *net.Interface) {
+	t.Helper()
+	veth0, err := net.InterfaceByName("veth0")
+	must(t, err)
+	conn, err := net.ListenPacket("ip6:ipv6-icmp", "::")
+	must(t, err)
+	t.Cleanup(func() { must(t, conn.Close()) })
+	return conn, veth0
+}
+
 // TestStandbyIsSilentForItsOwnAddress: the interface has the link-local address of its base, but only the base answers for it.
 func TestStandbyIsSilentForItsOwnAddress(t *testing.T) {
 	near, far := cable.Pair6(t)
@@ -355,11 +366,7 @@ func TestStandbyIsSilentForItsOwnAddress(t *testing.T) {
 	await.That(t, "it has the address", func() bool { return strings.Contains(host.ip("address show dev vrrp.51"), "fe80::1/64") })
 	far.Enter(t)
 	h := listen(t)
-	veth0, err := net.InterfaceByName("veth0")
-	must(t, err)
-	conn, err := net.ListenPacket("ip6:ipv6-icmp", "::")
-	must(t, err)
-	defer func() { _ = conn.Close() }()
+	conn, veth0 := openICMPv6(t)
 	must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
 	const echo, reply = 128, 129
 	for n, to := range []string{"fe80::1", "ff02::1", "fe80::1"} { // the last reply comes behind all others
@@ -385,15 +392,11 @@ func TestRouterAdvertisement(t *testing.T) {
 	cable.Run(t, "sysctl", "-qw", "net.ipv6.conf.vrrp/51.accept_ra=2", "net.ipv6.conf.veth0.accept_ra=2")
 	cable.Run(t, "ip", "address", "add", "fe80::100/64", "dev", "vrrp.51", "nodad")
 	far.Enter(t)
-	veth0, err := net.InterfaceByName("veth0")
-	must(t, err)
-	conn, err := net.ListenPacket("ip6:ipv6-icmp", "::")
-	must(t, err)
-	defer func() { _ = conn.Close() }()
+	conn, veth0 := openICMPv6(t)
 	near.Enter(t)
 	advertisement := []byte{134, 0, 0, 0, 64, 0, 7, 8, 0, 0, 0, 0, 0, 0, 0, 0} // a default router for 1800 s: RFC 4861 section 4.2
 	for _, to := range []string{"fe80::100", "fe80::1"} {
-		_, err = ipv6.NewPacketConn(conn).WriteTo(advertisement, &ipv6.ControlMessage{HopLimit: 255, IfIndex: veth0.Index}, &net.IPAddr{IP: net.ParseIP(to)})
+		_, err := ipv6.NewPacketConn(conn).WriteTo(advertisement, &ipv6.ControlMessage{HopLimit: 255, IfIndex: veth0.Index}, &net.IPAddr{IP: net.ParseIP(to)})
 		must(t, err)
 		await.That(t, "the router has found "+to, func() bool {
 			far.Enter(t)
