@@ -201,7 +201,7 @@ func play(t *testing.T, group []effect) map[effect]string {
 			i = 0
 		}
 		theirs, with, without := hosts[3*i].view(e), hosts[3*i+1].view(e), hosts[3*i+2].view(e)
-		if d := cmp.Diff(theirs, with); d != "" && !e.alone {
+		if d := cmp.Diff(behindTheHost(theirs), with); d != "" && !e.alone {
 			wrong[e] = "-keepalived +solovip:\n" + d
 		}
 		if cmp.Equal(with, without) {
@@ -209,6 +209,17 @@ func play(t *testing.T, group []effect) map[effect]string {
 		}
 	}
 	return wrong
+}
+
+// onVirtualMAC matches an IPv4 address on an interface with a virtual MAC, or the route to its subnet, up to where a metric stands.
+var onVirtualMAC = regexp.MustCompile(`^v\S+ inet \S+| dev v\S+ table main proto kernel scope link src \S+`)
+
+// behindTheHost adds to keepalived's view the metric that solovip has to give these routes: see docs/compatibility.md.
+func behindTheHost(view []string) []string {
+	for i, line := range view {
+		view[i] = onVirtualMAC.ReplaceAllString(line, "$0 metric 32768")
+	}
+	return view
 }
 
 // triple starts keepalived with the keywords, and solovip with and without them.

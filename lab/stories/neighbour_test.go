@@ -282,5 +282,4 @@ const late = 1750 * time.Millisecond
 
 // volatile is what differs from host to host, and what solovip alone does with all addresses: it limits their lifetimes,
 // and deprecates those of IPv6.
-// That includes the metric of the route to an address's subnet: see docs/compatibility.md.
-var volatile = regexp.MustCompile(`metric (?:256|1024) | metric 32768|expires \S+ |nodad |deprecated |^ \d+: (eth|[a-z]+\d?\.)|@if\d+|dynamic |\\ *valid_lft .*`)
+var volatile = regexp.MustCompile(`metric (?:256|1024) |expires \S+ |nodad |deprecated |^ \d+: (eth|[a-z]+\d?\.)|@if\d+|dynamic |\\ *valid_lft .*`)
