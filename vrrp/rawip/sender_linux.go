@@ -62,7 +62,7 @@ func openSender(config Config) (*Sender, error) {
 		return nil, err
 	}
 	if config.remembers() {
-		config.Used.note(config.ground(), sources[0])
+		config.Used.note(config, sources[0])
 	}
 	config.Source = sources[0]
 	s := &Sender{

@@ -318,6 +318,7 @@ func (h *hearing) parse(dg rawip.Datagram) (vrrp.Packet, error) {
 	if err == nil {
 		dg.Payload = append(h.last.Payload[:0], dg.Payload...)
 		h.last, h.packet = dg, p
+		h.s.Socket.Reached(dg.Destination)
 	}
 	return p, err
 }

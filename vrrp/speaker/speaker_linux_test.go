@@ -256,6 +256,34 @@ func TestUnicastReturnsToItsAddress(t *testing.T) {
 	}
 }
 
+// TestUnicastLeavesAProvisionalAddress: the host begins with another address than the one to which the peer sends. That one
+// comes back later, and is not used again. The subnet tells them apart, or else an advert that has arrived.
+func TestUnicastLeavesAProvisionalAddress(t *testing.T) {
+	for other, hears := range map[string]bool{"192.168.5.1": false, "10.9.0.21": true} {
+		t.Run(other, func(t *testing.T) {
+			ns, farNS := cable.Pair(t)
+			address := func(act, a string) { cable.Run(t, "ip", "address", act, a+"/24", "dev", "veth0") }
+			cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.veth0.promote_secondaries=1")
+			address("add", other)
+			address("delete", "10.9.0.1")
+			socket := rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("10.9.0.2")}}
+			near := beginOn(t, ns, nil, socket)
+			address("add", "10.9.0.1")
+			address("delete", other)
+			near.Look()
+			await.That(t, "it sends from its new address", func() bool { return near.state().Source.String() == "10.9.0.1" })
+			if hears {
+				far := beginOn(t, farNS, nil, rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("10.9.0.1")}})
+				talk(t, near, far, "10.9.0.1", "10.9.0.2")
+			}
+			address("add", other)
+			if got := near.Ears.Ready(socket); got.Source.String() != "10.9.0.1" {
+				t.Errorf("it would go on with %+v", got)
+			}
+		})
+	}
+}
+
 // An instance with a conflict must not send. And if the owner was told something else, the state is reported again.
 func TestConflictAndDoubt(t *testing.T) {
 	ns, _ := cable.Pair(t)
