@@ -136,7 +136,9 @@ type Instance struct {
 	// Doubt is an error in the configuration, because of which the instance may lack an address or a peer. So it yields
 	// to every other node; empty: there is none.
 	Doubt string
-	Pos   syntax.Pos
+	// WasOwner says that the priority was 255 before Doubt lowered it. The addresses are still the host's own.
+	WasOwner bool
+	Pos      syntax.Pos
 	// InterfacePos is the place of interface, SourcePos that of unicast_src_ip or mcast_src_ip; zero: not given.
 	InterfacePos, SourcePos syntax.Pos
 }
@@ -148,7 +150,7 @@ type Address struct {
 	Label     string       // label; at most 15 bytes
 	Broadcast netip.Addr   // brd; zero: none
 	Scope     string       // scope: global (default), site, link, host, nowhere or a number
-	// Unheld means that another entry with the same address holds it. This one is only advertised.
+	// Unheld means that another entry with the same address holds it, or a static one. This one is only advertised.
 	Unheld     bool
 	TrackGroup string // track_group, of static_ipaddress
 	OnVMAC     bool   // use_vmac: on an interface with the virtual MAC, even if the instance has none

@@ -9,16 +9,53 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/holding"
 )
 
 // cross checks what depends on several blocks.
 func (l *loader) cross() {
+	l.crossStatic()
 	l.crossAddresses()
 	l.crossMembers()
 	l.crossVRIDs()
 	l.crossNames()
+	l.crossGuards()
 	l.crossClaims()
 	l.crossPorts()
+}
+
+// ownerPriority is that of the node that owns the addresses (RFC 9568 section 5.2.4).
+const ownerPriority = 255
+
+// crossStatic looks for virtual addresses that are static ones on the same interface. A node would add the one and remove the other
+// without end. If it starts all the same, the static address stays. Where permissions expire it must not start, because nothing would
+// silence that address. An address owner may get its address from static_ipaddress.
+func (l *loader) crossStatic() {
+	static := map[holding.Place]bool{}
+	for _, a := range l.cfg.Static.Addresses {
+		static[a.Place()] = true
+	}
+	for _, in := range l.cfg.Instances {
+		if in.Priority == ownerPriority && l.cfg.Fencing.Gate != GateLifetime {
+			continue
+		}
+		for _, list := range [][]Address{in.Addresses, in.Excluded} {
+			for i := range list {
+				a, addr := &list[i], list[i].Prefix.Addr()
+				if !static[holding.Place{Interface: a.Interface, Addr: addr}] {
+					continue
+				}
+				a.Unheld = true
+				f := Finding{
+					Pos: a.Pos, Width: len(addr.String()), Severity: Error, Remedy: "remove one of the two",
+					Text: fmt.Sprintf("%s is also in static_ipaddress, on %s: this host would have it while another node holds it", addr, a.Interface),
+				}
+				if l.Report.Add(f); l.cfg.Permits() {
+					l.refuse(f)
+				}
+			}
+		}
+	}
 }
 
 // entry is an address with its claim and instance.
@@ -155,6 +192,15 @@ func (l *loader) crossNames() {
 				}
 				l.cfg.SyncGroups = slices.DeleteFunc(l.cfg.SyncGroups, func(o SyncGroup) bool { return o.Name == g.Name })
 			}
+		}
+	}
+}
+
+// crossGuards gives a guard the name of its claim: that of the sync group, if it protects one of its instances.
+func (l *loader) crossGuards() {
+	for i, g := range l.cfg.Guards {
+		if at := slices.IndexFunc(l.cfg.SyncGroups, func(s SyncGroup) bool { return slices.Contains(s.Instances, g.Protects) }); at >= 0 {
+			l.cfg.Guards[i].Protects = l.cfg.SyncGroups[at].Name
 		}
 	}
 }

@@ -128,6 +128,7 @@ func (l *loader) restrain(name, why string) {
 		if !slices.Contains(members, in.Name) || in.Doubt != "" {
 			continue
 		}
+		in.WasOwner = in.Priority == ownerPriority
 		in.Doubt, in.State, in.Priority, in.NoPreempt, in.PreemptDelay = why, "BACKUP", 1, false, 0
 		for _, tracks := range []*[]Track{&in.TrackScripts, &in.TrackIfaces, &in.TrackFiles, &in.TrackProcs, &in.TrackBFD} {
 			*tracks = slices.DeleteFunc(*tracks, func(t Track) bool { return t.Weight != 0 }) // the priority stays

@@ -31,6 +31,7 @@ func TestOneErrorDoesNotStopTheRest(t *testing.T) {
 		"nothing is left":                {strings.Replace(broken, "virtual_router_id 6\n", "", 1), "refused"},
 		"one of solovip's blocks":        {sound + "fencing {\ngate maybe\n}\n", "refused"},
 		"the address of a member":        {sound + mesh, "refused"},
+		"a static VIP in a cluster":      {sound + strings.Replace(mesh, "10.0.0.5", "10.0.0.11", 1) + "static_ipaddress {\n10.0.0.5 dev eth0\n}\n", "refused"},
 		"a misspelled cluster":           {broken + strings.Replace(mesh, "cluster", "clustre", 1), "refused"},
 		"a cluster in an instance":       {strings.TrimSuffix(broken, "}\n") + mesh + "}\n" + sound, "refused"},
 		"no } before the cluster":        {strings.TrimSuffix(broken, "}\n") + mesh + sound, "refused"},
@@ -100,6 +101,28 @@ func TestErrorInAnIncludedFile(t *testing.T) {
 			if in.Doubt == "" && in.Name != "B" || in.Doubt != "" && in.Name == "B" && !strings.Contains(vips, "{") {
 				t.Errorf("%q: %s: %q", vips, in.Name, in.Doubt)
 			}
+		}
+	}
+}
+
+// TestStaticAndVirtual: an address cannot be both on one interface, except on its owner. The error concerns its instance alone.
+func TestStaticAndVirtual(t *testing.T) {
+	const sound = "vrrp_instance Sound {\ninterface eth0\nvirtual_router_id 5\nvirtual_ipaddress {\n10.0.0.5\n}\n}\n"
+	for _, tt := range []struct {
+		static, priority string
+		wrong            bool
+	}{
+		{"10.0.0.6/24 dev eth0", "150", true},
+		{"10.0.0.6/32 dev eth0", "150", true},
+		{"10.0.0.6/24 dev eth0", "255", false},
+		{"10.0.0.6/32 dev lo", "150", false},
+	} {
+		cfg, _, out := check(t, "static_ipaddress {\n"+tt.static+"\n}\n"+sound+
+			"vrrp_instance Both {\ninterface eth0\nvirtual_router_id 6\npriority "+tt.priority+"\nvirtual_ipaddress {\n10.0.0.6/24\n}\n}\n")
+		both := cfg.Instances[1]
+		got := []bool{cfg.Whole() != nil, strings.Contains(both.Doubt, "also in static_ipaddress"), both.Addresses[0].Unheld}
+		if slices.Contains(got, !tt.wrong) || cfg.Start() != nil || cfg.Instances[0].Doubt != "" {
+			t.Errorf("%+v: refused, yields, not held: %v\n%s", tt, got, out)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Guard is a guarded service: one that may run only where its claim is held.
 type Guard struct {
 	Name         string
-	Protects     string // an instance or a sync group
+	Protects     string // the claim: a sync group, or an instance that is in none
 	Start        reading.Command
 	StopCmd      reading.Command
 	Status       reading.Command

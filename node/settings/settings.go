@@ -132,10 +132,22 @@ func New(cfg *config.Config, host []netip.Addr) (*Settings, error) {
 }
 
 // LeftOut returns the guarded services with run_on master whose claims are left out for an error, by the names of those claims.
+// A service that another claim guards, too, is left to that one.
 func (s *Settings) LeftOut() map[string]Claim {
+	names := func(g config.Guard) []string { // another guard may have the same pid file, and other commands
+		return append(identity(g, s.Config.Cluster), cmp.Or(g.PIDFile, g.Name))
+	}
+	used := map[string]bool{}
+	for _, g := range s.Config.Guards {
+		if _, runs := s.Claims[g.Protects]; runs || g.Always {
+			for _, name := range names(g) {
+				used[name] = true
+			}
+		}
+	}
 	all := map[string]Claim{}
 	for _, g := range s.Config.Guards {
-		if _, runs := s.Claims[g.Protects]; !runs && !g.Always {
+		if !slices.ContainsFunc(names(g), func(name string) bool { return used[name] }) {
 			all[g.Protects] = Claim{Guards: append(all[g.Protects].Guards, service(g))}
 		}
 	}
@@ -376,7 +388,7 @@ func instance(in config.Instance, global config.Global) Instance {
 		Links:   in.Links,
 		Near:    near(in),
 		Scripts: scripts(in.Notify), Priorities: in.NotifyPriority,
-		Owner: in.Priority == vrrp.PriorityOwner,
+		Owner: in.Priority == vrrp.PriorityOwner || in.WasOwner,
 	}
 	if in.AuthAH {
 		is.Socket.AHKey = []byte(in.AuthPass)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/solovip/solovip/config"
@@ -520,5 +521,44 @@ func TestLeisurely(t *testing.T) {
 		if got := read(t, text).Leisurely; got != want {
 			t.Errorf("leisurely is %v, want %v:\n%s", got, want, text)
 		}
+	}
+}
+
+// TestLeftOut: the services of an instance that cannot run are kept stopped, except for those that a sound instance guards, too.
+func TestLeftOut(t *testing.T) {
+	text := "vrrp_instance Sound {\ninterface eth0\nvirtual_router_id 51\n}\nvrrp_instance Broken {\ninterface eth0\nvirtual_router_id 520\n}\n"
+	for i, service := range []string{"systemd nginx", "start /bin/true\npid_file /run/app.pid"} {
+		text += fmt.Sprintf("guard a%d {\nprotects Sound\n%s\n}\n", i, service)
+		text += fmt.Sprintf("guard b%d {\nprotects Broken\n%s\n}\n", i, strings.Replace(service, "true", "true -b", 1))
+	}
+	cfg, _ := config.Load("/x.conf", config.Options{FS: fstest.MapFS{"x.conf": {Data: []byte(text + "guard own {\nprotects Broken\nsystemd haproxy\n}\n")}}})
+	s, err := New(cfg, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if all := s.LeftOut(); len(all) != 1 || !slices.Equal(all["Broken"].GuardNames(), []string{"own"}) {
+		t.Errorf("kept stopped: %+v", all)
+	}
+}
+
+// TestGuardOfAnInstanceInAGroup: the service belongs to the group, and is not kept stopped as if its claim were left out.
+func TestGuardOfAnInstanceInAGroup(t *testing.T) {
+	s := read(t, "vrrp_instance A {\ninterface eth0\nvirtual_router_id 51\n}\nvrrp_instance B {\ninterface eth0\nvirtual_router_id 52\n}\n"+
+		"vrrp_sync_group G {\ngroup {\nA\nB\n}\n}\nguard web {\nprotects B\nsystemd nginx\n}\n")
+	if guarded := s.Claims["G"].GuardNames(); len(guarded) != 1 || len(s.LeftOut()) > 0 {
+		t.Errorf("guarded: %v; kept stopped: %+v", guarded, s.LeftOut())
+	}
+}
+
+// TestOwnerWithAnError: an error makes an owner yield to other nodes. Its address is the host's own all the same.
+func TestOwnerWithAnError(t *testing.T) {
+	const text = "vrrp_instance A {\ninterface eth0\nvirtual_router_id 51\npriority 255\nvirtual_ipaddress {\n10.0.0.21/24\n10.0.0.300\n}\n}\n"
+	cfg, _ := config.Load("/x.conf", config.Options{FS: fstest.MapFS{"x.conf": {Data: []byte(text)}}})
+	s, err := New(cfg, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if owner, priority := s.Instances["A"].Owner, cfg.Instances[0].Priority; !owner || priority != 1 {
+		t.Errorf("owner: %t; priority %d", owner, priority)
 	}
 }
