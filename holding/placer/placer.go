@@ -36,6 +36,8 @@ type Config struct {
 	Freed func(addrs []holding.Address) error
 	// Mended is called with what others had changed about the addresses of a claim, once that is restored.
 	Mended func(claim, found string)
+	// Inherited is what Placer.Hosts returned in the previous run. Those that the first Configure finds are still the host's own.
+	Inherited []holding.Address
 }
 
 // Placer keeps the addresses of claims on this host. Only one goroutine may use it, except for Virtual, Conflict
@@ -63,7 +65,7 @@ type held struct {
 
 // New returns a Placer that does not hold any claim yet.
 func New(cfg Config) *Placer {
-	return &Placer{Config: cfg, places: places{log: cfg.Log}, held: map[string]*held{}, strays: map[netip.Prefix]string{}}
+	return &Placer{Config: cfg, places: places{log: cfg.Log, inherited: cfg.Inherited}, held: map[string]*held{}, strays: map[netip.Prefix]string{}}
 }
 
 // ErrShort means that the address is missing and the permission ends too soon to add it.

@@ -22,6 +22,8 @@ type places struct {
 	mu  sync.Mutex // guards the fields below
 	all map[holding.Place]*placed
 	of  map[string][]holding.Address // by instance
+	// inherited is Config.Inherited, until the first configuration.
+	inherited []holding.Address
 }
 
 // placed is what is known about one place.
@@ -100,13 +102,14 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			if e.Place() != place || now.put || slices.ContainsFunc(left, func(a holding.Address) bool { return a.Place() == place && a.Prefix == e.Prefix }) {
 				continue
 			}
-			if before := p.all[place]; before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, listed[place.Interface]) {
+			inherited := slices.Contains(p.inherited, holding.Address{Prefix: e.Prefix, Interface: e.Interface})
+			if before := p.all[place]; inherited || before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, listed[place.Interface]) {
 				now.host, now.there = e.Prefix, true
 				p.log.Warn("an address of the configuration is this host's own, and stays as it is", "claim", now.claim, "address", e.String())
 			}
 		}
 	}
-	p.all, p.of = next, of
+	p.all, p.of, p.inherited = next, of, nil
 	return free
 }
 

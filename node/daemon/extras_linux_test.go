@@ -9,6 +9,7 @@ import (
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/cable"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
 )
 
 // reloading is the part of a daemon that keeps addresses and routes, on a host with 10.9.0.1/24 on veth0.
@@ -156,4 +157,47 @@ func TestVirtualAddressBecomesStatic(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestReloadWithUnicastSource: a reload must not take the address that unicast_src_ip names. Any other one may become a virtual
+// address, also the first one of the interface.
+func TestReloadWithUnicastSource(t *testing.T) {
+	r := newReloading(t)
+	r.ip("address add 192.0.2.1/24 dev veth0")
+	with := func(virtual string) *settings.Settings {
+		return settingsOf(t, "vrrp_instance VI_1 {\ninterface veth0\nvirtual_router_id 51\nunicast_src_ip 192.0.2.1\nunicast_peer {\n192.0.2.2\n}\n"+
+			"virtual_ipaddress {\n192.0.2.100/24\n"+virtual+"\n}\n}\n")
+	}
+	r.settings = with("")
+	r.updateStanding()
+	for virtual, refused := range map[string]bool{"": false, "10.9.0.1/24": false, "192.0.2.1/32": false, "192.0.2.1/24": true} {
+		if err := r.takesOwnAddress(with(virtual)); (err != nil) != refused {
+			t.Errorf("with %q: %v", virtual, err)
+		}
+	}
+}
+
+// TestFormerOwnerKeepsItsAddress: a reload lowers an owner's priority. The address is still the host's own for the next run, but
+// not after the operator has removed it.
+func TestFormerOwnerKeepsItsAddress(t *testing.T) {
+	r := newReloading(t)
+	load := func(priority string, own int) {
+		t.Helper()
+		r.settings = settingsOf(t, "vrrp_instance VI_1 {\ninterface veth0\nvirtual_router_id 51\npriority "+priority+"\nvirtual_ipaddress {\n10.9.0.21/24\n}\n}\n")
+		if r.updateStanding(); len(r.placer.Hosts()) != own {
+			t.Fatalf("with priority %s the host's own addresses are %v", priority, r.placer.Hosts())
+		}
+	}
+	r.ip("address add 10.9.0.21/24 dev veth0")
+	load("255", 1)
+	load("200", 1)
+	for range 2 {
+		r = openReloading(t, r.opt.RunDir)
+		load("200", 1)
+	}
+	r.ip("address delete 10.9.0.21/24 dev veth0")
+	load("200", 0)
+	r.ip("address add 10.9.0.21/24 dev veth0")
+	r = openReloading(t, r.opt.RunDir)
+	load("200", 0)
 }

@@ -19,7 +19,8 @@ import (
 func (d *daemon) openPlacer() {
 	d.placer = placer.New(placer.Config{
 		Kernel: yielding{d.kernel, d}, Log: d.log, Beat: d.beat, Greet: d.greet, Record: d.run.setAddresses, Freed: d.openForGood,
-		Mended: func(claim, found string) { d.mended.add(d.often, "address", claim, found) },
+		Mended:    func(claim, found string) { d.mended.add(d.often, "address", claim, found) },
+		Inherited: d.formerHosts(),
 	})
 }
 
@@ -76,7 +77,11 @@ func (d *daemon) configurePlacer(s *settings.Settings) error {
 		claims = append(claims, c)
 	}
 	// With gate lifetime nothing could silence an address of the host's own configuration.
-	return d.placer.Configure(claims, left, !s.Node.ByLifetime)
+	if err := d.placer.Configure(claims, left, !s.Node.ByLifetime); err != nil {
+		return err
+	}
+	d.recordHosts()
+	return nil
 }
 
 var errLate = errors.New("the permission ended before the addresses were on: this process was stalled")
@@ -298,6 +303,7 @@ func (d *daemon) followOwner(iface string, addr netip.Addr) {
 	if d.placer.Virtual(iface)(addr) {
 		return
 	}
+	d.recordHosts()
 	if err := d.hush(); err != nil {
 		d.log.Error("the gate cannot be updated: the host answers for its own address even while another node holds it", "err", err)
 	}
@@ -307,15 +313,20 @@ func (d *daemon) followOwner(iface string, addr netip.Addr) {
 // takesOwnAddress returns an error if the next settings make a virtual address of the one from which this host sends adverts. The
 // next release would remove it. With another prefix length, or with priority 255, it stays the host's own: see holding.OfHost.
 func (d *daemon) takesOwnAddress(next *settings.Settings) error {
-	first := map[string]netip.Prefix{} // by interface whose first address is the source of adverts
+	type socket struct {
+		iface  string
+		source netip.Addr
+	}
+	looked, sources := map[socket]bool{}, map[holding.Place]netip.Prefix{}
 	for _, in := range d.settings.Instances {
-		if _, listed := first[in.Socket.Interface]; !listed && !in.Socket.Source.IsValid() {
-			first[in.Socket.Interface] = d.firstOwn(in.Socket.Interface)
+		if s := (socket{in.Socket.Interface, in.Socket.Source}); !looked[s] {
+			own := d.ownSource(s.iface, s.source)
+			looked[s], sources[holding.Place{Interface: s.iface, Addr: own.Addr()}] = true, own
 		}
 	}
 	for _, name := range sortedKeys(next.Instances) {
 		for _, a := range next.Instances[name].Addresses {
-			if a.Prefix == first[a.Interface] && !next.Instances[name].Owner && !slices.ContainsFunc(d.placer.Hosts(), at(a)) {
+			if a.Prefix == sources[a.Place()] && !next.Instances[name].Owner && !slices.ContainsFunc(d.placer.Hosts(), at(a)) {
 				return fmt.Errorf("%s: %v is this host's own address, and would be removed when another node holds it: "+
 					"correct the address, or give the instance priority 255; nothing was changed", name, a)
 			}
@@ -324,14 +335,18 @@ func (d *daemon) takesOwnAddress(next *settings.Settings) error {
 	return nil
 }
 
-// firstOwn returns the first IPv4 address of an interface that is not a virtual one; invalid: there is none, or it is a static one.
-func (d *daemon) firstOwn(iface string) netip.Prefix {
+// ownSource returns the address of an interface from which adverts are sent: the given one, or else the first IPv4 address that is
+// not a virtual one. Invalid: there is none, or it is a static or a virtual one.
+func (d *daemon) ownSource(iface string, given netip.Addr) netip.Prefix {
 	there, _ := d.kernel.Entries(iface) // a missing interface has none
 	for _, e := range there {
+		if given.IsValid() && e.Prefix.Addr() != given.WithZone("") {
+			continue
+		}
 		if slices.ContainsFunc(d.settings.Config.Static.Addresses, at(e.Address)) {
 			break
 		}
-		if e.Prefix.Addr().Is4() && !d.placer.Virtual(iface)(e.Prefix.Addr()) {
+		if (given.IsValid() || e.Prefix.Addr().Is4()) && !d.placer.Virtual(iface)(e.Prefix.Addr()) {
 			return e.Prefix
 		}
 	}
