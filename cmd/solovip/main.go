@@ -55,7 +55,12 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	} else {
 		app = newApp(out, errOut)
 	}
-	return exitCode(app.RunContext(ctx, flagsFirst(app.Commands, splitConfigTest(args))), errOut)
+	var noTopic error // the library would exit with 3, which means degraded
+	app.CommandNotFound = func(c *cli.Context, word string) {
+		noTopic = cli.Exit(fmt.Sprintf("there is no help for %q: '%s --help' shows the usage", word, c.Command.HelpName), exitUsage)
+	}
+	err := app.RunContext(ctx, flagsFirst(app.Commands, splitConfigTest(args)))
+	return exitCode(errors.Join(err, noTopic), errOut)
 }
 
 // newApp returns the program with all its commands.

@@ -65,6 +65,8 @@ func TestUsage(t *testing.T) {
 		{"nothing", "", 0, "COMMANDS:", ""},
 		{"help", "--help", 0, "solovip - one virtual IP", ""},
 		{"help of a command", "node --help", 0, "--use-file FILE", ""},
+		{"help for a word", "node -h status", 2, "", "solovip: there is no help for \"status\": 'solovip node --help' shows the usage\n"},
+		{"help for an unknown command", "-h fly", 2, "", "solovip: there is no help for \"fly\": 'solovip --help' shows the usage\n"},
 		{"version", "version", 0, "solovip ", ""},
 		{"unknown command", "fly", 2, "", "solovip: there is no command 'solovip fly': 'solovip --help' lists them\n"},
 		{"unknown subcommand", "config fly", 2, "", "solovip: there is no command 'solovip config fly': 'solovip config --help' lists them\n"},
