@@ -201,3 +201,14 @@ func TestFormerOwnerKeepsItsAddress(t *testing.T) {
 	r = openReloading(t, r.opt.RunDir)
 	load("200", 0)
 }
+
+// TestNewInstanceNamesTheOwnAddress: the first instance on an interface must not take the address from which it would send.
+func TestNewInstanceNamesTheOwnAddress(t *testing.T) {
+	r := newReloading(t)
+	r.settings = settingsOf(t, "", "VI_1")
+	r.updateStanding()
+	next := settingsOf(t, "vrrp_instance New {\ninterface veth0\nvirtual_router_id 51\nvirtual_ipaddress {\n10.9.0.1/24\n}\n}\n", "VI_1")
+	if r.takesOwnAddress(next) == nil {
+		t.Error("the reload is not refused")
+	}
+}

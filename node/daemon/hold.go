@@ -318,10 +318,18 @@ func (d *daemon) takesOwnAddress(next *settings.Settings) error {
 		source netip.Addr
 	}
 	looked, sources := map[socket]bool{}, map[holding.Place]netip.Prefix{}
-	for _, in := range d.settings.Instances {
-		if s := (socket{in.Socket.Interface, in.Socket.Source}); !looked[s] {
+	look := func(s socket) {
+		if !looked[s] {
 			own := d.ownSource(s.iface, s.source)
 			looked[s], sources[holding.Place{Interface: s.iface, Addr: own.Addr()}] = true, own
+		}
+	}
+	for _, in := range d.settings.Instances {
+		look(socket{in.Socket.Interface, in.Socket.Source})
+	}
+	for _, in := range next.Instances {
+		if !in.Socket.Source.IsValid() { // it may be the first instance on its interface
+			look(socket{iface: in.Socket.Interface})
 		}
 	}
 	for _, name := range sortedKeys(next.Instances) {
