@@ -28,13 +28,14 @@ type agenda struct {
 	swept    time.Time // when all claims were last settled
 	lastTurn time.Time // the end of the line of claims that wait to ask for a handover
 	owes     bool      // all claims are to be settled when the pause after that is over
+	standby  rest      // all claims rest, and none is held here: a round need not look at any
 }
 
 // turn is a claim's place in the agenda.
 type turn struct {
 	wake earliest // the next time at which the claim has to be settled, as found by its last settle
-	// renewal is when a resting holder has to be settled unless its lease is renewed before; zero: it is none. That is nearly always
-	// put off, for all claims at once, so it is not in the queue.
+	// renewal is when a resting claim has to be settled unless its holder renews the lease before; zero: there is no lease. That is
+	// nearly always put off, for all claims at once, so it is not in the queue.
 	renewal time.Time
 	rest    rest // whether ordinary news can change anything
 	place   int  // index in the queue; -1: it is not in there
@@ -82,14 +83,14 @@ func (q *queue) next() time.Time {
 }
 
 // changed has to be called after claims were added or removed.
-func (a *agenda) changed() { a.order, a.named, a.all = nil, nil, true }
+func (a *agenda) changed() { a.order, a.named, a.all, a.standby = nil, nil, true, rest{} }
 
 // popDue notes the claims that are due.
 func (a *agenda) popDue(now time.Time, n *Node) {
 	if passed(now, a.renewal.at) {
 		a.renewal = earliest{}
 		for _, c := range n.inOrder() {
-			if passed(now, c.turn.renewal) {
+			if passed(now, c.turn.renewal) && !renewed(now, c) {
 				a.turn = append(a.turn, c)
 			} else {
 				a.renewal.add(c.turn.renewal)
@@ -109,6 +110,7 @@ func (a *agenda) schedule(looked []*claim) {
 	}
 	for _, c := range looked {
 		a.renewal.add(c.turn.renewal)
+		a.standby.is = a.standby.is && c.turn.rest == a.standby && c.is(Idle)
 		switch due := c.due(); {
 		case a.all && !due.IsZero():
 			a.waiting.Push(c)
@@ -212,11 +214,7 @@ func (n *Node) call(now time.Time, ev Event) {
 	if a.round = a.owes && !now.Before(a.rested(n)); a.round {
 		a.swept, a.owes = now, false
 		n.agenda.around.look(now, n)
-		for _, c := range n.inOrder() {
-			if !rests(now, c) {
-				a.turn = append(a.turn, c)
-			}
-		}
+		a.noteRestless(now, n)
 	}
 	// What is due has its Tick. If each event settled it, too, a host that is too slow for all claims at once would never
 	// finish with the events of all claims.

@@ -204,7 +204,11 @@ func (c *claim) settle(now time.Time) {
 		c.turn.renewal = renewBy(now, c)
 	case c.is(Held) && c.n.keeper.Needed():
 		c.again(renewBy(now, c))
-	case !c.is(Idle, Leaving):
+	case c.is(Idle) && c.turn.rest.is:
+		c.turn.renewal = c.permission.Waits(now)
+	case c.is(Idle):
+		c.again(c.permission.Waits(now))
+	case !c.is(Leaving):
 		c.again(c.verdict.Until)
 	}
 }

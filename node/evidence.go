@@ -265,7 +265,7 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	if lease.Holder == s.n.cfg.Name && lease.Token == s.permission.Known() && !s.offer.at.IsZero() && s.now.Sub(s.offer.at) < offerFor {
 		return true // the only token above the offer's is of this node's own take, which it could not use
 	}
-	if master, _ := s.advertises(s.now); master != "" && s.keepalived() {
+	if hearing(s.now, s.instances) != nil && s.keepalived() {
 		return false // the old records of a cluster say nothing about a node that runs keepalived now
 	}
 	if lapsed := s.permission.Lapsed(); !lapsed.IsZero() && !s.early(lapsed) && s.early(lapsed.Add(s.n.cfg.Timing.Wait)) {

@@ -29,7 +29,6 @@ func (i *idle) settle(now time.Time, c *claim) {
 	c.link.ask(now)
 	wish := c.at(now).wish()
 	c.permission.Review(now, c.want, c.verdict.Do, wish, c.n.peers.saidGoodbye)
-	c.again(c.permission.Waits(now))
 	switch c.verdict.Do {
 	case arbiter.Refuse:
 		c.asking.since = time.Time{}

@@ -73,6 +73,11 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	}
 	n.call(now, ev)
 	n.apply(now, ev)
+	if n.agenda.routine(now, n, ev) {
+		n.history.look(now, nil)
+		n.agenda.schedule(n.called())
+		return n.out // there are none
+	}
 	if t := n.keeper.Timing(); t != n.cfg.Timing {
 		n.cfg.Timing, n.agenda.all = t, true // permissions may end sooner: all gates are armed before the witness is told
 	}

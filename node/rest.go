@@ -35,6 +35,34 @@ func rests(now time.Time, c *claim) bool {
 	return until.Equal(c.verdict.Until)
 }
 
+// noteRestless notes the claims of a round: those that do not rest. A claim whose time has come has its Tick.
+func (a *agenda) noteRestless(now time.Time, n *Node) {
+	if a.standby == (rest{true, a.around.number}) {
+		return
+	}
+	a.standby = rest{true, a.around.number}
+	for _, c := range n.inOrder() {
+		if !rests(now, c) {
+			a.turn = append(a.turn, c)
+		} else if !c.is(Idle) {
+			a.standby.is = false
+		}
+	}
+}
+
+// renewed reports whether a claim that is held elsewhere goes on resting, because its holder has renewed the lease. If so, it notes the new end.
+func renewed(now time.Time, c *claim) bool {
+	if !c.is(Idle) || !c.turn.rest.is || c.turn.rest.under != c.n.agenda.around.number {
+		return false
+	}
+	free := c.permission.Waits(now)
+	if free.IsZero() {
+		return false
+	}
+	c.turn.renewal, c.rival.backed = free, now
+	return true
+}
+
 // calm reports whether the claim is at rest after a settle with this evidence.
 func calm(now time.Time, c *claim, in arbiter.Input) bool {
 	s := &c.sharing
@@ -154,6 +182,15 @@ func (s *surroundings) heard(before, after arbiter.Report) {
 	}
 }
 
+// routine reports whether the event was one more advert for a claim that rests, and nothing else is due. It has put off a timer
+// of that claim, and no other part of the node has to look at it.
+func (a *agenda) routine(now time.Time, n *Node, ev Event) bool {
+	if _, advert := ev.(Advert); !advert || a.all || a.round || passed(now, a.wide) || len(n.out) > 0 || len(a.turn) != 1 {
+		return false
+	}
+	return a.turn[0].is(Idle) && rests(now, a.turn[0])
+}
+
 // spare leaves out of the Step the claims that rest: their machines have handled the event, and nothing else follows from it. Only
 // the lifetimes of their addresses may have to be extended.
 func (a *agenda) spare(now time.Time, ev Event) {
@@ -179,7 +216,7 @@ func (a *agenda) spare(now time.Time, ev Event) {
 
 // prolong arms the gates of resting claims whose lease was renewed.
 func (a *agenda) prolong(now time.Time, n *Node, ev Event) {
-	if _, is := ev.(WitnessDone); !is || a.all || n.cfg.ByLifetime {
+	if _, is := ev.(WitnessDone); !is || a.all || a.standby.is || n.cfg.ByLifetime {
 		return
 	}
 	a.renewal = earliest{}

@@ -2,10 +2,12 @@ package node
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -110,5 +112,40 @@ func TestRestingHolderKeepsItsTimes(t *testing.T) {
 	}
 	if w.node.Step(until, Tick{}); c.is(Held) {
 		t.Error("the claim is held after the end of its permission")
+	}
+}
+
+// A standby does not settle a claim as long as its holder renews. When the holder dies, it still takes the claim at the end of the lease.
+func TestRestingStandbyFollowsTheLease(t *testing.T) {
+	w := newSteady(t, 1, false)
+	c, p := w.node.claims["VI_0000"], w.peers["n2"]
+	c.verdict.Why = "not settled"
+	if w.run(w.now.Add(time.Minute)); c.verdict.Why != "not settled" {
+		t.Errorf("the claim was settled while nothing happened: %s", c.verdict.Why)
+	}
+	p.leasing, p.reports, p.priority = false, false, 0
+	w.run(w.now.Add(10 * time.Millisecond)) // a renewal may be on its way
+	free := c.permission.Waits(w.now)
+	if w.run(free.Add(-time.Millisecond)); !c.is(Idle) {
+		t.Errorf("the claim is %v before the lease has expired", c.phase.is())
+	}
+	if w.run(free.Add(50 * time.Millisecond)); !c.is(Held) {
+		t.Errorf("the claim is %v after the lease has expired: %s", c.phase.is(), c.verdict.Why)
+	}
+}
+
+// After a long rest, the history does not count that time as an outage.
+func TestRestIsNoGap(t *testing.T) {
+	w := newSteady(t, 1, false)
+	p := w.peers["n2"]
+	w.run(w.now.Add(time.Minute))
+	w.node.Events(w.now)
+	p.leasing, p.priority = false, 0 // its worker was replaced, and has found nothing to release
+	p.report.Claims = nil
+	w.run(w.now.Add(10 * time.Second))
+	events := w.node.Events(w.now)
+	i := slices.IndexFunc(events, func(e status.Event) bool { return e.What == status.Holds })
+	if i < 0 || events[i].GapMS > 2*w.cfg.Timing.Wait.Milliseconds() {
+		t.Errorf("want a take after a gap of some seconds, got %+v", events)
 	}
 }
