@@ -41,13 +41,17 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		defer cancel()
 	}
 	req := c.request(s)
+	c.mu.Lock()
+	last := c.last
+	c.mu.Unlock()
+	resp := &answer{prefix: []byte(c.prefix + witness.ClaimKey("")), before: last.encoded}
 	var why error // why it was not sent; a timeout does not replace an earlier reason
 	for tried := 1; ; tried++ {
 		e, index, _ := c.endpoint()
 		c.connect(ctx, e, tried)
-		resp, sent, err := send(ctx, e, req)
+		sent, err := send(ctx, e, req, resp)
 		if err == nil {
-			return c.outcome(resp)
+			return c.outcome(resp, last)
 		}
 		if tryNext(err) {
 			c.leave(index)
@@ -110,14 +114,14 @@ func (c *Client) connect(ctx context.Context, e endpoint, tried int) {
 }
 
 // send sends the transaction if the endpoint is connected. sent says that the witness may have received it.
-func send(ctx context.Context, e endpoint, req *pb.TxnRequest) (resp *pb.TxnResponse, sent bool, err error) {
+func send(ctx context.Context, e endpoint, req *pb.TxnRequest, resp *answer) (sent bool, err error) {
 	conn := e.client.ActiveConnection()
 	if conn.GetState() == connectivity.Connecting {
-		return nil, false, status.Error(codes.Unavailable, "no answer to connecting")
+		return false, status.Error(codes.Unavailable, "no answer to connecting")
 	}
 	var to peer.Peer // set only if there was a connection to send on
-	resp, err = pb.NewKVClient(conn).Txn(ctx, req, grpc.Peer(&to), grpc.WaitForReady(false))
-	return resp, to.Addr != nil, err
+	err = conn.Invoke(ctx, pb.KV_Txn_FullMethodName, req, resp, grpc.ForceCodecV2(newCodec()), grpc.Peer(&to), grpc.WaitForReady(false))
+	return to.Addr != nil, err
 }
 
 // request builds the transaction: conditions and writes, sorted by key, and in both branches a read of all
@@ -160,34 +164,33 @@ func (c *Client) request(s witness.Swap) *pb.TxnRequest {
 	return req
 }
 
-// outcome converts the answer.
-func (c *Client) outcome(resp *pb.TxnResponse) (witness.Outcome, error) {
+// outcome converts the answer. last is the reading with which its claims were compared.
+func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
 	if len(resp.Responses) == 0 || resp.Responses[len(resp.Responses)-1].GetResponseRange() == nil {
 		return witness.Outcome{}, fmt.Errorf("witness answered without the records (%d parts): this is not an etcd that solovip supports", len(resp.Responses))
 	}
 	out := witness.Outcome{Done: resp.Succeeded, Observation: witness.Observation{
 		ClusterID: resp.Header.GetClusterId() ^ c.id, Revision: resp.Header.GetRevision(), Term: resp.Header.GetRaftTerm(), Complete: true,
 	}}
-	claims, others := c.claims(resp.Responses[len(resp.Responses)-1].GetResponseRange().Kvs)
-	bad := map[string]bool{}
-	c.mu.Lock()
-	last := c.last
-	c.mu.Unlock()
-	if out.Claims = last.claims; !last.shows(claims) {
-		out.Claims = nil
-		for _, kv := range claims {
-			if err := c.add(&out.Observation, kv); err != nil {
-				c.complain(string(kv.Key), err, bad)
-			}
+	kvs := resp.Responses[len(resp.Responses)-1].GetResponseRange().Kvs
+	unsorted := slices.ContainsFunc(kvs, func(kv *mvccpb.KeyValue) bool { return bytes.HasPrefix(kv.GetKey(), resp.prefix) }) // no etcd does that
+	if bytes.Equal(resp.claims, last.encoded) && !unsorted {
+		out.Claims = last.claims
+	} else {
+		var claims pb.RangeResponse
+		if err := newCodec().decode(resp.claims, &claims); err != nil {
+			return witness.Outcome{}, fmt.Errorf("witness answered with damaged records: %w", err)
 		}
-		if last = (reading{claims, out.Claims}); len(bad) > 0 {
-			last = reading{}
-		}
+		kvs = append(claims.Kvs, kvs...)
 	}
-	for _, kv := range others {
+	bad := map[string]bool{}
+	for _, kv := range kvs {
 		if err := c.add(&out.Observation, kv); err != nil {
 			c.complain(string(kv.Key), err, bad)
 		}
+	}
+	if last = (reading{resp.claims, out.Claims}); len(bad) > 0 || unsorted {
+		last = reading{}
 	}
 	c.mu.Lock()
 	c.bad, c.last = bad, last
@@ -195,33 +198,10 @@ func (c *Client) outcome(resp *pb.TxnResponse) (witness.Outcome, error) {
 	return out, nil
 }
 
-// reading has the records of the claims in an answer, as they came and as they were read. Each renewal is answered with all records,
-// and those of the claims have hardly ever changed.
+// reading has the records of the claims in an answer, as they came and as they were read.
 type reading struct {
-	kvs    []*mvccpb.KeyValue
-	claims map[string]witness.Versioned[witness.ClaimRecord]
-}
-
-// shows reports whether an answer with these records shows the same claims.
-func (r reading) shows(kvs []*mvccpb.KeyValue) bool {
-	return len(kvs) > 0 && slices.EqualFunc(r.kvs, kvs, func(a, b *mvccpb.KeyValue) bool {
-		return a.ModRevision == b.ModRevision && bytes.Equal(a.Value, b.Value) && bytes.Equal(a.Key, b.Key)
-	})
-}
-
-// claims separates the records of claims from the others. The records are sorted by key, so they are in a row.
-func (c *Client) claims(kvs []*mvccpb.KeyValue) (claims, others []*mvccpb.KeyValue) {
-	of := []byte(c.prefix + witness.ClaimKey(""))
-	is := func(kv *mvccpb.KeyValue) bool { return bytes.HasPrefix(kv.Key, of) }
-	from := slices.IndexFunc(kvs, is)
-	if from < 0 {
-		return nil, kvs
-	}
-	to := from
-	for to < len(kvs) && is(kvs[to]) {
-		to++
-	}
-	return slices.Clone(kvs[from:to]), slices.Concat(kvs[:from], kvs[to:])
+	encoded []byte
+	claims  map[string]witness.Versioned[witness.ClaimRecord]
 }
 
 func (c *Client) add(o *witness.Observation, kv *mvccpb.KeyValue) error {
