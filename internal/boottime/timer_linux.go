@@ -43,17 +43,17 @@ func NewTimer() (*Timer, error) {
 // run sends a value for each expiration, until the timer is closed.
 func (t *Timer) run(c chan<- struct{}) {
 	var count [8]byte
-	expired := func(fd uintptr) bool { // it never blocks: see read
-		_, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&count)), uintptr(len(count)))
-		return errno == 0
-	}
-	for t.conn.Read(expired) == nil {
+	_ = t.conn.Read(func(fd uintptr) (done bool) { // it is called at each expiration, and fails when the timer is closed
+		if _, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&count)), uintptr(len(count))); errno != 0 {
+			return false
+		}
 		t.off.Store(true)
 		select {
 		case c <- struct{}{}:
 		default: // one is waiting already
 		}
-	}
+		return false
+	})
 }
 
 // Set sets the timer to an instant. If that has passed, the timer expires at once; the zero time stops the timer. A value
