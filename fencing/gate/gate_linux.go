@@ -51,6 +51,7 @@ type Gate struct {
 	layout *layout
 	log    *slog.Logger // sums up repetitions
 	mended atomic.Int64
+	nudged chan struct{}
 
 	// mu serialises transactions, so that the fields below and the kernel change together. It is held during
 	// netlink calls on purpose.
@@ -84,7 +85,7 @@ func Open(table string, log *slog.Logger) (*Gate, error) {
 	if table == "" || len(table) > 64 || strings.Trim(table, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 		return nil, fmt.Errorf("open gate %q: a table's name is 1 to 64 of a-z, 0-9 and _", table)
 	}
-	g := &Gate{layout: newLayout(table), log: repeats.New(log, "found"), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
+	g := &Gate{layout: newLayout(table), log: repeats.New(log, "found"), nudged: make(chan struct{}, 1), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
 	g.shared.members = map[netip.Addr]bool{}
 	if err := g.inherit(); err != nil {
 		return nil, fmt.Errorf("open gate %s: read the existing tables: %w", table, err)
@@ -222,7 +223,7 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		if left < minHold {
 			break
 		}
-		first := g.firstDeadline(addrs)
+		first := firstDeadline(g.armed, addrs)
 		lost, err := g.arm(left, until, addrs)
 		if lost && first.Before(boottime.Now().Add(earlyBy)) { // nobody has removed it: it has expired
 			for _, a := range addrs {
@@ -247,10 +248,10 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 }
 
 // firstDeadline returns when the first of the VIPs is shut; if none is armed, an instant that does not come.
-func (g *Gate) firstDeadline(addrs []netip.Addr) time.Time {
+func firstDeadline(deadlines map[netip.Addr]time.Time, addrs []netip.Addr) time.Time {
 	first := boottime.Now().Add(2 * maxHold)
 	for _, a := range addrs {
-		if at, armed := g.armed[a]; armed && at.Before(first) {
+		if at, armed := deadlines[a]; armed && at.Before(first) {
 			first = at
 		}
 	}
@@ -265,6 +266,9 @@ func (g *Gate) firstDeadline(addrs []netip.Addr) time.Time {
 // sent the transaction and continued after the old deadline: the element has expired by then, so the whole
 // transaction fails. A check of the clock before sending could not detect this.
 func (g *Gate) arm(left time.Duration, until time.Time, addrs []netip.Addr) (lost bool, err error) {
+	if len(g.armed) == 0 {
+		g.Nudge() // Watch looks more often from now on
+	}
 	var fresh, known []netip.Addr
 	for _, a := range addrs {
 		if _, ok := g.armed[a]; ok {

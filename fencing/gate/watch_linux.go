@@ -21,6 +21,9 @@ import (
 // up all renewals meanwhile. With one, loading a foreign set of 200,000 addresses took seconds and cost the claim (measured).
 const lookEvery = 100 * time.Millisecond
 
+// idleLookEvery is that interval while no VIP is armed: this host has no address that would have to be silenced.
+const idleLookEvery = 250 * time.Millisecond
+
 // generation tracks the number of nftables transactions in a network namespace.
 type generation struct {
 	socket *os.File // a blocking one: the Go runtime would be woken by each answer to another one
@@ -107,17 +110,36 @@ func (g *Gate) Watch(ctx context.Context) error {
 	}
 	defer tick.Close()
 	for {
-		if err := tick.Set(boottime.Now().Add(lookEvery)); err != nil {
+		if err := tick.Set(boottime.Now().Add(lookInterval(g))); err != nil {
 			return fmt.Errorf("watch the gate: %w", err)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+		case <-g.nudged:
 		}
 		if err := g.look(); err != nil {
 			g.log.Error("cannot check the gate's nftables tables; trying again", "err", err)
 		}
+	}
+}
+
+// lookInterval returns the time until the next look.
+func lookInterval(g *Gate) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.armed) == 0 {
+		return idleLookEvery
+	}
+	return lookEvery
+}
+
+// Nudge makes Watch look now, and count its interval from here. A process that is awake anyway is then woken once less. It never blocks.
+func (g *Gate) Nudge() {
+	select {
+	case g.nudged <- struct{}{}:
+	default: // it is about to look
 	}
 }
 

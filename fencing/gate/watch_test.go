@@ -96,6 +96,21 @@ func TestWatchRepairs(t *testing.T) {
 	}
 }
 
+// Watch looks less often while nothing is armed. The first VIP that is armed does not wait for the end of that interval.
+func TestWatchHurriesWhenArmed(t *testing.T) {
+	newLink(t)
+	g, err := Open("solovip_test", (&await.Log{}).Logger())
+	check(t, err)
+	check(t, g.Guard([]netip.Addr{vip}))
+	if lookInterval(g) != idleLookEvery || len(g.nudged) > 0 {
+		t.Errorf("nothing is armed: the interval is %v, and %d nudges wait", lookInterval(g), len(g.nudged))
+	}
+	check(t, g.Arm(boottime.Now().Add(time.Minute), []netip.Addr{vip}))
+	if lookInterval(g) != lookEvery || len(g.nudged) == 0 {
+		t.Errorf("a VIP is armed: the interval is %v, and %d nudges wait", lookInterval(g), len(g.nudged))
+	}
+}
+
 // Changes that leave the number of rules and the guarded VIPs as they were are repaired, too. Then the gate is intact,
 // whatever else changes in nftables.
 func TestSubtleDamage(t *testing.T) { subtleDamage(t) }
