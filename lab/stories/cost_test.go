@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // perLink is how many virtual routers one link can have.
@@ -205,22 +207,17 @@ func (m *machine) processes() []string {
 	return all
 }
 
-// processorTime returns the processor time that the daemon has used.
-func (m *machine) processorTime() time.Duration {
-	var ticks int
+// processorTime returns the processor time that the daemon has used. The ticks in /proc would be too coarse for an idle one.
+func (m *machine) processorTime() (used time.Duration) {
 	for _, pid := range m.processes() {
-		text, err := os.ReadFile("/proc/" + pid + "/stat")
-		if err != nil {
+		id, _ := strconv.Atoi(pid)
+		var ts unix.Timespec
+		if err := unix.ClockGettime(int32(^id<<3|2), &ts); err != nil { // the clock that clock_getcpuclockid(3) returns
 			m.b.t.Fatal(err)
 		}
-		_, text, _ = bytes.Cut(text, []byte(") "))
-		fields := strings.Fields(string(text)) // from the third field on
-		for _, f := range fields[11:13] {
-			n, _ := strconv.Atoi(f)
-			ticks += n
-		}
+		used += time.Duration(ts.Nano())
 	}
-	return time.Duration(ticks) * time.Second / 100
+	return used
 }
 
 // memory returns the daemon's memory in MiB. Memory that several processes share counts once.
