@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/solovip/solovip/internal/nowait"
 	"github.com/solovip/solovip/internal/repeats"
 )
 
@@ -49,7 +50,7 @@ type Port struct {
 	often  *slog.Logger // for refusals: sums up repetitions
 
 	up  chan struct{} // closed when the sockets are open
-	udp *net.UDPConn
+	udp *nowait.UDP
 	tcp *net.TCPListener
 
 	mu      sync.RWMutex // guards the fields below
@@ -122,11 +123,10 @@ func (p *Port) open() error {
 	if err != nil {
 		return err
 	}
-	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(p.bind))
+	udp, err := nowait.ListenUDP(p.bind, readBuffer)
 	if err != nil {
 		return errors.Join(err, tcp.Close())
 	}
-	_ = udp.SetReadBuffer(readBuffer) // the kernel limits it to net.core.rmem_max
 	p.tcp, p.udp = tcp, udp
 	return nil
 }
@@ -244,7 +244,7 @@ func (p *Port) refuse(from netip.Addr, cluster string, why error) {
 func (p *Port) readPackets(ctx context.Context) {
 	buf := make([]byte, 1<<16)
 	for {
-		n, from, err := p.udp.ReadFromUDPAddrPort(buf)
+		n, from, err := p.udp.Read(buf)
 		if ctx.Err() != nil {
 			return
 		}
@@ -253,7 +253,6 @@ func (p *Port) readPackets(ctx context.Context) {
 			wait(ctx, readBackoff)
 			continue
 		}
-		from = netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
 		if m, sealed := p.find(buf[:n], from.Addr()); m != nil {
 			m.take(packet{from: from, sealed: bytes.Clone(sealed), at: time.Now()})
 		}
@@ -336,8 +335,7 @@ func (p *Port) send(b []byte, to netip.AddrPort) error {
 	default:
 		return net.ErrClosed
 	}
-	_, err := p.udp.WriteToUDPAddrPort(b, to)
-	return err
+	return p.udp.Write(b, to)
 }
 
 // dial opens a stream from this member's own address. The stream ends with ctx, and at the latest streamTimeout

@@ -311,13 +311,12 @@ func cutText(s string, limit int) string {
 	return s[:limit]
 }
 
-// outgoing is a message of kindReports with encoded reports.
+// outgoing is a message of kindReports without its reports.
 type outgoing struct {
-	From    string            `json:"from"`
-	Yours   *stamp            `json:"yours,omitempty"`
-	Lists   []uint64          `json:"lists,omitempty"`
-	Misses  names             `json:"misses,omitempty"`
-	Reports []json.RawMessage `json:"reports,omitempty"`
+	From   string   `json:"from"`
+	Yours  *stamp   `json:"yours,omitempty"`
+	Lists  []uint64 `json:"lists,omitempty"`
+	Misses names    `json:"misses,omitempty"`
 }
 
 // encoded has reports that are encoded once for all peers: whole, and without the claims.
@@ -358,37 +357,30 @@ func (e encoded) to(peer string, wanted names, lists []uint64, busy bool) []json
 // packReports puts encoded reports into as few messages like out as possible: packets of at most maxPacket bytes
 // for UDP, and streams for TCP with the reports that are too long for a packet.
 func packReports(out outgoing, reports []json.RawMessage) (packets, streams [][]byte) {
-	empty := len(appendJSON(kindReports, out)) + len(`,"reports":[]`)
+	head := appendJSON(kindReports, out)
+	head = append(head[:len(head)-len("}")], `,"reports":[`...)
 	var small, big []json.RawMessage
 	for _, r := range reports {
-		if empty+len(r)+1 <= maxPacket {
+		if len(head)+len(r)+len(",")+len(tail) <= maxPacket {
 			small = append(small, r)
 		} else {
 			big = append(big, r)
 		}
 	}
-	packets = pack(out, small, maxPacket-empty)
-	streams = pack(out, big, maxMessage-empty)
-	return packets, streams
+	return pack(head, small, maxPacket), pack(head, big, maxMessage)
 }
 
-// pack fills messages like out with reports, with at most room bytes of reports in each.
-func pack(out outgoing, reports []json.RawMessage, room int) (messages [][]byte) {
-	flush := func() {
-		if len(out.Reports) > 0 {
-			messages = append(messages, appendJSON(kindReports, out))
+// tail ends the list of reports, and the message.
+const tail = "]}"
+
+// pack returns messages of at most limit bytes: the head, reports, and the tail. Package json would read each report once more.
+func pack(head []byte, reports []json.RawMessage, limit int) (messages [][]byte) {
+	for len(reports) > 0 {
+		b, n := slices.Concat(head, reports[0]), 1
+		for ; n < min(len(reports), maxMembers) && len(b)+len(",")+len(reports[n])+len(tail) <= limit; n++ {
+			b = append(append(b, ','), reports[n]...)
 		}
-		out.Reports = nil
+		messages, reports = append(messages, append(b, tail...)), reports[n:]
 	}
-	used := 0
-	for _, r := range reports {
-		if used+len(r)+1 > room || len(out.Reports) == maxMembers {
-			flush()
-			used = 0
-		}
-		out.Reports = append(out.Reports, r)
-		used += len(r) + 1 // with its comma
-	}
-	flush()
 	return messages
 }

@@ -14,6 +14,7 @@ import (
 var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
 	{"internal/boottime", ""},
+	{"internal/nowait", ""},
 	{"internal/nearest", ""},
 	{"internal/filewatch", ""},
 	{"internal/numberfile", "internal/filewatch"}, // reads the changed file
@@ -69,7 +70,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/mail", "config internal/durable"},
 	{"vrrp/rawip", "vrrp/vip"},
 	{"bfd/speaker", "bfd"},
-	{"mesh", "arbiter health internal/boottime internal/repeats mesh/fresh"},
+	{"mesh", "arbiter health internal/boottime internal/nowait internal/repeats mesh/fresh"},
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding"},
@@ -102,9 +103,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status/history", "fencing fencing/ledger internal/linelog status"},
 
 	// The shell: it connects everything above.
-	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/own"},
+	{"node/guardian", "internal/boottime internal/journal internal/nowait internal/outlet internal/own"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
-	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
+	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},

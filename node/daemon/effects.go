@@ -62,6 +62,7 @@ func (d *daemon) do(a node.Action) node.Event {
 			if err := d.mesh.Publish(a.Report); err != nil {
 				d.log.Error("telling the mesh how this node stands", "err", err)
 			}
+			d.reported = true
 		}
 	case node.Question:
 		if d.mesh != nil {

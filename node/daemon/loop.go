@@ -117,9 +117,17 @@ func (d *daemon) woken(w *wakings) (stopped bool) {
 		w.looked = now
 		d.beatNow()
 	}
+	d.reported = false
 	if deadline := d.node.Deadline(); !deadline.IsZero() && !now.Before(deadline) {
 		stopped = d.tick()
 		w.ticked = boottime.Now()
+	}
+	if d.reported && d.gate != nil { // reports are the most frequent work, so the other periodic work falls in with them
+		d.gate.Nudge()
+	}
+	if d.reported && now.Sub(w.looked) > beatEvery/2+lookWithin {
+		w.looked, look = now, true
+		d.beatNow()
 	}
 	if look && !stopped {
 		d.lookAround()

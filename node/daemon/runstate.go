@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/holding/vmac"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/nowait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -155,7 +156,7 @@ func (r *runState) tidy() error {
 
 // restore writes the file again if somebody has removed it, for example with the whole run directory.
 func (r *runState) restore() {
-	if _, err := os.Lstat(r.path); r.encoded.size > 0 && errors.Is(err, fs.ErrNotExist) {
+	if r.encoded.size > 0 && nowait.Missing(r.path) {
 		_ = r.write() // the control socket makes the directory anew, and logs it
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/nowait"
+
 	"github.com/solovip/solovip/internal/journal"
 	"github.com/solovip/solovip/internal/outlet"
 	"github.com/solovip/solovip/internal/own"
@@ -121,5 +123,5 @@ func (l *Link) Notify(state string) {
 
 func (l *Link) say(word string) {
 	// Errors are ignored: Gone reports a dead guardian, and a full queue already proves that this process is alive.
-	_ = unix.Send(l.fd, []byte(word), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
+	_ = nowait.Send(l.fd, []byte(word))
 }
