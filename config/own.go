@@ -31,8 +31,20 @@ func (p Process) Apply(f own.Favour) error {
 	return f.Apply()
 }
 
-// NetNamespace returns the network namespace that a configuration names. It ignores everything else in it.
-func NetNamespace(path string, opt Options) own.Network {
+// Outline is what has to be known of a configuration before the workers are started.
+type Outline struct {
+	Network own.Network
+	// OnlyBalances means that there are virtual servers, and nothing that the worker for VRRP has to do at once. In doubt it is false.
+	OnlyBalances bool
+}
+
+// urgent has the keywords for which the worker for VRRP must not wait. Either they are its own work, or virtual servers may depend on them.
+var urgent = []string{ //nolint:gochecknoglobals // a table
+	"vrrp_instance", "bfd_instance", "cluster", "guard", "static_ipaddress", "static_routes", "static_rules", "startup_script", "notify_fifo",
+}
+
+// ReadOutline returns the outline of a configuration. It is much faster than Load, and ignores errors.
+func ReadOutline(path string, opt Options) Outline {
 	opt = opt.filled()
 	l := &loader{Reader: reading.New(&Report{}, opt.host()), opt: opt, cfg: &Config{}}
 	how := opt.syntax()
@@ -45,7 +57,8 @@ func NetNamespace(path string, opt Options) own.Network {
 		}
 	}
 	l.Each(nodes, "net_namespace", func(n *syntax.Node) { l.readOwn(n) })
-	return l.cfg.Process.Network
+	has := func(keyword string) bool { return tree.MayHave(keyword, "global_defs") }
+	return Outline{Network: l.cfg.Process.Network, OnlyBalances: !slices.ContainsFunc(urgent, has) && has("virtual_server")}
 }
 
 // readOwn reads a keyword about the daemon's own processes. It returns false for any other keyword.

@@ -34,7 +34,7 @@ global_defs {
 	if !reflect.DeepEqual(cfg.Process, want) {
 		t.Errorf("read %+v, want %+v", cfg.Process, want)
 	}
-	if ns := NetNamespace("/a.conf", opt); ns != want.Network {
+	if ns := ReadOutline("/a.conf", opt).Network; ns != want.Network {
 		t.Errorf("the namespace is %+v", ns)
 	}
 	for _, bad := range []string{"umask 01000", "umask IWALL", "net_namespace a/b", "vrrp_priority 20", "checker_rt_priority 0", "config_save_dir saved"} {

@@ -98,6 +98,9 @@ func (b *Balancer) storeOverrides() {
 // forgetOverrides deletes the overrides of real servers that were removed. Otherwise an old override would
 // unexpectedly apply when the server is added again.
 func (b *Balancer) forgetOverrides() {
+	if len(b.overrides) == 0 {
+		return
+	}
 	there := make(map[overrideKey]bool)
 	for _, s := range b.servers {
 		for _, r := range s.reals {

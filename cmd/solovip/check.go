@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/config"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/witness"
 )
@@ -27,7 +28,7 @@ func configCommand() *cli.Command {
 			Usage:     "check a configuration; exits with 0 when it can run, 1 when --strict and there are warnings, 2 when there are errors",
 			ArgsUsage: "[FILE]",
 			Flags: []cli.Flag{
-				configIDFlag(),
+				launch.ConfigIDFlag(),
 				&cli.BoolFlag{Name: "strict", Usage: "exit with 1 when there are warnings"},
 				&cli.StringFlag{Name: "node", Usage: "check for the cluster node `NAME`, on any host: files and devices of this host are not checked"},
 			},
@@ -43,7 +44,7 @@ func timingCommand() *cli.Command {
 		Name:      "timing",
 		Usage:     "show the timing of permissions for a configuration, the inequality that makes it safe, and how long a take-over takes",
 		ArgsUsage: "[FILE]",
-		Flags:     []cli.Flag{configIDFlag()},
+		Flags:     []cli.Flag{launch.ConfigIDFlag()},
 		Action: func(c *cli.Context) error {
 			cfg, err := loadConfig(c, fileOf(c))
 			if err != nil {
@@ -154,7 +155,7 @@ func fileOf(c *cli.Context) string {
 	if c.Args().Present() {
 		return c.Args().First()
 	}
-	return defaultFile
+	return launch.DefaultFile
 }
 
 // loadConfig returns the configuration, or an error if the configuration has errors.
@@ -191,7 +192,7 @@ func checkConfig(c *cli.Context, file string, strict bool) error {
 	opt := config.Options{ConfigID: c.String("config-id")}
 	var away error
 	if c.String("node") == "" { // for this host: check in the network namespace in which the daemon would run
-		away = config.NetNamespace(file, opt).Enter()
+		away = config.ReadOutline(file, opt).Network.Enter()
 	}
 	site, report := config.LoadSite(file, opt)
 	if away != nil {

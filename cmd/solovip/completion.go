@@ -8,11 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/node/launch"
 )
-
-// completionFlag is the last word when a shell asks how the command line could go on: see deploy/package. The library's own answer runs
-// the command if a word of the line is --, and fails if the last flag is incomplete.
-const completionFlag = "--generate-bash-completion"
 
 // completions returns what could follow the words of a command line. If the last word is a flag, it is still being typed.
 func completions(ctx context.Context, commands []*cli.Command, words []string) (all []string) {
@@ -61,7 +58,7 @@ func completions(ctx context.Context, commands []*cli.Command, words []string) (
 func claimsHere(ctx context.Context) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	client, err := control.Dial(defaultRunDir)
+	client, err := control.Dial(launch.DefaultRunDir)
 	if err != nil {
 		return nil
 	}

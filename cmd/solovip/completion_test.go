@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/node/launch"
 )
 
 // TestCompletion asks as the shells do. A command that is being typed never runs.
@@ -22,7 +24,7 @@ func TestCompletion(t *testing.T) {
 		{"node -f /etc/x --", "--use-file --run-dir"},
 		{"witness", "setup"},
 	} {
-		code, out, errOut := solovip(t, append(strings.Fields(c.line), completionFlag)...)
+		code, out, errOut := solovip(t, append(strings.Fields(c.line), launch.CompletionFlag)...)
 		got := strings.Join(strings.Fields(out), " ")
 		if code != 0 || errOut != "" || !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%q: exit code %d, %q, want %q; %s", c.line, code, got, c.want, errOut)

@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/internal/filewatch"
 	"github.com/solovip/solovip/node/daemon"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/status/history"
 )
@@ -28,7 +29,7 @@ func eventsCommand() *cli.Command {
 		Name:  "events",
 		Usage: "show the cluster's history as this node saw it: who held what, why it moved, and how long nobody held it; works without a daemon",
 		Flags: []cli.Flag{
-			stateDirFlag(),
+			launch.StateDirFlag(),
 			&cli.StringFlag{Name: "since", Usage: "only events since `WHEN`: a duration ago (90m, 48h), or a time (2026-11-21, 2026-11-21 03:00:00)"},
 			&cli.StringFlag{Name: "claim", Usage: "only events about `CLAIM`"},
 			&cli.BoolFlag{Name: "follow", Usage: "go on with new events until interrupted"},

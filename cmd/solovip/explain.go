@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -18,7 +19,7 @@ func explainCommand() *cli.Command {
 		Usage:     "say in sentences who holds a claim and why, who would take it next, and what would follow if a member were lost",
 		ArgsUsage: "[CLAIM]",
 		Flags: []cli.Flag{
-			runDirFlag(),
+			launch.RunDirFlag(),
 			&cli.StringFlag{Name: "if-lost", Usage: "say only what follows if the node or witness `NAME` is lost now"},
 			&cli.BoolFlag{Name: "json", Usage: "print the claim of the snapshot as JSON"},
 		},

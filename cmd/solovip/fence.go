@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/fencing/selftest"
 	"github.com/solovip/solovip/node/daemon"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -50,7 +51,7 @@ func fenceWhyCommand() *cli.Command {
 		Name:      "why",
 		Usage:     "show the present decision about a claim, all evidence with its source and age, and what has to change for another decision",
 		ArgsUsage: "[CLAIM]",
-		Flags:     []cli.Flag{runDirFlag(), &cli.BoolFlag{Name: "json", Usage: "print the claim of the snapshot as JSON"}},
+		Flags:     []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "json", Usage: "print the claim of the snapshot as JSON"}},
 		Action: func(c *cli.Context) error {
 			snap, err := snapshot(c)
 			if err != nil {
@@ -87,7 +88,7 @@ func fenceHistoryCommand() *cli.Command {
 		Name:  "history",
 		Usage: "show the fencings of this node, from its ledger; works without a daemon",
 		Flags: []cli.Flag{
-			stateDirFlag(),
+			launch.StateDirFlag(),
 			&cli.StringFlag{Name: "claim", Usage: "only those of `CLAIM`"},
 			&cli.StringFlag{Name: "since", Usage: "only those since `WHEN`: a duration ago (90m, 48h), or a time (2026-11-21, 2026-11-21 03:00:00)"},
 			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line, as in the ledger"},
@@ -149,7 +150,7 @@ func fenceNowCommand() *cli.Command {
 		Name:      "now",
 		Usage:     "release a claim by force, in favour of the best other node, and stay out of it until 'fence clear'",
 		ArgsUsage: "CLAIM",
-		Flags:     []cli.Flag{runDirFlag(), yesFlag()},
+		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			claim := c.Args().First()
 			effect := fmt.Sprintf("%s is taken off this node at once: gate shut, addresses off, guarded services stopped. This node stays out of it until 'solovip fence clear %s'.", claim, claim)
@@ -184,7 +185,7 @@ func fenceClearCommand() *cli.Command {
 		Name:      "clear",
 		Usage:     "let this node take part again in a claim that it was fenced from, or in all",
 		ArgsUsage: "[CLAIM]",
-		Flags:     []cli.Flag{runDirFlag()},
+		Flags:     []cli.Flag{launch.RunDirFlag()},
 		Action: func(c *cli.Context) error {
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
 				return client.ClearFence(ctx, c.Args().First())

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -22,7 +23,7 @@ func guardCommand() *cli.Command {
 				Name:      "pause",
 				Usage:     "neither start nor stop the guarded services of a claim, whatever happens to them. The claim stays here. The pause ends by itself, and when the claim leaves this node or solovip is restarted; an upgrade waits for its end",
 				ArgsUsage: "CLAIM|SERVICE",
-				Flags:     []cli.Flag{runDirFlag(), &cli.DurationFlag{Name: "for", Value: pauseFor, Usage: "end the pause after that `TIME`"}},
+				Flags:     []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "for", Value: pauseFor, Usage: "end the pause after that `TIME`"}},
 				Action: func(c *cli.Context) error {
 					if c.Duration("for") < time.Second {
 						return cli.Exit("--for has to be at least 1s", exitUsage)
@@ -34,7 +35,7 @@ func guardCommand() *cli.Command {
 				Name:      "resume",
 				Usage:     "end a pause: services that have ended are started again, and those that run are left alone",
 				ArgsUsage: "CLAIM|SERVICE",
-				Flags:     []cli.Flag{runDirFlag()},
+				Flags:     []cli.Flag{launch.RunDirFlag()},
 				Action:    func(c *cli.Context) error { return pauseGuards(c, 0) },
 			},
 		},

@@ -4,65 +4,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/node/daemon"
+	"github.com/solovip/solovip/node/launch"
 )
-
-// systemd starts a service again at once. The second time in a row that the same configuration has errors, the service waits, until somebody
-// stops or restarts it, or changes a file.
-func TestARefusedServiceRests(t *testing.T) {
-	signals := make(chan os.Signal)
-	opt := daemon.Options{RunDir: t.TempDir(), File: filepath.Join(t.TempDir(), "solovip.conf")}
-	included := filepath.Join(filepath.Dir(opt.File), "more.conf")
-	write := func(path, text string) {
-		t.Helper()
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(opt.File, "include "+included+"\n")
-	write(included, "cluster {\n")
-	restAfterRefusal(opt.RunDir, opt.File, signals)
-	rests := func() chan bool {
-		ended := make(chan bool, 1)
-		go func() { ended <- restAfterRefusal(opt.RunDir, opt.File, signals) }()
-		return ended
-	}
-	ended := rests()
-	select {
-	case signals <- syscall.SIGTERM: // somebody waits for it
-		<-ended
-	case <-ended:
-		t.Error("the second time it does not wait")
-	}
-	mark, before := filepath.Join(opt.RunDir, "refused"), time.Now().Add(-time.Second)
-	if err := os.Chtimes(mark, before, before); err != nil {
-		t.Fatal(err)
-	}
-	ended = rests()
-	await.That(t, "it waits", func() bool {
-		info, err := os.Stat(mark)
-		return err == nil && info.ModTime().After(before)
-	})
-	write(included, "cluster main {\n")
-	select {
-	case changed := <-ended:
-		if !changed {
-			t.Error("a change of a file is no reason to try again")
-		}
-	case <-time.After(refusalRest / 2):
-		t.Error("it goes on waiting after a change of a file")
-	}
-	write(included, "cluster other {\n")
-	begun := time.Now()
-	if restAfterRefusal(opt.RunDir, opt.File, nil); time.Since(begun) > refusalRest/2 {
-		t.Error("another error is not told at once")
-	}
-}
 
 // TestARefusedStartRests: a witness does the same, whose run directory systemd removes each time, and so does a node without its network
 // namespace.
@@ -111,5 +60,35 @@ func TestARefusedStartRests(t *testing.T) {
 				t.Errorf("after a signal it ends with %v", second.ProcessState)
 			}
 		})
+	}
+}
+
+// TestWhoWaitsForLibraries: a guardian and a worker for virtual servers run before the etcd server is initialised. All other command
+// lines reach main.
+func TestWhoWaitsForLibraries(t *testing.T) {
+	for _, c := range []struct {
+		args, says string
+		code       int
+		waits      bool
+	}{
+		{"node -nD --pid /nowhere/pid", "/nowhere/pid", exitFailed, false},
+		{"node --worker lvs", "no guardian", exitUsage, false},
+		{"node --log-format xml", "no log format", exitUsage, false},
+		{"node --worker vrrp", "no guardian", exitUsage, true},
+		{"node --signum JSON", "36", 0, true},
+		{"node --help", "--use-file", 0, true},
+		{"node --what", "lists the flags", exitUsage, true},
+		{"node --pid /nowhere/pid -V", "not supported", exitUsage, true},
+		{"node --pid /nowhere/pid word", "not understood", exitUsage, true},
+		{"node --pid /nowhere/pid -t -f /nowhere/conf", "/nowhere/conf", exitUsage, true},
+		{"node --pid /nowhere/pid -f " + launch.CompletionFlag, "", 0, true},
+	} {
+		cmd := child(t, "solovip", strings.Fields(c.args)...)
+		cmd.Env = append(cmd.Env, "GODEBUG=inittrace=1")
+		out, _ := cmd.CombinedOutput() // the exit code is checked below
+		waits := strings.Contains(string(out), "init go.etcd.io/etcd/server/v3/etcdserver ")
+		if code := cmd.ProcessState.ExitCode(); code != c.code || waits != c.waits || !strings.Contains(string(out), c.says) {
+			t.Errorf("%s: exit code %d, waits: %t\n%s", c.args, code, waits, out[max(0, len(out)-500):])
+		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node/launch"
 )
 
 // invitedFor is how long a token lets hosts join.
@@ -42,7 +43,7 @@ func (p place) enrolment() string { return filepath.Join(p.dir, "enrolment") }
 func (p place) clusters() string { return filepath.Join(p.dir, "clusters") }
 
 // here is the place of an installed solovip.
-var here = place{filepath.Dir(defaultFile)} //nolint:gochecknoglobals // a constant
+var here = place{filepath.Dir(launch.DefaultFile)} //nolint:gochecknoglobals // a constant
 
 // keep writes secret files, which root alone may read, and makes their directories.
 func keep(files map[string][]byte) error {
@@ -222,7 +223,7 @@ func enrolmentCommand() *cli.Command {
 			defer stop()
 			s := enrol.Service{
 				Dir: here.enrolment(), Addr: enrolmentAt(site), Clusters: clustersToJoin,
-				Logger: newLogger(c.App.ErrWriter, logText, false, os.Getenv("JOURNAL_STREAM")),
+				Logger: launch.NewLogger(c.App.ErrWriter, launch.LogText, false, os.Getenv("JOURNAL_STREAM")),
 			}
 			return s.Run(ctx)
 		},

@@ -26,6 +26,7 @@ import (
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -198,7 +199,7 @@ func differs(path string, text []byte) bool {
 
 // statusHere returns the status of the node on this host.
 func statusHere(ctx context.Context) (status.Snapshot, error) {
-	client, err := control.Dial(defaultRunDir)
+	client, err := control.Dial(launch.DefaultRunDir)
 	if err != nil {
 		return status.Snapshot{}, err
 	}

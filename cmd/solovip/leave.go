@@ -13,6 +13,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -20,7 +21,7 @@ func leaveCommand() *cli.Command {
 	return &cli.Command{
 		Name:   "leave",
 		Usage:  "take this balancer out of its cluster: it hands over what it holds, stops, and forgets its keys",
-		Flags:  []cli.Flag{runDirFlag(), yesFlag()},
+		Flags:  []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: leave,
 	}
 }

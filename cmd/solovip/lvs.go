@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/lvs"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -35,7 +36,7 @@ func lvsListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
 		Usage: "show each virtual server with its real servers, their checks and connections",
-		Flags: []cli.Flag{runDirFlag(), &cli.BoolFlag{Name: "json", Usage: "print JSON, including each check"}},
+		Flags: []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "json", Usage: "print JSON, including each check"}},
 		Action: func(c *cli.Context) error {
 			client, err := control.DialLVS(c.String("run-dir"))
 			if err != nil {
@@ -57,7 +58,7 @@ func lvsListCommand() *cli.Command {
 
 func lvsFlags() []cli.Flag {
 	return []cli.Flag{
-		runDirFlag(), yesFlag(),
+		launch.RunDirFlag(), yesFlag(),
 		&cli.StringFlag{Name: "server", Usage: "only in the virtual server `NAME`, as 'solovip lvs list' shows it (default: in all that have the real server)"},
 	}
 }

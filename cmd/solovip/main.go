@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -16,12 +15,13 @@ import (
 
 	"github.com/solovip/solovip/lab"
 	"github.com/solovip/solovip/node/guardian"
+	"github.com/solovip/solovip/node/launch"
 )
 
 // Exit codes, documented in docs/operations.md.
 const (
-	exitFailed = 1 // the request failed, or no daemon answers
-	exitUsage  = 2 // an error in the command line or in a configuration
+	exitFailed = launch.ExitFailed
+	exitUsage  = launch.ExitUsage
 
 	// What status and fence status found. They exit with 0 if all is well.
 	exitDegraded   = 3 // one more fault may end a service
@@ -39,13 +39,13 @@ func main() {
 		errOut = guardian.Log() // a daemon must not block when nobody reads its log
 	}
 	code := run(context.Background(), os.Args, os.Stdout, errOut)
-	flush(errOut)
+	launch.Flush(errOut)
 	os.Exit(code)
 }
 
 // run executes the command in args and returns the exit code.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
-	if last := len(args) - 1; last > 0 && args[last] == completionFlag {
+	if last := len(args) - 1; last > 0 && args[last] == launch.CompletionFlag {
 		_, _ = fmt.Fprintln(out, strings.Join(completions(ctx, newApp(out, errOut).Commands, args[1:last]), "\n")) // nobody reads an error
 		return 0
 	}
@@ -60,7 +60,7 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		noTopic = cli.Exit(fmt.Sprintf("there is no help for %q: '%s --help' shows the usage", word, c.Command.HelpName), exitUsage)
 	}
 	err := app.RunContext(ctx, flagsFirst(app.Commands, splitConfigTest(args)))
-	return exitCode(errors.Join(err, noTopic), errOut)
+	return launch.ExitCode(errors.Join(err, noTopic), errOut)
 }
 
 // newApp returns the program with all its commands.
@@ -126,28 +126,6 @@ func noCommand(c *cli.Context) error {
 
 func usageError(c *cli.Context, err error, _ bool) error {
 	return cli.Exit(fmt.Sprintf("%v: '%s --help' lists the flags", err, c.Command.HelpName), exitUsage)
-}
-
-// exitCode prints the error of a command, if it has a text, and returns the exit code.
-func exitCode(err error, errOut io.Writer) int {
-	if err == nil {
-		return 0
-	}
-	if text := err.Error() + asRoot(err, os.Geteuid()); text != "" {
-		_, _ = fmt.Fprintf(errOut, "solovip: %s\n", text) // there is nowhere else to report an error
-	}
-	if coder, ok := errors.AsType[cli.ExitCoder](err); ok {
-		return coder.ExitCode()
-	}
-	return exitFailed
-}
-
-// asRoot returns what to do about an error that an ordinary user gets, after a colon; empty: nothing, or the error says it.
-func asRoot(err error, uid int) string {
-	if uid == 0 || !errors.Is(err, fs.ErrPermission) || strings.Contains(err.Error(), "root") {
-		return ""
-	}
-	return ": run this as root"
 }
 
 // flagsFirst moves the flags of a command before its arguments, because the flag library looks for them only there.

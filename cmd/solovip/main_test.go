@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +15,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node/launch"
 )
 
 // deadline is how long a test waits for something that has to happen.
@@ -89,23 +88,6 @@ func TestUsage(t *testing.T) {
 				t.Errorf("exit code %d, want %d; stdout, want %q:\n%s\nstderr, want %q:\n%s", code, c.code, c.out, out, c.err, errOut)
 			}
 		})
-	}
-}
-
-func TestOrdinaryUsersLearnWhoMay(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		uid  int
-		want string
-	}{
-		{fs.ErrPermission, 1000, ": run this as root"},
-		{fmt.Errorf("read it: %w: only root may", fs.ErrPermission), 1000, ""},
-		{fs.ErrPermission, 0, ""},
-		{fs.ErrNotExist, 1000, ""},
-	} {
-		if got := asRoot(c.err, c.uid); got != c.want {
-			t.Errorf("%v, user %d: %q, want %q", c.err, c.uid, got, c.want)
-		}
 	}
 }
 
@@ -269,7 +251,7 @@ func TestDaemonRefusesABrokenConfiguration(t *testing.T) {
 
 func TestSignals(t *testing.T) {
 	var out bytes.Buffer
-	ctx, reload, stop := catchSignals(t.Context(), newLogger(&out, logText, false, ""), &out)
+	ctx, reload, stop := catchSignals(t.Context(), launch.NewLogger(&out, launch.LogText, false, ""), &out)
 	send := func(s syscall.Signal) {
 		if err := syscall.Kill(os.Getpid(), s); err != nil {
 			t.Fatal(err)
@@ -298,7 +280,7 @@ func TestSignals(t *testing.T) {
 
 // stubborn is a daemon that ignores requests to stop.
 func stubborn() {
-	ctx, _, _ := catchSignals(context.Background(), newLogger(os.Stderr, logText, false, ""), os.Stderr)
+	ctx, _, _ := catchSignals(context.Background(), launch.NewLogger(os.Stderr, launch.LogText, false, ""), os.Stderr)
 	_, _ = os.Stdout.WriteString("up\n") // the test reads it or fails
 	<-ctx.Done()
 	_, _ = os.Stdout.WriteString("stopping\n")
@@ -354,7 +336,7 @@ func TestLogHasNoTimeWhereTheJournalHasOne(t *testing.T) {
 		if err := journal.Truncate(0); err != nil {
 			t.Fatal(err)
 		}
-		log := newLogger(journal, logText, false, c.stream)
+		log := launch.NewLogger(journal, launch.LogText, false, c.stream)
 		log.Info("hello", "claim", "VI_1")
 		log.Debug("unseen")
 		b, err := os.ReadFile(journal.Name())
@@ -367,12 +349,12 @@ func TestLogHasNoTimeWhereTheJournalHasOne(t *testing.T) {
 		}
 	}
 	var out bytes.Buffer
-	newLogger(&out, logText, true, "").Debug("seen")
+	launch.NewLogger(&out, launch.LogText, true, "").Debug("seen")
 	if !strings.Contains(out.String(), "level=DEBUG msg=seen") {
 		t.Errorf("-D does not log at the debug level: %q", out.String())
 	}
 	out.Reset()
-	newLogger(&out, logJSON, false, "").Info("hello", "claim", "VI_1")
+	launch.NewLogger(&out, launch.LogJSON, false, "").Info("hello", "claim", "VI_1")
 	var object map[string]string
 	if err := json.Unmarshal(out.Bytes(), &object); err != nil || object["msg"] != "hello" || object["claim"] != "VI_1" {
 		t.Errorf("--log-format json: %v: %s", err, out.String())

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -22,7 +23,7 @@ func memberCommand() *cli.Command {
 	witnessFlag := &cli.BoolFlag{Name: "witness", Usage: "the member votes and relays, but holds nothing"}
 	change := func(name, usage, args string, flags []cli.Flag, steps func(*cli.Context) ([]arbiter.Change, error)) *cli.Command {
 		return &cli.Command{
-			Name: name, Usage: usage, ArgsUsage: args, Flags: append([]cli.Flag{runDirFlag(), yesFlag()}, flags...),
+			Name: name, Usage: usage, ArgsUsage: args, Flags: append([]cli.Flag{launch.RunDirFlag(), yesFlag()}, flags...),
 			Action: func(c *cli.Context) error { return changeMembers(c, steps) },
 		}
 	}
@@ -31,7 +32,7 @@ func memberCommand() *cli.Command {
 		Usage: "show and change the members of the cluster: all members agree on each change, one at a time",
 		Subcommands: []*cli.Command{
 			{
-				Name: "list", Usage: "show the list of members that this node uses", Flags: []cli.Flag{runDirFlag()},
+				Name: "list", Usage: "show the list of members that this node uses", Flags: []cli.Flag{launch.RunDirFlag()},
 				Action: listMembers,
 			},
 			change("add", "add a member; then start it", "NAME ADDRESS", []cli.Flag{witnessFlag}, func(c *cli.Context) ([]arbiter.Change, error) {
@@ -48,7 +49,7 @@ func memberCommand() *cli.Command {
 				}),
 			{
 				Name: "reset", Usage: "start again with the members in this node's cluster block, while all others are off: after a change of the mode, or the loss of a majority",
-				Flags: []cli.Flag{runDirFlag(), yesFlag()}, Action: resetMembers,
+				Flags: []cli.Flag{launch.RunDirFlag(), yesFlag()}, Action: resetMembers,
 			},
 		},
 	}
@@ -140,7 +141,7 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		return err
 	}
 	text := "Write the same into the cluster block of every member" + also + "."
-	if !witness && c.String("run-dir") == defaultRunDir && keepsBlock() {
+	if !witness && c.String("run-dir") == launch.DefaultRunDir && keepsBlock() {
 		text = "The cluster blocks follow by themselves: on the balancers now, on the witness's host within some hours. Where the members were written or edited by hand, write the same there."
 	}
 	_, err = fmt.Fprintln(c.App.Writer, text)

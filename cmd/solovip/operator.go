@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -28,7 +29,7 @@ func handoverCommand() *cli.Command {
 		Usage:     "hand a claim of this node over to another node, and wait until that node holds it",
 		ArgsUsage: "CLAIM",
 		Flags: []cli.Flag{
-			runDirFlag(), yesFlag(),
+			launch.RunDirFlag(), yesFlag(),
 			&cli.StringFlag{Name: "to", Usage: "hand it over to `NODE` (default: the best one)"},
 		},
 		Action: func(c *cli.Context) error {
@@ -73,7 +74,7 @@ func standbyCommand() *cli.Command {
 		Name:      "standby",
 		Usage:     "on: hand over all claims of this node and take none, even after a restart; off: end that",
 		ArgsUsage: "on|off",
-		Flags:     []cli.Flag{runDirFlag(), yesFlag()},
+		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			on := c.Args().First() == "on"
 			if on {
@@ -91,7 +92,7 @@ func takeCommand() *cli.Command {
 		Name:      "take",
 		Usage:     "hold a claim on this node without permission: when the witness and other nodes are down, and you have made sure that they are off",
 		ArgsUsage: "CLAIM",
-		Flags: []cli.Flag{runDirFlag(), yesFlag(), &cli.BoolFlag{
+		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag(), &cli.BoolFlag{
 			Name: "forged", Usage: "take it although adverts, or packets with another mesh key, come from the address of a node that is off",
 		}},
 		Action: func(c *cli.Context) error {
@@ -153,7 +154,7 @@ func trustWitnessCommand() *cli.Command {
 		Name: "trust-witness",
 		Usage: "accept the present witness: after another etcd cluster has replaced the old one, " +
 			"or after this node was stopped while the witness was silent",
-		Flags: []cli.Flag{runDirFlag(), yesFlag()},
+		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			if err := confirm(c, "You confirm that every node that 'solovip status' does not show as heard is off, or holds nothing. "+
 				"If one of them still serves, there will be two holders."); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -181,7 +182,7 @@ func turnAll(clusters []*config.Cluster, begin bool, patience time.Duration, wit
 
 // witnessNow returns the status of the witness on this host.
 func witnessNow(ctx context.Context) (control.WitnessSnapshot, error) {
-	client, err := control.DialWitness(defaultRunDir)
+	client, err := control.DialWitness(launch.DefaultRunDir)
 	if err != nil {
 		return control.WitnessSnapshot{}, err
 	}

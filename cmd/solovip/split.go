@@ -22,6 +22,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/lab/split"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -46,8 +47,8 @@ func splitCommand() *cli.Command {
 			&cli.StringFlag{Name: "direction", Value: string(split.Both), Usage: "`WAY` of the packets to drop: in, out or both"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print the rules as nft text and change nothing"},
 			&cli.BoolFlag{Name: "end", Usage: "end the present cut"},
-			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: defaultFile, Usage: "take names and ports from the configuration `FILE`"},
-			configIDFlag(), runDirFlag(), yesFlag(),
+			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "take names and ports from the configuration `FILE`"},
+			launch.ConfigIDFlag(), launch.RunDirFlag(), yesFlag(),
 		},
 		Action: func(c *cli.Context) error {
 			if c.Bool("end") {

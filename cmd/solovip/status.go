@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 
@@ -54,7 +55,7 @@ func statusCommand() *cli.Command {
 
 func statusFlags() []cli.Flag {
 	return []cli.Flag{
-		runDirFlag(),
+		launch.RunDirFlag(),
 		&cli.BoolFlag{Name: "json", Usage: "print the snapshot as JSON; with --watch, one per line"},
 		&cli.BoolFlag{Name: "watch", Usage: "keep printing, after each change and every second; on a terminal in place"},
 	}

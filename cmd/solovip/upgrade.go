@@ -15,6 +15,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/node/launch"
 )
 
 func upgradeCommand() *cli.Command {
@@ -26,7 +27,7 @@ func upgradeCommand() *cli.Command {
 			"Run it on one balancer, and give all hosts the same file:\n\n" +
 			"  solovip config upgrade --node lb02=10.0.0.12 --witness w1=10.0.0.13 /etc/keepalived/keepalived.conf >/etc/solovip/solovip.conf",
 		Flags: []cli.Flag{
-			configIDFlag(),
+			launch.ConfigIDFlag(),
 			&cli.StringSliceFlag{Name: "node", Usage: "a balancer, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)"},
 			&cli.StringFlag{Name: "witness", Usage: "a third host that decides who holds, as `NAME=ADDRESS`"},
 			&cli.BoolFlag{Name: "quorum", Usage: "with --witness: a majority of the balancers and the witness decides (mode quorum), which needs no certificates"},

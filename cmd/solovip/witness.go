@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/node/daemon"
+	"github.com/solovip/solovip/node/launch"
 )
 
 func witnessCommand() *cli.Command {
@@ -19,13 +20,14 @@ func witnessCommand() *cli.Command {
 }
 
 // runWitness runs the witness until it is stopped or fails. As a service it rests after errors in the configuration, as a node does.
-func runWitness(c *cli.Context, opt daemon.Options) error {
+func runWitness(c *cli.Context, given launch.Options) error {
+	opt := daemonOptions(given)
 	for {
 		ctx, reload, stop := catchSignals(c.Context, opt.Logger, c.App.ErrWriter)
 		opt.Reload = reload
 		err := daemon.RunWitness(ctx, opt)
 		stop()
-		if !errors.Is(err, daemon.ErrConfig) || !serviceRests(opt.StateDir, opt.File) {
+		if !errors.Is(err, daemon.ErrConfig) || !launch.ServiceRests(opt.StateDir, opt.File) {
 			return err
 		}
 	}
@@ -40,8 +42,8 @@ func witnessSetupCommand() *cli.Command {
 		Usage: "give the nodes of this cluster access to your own etcd, each by its certificate, and only to the cluster's records; " +
 			"reports each step, and can be repeated",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: defaultFile, Usage: "read the cluster and witness blocks from `FILE`"},
-			configIDFlag(),
+			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "read the cluster and witness blocks from `FILE`"},
+			launch.ConfigIDFlag(),
 			&cli.StringFlag{Name: "user", EnvVars: []string{"ETCDCTL_USER"}, Usage: "`USER:PASSWORD` of someone who may change etcd's users, as for etcdctl"},
 			&cli.StringFlag{Name: "cert", EnvVars: []string{"ETCDCTL_CERT"}, Usage: "instead: `FILE` with the certificate of someone who may (default: cert_file)"},
 			&cli.StringFlag{Name: "key", EnvVars: []string{"ETCDCTL_KEY"}, Usage: "`FILE` with its key"},

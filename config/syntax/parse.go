@@ -92,6 +92,17 @@ type Tree struct {
 	Missing string
 	// Unfinished says which } is missing at the end of the file, as in a file that is still being written; empty: none.
 	Unfinished string
+
+	skipped string // the text of a file that was not parsed, see Options.Only
+}
+
+// MayHave reports whether the keyword may begin a statement at the top of the file, or in an outermost block with the keyword within.
+// In a file that was not parsed because of [Options.Only], any mention of the keyword counts.
+func (t *Tree) MayHave(keyword, within string) bool {
+	is := func(n *Node) bool { return n.Keyword() == keyword }
+	return strings.Contains(t.skipped, keyword) || slices.ContainsFunc(t.Nodes, func(n *Node) bool {
+		return is(n) || n.Keyword() == within && slices.ContainsFunc(n.Children, is)
+	})
 }
 
 // Node is one statement: its words and, if it has one, its block.
@@ -184,8 +195,11 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 		})
 		return p
 	}
-	if opt.Only != "" && !slices.ContainsFunc(files[full], func(line string) bool { return mayBring(line, opt.Only) }) {
-		return p
+	if opt.Only != "" {
+		if text := strings.Join(files[full], " "); !mayBring(text, opt.Only) {
+			p.tree.skipped = text
+			return p
+		}
 	}
 	for {
 		if p.plain() {
@@ -208,14 +222,14 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 	return p
 }
 
-// mayBring reports whether a line may result in the keyword: it has the word, includes a file, or has something that is replaced or left out.
-func mayBring(line, keyword string) bool {
-	for _, c := range []byte(line) {
+// mayBring reports whether a text may result in the keyword: it has the word, includes a file, or has something that is replaced or left out.
+func mayBring(text, keyword string) bool {
+	for _, c := range []byte(text) {
 		if c == '$' || c == '\\' || c > unicode.MaxASCII || c < ' ' && c != '\t' {
 			return true
 		}
 	}
-	return strings.Contains(line, keyword) || strings.Contains(line, "include")
+	return strings.Contains(text, keyword) || strings.Contains(text, "include")
 }
 
 // parser builds the tree from the lines.

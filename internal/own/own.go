@@ -11,6 +11,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/smallpages"
 )
 
 // namespaces is the directory of the named network namespaces of `ip netns`.
@@ -62,6 +64,7 @@ func (ns Network) Enter() error {
 	if err := unix.Setns(int(f.Fd()), unix.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("enter the network namespace %s: %w", ns.Name, err)
 	}
+	defer smallpages.Usual()()
 	return fmt.Errorf("restart in the network namespace %s: %w", ns.Name, syscall.Exec(program, os.Args, os.Environ()))
 }
 
@@ -145,5 +148,6 @@ func Start(cmd *exec.Cmd) error {
 	if slack, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err == nil && slack != plainSlack && unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(plainSlack), 0, 0, 0) == nil {
 		defer unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0) //nolint:errcheck // the same
 	}
+	defer smallpages.Usual()()
 	return cmd.Start()
 }

@@ -15,10 +15,12 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
 	{"internal/boottime", ""},
 	{"internal/nowait", ""},
+	{"internal/nowait", ""},
 	{"internal/nearest", ""},
 	{"internal/filewatch", ""},
 	{"internal/numberfile", "internal/filewatch"}, // reads the changed file
-	{"internal/own", ""},
+	{"internal/smallpages", ""},
+	{"internal/own", "internal/smallpages"},
 	{"internal/script", "internal/own"}, // starts programs that are not part of the daemon
 	{"internal/processes", ""},
 	{"internal/durable", ""},
@@ -70,7 +72,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/mail", "config internal/durable"},
 	{"vrrp/rawip", "vrrp/vip"},
 	{"bfd/speaker", "bfd"},
-	{"mesh", "arbiter health internal/boottime internal/nowait internal/repeats mesh/fresh"},
+	{"mesh", "arbiter health internal/boottime internal/nowait internal/nowait internal/repeats mesh/fresh"},
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding"},
@@ -103,8 +105,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status/history", "fencing fencing/ledger internal/linelog status"},
 
 	// The shell: it connects everything above.
-	{"node/guardian", "internal/boottime internal/journal internal/nowait internal/outlet internal/own"},
+	{"node/guardian", "internal/boottime internal/journal internal/nowait internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
+	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages lvs/daemon node/guardian"}, // not node/daemon: see its doc.go
 	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
@@ -127,7 +130,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/durable internal/filewatch internal/outlet internal/own lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/durable internal/filewatch lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

@@ -3,8 +3,6 @@ package ipvs
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -16,7 +14,8 @@ import (
 const manySteps = 32
 
 // addQuickly adds a destination with a third of the work that the libraries need: they allocate each attribute, and clear 64 KiB
-// for each answer. It does not have to wait, because the kernel answers before the request's system call returns.
+// for each answer. The kernel has carried out the request when its system call returns. It is asked to answer only if it
+// refuses; if it has no memory for that answer, the read fails.
 func (c *Conn) addQuickly(s lvs.AddDestination) error {
 	if err := c.connect(); err != nil {
 		return err
@@ -29,7 +28,7 @@ func (c *Conn) addQuickly(s lvs.AddDestination) error {
 	order := binary.NativeEndian
 	order.PutUint32(m, uint32(len(m)))
 	order.PutUint16(m[4:], uint16(c.family))
-	order.PutUint16(m[6:], unix.NLM_F_REQUEST|unix.NLM_F_ACK)
+	order.PutUint16(m[6:], unix.NLM_F_REQUEST)
 	order.PutUint32(m[8:], c.own.Seq)
 	order.PutUint32(m[12:], 0)
 	if _, err := unix.Write(c.own.Socket.GetFd(), m); err != nil {
@@ -39,7 +38,7 @@ func (c *Conn) addQuickly(s lvs.AddDestination) error {
 		n, err := unix.Read(c.own.Socket.GetFd(), c.buffer)
 		switch {
 		case errors.Is(err, unix.EAGAIN):
-			return fmt.Errorf("the kernel does not answer: %w", os.ErrDeadlineExceeded)
+			return nil
 		case err != nil:
 			return err
 		case n < unix.SizeofNlMsghdr+4:

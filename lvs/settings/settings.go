@@ -136,15 +136,14 @@ func (s Settings) Line(n lvs.Notify) string {
 
 // LogLine returns the line with which keepalived logs that a real server comes or goes; empty: it logs none.
 func (s Settings) LogLine(n lvs.Notify) string {
-	service, real := s.names(n)
-	switch {
-	case n.Why == "": // the initial state
-	case n.What == lvs.RealUp:
-		return fmt.Sprintf("Adding service %s to VS %s", real, service)
-	case n.What == lvs.RealDown:
-		return fmt.Sprintf("Removing service %s from VS %s", real, service)
+	if n.Why == "" || n.What != lvs.RealUp && n.What != lvs.RealDown { // the initial state, or a quorum
+		return ""
 	}
-	return ""
+	service, real := s.names(n)
+	if n.What == lvs.RealUp {
+		return fmt.Sprintf("Adding service %s to VS %s", real, service)
+	}
+	return fmt.Sprintf("Removing service %s from VS %s", real, service)
 }
 
 // Alert returns the mail for a notification, with keepalived's subject. An empty subject means that no mail

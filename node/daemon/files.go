@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/solovip/solovip/control"
 )
 
 // files is the host's file system, for reading the configuration. It keeps a copy of everything that was read, for
@@ -84,7 +86,7 @@ func (k *keptFile) Read(p []byte) (int, error) {
 // configCopy returns the directory for the copy of the configuration that the daemon with this run directory uses.
 // An orderly stop removes it. So a copy found at the start means that the previous run died, or left what it held
 // in place for its successor.
-func configCopy(runDir string) string { return filepath.Join(runDir, "config") }
+func configCopy(runDir string) string { return control.ConfigCopy(runDir) }
 
 // keepCopy replaces the copy with what was read.
 func (f *files) keepCopy(runDir string) error { return f.write(configCopy(runDir)) }

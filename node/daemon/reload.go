@@ -19,7 +19,6 @@ import (
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/latest"
-	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
@@ -50,18 +49,6 @@ type reloads struct {
 	leaving bool      // a take-over was requested: leave everything in place if the configuration is valid
 	stayed  int       // how many take-overs were refused
 	stays   string    // why the last take-over was refused
-}
-
-// EnterNetwork moves this process into the network namespace that the configuration names. For that the program may
-// have to be executed again. If the previous run died, the copy of its configuration is used, because what that run
-// left is in its namespace.
-func EnterNetwork(opt Options) error {
-	by := config.Options{ConfigID: opt.ConfigID}
-	if former := configCopy(opt.RunDir); exists(former) {
-		by.FS = os.DirFS(former)
-	}
-	defer own.Hurry()()
-	return config.NetNamespace(opt.File, by).Enter()
 }
 
 func exists(path string) bool {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/vmac"
 	"github.com/solovip/solovip/internal/boottime"
@@ -69,7 +70,7 @@ func openRunState(dir string) (*runState, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the run state: %w", err)
 	}
-	r := &runState{path: filepath.Join(dir, "claims.json"), data: runData{Boot: boot, Claims: map[string]runClaim{}}}
+	r := &runState{path: control.RunStateFile(dir), data: runData{Boot: boot, Claims: map[string]runClaim{}}}
 	r.encoded = encoded{claims: map[string]encodedClaim{}, extras: map[string][]byte{}}
 	old, err := readRunData(r.path)
 	switch {

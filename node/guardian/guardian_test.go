@@ -68,6 +68,9 @@ func work(kind, diary string) int {
 	if !fit {
 		return 7
 	}
+	if kind == "starts" {
+		link.Started()
+	}
 	if kind == "leaves" {
 		link.Again()
 		return 0

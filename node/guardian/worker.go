@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/outlet"
-	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/smallpages"
 )
 
 // worker is a worker and the state of its present process.
@@ -64,6 +64,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 	cmd := exec.Command(program, w.Args...) //nolint:noctx // it is ended by signals
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = append(environment(), pauseName+"="+strconv.FormatInt(pause.Milliseconds(), 10))
+	cmd.Env = append(cmd.Env, smallpages.Environ()...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.ExtraFiles = []*os.File{theirs, os.Stderr}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
@@ -75,7 +76,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 		_ = ours.Close()
 		return fmt.Errorf("create the pipe for the output of worker %s: %w", w.Name, err)
 	}
-	err = own.StartSmall(cmd)
+	err = cmd.Start()
 	_ = theirs.Close() // the worker has its own copy, unless its start failed
 	if output != nil {
 		_ = cmd.Stderr.(*os.File).Close() // the same; closing the last copy ends the relay

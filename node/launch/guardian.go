@@ -1,0 +1,167 @@
+package launch
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+	"github.com/urfave/cli/v2"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/smallpages"
+	"github.com/solovip/solovip/node/guardian"
+)
+
+// tableFirst is how long the worker for VRRP waits for the first table of IPVS at most, if it has nothing urgent to do. On a host with
+// one processor the table is filled a quarter sooner that way.
+const tableFirst = time.Second
+
+// runGuardian runs a node: this process becomes the guardian, and runs the same program again as its workers.
+func runGuardian(c *cli.Context, opt Options) error {
+	vrrpWaits, err := EnterNetwork(opt)
+	for err != nil && ServiceRests(opt.RunDir, opt.File) {
+		vrrpWaits, err = EnterNetwork(opt)
+	}
+	if err != nil {
+		return err
+	}
+	removePID, err := writePID(c.String(pidFlag))
+	if err != nil {
+		return err
+	}
+	defer removePID()
+	if c.Bool(snmpFlag) {
+		opt.Logger.Warn("there is no SNMP agent: use a metrics exporter, `solovip status --json` or a notify script")
+	}
+	workers := []guardian.Worker{worker(vrrpWorker)}
+	if !c.Bool(onlyVRRPFlag) {
+		workers = append(workers, worker(lvsWorker))
+		if vrrpWaits {
+			workers[0].Later = tableFirst
+		}
+	}
+	runtime.GOMAXPROCS(1) // it mostly waits, and does one thing at a time
+	own.SpareMemory()     // it no longer needs the memory that the configuration took
+	signals := make(chan os.Signal, 16)
+	defer signal.Stop(signals)
+	watchdog, err := sd.SdWatchdogEnabled(false)
+	if err != nil {
+		opt.Logger.Warn("the settings of the service manager's watchdog cannot be read: it is not petted", "err", err)
+	}
+	notify := notifySystemd(opt.Logger)
+	for {
+		signal.Notify(signals, nodeSignals()...)
+		code := guardian.Run(guardian.Config{
+			Workers:  workers,
+			Signals:  signals,
+			Notify:   notify,
+			Watchdog: watchdog / 3,
+			Logger:   opt.Logger,
+			Output:   c.App.ErrWriter,
+		})
+		workers[0].Later = 0 // the file may have changed, and workers may have left something
+		switch code {
+		case 0:
+			return nil
+		case guardian.Again:
+			Flush(c.App.ErrWriter)
+			// execSelf returns only after an error. Then the present program continues.
+			opt.Logger.Error("the program's file cannot be executed; continuing with the running version", "err", execSelf())
+		default:
+			signal.Stop(signals)
+			if code == ExitUsage && ServiceRests(opt.RunDir, opt.File) {
+				continue
+			}
+			return cli.Exit("", code) // the worker has logged the reason
+		}
+	}
+}
+
+// EnterNetwork moves this process into the network namespace that the configuration names. For that the program may
+// have to be executed again. If the previous run died, the copy of its configuration is used, because what that run
+// left is in its namespace.
+//
+// It also reports whether the worker for VRRP may start a moment later: the file has only virtual servers, and no run has left anything.
+func EnterNetwork(opt Options) (mayWait bool, err error) {
+	by := config.Options{ConfigID: opt.ConfigID}
+	if former := control.ConfigCopy(opt.RunDir); exists(former) {
+		by.FS = os.DirFS(former)
+	}
+	defer own.Hurry()()
+	outline := config.ReadOutline(opt.File, by)
+	return outline.OnlyBalances && by.FS == nil && !exists(control.RunStateFile(opt.RunDir)), outline.Network.Enter()
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// worker returns the command line of a worker. The worker for balancing and checks is marked as Beside, so that its
+// failures never affect an address.
+func worker(name string) guardian.Worker {
+	args := append(os.Args[1:len(os.Args):len(os.Args)], "--"+WorkerFlag, name)
+	return guardian.Worker{Name: name, Args: args, Beside: name == lvsWorker}
+}
+
+// SigJSON is keepalived's signal for its JSON file: SIGRTMIN+2 in the numbering of the C library.
+const SigJSON = syscall.Signal(36)
+
+// nodeSignals returns the signals that the guardian passes on to a node's worker.
+func nodeSignals() []os.Signal {
+	return []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, guardian.TakeOver}
+}
+
+// execSelf replaces this program with the present version of its file.
+func execSelf() error {
+	path, err := exec.LookPath(os.Args[0])
+	if err != nil {
+		return err
+	}
+	// The default action of these signals would end the new program before it handles them. It reads the
+	// configuration anyway.
+	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, guardian.TakeOver)
+	defer smallpages.Usual()()
+	return syscall.Exec(path, os.Args, os.Environ())
+}
+
+// notifySystemd returns a function that reports a state to the service manager; outside systemd the function does
+// nothing. It never blocks: systemd does not read messages while it is busy, for example when it reloads its units.
+func notifySystemd(log *slog.Logger) func(state string) {
+	states := make(chan string, 64)
+	go func() {
+		for state := range states {
+			if _, err := sd.SdNotify(false, state); err != nil {
+				log.Warn("telling systemd", "state", state, "err", err)
+			}
+		}
+	}()
+	return func(state string) {
+		if state == "WATCHDOG=1" && len(states) > 0 {
+			return // the waiting message has the same effect
+		}
+		select {
+		case states <- state:
+		default: // a state that old is worthless
+		}
+	}
+}
+
+// writePID writes the ID of this process to a file, and returns what removes it. Without a name it does nothing.
+func writePID(file string) (remove func(), err error) {
+	if file == "" {
+		return func() {}, nil
+	}
+	if err := os.WriteFile(file, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
+		return nil, err
+	}
+	return func() { _ = os.Remove(file) }, nil // whoever reads it finds a process that has ended
+}

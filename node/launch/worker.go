@@ -1,0 +1,107 @@
+package launch
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/solovip/solovip/internal/own"
+	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
+	"github.com/solovip/solovip/node/guardian"
+)
+
+// The workers: vrrpWorker handles VRRP and claims, lvsWorker handles IPVS and checks.
+const (
+	vrrpWorker = "vrrp"
+	lvsWorker  = "lvs"
+)
+
+// workerPIDs are keepalived's flags for the files with the IDs of its processes, by the worker that does their work here.
+var workerPIDs = map[string][]string{vrrpWorker: {"vrrp_pid", "bfd_pid"}, lvsWorker: {"checkers_pid"}} //nolint:gochecknoglobals // a table
+
+// Wishes are the guardian's requests to a worker. Several waiting requests of one kind count as one.
+type Wishes struct {
+	Reload, Leave chan struct{}
+}
+
+// Work runs this process as the worker that the command line names. The context of run ends when the worker has to stop or the
+// guardian has died. dump receives the signals that ask for a file, and must not block.
+func Work(c *cli.Context, log *slog.Logger, dump func(os.Signal), run func(context.Context, *guardian.Link, Wishes) error) error {
+	for _, flag := range workerPIDs[c.String(WorkerFlag)] {
+		remove, err := writePID(c.String(flag))
+		if err != nil {
+			log.Error("the file for the process ID cannot be written", "flag", flag, "err", err) // the addresses matter more
+			continue
+		}
+		defer remove()
+	}
+	link, err := guardian.Inherit()
+	if err != nil {
+		return cli.Exit(err, ExitUsage)
+	}
+	ctx, wants := listen(c.Context, link, log, dump)
+	return run(ctx, link, wants)
+}
+
+// listen handles the signals of a worker, and the death of its guardian.
+func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump func(os.Signal)) (context.Context, Wishes) {
+	own.SpareMemory()
+	ctx, cancel := context.WithCancel(parent)
+	signals := make(chan os.Signal, 16)
+	signal.Notify(signals, nodeSignals()...)
+	wants := Wishes{make(chan struct{}, 1), make(chan struct{}, 1)}
+	go func() {
+		for {
+			select {
+			case s := <-signals:
+				switch s {
+				case syscall.SIGTERM, syscall.SIGINT:
+					cancel() // the guardian handles a second one
+				case syscall.SIGHUP:
+					wish(wants.Reload)
+				case guardian.TakeOver:
+					wish(wants.Leave)
+				case syscall.SIGUSR1, syscall.SIGUSR2, SigJSON:
+					dump(s)
+				}
+			case <-link.Gone():
+				log.Error("the guardian has died: stopping in order")
+				cancel()
+				return
+			}
+		}
+	}()
+	link.Here()
+	return ctx, wants
+}
+
+// wish puts a value into a channel with room for one, unless there is one already.
+func wish(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// runLVSWorker runs the worker for IPVS and checks.
+func runLVSWorker(c *cli.Context, opt Options) error {
+	return Work(c, opt.Logger, func(os.Signal) {}, func(ctx context.Context, link *guardian.Link, wants Wishes) error {
+		err := lvsdaemon.Run(ctx, lvsdaemon.Options{
+			File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, KeepTable: c.Bool(keepTableFlag),
+			Logger: opt.Logger, Reload: wants.Reload, Leave: wants.Leave, Beat: link.Beat, Started: link.Started, Pause: link.Pause,
+		})
+		switch {
+		case errors.Is(err, lvsdaemon.ErrRest):
+			link.Rest()
+			return nil
+		case err == nil:
+			link.Final()
+		}
+		return err
+	})
+}
