@@ -7,7 +7,7 @@ import (
 // program matches a command up to the end of its program. If it begins with NAME=VALUE, the value is no part of that.
 //
 //nolint:gochecknoglobals // patterns
-var program = pattern(`^[\s="']*[^\s="']*=?`)
+var program = Pattern(`^[\s="']*[^\s="']*=?`)
 
 // Brief returns a command for a message: its program, and dots in place of its arguments. Any argument may be a password,
 // and nothing tells which one is.

@@ -13,21 +13,21 @@ import (
 //
 //nolint:gochecknoglobals // patterns
 var (
-	secretWords = pattern(`(?i)(?:auth[_-]?)?pas+_?w(?:o?r?d)?|auth[_-]?pas+|pas+phrase|(?-i:(?:\b|_)pas+\b)|secret|community`)
-	urlUser     = pattern(`://[^/\s"@]*@`)
+	secretWords = Pattern(`(?i)(?:auth[_-]?)?pas+_?w(?:o?r?d)?|auth[_-]?pas+|pas+phrase|(?-i:(?:\b|_)pas+\b)|secret|community`)
+	urlUser     = Pattern(`://[^/\s"@]*@`)
 )
 
 // secretValues match secrets in commands and URLs, each in its first group. Unlike after secretWords, the text behind them is
 // not secret.
 var secretValues = []func() *regexp.Regexp{ //nolint:gochecknoglobals // a table
-	pattern(`(?:^|\s)-p['"]?([^\s'"/-][^\s'"]*)`),                                                          // mysqladmin -phunter2
-	pattern(`(?:^|\s)-[pP]\s+['"]?([^\s'"/-][^\s'"]*)`),                                                    // sshpass -p hunter2
-	pattern(`redis-cli\s.*?-a\s*['"]?([^\s'"]+)`),                                                          // redis-cli -a hunter2
-	pattern(`(?:^|\s)(?:-[uU]|--(?:proxy-)?user)[\s=]*['"]?[^\s'":%/]*[:%]([^\s'"]+)`),                     // curl -u root:hunter2
-	pattern(`(?i)(?:token|key|auth|sig|signature|credentials?|pwd?|pin)=['"]?([^\s'"&;]+)`),                // /health?token=hunter2
-	pattern(`(?i)\s--?[a-z-]*(?:token|key|auth|credentials?)\s+['"]?([^\s'"/-][^\s'"]*)`),                  // check --api-key hunter2
-	pattern(`(?i)(?:authorization|[a-z-]*(?:token|key|auth)):\s*(?:(?:bearer|basic|token)\s+)?([^\s'"]+)`), // curl -H "X-Token: hunter2"
-	pattern(`://[^\s'"]*?/([\w:-]{20,})`),                                                                  // https://hooks.example.com/T0/Zx81...
+	Pattern(`(?:^|\s)-p['"]?([^\s'"/-][^\s'"]*)`),                                                          // mysqladmin -phunter2
+	Pattern(`(?:^|\s)-[pP]\s+['"]?([^\s'"/-][^\s'"]*)`),                                                    // sshpass -p hunter2
+	Pattern(`redis-cli\s.*?-a\s*['"]?([^\s'"]+)`),                                                          // redis-cli -a hunter2
+	Pattern(`(?:^|\s)(?:-[uU]|--(?:proxy-)?user)[\s=]*['"]?[^\s'":%/]*[:%]([^\s'"]+)`),                     // curl -u root:hunter2
+	Pattern(`(?i)(?:token|key|auth|sig|signature|credentials?|pwd?|pin)=['"]?([^\s'"&;]+)`),                // /health?token=hunter2
+	Pattern(`(?i)\s--?[a-z-]*(?:token|key|auth|credentials?)\s+['"]?([^\s'"/-][^\s'"]*)`),                  // check --api-key hunter2
+	Pattern(`(?i)(?:authorization|[a-z-]*(?:token|key|auth)):\s*(?:(?:bearer|basic|token)\s+)?([^\s'"]+)`), // curl -H "X-Token: hunter2"
+	Pattern(`://[^\s'"]*?/([\w:-]{20,})`),                                                                  // https://hooks.example.com/T0/Zx81...
 }
 
 // hideValues replaces the secrets that secretValues match by stars. It also returns them.
@@ -95,8 +95,8 @@ func inPlaceOfFile(block, keyword string) bool {
 //
 //nolint:gochecknoglobals // patterns
 var (
-	authWord = pattern(`^(?i)(?:auth[_-]?)?(?:type|pas+(?:_?w(?:o?r?d)?)?)(?:[:=]+|$)`)
-	authType = pattern(`^(?i)(?:PASS|AH|\|)+$`)
+	authWord = Pattern(`^(?i)(?:auth[_-]?)?(?:type|pas+(?:_?w(?:o?r?d)?)?)(?:[:=]+|$)`)
+	authType = Pattern(`^(?i)(?:PASS|AH|\|)+$`)
 )
 
 // authSecrets adds the secrets of a statement in a block for authentication. Every word may be one, because the

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/solovip/solovip/config/syntax"
 )
 
 // manager is a program other than systemd that starts and stops services.
@@ -24,7 +26,7 @@ func running(command string) string {
 // managers are in the order in which they are tried.
 var managers = []manager{ //nolint:gochecknoglobals // a table
 	{
-		verb:  pattern(`((?:/[\w/]+/)?\bdocker(?:-compose|\s+compose)(?:\s+-\S+(?:\s+[^-\s]\S*)?)*)\s+(up|start|restart|stop|down)\b((?:\s+[\w.=-]+)*)`),
+		verb:  syntax.Pattern(`((?:/[\w/]+/)?\bdocker(?:-compose|\s+compose)(?:\s+-\S+(?:\s+[^-\s]\S*)?)*)\s+(up|start|restart|stop|down)\b((?:\s+[\w.=-]+)*)`),
 		stops: []string{"stop", "down"},
 		guard: []string{
 			`start "PROGRAM up -d NAME"`, `stop "PROGRAM stop -t 5 NAME"`, running("PROGRAM ps -q --status running NAME"), "stop_timeout 7",
@@ -32,7 +34,7 @@ var managers = []manager{ //nolint:gochecknoglobals // a table
 		atBoot: `write restart: "no" in its compose file`,
 	},
 	{
-		verb:  pattern(`((?:/[\w/]+/)?\b(?:docker|podman))(?:\s+container)?\s+(start|restart|stop|kill)\b((?:\s+[\w.=-]+)+)`),
+		verb:  syntax.Pattern(`((?:/[\w/]+/)?\b(?:docker|podman))(?:\s+container)?\s+(start|restart|stop|kill)\b((?:\s+[\w.=-]+)+)`),
 		stops: []string{"stop", "kill"},
 		guard: []string{
 			`start "PROGRAM start NAME"`, `stop "PROGRAM stop -t 5 NAME"`, running("PROGRAM ps -q -f name=^NAME$"), "stop_timeout 7",
@@ -40,7 +42,7 @@ var managers = []manager{ //nolint:gochecknoglobals // a table
 		atBoot: "PROGRAM update --restart=no NAME",
 	},
 	{
-		verb:  pattern(`((?:/[\w/]+/)?\bsupervisorctl(?:\s+-\w\s+\S+)*)\s+(start|restart|stop)\b((?:\s+[\w.:-]+)+)`),
+		verb:  syntax.Pattern(`((?:/[\w/]+/)?\bsupervisorctl(?:\s+-\w\s+\S+)*)\s+(start|restart|stop)\b((?:\s+[\w.:-]+)+)`),
 		stops: []string{"stop"},
 		guard: []string{
 			`start "PROGRAM start NAME"`, `stop "PROGRAM stop NAME"`, `status "PROGRAM status NAME"`, "stop_timeout 12    # more than its stopwaitsecs",

@@ -10,20 +10,21 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/reading"
+	"github.com/solovip/solovip/config/syntax"
 )
 
 // verb matches commands that start or stop services. moves evaluates its groups.
 //
 //nolint:gochecknoglobals // patterns
-var verb = pattern(
+var verb = syntax.Pattern(
 	`(?:/[\w/]+/)?systemctl(?:\s+-\S+)*\s+(\S+)((?:\s+[\w@.:-]+)+)` + `|(?:/[\w/]+/)?\bservice\s+([\w@.-]+)\s+(\S+)` + `|/etc/(?:rc\.d/)?init\.d/([\w@.-]+)\s+(\S+)`)
 
 // network matches checks that query a service over the network, and host the hosts that they ask.
 //
 //nolint:gochecknoglobals // patterns
 var (
-	network = pattern(`\b(curl|wget|nc|ncat|telnet|ss|netstat|lsof)\b|/dev/tcp/`)
-	host    = pattern(`(?:://(?:[^/\s'"]*@)?|/dev/tcp/)(\[[^\]\s]+\]|[^/:\s'"]+)|\b(?:nc|ncat|telnet)(?:\s+-\S+|\s+\d+)*\s+(\S+)\s+\d|\b(\d+\.\d+\.\d+\.\d+)\b`)
+	network = syntax.Pattern(`\b(curl|wget|nc|ncat|telnet|ss|netstat|lsof)\b|/dev/tcp/`)
+	host    = syntax.Pattern(`(?:://(?:[^/\s'"]*@)?|/dev/tcp/)(\[[^\]\s]+\]|[^/:\s'"]+)|\b(?:nc|ncat|telnet)(?:\s+-\S+|\s+\d+)*\s+(\S+)\s+\d|\b(\d+\.\d+\.\d+\.\d+)\b`)
 )
 
 // kin are programs of one service: a check by one of them is a check of each.
@@ -36,7 +37,7 @@ var kin = [][]string{ //nolint:gochecknoglobals // a table
 }
 
 // version matches what may stand behind the name of a service in that of its unit, as in postgresql@15-main.
-var version = pattern(`(?:@.*|-?\d[\d.]*)$`)
+var version = syntax.Pattern(`(?:@.*|-?\d[\d.]*)$`)
 
 // line is a command in the configuration, or a line of a script that it runs.
 type line struct {
@@ -47,7 +48,7 @@ type line struct {
 // redirection matches where a command's output goes.
 //
 //nolint:gochecknoglobals // patterns
-var redirection = pattern(`\s*[\d&]*>+\s*&?[^\s;&|)]*`)
+var redirection = syntax.Pattern(`\s*[\d&]*>+\s*&?[^\s;&|)]*`)
 
 // lines returns a command and, if it runs a script, the lines of the script without comments.
 func (w *writer) lines(c reading.Command) []line {
@@ -138,7 +139,7 @@ func checks(text, service string, here func(host string) bool) bool {
 // killsKeepalived matches commands that end keepalived without its service manager.
 //
 //nolint:gochecknoglobals // patterns
-var killsKeepalived = pattern(`\b(pkill|killall)\b[^\n;&|]*\bkeepalived\b`)
+var killsKeepalived = syntax.Pattern(`\b(pkill|killall)\b[^\n;&|]*\bkeepalived\b`)
 
 // stopsKeepalived returns the command in a line that stops keepalived; empty: there is none. Many checks do that to give
 // up an address.

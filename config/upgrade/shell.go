@@ -5,29 +5,30 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/reading"
+	"github.com/solovip/solovip/config/syntax"
 )
 
 // The parts of the shell's language that notify scripts commonly use. Whatever else they use is not evaluated.
 //
 //nolint:gochecknoglobals // patterns
 var (
-	separator  = pattern(`[;|&]+`)
-	comment    = pattern(`\s#[^"']*$`)
-	quotedWord = pattern(`"([^"\s]*)"|'([^'\s]*)'`)
-	preamble   = pattern(`^\s*(?:[^()]*\)\s*|[\w-]+\s*\(\)\s*)?(?:(?:if|then|elif|else|do|[{!]|sudo|exec|export|local|readonly)\s+)*`)
-	assignment = pattern(`^(\w+)\+?=(.*)$`)
-	loop       = pattern(`^for\s+(\w+)\s+in\s+(.*)$`)
-	variable   = pattern(`\$(\w+)|\$\{(\w+)\}`)
-	literal    = pattern(`^(?:[\w@.:/-]+|"[\w@.:/ -]+"|'[\w@.:/ -]+')$`)
+	separator  = syntax.Pattern(`[;|&]+`)
+	comment    = syntax.Pattern(`\s#[^"']*$`)
+	quotedWord = syntax.Pattern(`"([^"\s]*)"|'([^'\s]*)'`)
+	preamble   = syntax.Pattern(`^\s*(?:[^()]*\)\s*|[\w-]+\s*\(\)\s*)?(?:(?:if|then|elif|else|do|[{!]|sudo|exec|export|local|readonly)\s+)*`)
+	assignment = syntax.Pattern(`^(\w+)\+?=(.*)$`)
+	loop       = syntax.Pattern(`^for\s+(\w+)\s+in\s+(.*)$`)
+	variable   = syntax.Pattern(`\$(\w+)|\$\{(\w+)\}`)
+	literal    = syntax.Pattern(`^(?:[\w@.:/-]+|"[\w@.:/ -]+"|'[\w@.:/ -]+')$`)
 )
 
 // mayStop matches commands that may stop a service. harmless matches those of them that do not.
 //
 //nolint:gochecknoglobals // patterns
 var (
-	mayStop = pattern(`\s-*(?:(?:graceful-)?stop|quit|shutdown|down|now)(?:\s|$)|\b(?:kill|pkill|killall)\s|` +
+	mayStop = syntax.Pattern(`\s-*(?:(?:graceful-)?stop|quit|shutdown|down|now)(?:\s|$)|\b(?:kill|pkill|killall)\s|` +
 		`(?:\b(?:systemctl|supervisorctl|docker|podman)(?:\s+-\S+)*|\bservice\s+\S+|init\.d/\S+)\s+\$`)
-	harmless = pattern(`^(?:\S*/)?(?:echo|printf|logger|mail|date|case|test|\[+|ip|ifconfig)\s|kill\S*\s+-(?:0|(?:SIG)?HUP)\b|\bkeepalived(?:\.service)?$`)
+	harmless = syntax.Pattern(`^(?:\S*/)?(?:echo|printf|logger|mail|date|case|test|\[+|ip|ifconfig)\s|kill\S*\s+-(?:0|(?:SIG)?HUP)\b|\bkeepalived(?:\.service)?$`)
 )
 
 // mostVariants limits how many commands one command in nested loops stands for.
