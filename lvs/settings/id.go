@@ -5,10 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
-	"strconv"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/virtual"
@@ -44,25 +44,34 @@ func (n named) checks(i int, r *virtual.RealServer) []lvs.Check {
 
 // id does the work of ID.
 func (n *namer) id(c virtual.Checker) lvs.CheckID {
-	target := c.Target
-	about := about(c)
-	if c.Target, c.Alpha = (netip.AddrPort{}), false; n.before == nil || !same(c, n.last) {
-		n.last = c
-		const field = `,"Target":`
-		text := encoded(c)
-		at := bytes.LastIndex(text, []byte(field)) + len(field)
-		n.before = append([]byte(c.Check.Keyword()+" "), text[:at]...)
-		n.after = append(text[at+len(`""`):], " "+strconv.Itoa(int(c.Bind.Port()))...) // JSON omits the port if there is no address
+	rest := c
+	rest.Target, rest.Alpha = netip.AddrPort{}, false
+	if n.before == nil || !same(rest, n.last) {
+		n.last = rest
+		n.before, n.after = aroundTarget(rest)
 	}
 	n.text = append(n.text[:0], n.before...)
-	if target.Addr().Zone() == "" {
-		n.text = append(target.AppendTo(append(n.text, '"')), '"')
-	} else {
-		n.text = append(n.text, encoded(target)...) // a zone may have any character
-	}
+	n.text = appendTarget(n.text, c.Target)
 	n.text = append(n.text, n.after...)
 	sum := sha256.Sum256(n.text)
-	return lvs.CheckID(c.Check.Keyword() + " " + about + " #" + hex.EncodeToString(sum[:4]))
+	return lvs.CheckID(c.Check.Keyword() + " " + about(c) + " #" + hex.EncodeToString(sum[:4]))
+}
+
+// aroundTarget returns the text that is hashed for a checker, before and after its target, which has to be empty. The text is the
+// keyword, the checker as JSON, and the port of Bind, which JSON omits if there is no address.
+func aroundTarget(c virtual.Checker) (before, after []byte) {
+	text := fmt.Appendf(nil, "%s %s %d", c.Check.Keyword(), encoded(c), c.Bind.Port())
+	const field, empty = `,"Target":`, `""`
+	at := bytes.LastIndex(text, []byte(field+empty)) + len(field)
+	return text[:at], text[at+len(empty):]
+}
+
+// appendTarget appends a target as JSON.
+func appendTarget(text []byte, target netip.AddrPort) []byte {
+	if target.Addr().Zone() != "" {
+		return append(text, encoded(target)...) // a zone may have any character
+	}
+	return append(target.AppendTo(append(text, '"')), '"')
 }
 
 // encoded returns a checker or a part of one as JSON, without positions in the configuration file.
