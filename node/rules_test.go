@@ -157,7 +157,7 @@ func (r *rules) action(now time.Time, a Action) string {
 				return "stopped while something of " + name + " may be on"
 			}
 		}
-	case Begin, End, StoreMembers, UseMembers, SendAdvert, StoreToken, StoreLeft, StoreStandby, StoreWitness, Announce, Notify, AskReference, ProbeAddresses, ShootPeer, Respond, OpenWatchdog, Tell:
+	case Begin, End, Moved, StoreMembers, UseMembers, SendAdvert, StoreToken, StoreLeft, StoreStandby, StoreWitness, Announce, Notify, AskReference, ProbeAddresses, ShootPeer, Respond, OpenWatchdog, Tell:
 	}
 	return ""
 }

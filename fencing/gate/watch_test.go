@@ -119,6 +119,7 @@ func TestSubtleDamage(t *testing.T) { subtleDamage(t) }
 func TestVMSubtleDamage(t *testing.T) { vmtest.Test(t, &balancer, subtleDamage) }
 
 func subtleDamage(t *testing.T) {
+	t.Helper()
 	cable.New(t)
 	g := open(t)
 	local := netip.MustParseAddr("fe80::100%eth0")

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 }
 
 func run(as string, env ...string) string {
-	cmd := exec.Command("/proc/self/exe", as) //nolint:noctx // it ends at once
+	cmd := exec.Command("/proc/self/exe", as)
 	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.Output()
 	if err != nil {

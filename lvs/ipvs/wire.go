@@ -72,7 +72,7 @@ const (
 )
 
 // message is a request to the kernel, to which attributes are appended.
-type message []byte
+type message []byte //nolint:recvcheck // whole parts are chained as with append; single attributes are added in place
 
 // request returns a message without attributes: the header of generic netlink, for version 1 of the family.
 func request(command uint8) message { return message{command, 1, 0, 0} }
