@@ -69,3 +69,15 @@ func TestConfigTestIntoAFile(t *testing.T) {
 		t.Errorf("exit code %d, output %q, in the file %q, %v", code, out+errOut, text, err)
 	}
 }
+
+// TestConfigTestIntoAFileNamedLikeABoolean: the name of the file does not switch the test off, which would start a node. That needs a
+// process, because package launch reads the command line before main.
+func TestConfigTestIntoAFileNamedLikeABoolean(t *testing.T) {
+	dir := t.TempDir()
+	cmd := child(t, "solovip", "node", "--config-test=f", "-f", "/nowhere/x.conf", "--pid", "/nowhere/pid") // a node could not write that
+	cmd.Dir = dir
+	out, _ := cmd.CombinedOutput() // the configuration has an error
+	if text, err := os.ReadFile(filepath.Join(dir, "f")); err != nil || len(out) > 0 || !strings.Contains(string(text), "1 error") {
+		t.Errorf("output %q, in the file %q, %v", out, text, err)
+	}
+}

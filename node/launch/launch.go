@@ -3,6 +3,8 @@ package launch
 import (
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,6 +36,9 @@ func init() { //nolint:gochecknoinits // main would be too late
 	last := len(args) - 1
 	if last < 1 || args[1] != "node" || args[last] == CompletionFlag || args[last-1] == "--"+WorkerFlag && args[last] == vrrpWorker {
 		return
+	}
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--"+ConfigTestFlag+"=") }) {
+		return // the value is a file, but the parser would take "f" or "0" for false
 	}
 	app := &cli.App{
 		Name: "node", Flags: NodeFlags(), UseShortOptionHandling: true, HideHelp: true, HideVersion: true, Writer: io.Discard, ErrWriter: io.Discard,
