@@ -13,8 +13,14 @@ type Ban struct {
 	Until time.Time // on the boot clock; zero: only an operator ends the ban
 
 	vacant time.Time // when the cause went away and the claim had no known holder; zero: not the case
-	waits  string    // what the ban waits for, as text; empty before the first Look
+	waits  string    // what the ban waits for, as text
 }
+
+// What a ban waits for, besides the end of its cause.
+const (
+	forOperator = "an operator's `solovip fence clear`"
+	forTime     = "clear_after to be over"
+)
 
 // Surroundings is the input for deciding whether a ban is over.
 type Surroundings struct {
@@ -27,9 +33,9 @@ type Surroundings struct {
 // NewBan returns a ban that starts now and lasts at least as long as after. If after is 0 or the cause is
 // Operator, the ban lasts until an operator clears it.
 func NewBan(now time.Time, cause Cause, after time.Duration) *Ban {
-	b := &Ban{Cause: cause}
+	b := &Ban{Cause: cause, waits: forOperator}
 	if after > 0 && cause != Operator {
-		b.Until = now.Add(after)
+		b.Until, b.waits = now.Add(after), forTime
 	}
 	return b
 }
@@ -44,7 +50,7 @@ func (b *Ban) Look(now time.Time, s Surroundings) (over string) {
 	}
 	switch {
 	case b.Until.IsZero():
-		b.waits = "an operator's `solovip fence clear`"
+		b.waits = forOperator
 	case s.Present != "":
 		b.waits = s.Present
 	case !now.Before(b.Until):
@@ -54,7 +60,7 @@ func (b *Ban) Look(now time.Time, s Surroundings) (over string) {
 	case s.Holder == "" && now.Sub(b.vacant) >= s.Patience:
 		return fmt.Sprintf("the cause is gone and nobody has taken the claim for %v", s.Patience)
 	default:
-		b.waits = "clear_after to be over"
+		b.waits = forTime
 	}
 	return ""
 }

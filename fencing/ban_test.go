@@ -63,3 +63,12 @@ func TestBanIsDue(t *testing.T) {
 		t.Errorf("an operator's ban is due at %v", got)
 	}
 }
+
+// A report may name a ban before it was looked at for the first time.
+func TestNewBanSaysWhatItWaitsFor(t *testing.T) {
+	for after, want := range map[time.Duration]string{0: forOperator, time.Minute: forTime} {
+		if got := NewBan(time.Unix(1, 0), Permission, after).Waits(); got != want {
+			t.Errorf("with clear_after %v it waits for %q, want %q", after, got, want)
+		}
+	}
+}
