@@ -15,7 +15,7 @@ import (
 
 // BenchmarkServers measures what virtual servers cost, in comparison with keepalived and the same configuration: processor
 // time in percent of a core while 500 servers are checked each second, memory of all processes, the time until the table
-// of IPVS is complete (the median of three starts), and the time until a changed weight is in it.
+// of IPVS is complete (the median of three starts), and the time until a changed weight is in it (the median of three reloads).
 //
 //	go test ./lab/stories -run - -bench Servers
 func BenchmarkServers(b *testing.B) {
@@ -66,11 +66,18 @@ func measureServers(b *testing.B, check, system string) {
 	<-time.After(window)
 	b.ReportMetric(100*(d.processorTime()-before).Seconds()/time.Since(at).Seconds(), "cpu-%")
 	b.ReportMetric(d.memory(), "MiB")
-	d.write("a.conf", strings.Replace(manyServers(check, 3), "weight 3", "weight 7", 1), 0o644)
-	begin := time.Now()
-	d.signal(syscall.SIGHUP)
-	d.lists("7", 1)
-	b.ReportMetric(time.Since(begin).Seconds(), "reload-s")
+	var reloads []float64
+	for _, weight := range []string{"7", "8", "9"} {
+		d.write("a.conf", strings.Replace(manyServers(check, 3), "weight 3", "weight "+weight, 1), 0o644)
+		begin := time.Now()
+		d.signal(syscall.SIGHUP)
+		d.lists(weight, 1)
+		reloads = append(reloads, time.Since(begin).Seconds())
+		<-time.After(3 * time.Second) // until the work after the reload is done
+	}
+	b.ReportMetric(reloads[0], "first-reload-s")
+	slices.Sort(reloads)
+	b.ReportMetric(reloads[1], "reload-s")
 	d.stop()
 }
 
