@@ -36,6 +36,19 @@ func Hurry() (done func()) {
 	return func() { time.AfterFunc(applying, func() { collect(func() { garbage.hurried-- }) }) }
 }
 
+// awaitCalm returns when nobody is in a hurry. A collection must not delay a reload.
+func awaitCalm() {
+	for {
+		garbage.Lock()
+		calm := garbage.hurried == 0
+		garbage.Unlock()
+		if calm {
+			return
+		}
+		time.Sleep(applying)
+	}
+}
+
 // collect makes a change to garbage, and applies it.
 func collect(change func()) {
 	garbage.Lock()

@@ -35,3 +35,14 @@ func TestHurryEnds(t *testing.T) {
 		want("after a hurry with GOGC", applying, thriftyGrowth)
 	})
 }
+
+// TestCalmAfterAHurry: memory is not returned while a configuration is read or applied.
+func TestCalmAfterAHurry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		time.AfterFunc(time.Minute, Hurry())
+		if awaitCalm(); time.Since(begun) < time.Minute+applying {
+			t.Errorf("it is calm after %v", time.Since(begun))
+		}
+	})
+}
