@@ -44,6 +44,7 @@ type Keeper struct {
 	on      map[string]*kept
 	users   map[string]int         // by the text of an item: how often the claims in on have it
 	host    map[string]bool        // the same: items that the host had by its own configuration
+	links   map[string]int         // the same: the index of the interface on which it was added
 	lacking map[string]bool        // the claims of which something is lost
 	beside  map[holding.Place]bool // see Beside
 	changed chan struct{}          // closed when something may have been lost or restored
@@ -82,7 +83,7 @@ func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 	}
 	k := &Keeper{
 		Config: cfg, kernel: kernel{routes, cfg.Promote}, on: map[string]*kept{}, users: map[string]int{}, lacking: map[string]bool{},
-		host: map[string]bool{}, beside: map[holding.Place]bool{}, changed: make(chan struct{}),
+		host: map[string]bool{}, links: map[string]int{}, beside: map[holding.Place]bool{}, changed: make(chan struct{}),
 	}
 	for claim, e := range left {
 		k.on[claim] = newKept(e)
@@ -297,6 +298,9 @@ func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 		}
 		delete(h.lost, text)
 		delete(h.undo, text)
+		if k.users[text] == 0 {
+			delete(k.links, text)
+		}
 	}
 	defer maps.DeleteFunc(k.host, func(text string, _ bool) bool { return k.users[text] == 0 })
 	for _, r := range slices.Backward(e.Rules) {
@@ -359,7 +363,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 			if h.leaving[a.Place()] && k.kernel.expires(a.Place()) {
 				return nil, errThere
 			}
-			return k.kernel.addAddress(a)
+			return k.addAddress(a)
 		})
 		if hosts { // also if a restart of the network has removed it, and this program was the first to add it again
 			k.host[a.String()] = true
@@ -368,7 +372,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 	k.noteBeside(h.Addresses)
 	for _, r := range h.Routes {
 		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) {
-			undo, err := k.kernel.addRoute(r)
+			undo, err := k.addRoute(r)
 			if err != nil && !errors.Is(err, errThere) && h.needsComing(r) {
 				err = errComing
 			}

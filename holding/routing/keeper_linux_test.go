@@ -434,3 +434,36 @@ func TestStaticAddressExpires(t *testing.T) {
 	h.ip("address change 10.9.0.6/24 dev veth0 valid_lft 1 preferred_lft 1")
 	await.That(t, "the address is back for ever", func() bool { return strings.Contains(h.ip("address show to 10.9.0.6"), "forever") })
 }
+
+// TestSubnetMovesToAnotherInterface: a route without dev follows its gateway, and nothing stays on the former interface.
+func TestSubnetMovesToAnotherInterface(t *testing.T) {
+	h := newHost(t, nil)
+	h.hold("VI_1", holding.Extras{Routes: []holding.Route{via("10.20.0.0/16", "10.9.0.2")}})
+	for _, command := range []string{
+		"link add lan0 type veth peer name lan1", "link set lan1 up", "link set lan0 up", "address add 10.9.0.1/24 dev lan0",
+		"address add 10.8.0.1/24 dev veth0", "address del 10.9.0.1/24 dev veth0",
+	} {
+		h.ip(command)
+	}
+	h.until("the route has moved", "10.20.0.0/16 via 10.9.0.2 dev lan0\n")
+	h.keeper.Drop("VI_1")
+	h.until("no route is left", "")
+}
+
+// TestNameMovesToAnotherInterface: a static address leaves a renamed interface when another one gets its name. The host's own stays.
+func TestNameMovesToAnotherInterface(t *testing.T) {
+	h := newHost(t, nil)
+	h.hold(Host, holding.Extras{Addresses: []holding.Address{
+		{Prefix: netip.MustParsePrefix("10.9.0.1/24"), Interface: "veth0"},
+		{Prefix: netip.MustParsePrefix("10.8.0.6/24"), Interface: "veth0", Label: "veth0:1"},
+	}})
+	for _, command := range []string{"link set veth0 down", "link set veth0 name old0", "link add veth0 type veth peer name lan1"} {
+		h.ip(command)
+	}
+	await.That(t, "the address has moved", func() bool {
+		return h.ip("address show dev veth0 to 10.8.0.6") != "" && h.ip("address show dev old0 to 10.8.0.6") == ""
+	})
+	if h.ip("address show dev old0 to 10.9.0.1") == "" {
+		t.Error("the host's own address was removed")
+	}
+}

@@ -134,6 +134,19 @@ func (k kernel) removeAddress(a holding.Address) error {
 	return err
 }
 
+// removeAddressFrom removes an address from the interface with this index, which has another name by now. A missing one is no error.
+func (k kernel) removeAddressFrom(index int, a holding.Address) error {
+	link, err := k.LinkByIndex(index)
+	if errors.As(err, new(netlink.LinkNotFoundError)) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	a.Label = "" // the kernel has renamed it, too
+	return k.deleteAddress(link, a)
+}
+
 // deleteAddress removes an address, and leaves the others of its subnet. By default the kernel removes them with the first one.
 func (k kernel) deleteAddress(link netlink.Link, a holding.Address) error {
 	if a.Prefix.Addr().Is4() {
@@ -181,6 +194,28 @@ func (k kernel) removeRoute(r holding.Route) error {
 		err = gone(k.RouteDel(route))
 	}
 	return err
+}
+
+// removeRouteFrom removes a route with one hop from the interface with this index. A missing one is no error.
+func (k kernel) removeRouteFrom(index int, r holding.Route) error {
+	route, err := k.route(r)
+	if err != nil {
+		return err
+	}
+	route.LinkIndex = index
+	return gone(k.RouteDel(route))
+}
+
+// linkOf returns the index of the interface that a hop names, or else of the one that leads to its gateway; 0: it is not known.
+func (k kernel) linkOf(h holding.Hop) int {
+	if h.Interface != "" {
+		if link, err := k.LinkByName(h.Interface); err == nil {
+			return link.Attrs().Index
+		}
+	} else if ways, err := k.RouteGet(ip(h.Via)); err == nil && len(ways) > 0 && ways[0].Gw == nil {
+		return ways[0].LinkIndex
+	}
+	return 0
 }
 
 func (k kernel) addRule(r holding.Rule) error { return explain(k.RuleAdd(rule(r))) }
