@@ -18,14 +18,22 @@ func (k *Keeper) addAddress(a holding.Address) (undo func() error, err error) {
 }
 
 // addRoute adds a route. If it leads through another interface than before, it removes the former route: the kernel keeps both.
-func (k *Keeper) addRoute(r holding.Route) (undo func() error, err error) {
+// It replaces a route that has lost its source.
+func (k *Keeper) addRoute(h *kept, r holding.Route) (undo func() error, err error) {
+	text := r.String()
 	undo, err = k.kernel.addRoute(r)
+	if h.sourceless[text] && errors.Is(err, errThere) && !k.host[text] && undo() == nil {
+		undo, err = k.kernel.addRoute(r)
+	}
+	if err == nil {
+		delete(h.sourceless, text)
+	}
 	if len(r.Hops) != 1 {
 		return undo, err
 	}
-	if former := k.moved(r.String(), r.Hops[0], err); former != 0 {
+	if former := k.moved(text, r.Hops[0], err); former != 0 {
 		if err := k.kernel.removeRouteFrom(former, r); err != nil {
-			k.Log.Error("removing a route or rule of a claim", "what", r.String(), "err", err)
+			k.Log.Error("removing a route or rule of a claim", "what", text, "err", err)
 		}
 	}
 	return undo, err

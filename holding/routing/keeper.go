@@ -59,6 +59,8 @@ type kept struct {
 	coming []holding.Address // see Hold
 	// leaving has the places of static addresses at which a virtual one may still be. See Inherit.
 	leaving map[holding.Place]bool
+	// sourceless has the texts of IPv6 routes whose source address was removed. See noteSourceless.
+	sourceless map[string]bool
 }
 
 // errComing is why a route is missing that needs one of the coming addresses.
@@ -72,7 +74,7 @@ func (h *kept) needsComing(r holding.Route) bool {
 }
 
 func newKept(e holding.Extras) *kept {
-	return &kept{Extras: e, lost: map[string]string{}, undo: map[string]func() error{}}
+	return &kept{Extras: e, lost: map[string]string{}, undo: map[string]func() error{}, sourceless: map[string]bool{}}
 }
 
 // New returns a Keeper that takes over what the previous run has recorded. It needs CAP_NET_ADMIN.
@@ -298,6 +300,7 @@ func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 		}
 		delete(h.lost, text)
 		delete(h.undo, text)
+		delete(h.sourceless, text)
 		if k.users[text] == 0 {
 			delete(k.links, text)
 		}
@@ -372,7 +375,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 	k.noteBeside(h.Addresses)
 	for _, r := range h.Routes {
 		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) {
-			undo, err := k.addRoute(r)
+			undo, err := k.addRoute(h, r)
 			if err != nil && !errors.Is(err, errThere) && h.needsComing(r) {
 				err = errComing
 			}

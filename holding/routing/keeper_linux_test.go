@@ -467,3 +467,19 @@ func TestNameMovesToAnotherInterface(t *testing.T) {
 		t.Error("the host's own address was removed")
 	}
 }
+
+// TestIPv6RouteGetsItsSourceBack: when an IPv6 address is removed, the kernel keeps its routes, but without their source.
+func TestIPv6RouteGetsItsSourceBack(t *testing.T) {
+	h := newHost(t, nil)
+	route := via("fd20::/32", "fd00::2")
+	route.Source = netip.MustParseAddr("fd00::100")
+	const want = "fd20::/32 via fd00::2 dev veth0 src fd00::100 metric 1024 pref medium\n"
+	h.ip("address add fd00::100/64 dev veth0 nodad")
+	h.hold("VI_1", holding.Extras{Routes: []holding.Route{route}})
+	h.until("the route is on", want)
+	h.ip("route del fd20::/32")
+	h.until("Watch runs", want)
+	h.ip("address del fd00::100/64 dev veth0")
+	h.ip("address add fd00::100/64 dev veth0 nodad")
+	h.until("the route has its source again", want)
+}

@@ -87,8 +87,34 @@ func (k *Keeper) listen(socket *nl.NetlinkSocket, look chan<- struct{}) error {
 		if err != nil {
 			return err
 		}
+		for _, m := range messages {
+			k.noteSourceless(m)
+		}
 		if len(look) == 0 && slices.ContainsFunc(messages, k.matters) {
 			look <- struct{}{} // nobody else fills it
+		}
+	}
+}
+
+// noteSourceless notes the routes whose source is an IPv6 address that the message reports as removed. The kernel keeps such a route
+// without its source, does not report that, and refuses the complete route as a duplicate.
+func (k *Keeper) noteSourceless(m syscall.NetlinkMessage) {
+	if m.Header.Type != unix.RTM_DELADDR || len(m.Data) < unix.SizeofIfAddrmsg || nl.DeserializeIfAddrmsg(m.Data).Family != unix.AF_INET6 {
+		return
+	}
+	attributes, _ := nl.ParseRouteAttr(m.Data[unix.SizeofIfAddrmsg:]) // without any it is about no address
+	i := slices.IndexFunc(attributes, func(a syscall.NetlinkRouteAttr) bool { return a.Attr.Type == unix.IFA_ADDRESS })
+	if i < 0 {
+		return
+	}
+	removed, _ := netip.AddrFromSlice(attributes[i].Value)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, h := range k.on {
+		for _, r := range h.Routes {
+			if r.Source == removed {
+				h.sourceless[r.String()] = true
+			}
 		}
 	}
 }
