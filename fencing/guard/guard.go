@@ -126,6 +126,8 @@ type Guard struct {
 	driver driver
 	out    *output // for the health command
 
+	health atomic.Pointer[healthCheck] // counts instead of the same fields of cfg
+
 	turn chan struct{} // holds one token; its owner may operate the driver
 
 	byHand atomic.Bool // Await has found the service outside of its unit, and it may stay there until the next start
@@ -164,6 +166,7 @@ func adopt(cfg Config, rec *record) (*Guard, error) {
 	file := runFile(cfg.RunDir, cfg.Name)
 	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
 	g := &Guard{name: cfg.Name, cfg: cfg, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
+	g.health.Store(healthOf(cfg))
 	g.turn <- struct{}{}
 	if cfg.Systemd != "" {
 		g.driver = &unit{cfg: cfg, file: file}

@@ -6,20 +6,66 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
+
+// healthCheck is how a service is checked. It never changes: UseHealth replaces it.
+type healthCheck struct {
+	command           Command
+	interval, timeout time.Duration
+	fall              int
+	replaced          chan struct{} // closed when another one counts
+}
+
+func healthOf(cfg Config) *healthCheck {
+	cfg.fill()
+	return &healthCheck{command: cfg.Health, interval: cfg.HealthInterval, timeout: cfg.HealthTimeout, fall: cfg.HealthFall, replaced: make(chan struct{})}
+}
+
+func (h *healthCheck) equal(o *healthCheck) bool {
+	return slices.Equal(h.command.Args, o.command.Args) && h.interval == o.interval && h.timeout == o.timeout && h.fall == o.fall
+}
+
+// WithoutHealth returns the configurations without the settings that UseHealth can change.
+func WithoutHealth(all []Config) []Config {
+	all = slices.Clone(all)
+	for i := range all {
+		c := &all[i]
+		c.Health, c.HealthInterval, c.HealthTimeout, c.HealthFall = Command{}, 0, 0, 0
+	}
+	return all
+}
+
+// UseHealth gives each guard the health settings of the configuration with its name. The services are left as they are. If the
+// settings differ, failures are counted anew. UseHealth does not block.
+func (s *Set) UseHealth(all []Config) {
+	for _, cfg := range all {
+		next := healthOf(cfg)
+		for _, g := range s.guards {
+			if g.name == cfg.Name && !next.equal(g.health.Load()) {
+				close(g.health.Swap(next).replaced)
+			}
+		}
+	}
+}
 
 // Watch monitors a running service every HealthInterval. It returns an error when the service has ended or is
 // unhealthy, or the error of ctx when that ends. An unknown state, for example because systemd does not
 // answer, is not an error. Watch does not change anything.
 func (g *Guard) Watch(ctx context.Context) error {
-	tick := time.NewTicker(g.cfg.HealthInterval)
+	health := g.health.Load()
+	tick := time.NewTicker(health.interval)
 	defer tick.Stop()
 	for failed := 0; ; {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-health.replaced:
+			health, failed = g.health.Load(), 0
+			tick.Reset(health.interval)
+			continue
 		case <-tick.C:
 		}
 		if g.ended(ctx) {
@@ -29,11 +75,11 @@ func (g *Guard) Watch(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err == nil:
+		case err == nil, health != g.health.Load(): // a check that was replaced meanwhile does not count
 			failed = 0
 			continue
 		}
-		if failed++; failed >= g.cfg.HealthFall {
+		if failed++; failed >= health.fall {
 			return fmt.Errorf("guard %s is not healthy, %d times in a row: %w", g.name, failed, err)
 		}
 	}
@@ -41,8 +87,8 @@ func (g *Guard) Watch(ctx context.Context) error {
 
 // Await waits until the service runs and is healthy, whoever has started it. It returns an error only when ctx ends.
 func (g *Guard) Await(ctx context.Context) error {
-	for wait(ctx, g.cfg.HealthInterval) {
-		look, cancel := context.WithTimeout(ctx, g.cfg.HealthTimeout)
+	for wait(ctx, g.health.Load().interval) {
+		look, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 		s, err := g.driver.state(look)
 		cancel()
 		if s == Running && g.healthy(ctx) == nil {
@@ -58,7 +104,7 @@ func (g *Guard) ended(ctx context.Context) bool {
 	if g.driver.watched() {
 		return false // Exited reports its end
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.cfg.HealthTimeout)
+	ctx, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 	defer cancel()
 	s, err := g.driver.state(ctx) // the reason for an unknown state does not matter here
 	return s == Stopped || errors.Is(err, errOutside) && !g.byHand.Load()
@@ -66,13 +112,14 @@ func (g *Guard) ended(ctx context.Context) bool {
 
 // healthy runs the health command. It returns nil if there is none.
 func (g *Guard) healthy(ctx context.Context) error {
-	if !g.cfg.Health.isSet() {
+	health := g.health.Load()
+	if !health.command.isSet() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.cfg.HealthTimeout)
+	ctx, cancel := context.WithTimeout(ctx, health.timeout)
 	defer cancel()
 	follow := func(r *os.File) { g.out.follow(r, "health", slog.LevelDebug) }
-	if err := run(ctx, g.cfg.Health.Args, g.driver.env(), follow); err != nil {
+	if err := run(ctx, health.command.Args, g.driver.env(), follow); err != nil {
 		return fmt.Errorf("health command: %w", err)
 	}
 	return nil
@@ -80,7 +127,7 @@ func (g *Guard) healthy(ctx context.Context) error {
 
 // awaitHealth waits until a service that has just started is healthy.
 func (g *Guard) awaitHealth(ctx context.Context) error {
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, g.cfg.HealthInterval) {
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, g.health.Load().interval) {
 		err := g.healthy(ctx)
 		if err == nil {
 			return nil

@@ -332,6 +332,26 @@ func TestTakeOverWithAnotherService(t *testing.T) {
 	m.stop()
 }
 
+// TestReloadChangesAHealthCheck gives a guard a health command and a shorter interval. The address stays, the service runs on, and
+// the new check counts at once.
+func TestReloadChangesAHealthCheck(t *testing.T) {
+	t.Parallel()
+	with := func(lines string) string {
+		return strings.Replace(aloneConf, "protects VI_1", "protects VI_1\n"+lines, 1)
+	}
+	m, _ := aloneWith(t, with("health_interval 60"))
+	service := m.number("pid")
+	m.b.await(5*time.Second, "the start is complete", func() bool {
+		return strings.Contains(strings.Join(strings.Fields(m.says("--json")), ""), `"guards":"running"`)
+	}, m)
+	m.write("solovip.conf", with("health_interval 0.1\nhealth_timeout 5\nhealth \"/bin/sh -c 'test ! -e @DIR@/ill'\""), 0o644)
+	m.must("node", "--reload")
+	m.b.never(time.Second, "it lets go, or the service ends", func() bool { return !m.has("192.168.60.30", "") || !lives(service) }, m)
+	m.write("ill", "", 0o644)
+	m.b.await(10*time.Second, "the new check finds the service ill", func() bool { return !lives(service) }, m)
+	m.stop()
+}
+
 // TestPauseOutlastsAnUpgrade upgrades the program while somebody works on the guarded service. The new one would start the service,
 // so it has to wait for the end of the pause.
 func TestPauseOutlastsAnUpgrade(t *testing.T) {

@@ -61,6 +61,15 @@ func (d *daemon) openGuards(claim string, set settings.Claim) *guardSet {
 	return g
 }
 
+// updateHealth gives the guards the health checks of their claims' present settings.
+func (d *daemon) updateHealth() {
+	for name, g := range d.guards {
+		set := d.claim(name)
+		g.only.UseHealth(set.Guards)
+		g.always.UseHealth(set.Always)
+	}
+}
+
 var errTooLate = errors.New("the permission has ended meanwhile")
 
 var errEnded = errors.New("exit status 0")
