@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/solovip/solovip/vrrp"
 )
 
 // Tracker names something on this host whose state changes the priority of instances.
@@ -231,6 +233,11 @@ func (n *Node) trackClaim(now time.Time, c *claim) {
 		if before := in.machine.Priority(); priority < before && c.is(Held) { // a missing result does not lower a holder
 			best, _ := values.hoped(in.cfg).effective(in.cfg)
 			priority = min(before, best)
+		}
+		if fault == "" && in.machine.State() == vrrp.StateFault { // a missing result does not end a fault
+			if name := values.untried(in.cfg); name != "" {
+				fault = name + " has no result yet"
+			}
 		}
 		in.adjust(now, priority, fault)
 	}
