@@ -57,8 +57,24 @@ func TestEffectivePriority(t *testing.T) {
 // TestUnknownCountsAsDown checks trackers that have no value yet.
 func TestUnknownCountsAsDown(t *testing.T) {
 	n := trackers{}
-	if _, fault := n.effective(InstanceConfig{Tracks: []Track{{Tracker: Tracker{Interface, "eth9"}}}}); fault == "" {
-		t.Error("an interface of which nothing is known counts as up")
+	if _, fault := n.effective(InstanceConfig{Tracks: []Track{{Tracker: Tracker{Interface, "eth9"}}}}); fault != "interface eth9 does not exist, or that is only an altname" {
+		t.Errorf("an interface of which nothing is known has the fault %q", fault)
+	}
+}
+
+// TestDeletedInterfaceIsNotDown: an operator cannot set an interface up that does not exist.
+func TestDeletedInterfaceIsNotDown(t *testing.T) {
+	cfg := defaultConfig()
+	cfg.Claims[0].Instances[0].Tracks = []Track{{Tracker: Tracker{Interface, "eth1"}}}
+	n, err := New(cfg.Config, cfg.Restored)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, gone := range []bool{false, true, false} {
+		n.Step(testStart, Link{Interface: "eth1", Gone: gone})
+		if fault := n.instance("VI_1").fault; fault == "" || (downLink(fault) == "") != gone {
+			t.Errorf("gone is %t, and the fault is %q", gone, fault)
+		}
 	}
 }
 

@@ -91,6 +91,7 @@ type (
 	Link struct {
 		Interface string
 		Up        bool
+		Gone      bool // no interface has this name any more
 	}
 	// Tracked is the result of a tracker, after its delays: the number in a tracked file; for all others 1 while it
 	// is up (see [Up]).

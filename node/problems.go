@@ -150,7 +150,7 @@ func (s sight) problems() []health.Problem {
 		}
 		for _, one := range in.cfg.Tracks {
 			value, known := s.n.tracked[one.Tracker]
-			if !known || !one.lowers(value) {
+			if !known && one.Kind != Interface || !one.lowers(value) {
 				continue
 			}
 			p := health.Problem{Kind: health.Check, Level: health.Degraded, Claim: name, About: one.String(), Text: one.inWords(value), Next: "journalctl -u solovip --grep " + one.Name}

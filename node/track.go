@@ -118,7 +118,7 @@ func (t Track) inWords(value int) string {
 	return ""
 }
 
-// trackers has the last value of each tracker.
+// trackers has the last value of each tracker. An interface that does not exist has none, and counts as down.
 type trackers map[Tracker]int
 
 // effective returns the priority of an instance after its trackers, between 1 and 254, and why it is at fault.
@@ -131,6 +131,9 @@ func (t trackers) effective(cfg InstanceConfig) (priority uint8, fault string) {
 			continue // untried and doubtful handle it
 		}
 		add, wrong := one.effect(value)
+		if !known && wrong != "" {
+			wrong = one.String() + " does not exist, or that is only an altname"
+		}
 		if sum += add; fault == "" {
 			fault = wrong
 		}
@@ -212,6 +215,9 @@ func (n *Node) applyTracked(now time.Time, ev Event) {
 		return
 	case Link:
 		n.tracked[Tracker{Interface, ev.Interface}] = Up(ev.Up)
+		if ev.Gone {
+			delete(n.tracked, Tracker{Interface, ev.Interface})
+		}
 	case Tracked:
 		n.tracked[ev.Tracker] = ev.Value
 	default: // nothing about this host

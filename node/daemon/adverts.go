@@ -152,7 +152,7 @@ func (d *daemon) unsent() []health.Problem {
 func (d *daemon) linkChanged(ev vip.Event) {
 	switch ev := ev.(type) {
 	case vip.LinkEvent:
-		d.post(node.Link{Interface: ev.Interface, Up: ev.Up})
+		d.post(node.Link{Interface: ev.Interface, Up: ev.Up, Gone: ev.Index == 0})
 	case vip.AddressEvent:
 		if d.placer.Expected(ev) {
 			return
