@@ -23,6 +23,8 @@ type State struct {
 	Links []holding.Link `json:"links,omitempty"`
 	// Before has the original settings of the base interfaces, by interface and name, as in eth0/arp_ignore.
 	Before map[string]int `json:"before,omitempty"`
+	// Bases has the indexes of those interfaces, by the names in Before. They may have been renamed since.
+	Bases map[string]int `json:"bases,omitempty"`
 }
 
 // Config is what a Keeper needs.
@@ -69,6 +71,9 @@ func New(cfg Config, left State) (*Keeper, error) {
 	}
 	if left.Before == nil {
 		left.Before = map[string]int{}
+	}
+	if left.Bases == nil {
+		left.Bases = map[string]int{}
 	}
 	return &Keeper{
 		Config: cfg, kernel: kernel, needed: make(chan struct{}, 1), state: left,
@@ -133,7 +138,7 @@ func identity(l holding.Link) holding.Link {
 
 // record passes on a copy of the state, because Watch may change it.
 func (k *Keeper) record() error {
-	return k.Record(State{Links: k.state.Links, Before: maps.Clone(k.state.Before)})
+	return k.Record(State{Links: k.state.Links, Before: maps.Clone(k.state.Before), Bases: maps.Clone(k.state.Bases)})
 }
 
 func union(a, b []holding.Link) []holding.Link {

@@ -453,3 +453,30 @@ func TestStandbyHearsTheMaster(t *testing.T) {
 		})
 	}
 }
+
+// TestRenamedBaseGetsItsSettingsBack: the ARP settings belong to the interface, whatever name it has at the end.
+func TestRenamedBaseGetsItsSettingsBack(t *testing.T) {
+	for name, then := range map[string]func(*host) *host{
+		"nothing else": func(h *host) *host { return h },
+		"a reload":     func(h *host) *host { h.keeper.Keep(wanted("lan0")); return h },
+		"a crash":      func(h *host) *host { h.end(); return openHost(h.t, h.record) },
+		"another one gets the name": func(h *host) *host {
+			h.ip("link add veth0 up type veth peer name lan1")
+			h.until("the interface on the new base", there)
+			return h
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cable.Pair(t)
+			h := openHost(t, State{})
+			cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.veth0.arp_announce=1")
+			h.keeper.Keep(wanted("veth0"))
+			h.ip("link set veth0 down")
+			h.ip("link set veth0 name lan0 up")
+			then(h).keeper.Keep(nil)
+			if ignore, announce := setting("lan0", "arp_ignore"), setting("lan0", "arp_announce"); ignore != 0 || announce != 1 {
+				t.Errorf("arp_ignore is %d, arp_announce %d", ignore, announce)
+			}
+		})
+	}
+}

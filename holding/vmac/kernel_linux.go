@@ -260,21 +260,36 @@ const (
 // lent are the settings that are changed on a base interface.
 var lent = map[string]int{"arp_ignore": arpIgnore, "arp_announce": arpAnnounce} //nolint:gochecknoglobals // a table
 
-// remember records the original settings of a base interface.
+// remember records the original settings of a base interface. If it was renamed, or has got the name of a renamed one, the
+// renamed interface gets its settings back first.
 func (k *Keeper) remember(base string) {
-	for name := range lent {
-		if _, known := k.state.Before[base+"/"+name]; known {
+	link, err := k.kernel.LinkByName(base)
+	if err != nil {
+		return
+	}
+	for name, index := range k.state.Bases {
+		if (name == base) == (index == link.Attrs().Index) {
 			continue
 		}
-		if _, err := k.kernel.LinkByName(base); err == nil {
+		if _, err := k.kernel.LinkByIndex(index); err == nil {
+			k.putBack(name)
+		}
+	}
+	k.state.Bases[base] = link.Attrs().Index
+	for name := range lent {
+		if _, known := k.state.Before[base+"/"+name]; !known {
 			k.state.Before[base+"/"+name] = setting(base, name)
 		}
 	}
 }
 
-// putBack restores the original settings of a base interface.
+// putBack restores the original settings of a base interface, whatever name it has now.
 func (k *Keeper) putBack(base string) {
-	link, err := k.kernel.LinkByName(base)
+	link, err := k.kernel.LinkByIndex(k.state.Bases[base])
+	if err != nil { // it may have been made anew
+		link, err = k.kernel.LinkByName(base)
+	}
+	delete(k.state.Bases, base)
 	for name, number := range lent {
 		if before, known := k.state.Before[base+"/"+name]; known && err == nil {
 			err = k.set(base, link.Attrs().Index, map[int]int{number: before})
