@@ -307,7 +307,7 @@ func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 	}
 	defer maps.DeleteFunc(k.host, func(text string, _ bool) bool { return k.users[text] == 0 })
 	for _, r := range slices.Backward(e.Rules) {
-		off(r.String(), func() error { return k.kernel.removeRule(r) })
+		off(r.String(), func() error { return k.removeRule(r, e.Rules) })
 	}
 	for _, r := range slices.Backward(e.Routes) {
 		off(r.String(), func() error { return k.kernel.removeRoute(r) })
@@ -383,7 +383,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 		})
 	}
 	for _, r := range h.Rules {
-		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) { return nil, k.kernel.addRule(r) })
+		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) { return nil, k.addRule(r) })
 	}
 }
 

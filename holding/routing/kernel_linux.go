@@ -220,7 +220,7 @@ func (k kernel) linkOf(h holding.Hop) int {
 
 func (k kernel) addRule(r holding.Rule) error { return explain(k.RuleAdd(rule(r))) }
 
-// removeRule removes exactly this rule. A missing one is no error.
+// removeRule removes the first rule that has all selectors of this one. A missing one is no error.
 func (k kernel) removeRule(r holding.Rule) error { return gone(k.RuleDel(rule(r))) }
 
 // explain adds the probable cause to an error of the kernel about a route or rule.
