@@ -23,6 +23,9 @@ func (pl *Placer) Changed(ev vip.Event) (look []string, err error) {
 	case vip.AddressEvent:
 		a := holding.Address{Prefix: ev.Prefix, Interface: ev.Interface}
 		at := pl.places.get(a.Place())
+		if at.claim == "" {
+			pl.checkNarrow(a, ev.Added)
+		}
 		switch {
 		case at.claim == "" && ev.Added && pl.strays[ev.Prefix] != "" && pl.strays[ev.Prefix] != ev.Interface:
 			return nil, pl.collect(a)

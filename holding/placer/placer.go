@@ -50,6 +50,9 @@ type Placer struct {
 	// renamed with the address on it: then the kernel reports the address under the new name.
 	strays map[netip.Prefix]string
 
+	subnets map[string][]netip.Prefix // by interface: the IPv4 subnets of the configuration
+	narrow  map[string][]netip.Prefix // those of them that warnNarrow has logged
+
 	listed     map[string][]holding.Entry // by interface, during Together; else nil
 	extensions []vip.Extension            // of the last Extend: its memory serves for the next one
 	extended   map[string]bool            // the same
@@ -65,7 +68,10 @@ type held struct {
 
 // New returns a Placer that does not hold any claim yet.
 func New(cfg Config) *Placer {
-	return &Placer{Config: cfg, places: places{log: cfg.Log, inherited: cfg.Inherited}, held: map[string]*held{}, strays: map[netip.Prefix]string{}}
+	return &Placer{
+		Config: cfg, places: places{log: cfg.Log, inherited: cfg.Inherited}, held: map[string]*held{}, strays: map[netip.Prefix]string{},
+		narrow: map[string][]netip.Prefix{},
+	}
 }
 
 // ErrShort means that the address is missing and the permission ends too soon to add it.

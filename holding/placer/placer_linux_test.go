@@ -623,3 +623,25 @@ func TestTogether(t *testing.T) {
 		t.Errorf("the host speaks from a VIP: %s", out)
 	}
 }
+
+// TestWiderSubnetOfTheHostIsLogged: the host speaks from a virtual address with a longer prefix than its own. One warning says so.
+func TestWiderSubnetOfTheHostIsLogged(t *testing.T) {
+	h := newHost(t, false, "10.9.0.100/24", "10.9.0.101/24", "10.9.0.102/32")
+	var log await.Log
+	h.placer.Log = log.Logger()
+	warnings := func(want int) {
+		t.Helper()
+		if h.mark(); strings.Count(log.String(), "longer prefix") != want {
+			t.Fatalf("want %d warnings:\n%s", want, log.String())
+		}
+	}
+	h.hold()
+	h.run("ip address add 10.9.0.1/23 dev veth0")
+	warnings(0)
+	h.run("ip address del 10.9.0.1/24 dev veth0")
+	warnings(1)
+	h.run("ip address add 10.9.0.2/23 dev veth0")
+	warnings(1)
+	h.configure(false, "10.9.0.100/25")
+	warnings(2)
+}

@@ -73,10 +73,16 @@ func (pl *Placer) Configure(claims []Claim, left []holding.Address, owns bool) e
 			}
 		}
 	}
+	candidates := listed
 	if !owns {
-		clear(listed)
+		candidates = nil
 	}
-	if free := pl.places.replace(next, of, listed, left); len(free) > 0 {
+	free := pl.places.replace(next, of, candidates, left)
+	pl.subnets = subnetsOf(claims)
+	for iface, there := range listed {
+		pl.warnNarrow(iface, there)
+	}
+	if len(free) > 0 {
 		return pl.Freed(free)
 	}
 	return nil
