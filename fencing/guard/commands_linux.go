@@ -202,8 +202,6 @@ func (c *commands) status(ctx context.Context) (State, error) {
 }
 
 func (c *commands) start(ctx context.Context, env []string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.StartTimeout)
-	defer cancel()
 	c.setEnding(false)
 	rec, err := newRecord(c.cfg, env)
 	if err != nil {
@@ -285,7 +283,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 	done := c.child.done
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		if c.tells(ctx) {
-			return c.up()
+			return c.up(ctx)
 		}
 		next := time.NewTimer(pause)
 		select {
@@ -299,7 +297,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 			done = nil // exited with 0; now the status command or the pid file decides
 		case <-settled.C:
 			if !c.tellable() {
-				return c.up()
+				return c.up(ctx)
 			}
 		case <-ctx.Done():
 			return fmt.Errorf("it is not up: %w", ctx.Err())
@@ -328,7 +326,7 @@ func (c *commands) tells(ctx context.Context) bool {
 }
 
 // up records that the service is up. If the start command still runs, it is the service, in the foreground.
-func (c *commands) up() error {
+func (c *commands) up(ctx context.Context) error {
 	select {
 	case <-c.child.done:
 		if c.child.err != nil {
@@ -340,7 +338,8 @@ func (c *commands) up() error {
 	if err := c.enter(phaseForeground); err != nil {
 		return err
 	}
-	c.watch(c.child)
+	upBy, _ := ctx.Deadline() // Guard.Start sets it
+	c.watch(c.child, upBy)
 	return nil
 }
 
@@ -375,13 +374,13 @@ func (c *commands) enter(p phase) error {
 	return c.rec.save(c.file)
 }
 
-// watch waits in the background for the end of the start command.
-func (c *commands) watch(ch *child) {
-	rec, started := c.rec, time.Now()
+// watch waits in the background for the end of the start command. upBy is when the time for the start ends.
+func (c *commands) watch(ch *child, upBy time.Time) {
+	rec := c.rec
 	c.wg.Go(func() {
 		select {
 		case <-ch.done:
-			c.leaderEnded(rec, ch.err, time.Since(started) < c.cfg.StartTimeout)
+			c.leaderEnded(rec, ch.err, time.Now().Before(upBy))
 		case <-c.closing:
 		}
 	})

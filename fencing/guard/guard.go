@@ -126,7 +126,8 @@ type Guard struct {
 	driver driver
 	out    *output // for the health command
 
-	health atomic.Pointer[healthCheck] // counts instead of the same fields of cfg
+	health       atomic.Pointer[healthCheck] // counts instead of the same fields of cfg
+	startTimeout atomic.Int64                // a time.Duration; counts instead of that of cfg
 
 	turn chan struct{} // holds one token; its owner may operate the driver
 
@@ -166,6 +167,7 @@ func adopt(cfg Config, rec *record) (*Guard, error) {
 	file := runFile(cfg.RunDir, cfg.Name)
 	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
 	g := &Guard{name: cfg.Name, cfg: cfg, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
+	g.startTimeout.Store(int64(cfg.StartTimeout))
 	g.health.Store(healthOf(cfg))
 	g.turn <- struct{}{}
 	if cfg.Systemd != "" {
@@ -234,7 +236,7 @@ func (g *Guard) Start(ctx context.Context, env []string) error {
 		return fmt.Errorf("start guard %s: %w", g.name, err)
 	}
 	defer done()
-	ctx, cancel := context.WithTimeout(ctx, g.cfg.StartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(g.startTimeout.Load()))
 	defer cancel()
 	g.byHand.Store(false)
 	if err := g.driver.start(ctx, env); err != nil {

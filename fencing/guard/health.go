@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// healthCheck is how a service is checked. It never changes: UseHealth replaces it.
+// healthCheck is how a service is checked. It never changes: Tune replaces it.
 type healthCheck struct {
 	command           Command
 	interval, timeout time.Duration
@@ -28,23 +28,29 @@ func (h *healthCheck) equal(o *healthCheck) bool {
 	return slices.Equal(h.command.Args, o.command.Args) && h.interval == o.interval && h.timeout == o.timeout && h.fall == o.fall
 }
 
-// WithoutHealth returns the configurations without the settings that UseHealth can change.
-func WithoutHealth(all []Config) []Config {
+// Fixed returns the configurations without the settings that Tune can change.
+func Fixed(all []Config) []Config {
 	all = slices.Clone(all)
 	for i := range all {
 		c := &all[i]
 		c.Health, c.HealthInterval, c.HealthTimeout, c.HealthFall = Command{}, 0, 0, 0
+		c.StartTimeout = 0
 	}
 	return all
 }
 
-// UseHealth gives each guard the health settings of the configuration with its name. The services are left as they are. If the
-// settings differ, failures are counted anew. UseHealth does not block.
-func (s *Set) UseHealth(all []Config) {
+// Tune gives each guard the health settings and the StartTimeout of the configuration with its name. The services are left as they
+// are, and a start that has begun keeps its time. If the health settings differ, failures are counted anew. Tune does not block.
+func (s *Set) Tune(all []Config) {
 	for _, cfg := range all {
+		cfg.fill()
 		next := healthOf(cfg)
 		for _, g := range s.guards {
-			if g.name == cfg.Name && !next.equal(g.health.Load()) {
+			if g.name != cfg.Name {
+				continue
+			}
+			g.startTimeout.Store(int64(cfg.StartTimeout))
+			if !next.equal(g.health.Load()) {
 				close(g.health.Swap(next).replaced)
 			}
 		}

@@ -102,3 +102,12 @@ func TestSetWatch(t *testing.T) {
 	check(t, os.WriteFile(p.path("ill"), nil, 0o600))
 	wantError(t, <-found, "guard two is not healthy")
 }
+
+// The next start has the time that Tune has given it.
+func TestTuneChangesTheStartTimeout(t *testing.T) {
+	p := newPlace(t)
+	g := p.guard(Config{Start: sh(`(sleep 0.3; touch %s) & exec sleep 1000`, p.path("up")), Status: sh("test -f %s", p.path("up")), StartTimeout: often})
+	NewSet(g).Tune([]Config{{Name: g.name, StartTimeout: time.Minute}})
+	check(t, g.Start(t.Context(), nil))
+	check(t, os.Remove(p.path("up")))
+}

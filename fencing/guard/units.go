@@ -141,8 +141,6 @@ func (u *unit) start(ctx context.Context, env []string) error {
 	u.mu.Lock()
 	u.given = env
 	u.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, u.cfg.StartTimeout)
-	defer cancel()
 	rec, err := newRecord(u.cfg, nil)
 	if err != nil {
 		return err

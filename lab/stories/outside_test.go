@@ -332,8 +332,8 @@ func TestTakeOverWithAnotherService(t *testing.T) {
 	m.stop()
 }
 
-// TestReloadChangesAHealthCheck gives a guard a health command and a shorter interval. The address stays, the service runs on, and
-// the new check counts at once.
+// TestReloadChangesAHealthCheck gives a guard a health command, a shorter interval and another start_timeout. The address stays,
+// the service runs on, and the new check counts at once.
 func TestReloadChangesAHealthCheck(t *testing.T) {
 	t.Parallel()
 	with := func(lines string) string {
@@ -344,7 +344,7 @@ func TestReloadChangesAHealthCheck(t *testing.T) {
 	m.b.await(5*time.Second, "the start is complete", func() bool {
 		return strings.Contains(strings.Join(strings.Fields(m.says("--json")), ""), `"guards":"running"`)
 	}, m)
-	m.write("solovip.conf", with("health_interval 0.1\nhealth_timeout 5\nhealth \"/bin/sh -c 'test ! -e @DIR@/ill'\""), 0o644)
+	m.write("solovip.conf", with("health_interval 0.1\nhealth_timeout 5\nstart_timeout 3\nhealth \"/bin/sh -c 'test ! -e @DIR@/ill'\""), 0o644)
 	m.must("node", "--reload")
 	m.b.never(time.Second, "it lets go, or the service ends", func() bool { return !m.has("192.168.60.30", "") || !lives(service) }, m)
 	m.write("ill", "", 0o644)

@@ -61,12 +61,12 @@ func (d *daemon) openGuards(claim string, set settings.Claim) *guardSet {
 	return g
 }
 
-// updateHealth gives the guards the health checks of their claims' present settings.
-func (d *daemon) updateHealth() {
+// tuneGuards gives the guards the health checks and start timeouts of their claims' present settings.
+func (d *daemon) tuneGuards() {
 	for name, g := range d.guards {
 		set := d.claim(name)
-		g.only.UseHealth(set.Guards)
-		g.always.UseHealth(set.Always)
+		g.only.Tune(set.Guards)
+		g.always.Tune(set.Always)
 	}
 }
 

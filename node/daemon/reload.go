@@ -510,7 +510,7 @@ func (d *daemon) followClaims() {
 	d.keepLinks()
 	d.openRouted(sortedKeys(d.added))
 	d.updateExtras()
-	d.updateHealth()
+	d.tuneGuards()
 }
 
 // claim returns the settings that the claim uses now.

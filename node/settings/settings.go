@@ -298,7 +298,7 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 		set.Instances = append(set.Instances, in.Name)
 		c.Instances[i].Version = version(s.Instances[in.Name].Socket, s.Instances[in.Name].Near)
 	}
-	c.Version = version(guard.WithoutHealth(set.Guards), guard.WithoutHealth(set.Always))
+	c.Version = version(guard.Fixed(set.Guards), guard.Fixed(set.Always))
 	s.Claims[name] = set
 	s.Node.Claims = append(s.Node.Claims, c)
 }
