@@ -40,8 +40,8 @@ type Config struct {
 	Inherited []holding.Address
 }
 
-// Placer keeps the addresses of claims on this host. Only one goroutine may use it, except for Virtual, Conflict
-// and Expected, which are safe for concurrent use.
+// Placer keeps the addresses of claims on this host. Only one goroutine may use it, except for Virtual, Conflict,
+// ClaimOf and Expected, which are safe for concurrent use.
 type Placer struct {
 	Config
 	places places

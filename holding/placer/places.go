@@ -255,3 +255,11 @@ func (pl *Placer) Expected(ev vip.AddressEvent) bool {
 	}
 	return ev.Added == at.put && (!ev.Added || at.want.Prefix == ev.Prefix)
 }
+
+// ClaimOf returns the claim for which this process has added the address, with this prefix length; empty: it has not.
+func (pl *Placer) ClaimOf(a holding.Address) string {
+	if at := pl.places.get(a.Place()); at.put && at.want.Prefix == a.Prefix {
+		return at.claim
+	}
+	return ""
+}

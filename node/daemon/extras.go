@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -21,6 +22,15 @@ func (d *daemon) openRouting() error {
 		Mended:  func(claim, found string) { d.mended.add(d.often, "route", claim, found) },
 	}, d.run.data.Extras)
 	return err
+}
+
+// subnetRestored logs the attempt to restore the route to the subnet of a virtual address.
+func (d *daemon) subnetRestored(claim string, a holding.Address, err error) {
+	if err != nil {
+		d.often.Error("restoring the addresses of this host", "err", fmt.Errorf("add the route to the subnet of %s: %w", a, err))
+		return
+	}
+	d.mended.add(d.often, "route", claim, a.String()+": the route to its subnet was gone")
 }
 
 // leaving reports whether this run or the previous one may have a virtual address at this place that the configuration no longer has.
