@@ -10,8 +10,8 @@ import (
 	"github.com/solovip/solovip/vrrp/rawip"
 )
 
-// Ears lets the instances that listen at the same place share a socket, and all instances of a host share a thread that waits
-// for adverts and a goroutine that looks after their connections.
+// Ears lets the instances that listen at the same place share a socket, and all instances of a host share a goroutine that waits
+// for adverts and one that looks after their connections.
 type Ears struct {
 	changed chan struct{} // there are doubtful speakers
 	used    rawip.Used
