@@ -399,6 +399,7 @@ func (g *Gate) transact(fill func(*socket) error) error {
 		g.sock = nil
 		return err
 	}
+	_ = g.sock.raw.SetReadDeadline(time.Time{}) // its timer would wake an idle process; the next flush sets it again
 	return nil
 }
 

@@ -5,24 +5,14 @@ import (
 	"os"
 	"strings"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/nowait"
 )
 
 // Now returns the time since boot, including suspended time: clock_gettime(2) with CLOCK_BOOTTIME.
-func Now() time.Time { return At(read(unix.CLOCK_BOOTTIME)) }
-
-// read reads a clock of the kernel. It uses a raw system call, because the call never blocks. Go's normal way informs
-// the scheduler, which costs many times as much, and an idle process reads the clock hundreds of times a second.
-func read(clock uintptr) time.Duration {
-	var ts unix.Timespec
-	if _, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, clock, uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
-		// It cannot fail: Linux has had CLOCK_BOOTTIME since 2.6.39.
-		panic("boottime: clock_gettime: " + errno.Error())
-	}
-	return time.Duration(ts.Nano())
-}
+func Now() time.Time { return At(nowait.Clock(unix.CLOCK_BOOTTIME)) }
 
 // started is one instant on the two clocks that stand still while the machine is suspended: the kernel's
 // CLOCK_MONOTONIC, which its own timeouts use, and the monotonic clock of package time. That is the same clock, but
@@ -30,7 +20,7 @@ func read(clock uintptr) time.Duration {
 var started = struct { //nolint:gochecknoglobals // there is one such clock
 	kernel time.Duration
 	local  time.Time
-}{read(unix.CLOCK_MONOTONIC), time.Now()}
+}{nowait.Clock(unix.CLOCK_MONOTONIC), time.Now()}
 
 // Read returns Now, and the total time that the machine has been suspended since boot, which is the lead of this clock
 // over CLOCK_MONOTONIC. The result is exact to about a millisecond, unless the calling thread gets no CPU time.

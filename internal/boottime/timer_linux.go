@@ -69,7 +69,7 @@ func (t *Timer) Set(at time.Time) error {
 	}
 	t.off.Store(false)
 	var errno unix.Errno
-	err := t.conn.Control(func(fd uintptr) { // it never blocks: see read
+	err := t.conn.Control(func(fd uintptr) { // it never blocks: see package nowait
 		_, _, errno = unix.RawSyscall6(unix.SYS_TIMERFD_SETTIME, fd, unix.TFD_TIMER_ABSTIME, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
 	})
 	if err == nil && errno != 0 {

@@ -6,10 +6,20 @@ import (
 	"net/netip"
 	"os"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
+
+// Clock reads a clock of the kernel: clock_gettime(2). It panics if there is no clock with that ID.
+func Clock(id uintptr) time.Duration {
+	var ts unix.Timespec
+	if _, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, id, uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
+		panic("nowait: clock_gettime: " + errno.Error())
+	}
+	return time.Duration(ts.Nano())
+}
 
 // Send sends a message on a connected socket, or fails at once: send(2). It raises no SIGPIPE.
 func Send(fd int, b []byte) error {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/nowait"
 )
 
 // An idle Go program pays more for being woken than for its work. Each time the runtime wakes a second thread to look for work,
@@ -36,9 +38,7 @@ type Dozer struct {
 
 // Look has to be called a few times a second. may says that nothing in this process depends on milliseconds.
 func (z *Dozer) Look(now time.Time, may bool) {
-	var ts unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &ts) // it cannot fail
-	z.look(now, time.Duration(ts.Nano()), may)
+	z.look(now, nowait.Clock(unix.CLOCK_PROCESS_CPUTIME_ID), may)
 }
 
 // look is Look with the processor time that the process has used.

@@ -13,14 +13,13 @@ import (
 // needs a line, and a reason for its position.
 var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
-	{"internal/boottime", ""},
 	{"internal/nowait", ""},
-	{"internal/nowait", ""},
+	{"internal/boottime", "internal/nowait"},
 	{"internal/nearest", ""},
 	{"internal/filewatch", ""},
 	{"internal/numberfile", "internal/filewatch"}, // reads the changed file
 	{"internal/smallpages", ""},
-	{"internal/own", "internal/smallpages"},
+	{"internal/own", "internal/nowait internal/smallpages"},
 	{"internal/script", "internal/own"}, // starts programs that are not part of the daemon
 	{"internal/processes", ""},
 	{"internal/durable", ""},
@@ -72,7 +71,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/mail", "config internal/durable"},
 	{"vrrp/rawip", "vrrp/vip"},
 	{"bfd/speaker", "bfd"},
-	{"mesh", "arbiter health internal/boottime internal/nowait internal/nowait internal/repeats mesh/fresh"},
+	{"mesh", "arbiter health internal/boottime internal/nowait internal/repeats mesh/fresh"},
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding"},
