@@ -218,9 +218,47 @@ func TestKilledMemberIsFoundDeadAndComesBack(t *testing.T) {
 				t.Logf("start to alive at %s: %v", h.name, up.At.Sub(started))
 			}
 		}
-		if soonest > 3*time.Second { // as long as memberlist takes; a machine that runs tests may stall once
+		if soonest > 3*time.Second { // memberlist takes much longer; a machine that runs tests may stall once
 			t.Errorf("a member that has fallen silent counts as dead after %v", soonest)
 		}
+	})
+}
+
+// memberlist lists a dead member for half a minute, and tells each new member that it is alive.
+func TestNewRunDoesNotBelieveInADeadMember(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.boot(t, "lb01", "lb02", "w1")
+		lb02, w1 := l.hosts["lb02"], l.hosts["w1"]
+		reports := func() { // meanwhile memberlist has joined
+			for range silentAfter {
+				lb02.awaitEvent(t, lb02.mark(), "lb02 hears w1", report("w1", ""))
+			}
+		}
+		reports()
+		l.hosts["lb01"].kill()
+		w1.awaitEvent(t, 0, "w1 has lb01 dead", alive("lb01", false))
+		mark := lb02.mark()
+		restart(t, lb02)
+		reports()
+		for _, n := range lb02.since(mark) {
+			if n.Event == (MemberChanged{"lb01", true}) {
+				t.Error("lb02 has lb01 alive")
+			}
+		}
+	})
+}
+
+// memberlist joins by TCP. Where only UDP passes, the reports show that a member is alive.
+func TestReportsAloneShowLife(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.boot(t, "lb01", "lb02")
+		lb01, lb02 := l.hosts["lb01"], l.hosts["lb02"]
+		lb01.do(t, order{Shell: "nft 'table inet cut { chain in { type filter hook input priority 0; meta l4proto tcp drop; }; }'"})
+		lb01.do(t, order{Stop: true})
+		restart(t, lb02)
+		mark := lb01.mark()
+		lb01.startMesh(t)
+		lb01.awaitAll(t, mark)
 	})
 }
 

@@ -20,7 +20,7 @@ type Peer struct {
 type Member struct {
 	Name  string
 	Addr  netip.Addr
-	Alive bool      // memberlist considers it alive, and it has not fallen silent
+	Alive bool      // its reports arrive, or it has sent none yet and memberlist considers it alive
 	Since time.Time // when Alive last changed; zero: never
 	Heard time.Time // when it was last heard directly; zero: never
 }
@@ -33,7 +33,9 @@ type peer struct {
 
 	// Guarded by Mesh.mu.
 	alive    bool
+	known    bool      // a message of it was proven to be new
 	spoke    time.Time // when a report of it last came by any path; zero: none since memberlist considers it alive
+	leaves   bool      // that report says that it leaves
 	since    time.Time
 	heard    time.Time
 	left     bool      // it said that it leaves when it was last heard
@@ -94,8 +96,7 @@ func checkAddr(a netip.Addr) error {
 // SetPeers replaces Config.Peers. It may be called before and while the mesh runs. Peers that keep their name
 // and address are not affected. New peers are contacted at once. The mesh stops talking and listening to peers
 // that are missing, but events of them that are already queued are still delivered. A peer with a changed
-// address is a new peer; memberlist considers it alive after it has found the old one dead, which takes about a
-// second. SetPeers returns the same errors as New, and changes nothing then.
+// address is a new peer. SetPeers returns the same errors as New, and changes nothing then.
 func (m *Mesh) SetPeers(peers []Peer) error {
 	wanted, err := m.cfg.checkPeers(peers)
 	if err != nil {
@@ -166,9 +167,9 @@ func (m *Mesh) silent(p *peer) bool {
 }
 
 // said notes that a report of a member has arrived by any path. The caller holds Mesh.mu.
-func (m *Mesh) said(name string, now time.Time) {
+func (m *Mesh) said(name string, leaves bool, now time.Time) {
 	if p := m.peer(name); p != nil {
-		p.spoke = now
+		p.spoke, p.leaves = now, leaves
 		m.noteAlive(p)
 	}
 }
@@ -182,10 +183,11 @@ func (m *Mesh) lookForSilence() {
 	}
 }
 
-// noteAlive updates whether a peer is alive: memberlist must consider it alive, and it must not have fallen
-// silent. The caller holds Mesh.mu.
+// noteAlive updates whether a peer is alive. Its reports decide that. memberlist is much slower, and decides only before the
+// first report and after the one which says that the peer leaves. The caller holds Mesh.mu.
 func (m *Mesh) noteAlive(p *peer) {
-	alive := m.listed(p) && !m.silent(p)
+	reports := !p.spoke.IsZero() && !p.leaves
+	alive := (reports || p.known && m.listed(p)) && !m.silent(p) // a third member may list one that has just died
 	if p.alive == alive {
 		return
 	}

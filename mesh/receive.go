@@ -28,6 +28,7 @@ func (m *Mesh) take(p packet) {
 
 // readLoop opens the packets.
 func (m *Mesh) readLoop(ctx context.Context) {
+	readers := map[string]*rereader{} // by peer
 	for {
 		select {
 		case <-ctx.Done():
@@ -37,7 +38,10 @@ func (m *Mesh) readLoop(ctx context.Context) {
 			switch {
 			case !v.Proven:
 			case e.contents == word:
-				m.receive(from, e, v)
+				if readers[from.Name] == nil {
+					readers[from.Name] = &rereader{}
+				}
+				m.receive(from, e, v, readers[from.Name].parse)
 			case e.contents == gossip:
 				m.members.takePacket(e.body, p.from, p.at)
 			case e.contents == greeting:
@@ -55,7 +59,7 @@ func (m *Mesh) takeStream(conn net.Conn, sealed []byte, addr netip.Addr) bool {
 		return true
 	}
 	if v.Proven && e.contents == word {
-		m.receive(from, e, v)
+		m.receive(from, e, v, parse)
 	}
 	return false
 }
@@ -125,7 +129,7 @@ func (m *Mesh) met(p *peer) {
 func (p *peer) doubt(proven bool, now time.Time) (tell bool) {
 	switch {
 	case proven:
-		p.doubted, p.doubtful = time.Time{}, false
+		p.doubted, p.doubtful, p.known = time.Time{}, false, true
 	case p.doubted.IsZero():
 		p.doubted = now
 	case !p.doubtful && now.Sub(p.doubted) > doubtAfter:
@@ -144,8 +148,8 @@ func (m *Mesh) greet(to *peer, proof fresh.Proof) {
 }
 
 // receive handles a peer's message that is proven to be new. It does not block.
-func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict) {
-	msg, err := parse(e.body)
+func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict, decode func([]byte) (message, error)) {
+	msg, err := decode(e.body)
 	if errors.Is(err, errNewer) {
 		m.counts.newer.Add(1)
 		m.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too")
@@ -218,7 +222,7 @@ func (m *Mesh) receiveReports(from *peer, msg message, made fresh.Stamp, v fresh
 			continue // the next one has its claims: this member does not say that it knows them
 		}
 		if m.reports.see(r.Report, via, h) {
-			m.said(r.Node, now)
+			m.said(r.Node, r.Leaving, now)
 			news = append(news, ReportSeen{Report: r.Report, Path: arbiter.Path{Via: via}, Said: h.said})
 		}
 	}

@@ -94,7 +94,7 @@ func TestWhatWasRecordedNeverCounts(t *testing.T) {
 		lb01, lb02, w1 := l.hosts["lb01"], l.hosts["lb02"], l.hosts["w1"]
 		tapes := map[*labHost]*tape{lb02: record(t, lb02), w1: record(t, w1)}
 		ask(t, lb01, lb02, 1, "", "w1")
-		pass(time.Second) // to record some of everything
+		pass(2 * probeEvery) // to record some of everything
 		restart(t, lb01)
 		ask(t, lb01, lb02, 2, "", "w1")
 		lb01.do(t, order{Stop: true})

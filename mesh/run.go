@@ -23,6 +23,10 @@ const (
 	// without them, two halves of a cluster that have declared each other dead would not find together again.
 	joinEvery = time.Second
 
+	// probeEvery is how often memberlist probes a peer, and how often it gossips. Its verdict matters only for a peer that sends
+	// no reports: see noteAlive.
+	probeEvery = 5 * time.Second
+
 	// maxRecent is how many of the latest requests and answers can be sent to a peer again.
 	maxRecent = 256
 
@@ -98,7 +102,7 @@ func (m *Mesh) start(list *memberlist.Memberlist) {
 // memberlist finds a dead peer as follows. It probes the peer after at most (members-1) x ProbeInterval, or
 // nearly twice that when the order is shuffled. The probe fails after another ProbeInterval. Then the peer is
 // suspect, and SuspicionMult x ProbeInterval later it is dead. A live peer behind a bad link learns about the
-// suspicion by gossip and refutes it: the 3 s of suspicion have three rounds of gossip, and each probe and each answer
+// suspicion by gossip and refutes it: the time of suspicion has three rounds of gossip, and each probe and each answer
 // to one carries the message, too. A live peer that is declared dead all the same is joined again with its next report.
 func (m *Mesh) tuned() *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
@@ -108,14 +112,14 @@ func (m *Mesh) tuned() *memberlist.Config {
 	c.UDPBufferSize = maxPacket
 	c.Logger = slog.NewLogLogger(m.cfg.Logger.Handler(), slog.LevelDebug)
 
-	c.ProbeInterval = time.Second
+	c.ProbeInterval = probeEvery
 	c.ProbeTimeout = 300 * time.Millisecond // leaves the rest of the interval for the relayed and TCP probes
 	c.IndirectChecks = 3
 	c.SuspicionMult = 3
 	c.SuspicionMaxTimeoutMult = 1 // do not wait until a third member suspects it, too
 	c.AwarenessMaxMultiplier = 1  // otherwise an isolated member slows down and notices it last
 	c.RetransmitMult = 16
-	c.GossipInterval = time.Second
+	c.GossipInterval = probeEvery
 	c.GossipToTheDeadTime = 30 * time.Second
 	c.DeadNodeReclaimTime = time.Millisecond // a dead member's name may get another address: NotifyAlive checks it
 	c.PushPullInterval = 30 * time.Second
