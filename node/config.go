@@ -29,8 +29,10 @@ type Config struct {
 	// it. So the lifetimes are extended with each renewal, and Timing has to allow for that.
 	ByLifetime bool
 	// Pause is, for each claim, how long ordinary news may wait until it settles all claims. See agenda.rested.
-	Pause  time.Duration
-	Claims []ClaimConfig // sorted by name
+	Pause time.Duration
+	// Together lets the node report at the same instants as its peers, which saves processor time. See reports.fallIn.
+	Together bool
+	Claims   []ClaimConfig // sorted by name
 }
 
 // Restored is what previous runs of the daemon have left for this one.

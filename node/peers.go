@@ -133,6 +133,7 @@ func (n *Node) applyMesh(now time.Time, ev Event) {
 			n.keeper.HeardDropped(now, ev.Report)
 		} else if p.hear(now, ev) {
 			n.keeper.Heard(now, ev.Report, ev.Path)
+			n.reports.fallIn(now)
 		}
 	case PeerAsked:
 		if p := n.peers.by[ev.Request.From]; p != nil {

@@ -33,7 +33,17 @@ const (
 	claimsPerMS = 8
 	// fewClaims is how many claims are so few that each Step may look at all of them.
 	fewClaims = 64
+	// fewPeers is how many peers are so few that all may report at the same instant.
+	fewPeers = 4
 )
+
+// fallIn makes the next report due now if it is due soon. It is called when a peer's report arrives. The members of a small cluster
+// then report together, and each is woken once for all reports. No report is later than it would have been.
+func (r *reports) fallIn(now time.Time) {
+	if left := r.next.Sub(now); r.n.cfg.Together && left > 0 && left <= reportEvery/2 && len(r.n.peers.by) <= fewPeers {
+		r.next = now
+	}
+}
 
 // settle notes what the settled claims have to say, and sends a report if that is new, and at intervals.
 func (r *reports) settle(now time.Time) {

@@ -149,3 +149,26 @@ func TestRestIsNoGap(t *testing.T) {
 		t.Errorf("want a take after a gap of some seconds, got %+v", events)
 	}
 }
+
+// A node reports together with a peer whose report comes shortly before its own is due. A peer that reports all the time cannot make it
+// report more than twice as often, and without a peer it keeps its pace.
+func TestReportsFallIn(t *testing.T) {
+	w := newSteady(t, 1, true)
+	p, r := w.peers["n2"], &w.node.reports
+	p.reports, w.node.cfg.Together = false, true
+	w.run(r.next.Add(reportEvery - 30*time.Millisecond))
+	before := r.seq
+	if w.tell(p); r.seq != before+1 {
+		t.Errorf("%d reports follow that of the peer, want 1", r.seq-before)
+	}
+	for every, want := range map[time.Duration]uint64{10 * time.Millisecond: 8, 4 * reportEvery: 4} {
+		before = r.seq
+		for range 4 * reportEvery / every {
+			w.run(w.now.Add(every))
+			w.tell(p)
+		}
+		if got := r.seq - before; got != want {
+			t.Errorf("with a report of the peer each %v: %d reports in four intervals, want %d", every, got, want)
+		}
+	}
+}

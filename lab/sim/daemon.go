@@ -197,7 +197,7 @@ func (h *Host) config() node.Config {
 	s := h.world.Shape
 	return node.Config{
 		Name: h.Name, Mode: s.Mode, Members: h.file.members, Timing: h.file.Timing, Isolation: s.Isolation, ClearAfter: s.ClearAfter, Pause: s.Pause,
-		Claims: h.claimConfigs(),
+		Together: s.Together, Claims: h.claimConfigs(),
 	}
 }
 

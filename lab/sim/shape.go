@@ -28,6 +28,7 @@ type Shape struct {
 	// node would return just when the checker looks for it.
 	ClearAfter time.Duration
 	Pause      time.Duration // see node.Config
+	Together   bool          // the same
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,
 	// and nobody has to take over a claim that another node holds under another name. Only a second holder is an error.
 	Names bool
@@ -97,6 +98,7 @@ func ShapeOf(seed uint64) Shape {
 	for i := range s.Claims {
 		s.Claims[i].Alone = !s.Claims[i].Always && r.IntN(3) == 0
 	}
+	s.Together = r.IntN(4) > 0
 	return s
 }
 

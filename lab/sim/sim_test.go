@@ -3,9 +3,11 @@ package sim_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -62,19 +64,22 @@ func TestSimStories(t *testing.T) {
 		played, *length, float64(played)/time.Since(begin).Seconds(), overlap.Round(time.Second), exposures)
 }
 
+// rareStories has the seeds of TestSimRareStories.
+var rareStories = map[string]uint64{
+	"a removed node has used a token that nobody else knows":            15719,
+	"a take is in doubt at a restored witness":                          20007920,
+	"the witness is wiped twice, and then a node dies":                  20010436,
+	"the slowest node gets a faster timing during a round":              20010933,
+	"a program is replaced whose ledger lacks a clearing":               20006441,
+	"a restored witness has other records at the same versions":         40005932,
+	"a reload shortens the timing right after a restart":                50000927,
+	"a restored witness forgets a holder whose guard is still stopping": 50011122,
+	"the interface returns while a reload has removed a claim":          60012941,
+}
+
 // TestSimRareStories plays stories that once broke a rule, and that only one seed in ten thousand tells.
 func TestSimRareStories(t *testing.T) {
-	for what, seed := range map[string]uint64{
-		"a removed node has used a token that nobody else knows":            15719,
-		"a take is in doubt at a restored witness":                          20007920,
-		"the witness is wiped twice, and then a node dies":                  20010436,
-		"the slowest node gets a faster timing during a round":              20010933,
-		"a program is replaced whose ledger lacks a clearing":               20006441,
-		"a restored witness has other records at the same versions":         40005932,
-		"a reload shortens the timing right after a restart":                50000927,
-		"a restored witness forgets a holder whose guard is still stopping": 50011122,
-		"the interface returns while a reload has removed a claim":          60012941,
-	} {
+	for what, seed := range rareStories {
 		if !play(seed, 0, false).Check.Fine() {
 			t.Errorf("%s: %s", what, failure(seed))
 		}
@@ -195,7 +200,11 @@ func stories(rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
 
 // play plays the story of a seed, judged by one rule, or by all if rule is 0.
 func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
-	w := sim.NewWorld(seed, sim.ShapeOf(seed))
+	shape := sim.ShapeOf(seed)
+	if slices.Contains(slices.Collect(maps.Values(rareStories)), seed) {
+		shape.Together = false // they were found without it, and it would make other stories of them
+	}
+	w := sim.NewWorld(seed, shape)
 	w.Check.Only = rule
 	w.Trace, w.Detail = trace, *detail
 	if *digest {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 
 	"github.com/solovip/solovip/arbiter"
@@ -132,7 +133,7 @@ func (d *daemon) sendAdvert(a node.SendAdvert) {
 // unsent returns the problem that the adverts of held claims cannot be sent.
 func (d *daemon) unsent() []health.Problem {
 	var all []health.Problem
-	for _, claim := range sortedKeys(d.added) {
+	for claim := range d.added {
 		for _, in := range d.claim(claim).Instances {
 			s := d.adverts[in]
 			if s == nil || s.Unsent() == nil {
@@ -145,6 +146,7 @@ func (d *daemon) unsent() []health.Problem {
 			all = append(all, p)
 		}
 	}
+	slices.SortStableFunc(all, func(a, b health.Problem) int { return cmp.Compare(a.Claim, b.Claim) })
 	return all
 }
 

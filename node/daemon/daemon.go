@@ -149,7 +149,7 @@ type daemon struct {
 	ungated    map[string]error                     // claims whose gate could not be armed, and the error
 	late       int                                  // how many times in a row not all adverts could be read when the timer fired
 	reviewed   time.Time                            // when the node last looked for events that no step shows
-	reported   bool                                 // the node has published a report since the timer last fired
+	reported   bool                                 // the node has published a report in this turn of the loop
 	spare      spare
 	asleep     asleep
 	dozer      own.Dozer

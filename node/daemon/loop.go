@@ -84,6 +84,7 @@ func (d *daemon) loop(ctx context.Context) error {
 			beat.Reset(beatEvery)
 			return d.finish(beat.C)
 		}
+		d.afterReport(&times)
 	}
 }
 
@@ -117,22 +118,30 @@ func (d *daemon) woken(w *wakings) (stopped bool) {
 		w.looked = now
 		d.beatNow()
 	}
-	d.reported = false
 	if deadline := d.node.Deadline(); !deadline.IsZero() && !now.Before(deadline) {
 		stopped = d.tick()
 		w.ticked = boottime.Now()
-	}
-	if d.reported && d.gate != nil { // reports are the most frequent work, so the other periodic work falls in with them
-		d.gate.Nudge()
-	}
-	if d.reported && now.Sub(w.looked) > beatEvery/2+lookWithin {
-		w.looked, look = now, true
-		d.beatNow()
 	}
 	if look && !stopped {
 		d.lookAround()
 	}
 	return stopped
+}
+
+// afterReport does the periodic work that is due soon, if the node has just published a report. Reports are the most frequent
+// work, so the rest needs no wake-up of its own then.
+func (d *daemon) afterReport(w *wakings) {
+	if !d.reported {
+		return
+	}
+	if d.reported = false; d.gate != nil {
+		d.gate.Nudge()
+	}
+	if now := boottime.Now(); now.Sub(w.looked) > beatEvery/2+lookWithin {
+		w.looked = now
+		d.beatNow()
+		d.lookAround()
+	}
 }
 
 // takePart starts the node, and then handles the changes of the host that had to wait for that.

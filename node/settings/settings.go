@@ -93,7 +93,7 @@ func New(cfg *config.Config, host []netip.Addr) (*Settings, error) {
 		Instances: map[string]Instance{},
 		Claims:    map[string]Claim{},
 	}
-	s.Node = node.Config{Name: cfg.Global.RouterID, Mode: arbiter.ModeVRRP, ClearAfter: cfg.Fencing.ClearAfter, Pause: pause}
+	s.Node = node.Config{Name: cfg.Global.RouterID, Mode: arbiter.ModeVRRP, ClearAfter: cfg.Fencing.ClearAfter, Pause: pause, Together: true}
 	s.Node.Watchdog = map[config.WatchdogMode]node.WatchdogMode{
 		config.WatchdogPreferred: node.WatchdogPreferred, config.WatchdogRequired: node.WatchdogRequired,
 	}[cfg.Fencing.Watchdog.Mode]
