@@ -255,9 +255,10 @@ func TestReportsAloneShowLife(t *testing.T) {
 		lb01, lb02 := l.hosts["lb01"], l.hosts["lb02"]
 		lb01.do(t, order{Shell: "nft 'table inet cut { chain in { type filter hook input priority 0; meta l4proto tcp drop; }; }'"})
 		lb01.do(t, order{Stop: true})
-		restart(t, lb02)
+		lb02.do(t, order{Stop: true})
 		mark := lb01.mark()
 		lb01.startMesh(t)
+		lb02.startMesh(t)
 		lb01.awaitAll(t, mark)
 	})
 }
