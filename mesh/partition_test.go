@@ -248,6 +248,25 @@ func TestNewRunDoesNotBelieveInADeadMember(t *testing.T) {
 	})
 }
 
+// A node sends no reports during vrrp_startup_delay. It may be back before memberlist has noticed its crash.
+func TestNewRunIsAliveBeforeItsFirstReport(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.boot(t, "lb01", "lb02")
+		lb02 := l.hosts["lb02"]
+		for range silentAfter { // meanwhile memberlist has joined
+			lb02.awaitEvent(t, lb02.mark(), "lb02 hears lb01", report("lb01", ""))
+		}
+		mark := lb02.mark()
+		l.hosts["lb01"].kill()
+		lb02.awaitEvent(t, mark, "lb02 has lb01 dead", alive("lb01", false))
+		mark = lb02.mark()
+		lb01 := l.connect(t, 0)
+		lb01.addAddress(t)
+		lb01.do(t, order{Start: &hostConfig{Name: lb01.name, Bind: netip.AddrPortFrom(lb01.addr, meshPort), Peers: l.peers[1:]}})
+		lb02.awaitEvent(t, mark, "lb02 has lb01 alive again", alive("lb01", true))
+	})
+}
+
 // memberlist joins by TCP. Where only UDP passes, the reports show that a member is alive.
 func TestReportsAloneShowLife(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {

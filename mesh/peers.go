@@ -166,6 +166,14 @@ func (m *Mesh) silent(p *peer) bool {
 	return !p.spoke.IsZero() && boottime.Now().Sub(p.spoke) > silentAfter*m.cfg.Interval
 }
 
+// forgetSilence lets memberlist decide about a silent peer until it has been heard again. The caller holds Mesh.mu.
+func (m *Mesh) forgetSilence(p *peer) {
+	if m.silent(p) {
+		p.spoke = time.Time{}
+	}
+	m.noteAlive(p)
+}
+
 // said notes that a report of a member has arrived by any path. The caller holds Mesh.mu.
 func (m *Mesh) said(name string, leaves bool, now time.Time) {
 	if p := m.peer(name); p != nil {

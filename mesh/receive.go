@@ -97,6 +97,7 @@ func (m *Mesh) judge(from *peer, proof fresh.Proof) fresh.Verdict {
 	tell := from.doubt(v.Proven, now)
 	if v.News {
 		from.lists, from.refused = nil, time.Time{}
+		m.forgetSilence(from) // memberlist may not have noticed the end of its former run
 	}
 	m.mu.Unlock()
 	if v.News { // the peer has just started, or this member has

@@ -412,10 +412,7 @@ func (m *Mesh) changed(name string, addr netip.Addr) {
 		delete(m.view, name)
 	}
 	if p := m.peer(name); p != nil { // nil: this member itself, or a removed one
-		if m.silent(p) {
-			p.spoke = time.Time{} // trust memberlist until the peer has been heard again
-		}
-		m.noteAlive(p)
+		m.forgetSilence(p)
 	}
 }
 
