@@ -747,7 +747,8 @@ func (v view) spares(shown status.Claim) (names []string, why string) {
 func (v view) renews(name string) bool {
 	p := v.n.peers.by[name]
 	beat, known := v.n.keeper.Beat(name)
-	return known && !v.hears(p) && !p.report.Leaving && v.now.Sub(beat) < v.n.cfg.Timing.Wait
+	since := beat.After(p.seen.Add(2 * reportEvery)) // a node that has died may have renewed just after its last report
+	return known && since && !v.hears(p) && !p.report.Leaving && v.now.Sub(beat) < v.n.cfg.Timing.Wait
 }
 
 // unready says why this node would not take the claim if the holder failed; empty: it would.

@@ -304,6 +304,10 @@ func TestWhy(t *testing.T) {
 		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2: solovip was stopped there: nobody would take over from n1"},
 		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s", "n2: it is not heard: nobody would take over from n1"},
 		{"a spare that renews at the witness is not heard", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\npeer n2 silent\nrun 10s", "n2: it runs, and is not heard in the mesh"},
+		{
+			"a spare has just died", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\nrun 3s\nlease n2 off\npeer n2 silent\nrun 1500ms",
+			"n2: it is not heard: nobody would take over from n1",
+		},
 		{"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s", "n2: it is not heard"},
 		{"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s", "n1: it is in standby, and takes nothing: nobody would take over from n2"},
 		{"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s", "VI_1: nobody would take it over from n1: there is no other node"},

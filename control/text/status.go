@@ -351,7 +351,7 @@ func Reported(c arbiter.ClaimReport) string {
 	if c.Barred != "" {
 		text += ", barred: " + c.Barred
 	}
-	return text
+	return clean(text)
 }
 
 func (p *page) witness(s status.Snapshot) {

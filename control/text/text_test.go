@@ -251,3 +251,10 @@ func TestManyClaims(t *testing.T) {
 	golden.File(t, "testdata/many.status", Status(snap, night, 80))
 	golden.File(t, "testdata/many.fence", Fence(snap, 80))
 }
+
+// The witness prints this in a table of its own, and the reason comes from another host.
+func TestReportedIsOneLine(t *testing.T) {
+	if got := Reported(arbiter.ClaimReport{Claim: "web", Barred: "one\ntwo\t\x1b[2J"}); strings.ContainsFunc(got, unicode.IsControl) {
+		t.Errorf("got %q", got)
+	}
+}

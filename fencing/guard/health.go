@@ -139,7 +139,7 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 			return nil
 		}
 		if !wait(ctx, pause) {
-			return errors.Join(errors.New("it is up, but not healthy"), err)
+			return fmt.Errorf("it is up, but not healthy: %w", err)
 		}
 	}
 }
