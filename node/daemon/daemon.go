@@ -340,6 +340,9 @@ func (d *daemon) open(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
+	if err := settings.NotWitness(cfg, host); err != nil { // its store has the witness's promises, and must not be opened
+		return d.unfit(err)
+	}
 	d.store = openStore(d.opt.StateDir, ownerOn(cfg, host), d.log)
 	if err := d.store.lacksCluster(cfg); err != nil {
 		return d.unfit(err)

@@ -204,16 +204,26 @@ func Mode(cfg *config.Config) arbiter.Mode {
 	return arbiter.ModeVeto
 }
 
+// NotWitness returns an *Error if the host with these addresses is a witness of the configuration's cluster.
+func NotWitness(cfg *config.Config, host []netip.Addr) error {
+	if c := cfg.Cluster; c != nil {
+		if self, isWitness, _ := c.Host(host); isWitness {
+			return &Error{self.Pos, fmt.Errorf("this host (%s, %v) is a witness of cluster %s: run `solovip witness` here, not `solovip node`", self.Name, self.Addr, c.Name)}
+		}
+	}
+	return nil
+}
+
 // cluster determines the mode, and which member this host is.
 func (s *Settings) cluster(host []netip.Addr) error {
 	c := s.Config.Cluster
-	self, isWitness, ok := c.Host(host)
+	self, _, ok := c.Host(host)
 	if !ok {
 		return &Error{c.Pos, fmt.Errorf("no node of cluster %s has an address of this host (%s): add this host to the cluster block, or give it the address",
 			c.Name, AddressList(host))}
 	}
-	if isWitness {
-		return &Error{self.Pos, fmt.Errorf("this host (%s, %v) is a witness of cluster %s: run `solovip witness` here, not `solovip node`", self.Name, self.Addr, c.Name)}
+	if err := NotWitness(s.Config, host); err != nil {
+		return err
 	}
 	s.Self = self
 	s.Node.Name = self.Name
