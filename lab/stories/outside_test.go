@@ -344,6 +344,10 @@ func TestReloadChangesAHealthCheck(t *testing.T) {
 	m.b.await(5*time.Second, "the start is complete", func() bool {
 		return strings.Contains(strings.Join(strings.Fields(m.says("--json")), ""), `"guards":"running"`)
 	}, m)
+	m.write("solovip.conf", with("health_interval 0.1\nhealth /usr/bin/crul"), 0o644)
+	if out, code := m.command("node", "--reload"); code == 0 || !strings.Contains(out, "the new health command cannot be run") {
+		t.Errorf("a reload with a typing error: %d, %s", code, out)
+	}
 	m.write("solovip.conf", with("health_interval 0.1\nhealth_timeout 5\nstart_timeout 3\nhealth \"/bin/sh -c 'test ! -e @DIR@/ill'\""), 0o644)
 	m.must("node", "--reload")
 	m.b.never(time.Second, "it lets go, or the service ends", func() bool { return !m.has("192.168.60.30", "") || !lives(service) }, m)

@@ -2,8 +2,12 @@ package daemon
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"slices"
+	"syscall"
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
@@ -77,4 +81,34 @@ func (d *daemon) lostAddress() []health.Problem {
 		Text: "the host has lost " + own + ", its address in the cluster block: the mesh does not work without it",
 		Next: "add it again; to give the node another address, see Members in operations.md",
 	}}
+}
+
+// noRoute returns the problem that this host has no route to members that it does not hear. They may well be running.
+func (d *daemon) noRoute(s status.Snapshot) []health.Problem {
+	if d.homeless || slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == health.Fault && p.Member == s.Node }) {
+		return nil // the lost address or the interface is the cause
+	}
+	var names []string
+	for _, p := range s.Peers {
+		if m, listed := d.settings.Node.Members.Member(p.Name); listed && !p.Heard && !routed(d.settings.Self.Addr, m.Address) {
+			names = append(names, p.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return []health.Problem{{
+		Kind: health.Network, Level: health.Degraded, Member: s.Node, About: "route",
+		Text: "the host has no route to " + some(names) + ": it cannot tell who runs", Next: "ip route; then restore the host's routes",
+	}}
+}
+
+// routed reports whether the host may have a route from one of its addresses to another host. It sends nothing, and does not wait.
+func routed(from, to netip.Addr) bool {
+	const discard = 9 // any port will do
+	conn, err := net.DialUDP("udp", &net.UDPAddr{IP: from.AsSlice()}, &net.UDPAddr{IP: to.AsSlice(), Port: discard})
+	if err == nil {
+		_ = conn.Close() // nothing was sent by it
+	}
+	return !errors.Is(err, syscall.ENETUNREACH)
 }

@@ -35,6 +35,8 @@ type configuration struct {
 	config *config.Config
 	files  *files
 	next   *settings.Settings // the settings made from it; nil at the start
+	// unusable has the health programs that cannot be run, with the reason; nil at the start.
+	unusable map[string]error
 }
 
 // reloads is the state of this run's reloads and take-overs. Only the loop uses it.
@@ -156,7 +158,7 @@ func (d *daemon) keepCopy(r configuration) {
 
 // planReload reads the configuration again and makes the settings from it. It runs beside the loop, so it uses
 // nothing that the loop changes.
-func (d *daemon) planReload(context.Context) (configuration, error) {
+func (d *daemon) planReload(ctx context.Context) (configuration, error) {
 	r := configuration{files: newFiles()}
 	var err error
 	if r.config, err = d.readConfig(r.files); err != nil {
@@ -179,6 +181,7 @@ func (d *daemon) planReload(context.Context) (configuration, error) {
 		return r, err
 	}
 	d.setSources(r.next)
+	r.unusable = unusableHealth(ctx, r.config)
 	return r, r.next.Err() // the same checks as at a start
 }
 
@@ -218,6 +221,9 @@ func (d *daemon) loaded(r latest.Result[configuration]) (stopped, left bool) {
 	}
 	if r.Asked < d.reloads.asked || d.reloads.done >= d.reloads.asked {
 		return false, false // read only for a take-over, or about to be read once more
+	}
+	if err == nil {
+		err = r.Value.newUnusableHealth(d.settings.Config)
 	}
 	if err == nil {
 		if claim := d.pausedAndChanged(r.Value.next); claim != "" {
@@ -278,7 +284,8 @@ func (d *daemon) snapshotNow() status.Snapshot {
 	for i := range own {
 		own[i].Member = s.Node
 	}
-	if d.homeless { // the first of own is the cause of what this node does not hear, so it comes before that
+	noRoute := d.noRoute(s)
+	if own = append(noRoute, own...); d.homeless || noRoute != nil { // the first of own is the cause of what this node does not hear, so it comes before that
 		own[0].Level = min(max(own[0].Level, s.Verdict), health.Down)
 		s.Problems, own = slices.Insert(s.Problems, 0, own[0]), own[1:]
 	}

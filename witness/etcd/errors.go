@@ -47,7 +47,7 @@ var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
 	{"connection refused", "is the witness running, and listening on this address?"},
 	{"no such host", "name the witness by its IP address in endpoints: a name server may be down when it matters"},
 	{"no route to host", "is the witness's host up, and in this network?"},
-	{"network is unreachable", "is the interface to the witness up?"},
+	{"network is unreachable", "is the interface to the witness up, and is there a route?"},
 	{"connection timed out", "is the witness's host up, and does a firewall drop the packets?"},
 	{"broken pipe", hungUp},
 	{"connection reset by peer", hungUp},
