@@ -17,21 +17,8 @@ func smallQuorum(t *testing.T) (n1, w1 *machine) {
 	n1, n2, w1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13)
 	key := b.meshKey()
 	conf := func(m *machine, priority int) string {
-		return m.write("a.conf", fmt.Sprintf(`cluster edge {
- node n1 10.94.0.11
- node n2 10.94.0.12
- witness w1 10.94.0.13
- key_file %s
-}
-vrrp_instance VI_1 {
- interface eth0
- virtual_router_id 51
- priority %d
- virtual_ipaddress {
-  10.94.0.100/32
- }
-}
-`, key, priority), 0o644)
+		const members = "node n1 10.94.0.11\nnode n2 10.94.0.12\nwitness w1 10.94.0.13"
+		return m.write("a.conf", fmt.Sprintf(returnedConf, members, key, priority, "10.94.0.100"), 0o644)
 	}
 	w1.witness(conf(w1, 100))
 	n1.solovip(conf(n1, 150))

@@ -511,7 +511,7 @@ func (d *daemon) startAdapters() {
 	d.work.Go(func() error { return d.checkAgents(d.workCtx) })
 	d.work.Go(func() error { d.ears.Run(d.workCtx); return nil })
 	d.work.Go(func() error { return d.kernel.Watch(d.workCtx, d.linkChanged) })
-	d.work.Go(func() error { return d.kernel.KeepSubnets(d.workCtx, d.placer.ClaimOf, d.subnetRestored) })
+	d.work.Go(func() error { d.keepSubnets(d.workCtx); return nil })
 	d.work.Go(func() error { return d.routing.Watch(d.workCtx) })
 	d.work.Go(func() error { return d.links.Watch(d.workCtx) })
 	d.watchStorage()

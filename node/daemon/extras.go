@@ -24,6 +24,15 @@ func (d *daemon) openRouting() error {
 	return err
 }
 
+// keepSubnets restores the routes to the subnets of virtual addresses until ctx ends. Its failure must not cost any claim.
+func (d *daemon) keepSubnets(ctx context.Context) {
+	for again := true; again; again = pause(ctx, observeAfter) {
+		if err := d.kernel.KeepSubnets(ctx, d.placer.ClaimOf, d.subnetRestored); err != nil {
+			d.often.Error("restoring the addresses of this host", "err", err)
+		}
+	}
+}
+
 // subnetRestored logs the attempt to restore the route to the subnet of a virtual address.
 func (d *daemon) subnetRestored(claim string, a holding.Address, err error) {
 	if err != nil {
