@@ -83,7 +83,7 @@ func hearLostSubnets(fd int) error {
 
 // parseLostSubnet returns the address whose subnet has lost its route. ok is false for any other message.
 func parseLostSubnet(kind uint16, data []byte) (on addressOn, ok bool) {
-	if kind != unix.RTM_DELROUTE || len(data) < unix.SizeofRtMsg {
+	if kind != unix.RTM_DELROUTE || len(data) < unix.SizeofRtMsg || len(data)%unix.RTA_ALIGNTO != 0 { // the library panics without the padding
 		return on, false
 	}
 	route := nl.DeserializeRtMsg(data)
