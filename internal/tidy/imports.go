@@ -41,6 +41,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/cable", ""},
 	{"internal/postbox", ""}, // for tests
 	{"internal/browser", ""}, // for tests of pages
+	{"internal/release", ""}, // for tests against former releases
 
 	// The pure core: it decides.
 	{"health", ""},
@@ -133,7 +134,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 }
 
 // anyTest has the tools that every test may import.
-const anyTest = "internal/authority internal/await internal/browser internal/cable internal/deadfs internal/golden internal/port internal/postbox"
+const anyTest = "internal/authority internal/await internal/browser internal/cable internal/deadfs internal/golden internal/port internal/postbox internal/release"
 
 // testsToo has the packages of this repository that a package's tests may import in addition to its own line and to
 // the package itself.
