@@ -1,8 +1,24 @@
-// Package release gives tests the former releases: their list, their source and their program.
+// Package release gives tests the former releases: their list, their source, their program, and the record of what
+// they offer to other programs.
 //
 // The file RELEASES at the root of the repository has the list. A release is unpacked from the history and built
 // once, into solovip/releases/COMMIT in the user's cache directory. Several processes may ask at the same time.
 // That takes git, tar, make, and a clone that has the commit.
 //
-// Start reading at All. No program imports it.
+// # What a release offers
+//
+// testdata/COMMIT has a file for each kind of thing: commands and flags, exit codes, JSON fields, routes, metrics,
+// keywords, and what scripts are given. The tests whose names begin with TestOffers take the same from today's code,
+// and fail when something that is recorded is gone or has changed. Additions pass. A record is never edited to make
+// a test pass. The Go API is not recorded: .ci/apidiff takes it from the history.
+//
+// # To record a release
+//
+// Check out its commit, append its line to RELEASES, and run:
+//
+//	SOLOVIP_RECORD=1 go test -count=1 -run '^TestOffers' ./...
+//
+// That writes the files that the newest release lacks, and overwrites none. Commit them with RELEASES.
+//
+// Start reading at All, and at Offers. No program imports the package.
 package release
