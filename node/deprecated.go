@@ -1,0 +1,57 @@
+package node
+
+import "github.com/solovip/solovip/status"
+
+// Snapshot is the former name of [status.Snapshot].
+//
+// Deprecated: Use [status.Snapshot].
+type Snapshot = status.Snapshot
+
+// ClaimSnapshot is the former name of [status.Claim].
+//
+// Deprecated: Use [status.Claim].
+type ClaimSnapshot = status.Claim
+
+// ConflictSnapshot is the former name of [status.Conflict].
+//
+// Deprecated: Use [status.Conflict].
+type ConflictSnapshot = status.Conflict
+
+// FencedSnapshot is the former name of [status.Fenced].
+//
+// Deprecated: Use [status.Fenced].
+type FencedSnapshot = status.Fenced
+
+// InstanceSnapshot is the former name of [status.Instance].
+//
+// Deprecated: Use [status.Instance].
+type InstanceSnapshot = status.Instance
+
+// PeerSnapshot is the former name of [status.Peer].
+//
+// Deprecated: Use [status.Peer].
+type PeerSnapshot = status.Peer
+
+// WatchdogSnapshot is the former name of [status.Watchdog].
+//
+// Deprecated: Use [status.Watchdog].
+type WatchdogSnapshot = status.Watchdog
+
+// WitnessSnapshot is the former name of [status.Witness].
+//
+// Deprecated: Use [status.Witness].
+type WitnessSnapshot = status.Witness
+
+// Safety is the type of [status.Judgement.Safety].
+//
+// Deprecated: Use string.
+type Safety = string
+
+// The values of Safety.
+//
+// Deprecated: Use [status.Judgement.Verdict], which also tells an outage from a lack of spares.
+const (
+	Safe     Safety = "safe"     // two holders are impossible, and nothing is wrong
+	Degraded Safety = "degraded" // two holders are impossible, but something is wrong
+	Unsafe   Safety = "unsafe"   // two holders are possible
+)
