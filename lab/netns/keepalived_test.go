@@ -54,6 +54,7 @@ func TestKeepalivedObeysAForgedAdvert(t *testing.T) {
 // If keepalived's daemon is killed or frozen, nobody removes the address. The lab has to notice that.
 func TestKeepalivedSplitsWhenItsDaemonCannotAct(t *testing.T) {
 	needKeepalived(t)
+	t.Parallel()
 	for _, name := range []string{"killed", "freeze"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,6 +69,7 @@ func TestKeepalivedSplitsWhenItsDaemonCannotAct(t *testing.T) {
 // keepalived also runs in the lab's other set-ups, and has to show its known behaviour there.
 func TestKeepalivedInOtherPlaces(t *testing.T) {
 	needKeepalived(t)
+	t.Parallel()
 	for _, name := range []string{"default-firewall", "dual-master-blocked", "sync-group", "three-nodes", "vmac-many"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

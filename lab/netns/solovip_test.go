@@ -14,7 +14,13 @@ import (
 // TestSolovip plays the scenarios on the real binary with a witness, but only a part of the matrix. There must never be
 // two holders, and every other limit in the scenarios applies, too. Some scenarios also run in the other modes.
 // `make accept` plays all of them in the modes lease and quorum, and `make compare` in all modes.
-func TestSolovip(t *testing.T) {
+func TestSolovip(t *testing.T) { playSolovip(t, false) }
+
+// TestSolovipDelicate plays those of the scenarios that allow only a short gap. Nothing else may run next to them.
+func TestSolovipDelicate(t *testing.T) { playSolovip(t, true) }
+
+func playSolovip(t *testing.T, delicate bool) {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("takes more than a minute")
 	}
@@ -50,8 +56,11 @@ func TestSolovip(t *testing.T) {
 			if !other {
 				s = shipped(t, name)
 			}
+			if s.Expect[system].Delicate() != delicate {
+				continue
+			}
 			t.Run(string(system)+"/"+name, func(t *testing.T) {
-				if !s.Expect[system].Delicate() { // nothing else may run next to these
+				if !delicate {
 					t.Parallel()
 				}
 				if s.Web {

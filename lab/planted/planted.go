@@ -142,7 +142,7 @@ func (b Bug) Build(ctx context.Context, dir string) (string, error) {
 	if err := os.WriteFile(file, list, 0o600); err != nil {
 		return "", err
 	}
-	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-overlay", file, "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", file, "-o", binary, ".").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build with the planted bug: %w\n%s", err, out)
 	}
 	return binary, nil

@@ -88,6 +88,7 @@ func TestForeignDevice(t *testing.T) {
 // the claim, and does not answer with a storm of announcements. In mode vrrp it does not answer at all, like
 // keepalived.
 func TestConflictWhileHeld(t *testing.T) {
+	t.Parallel()
 	need(t, "arping")
 	for _, c := range []struct {
 		mode, conf  string

@@ -228,6 +228,7 @@ const plainNode = `vrrp_instance VI_1 {
 // TestMixedPair pairs solovip with keepalived, as during a rolling upgrade. Each is master and backup once, in both
 // versions of the protocol.
 func TestMixedPair(t *testing.T) {
+	t.Parallel()
 	for name, extra := range map[string]string{
 		"v2 with PASS": "authentication {\n auth_type PASS\n auth_pass 1111\n }",
 		"v3":           "version 3",

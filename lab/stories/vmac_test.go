@@ -35,6 +35,7 @@ func (m *machine) onVMAC() bool {
 // adverts come from. A client finds the address at the same hardware address, whoever holds it. If the interface
 // disappears, solovip creates it again, even after a crash.
 func TestVirtualMAC(t *testing.T) {
+	t.Parallel()
 	for _, base := range []string{"", "vmac_xmit_base"} {
 		t.Run(base, func(t *testing.T) {
 			t.Parallel()
@@ -97,6 +98,7 @@ vrrp_instance VI_1 {
 // TestVirtualMAC6 checks the same for IPv6: each hears the other, and a client finds the address at the virtual MAC
 // address as soon as it is there.
 func TestVirtualMAC6(t *testing.T) {
+	t.Parallel()
 	for _, base := range []string{"", "vmac_xmit_base"} {
 		t.Run(base, func(t *testing.T) {
 			t.Parallel()

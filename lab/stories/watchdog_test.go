@@ -128,7 +128,7 @@ func dogMachine(t *testing.T, story string) vm.Machine {
 // tell runs a test in its virtual machine.
 func tell(t *testing.T, story string) vm.Result {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Minute) // the emulator gets only the time that other tests leave
 	defer cancel()
 	r, err := dogMachine(t, story).Run(ctx)
 	if err != nil {

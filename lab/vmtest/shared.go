@@ -31,8 +31,12 @@ const prefix = "TestVM"
 // The directory of the tests in the machine.
 const guestTests = "/test"
 
-// limit is how long a machine with tests may run.
-const limit = 4 * time.Minute
+// testsLimit is how long the tests of a machine may take, in its own time. hostLimit ends a machine that hangs. It is
+// long, because the emulator may get only the processor time that other tests leave.
+const (
+	testsLimit = 4*time.Minute - 10*time.Second
+	hostLimit  = 40 * time.Minute
+)
 
 // Shared is a machine in which several tests of a package run, one after the other, in one boot. Declare it as a
 // package variable, so that the tests share it.
@@ -115,8 +119,8 @@ func (s *Shared) run() (vm.Result, error) {
 	}
 	m.Env = append(slices.Clone(m.Env), insideEnv+"="+s.Name, "CI="+os.Getenv("CI"), chosenEnv+"=^("+strings.Join(names, "|")+")$")
 	m.Command = []string{"sh", "-c", fmt.Sprintf(`cd %s && exec ./tests -test.v -test.timeout=%v -test.run="$%s"`,
-		guestTests, limit-10*time.Second, chosenEnv)}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+		guestTests, testsLimit, chosenEnv)}
+	ctx, cancel := context.WithTimeout(context.Background(), hostLimit)
 	defer cancel()
 	return m.Run(ctx)
 }
