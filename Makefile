@@ -1,7 +1,6 @@
 # Each target has one line of help: `make` prints them.
 
 GO ?= go
-MODULE := github.com/solovip/solovip
 # What the linker writes into the binary; empty outside a git checkout.
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null)
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -48,6 +47,7 @@ PACKAGE_VERSION := $(shell git describe --tags --exact-match 2>/dev/null | sed '
 ARCHES ?= amd64 arm64
 DIST ?= dist
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
 
 # The same commit gives the same packages, byte for byte: nothing in them has the time or the place of the build.
 .PHONY: package
@@ -59,7 +59,7 @@ package: ## build packages for ARCHES (amd64 arm64) in DIST (dist): .deb and .rp
 	$(GO) run ./cmd/solovip fish >$(DIST)/solovip.fish
 	mkdir -p $(DIST)/doc/deploy && cp -r README.md README.zh.md docs $(DIST)/doc && cp -r deploy/README.md deploy/alerts deploy/examples deploy/prometheus deploy/grafana $(DIST)/doc/deploy
 	chmod -R u=rwX,go=rX $(DIST)/doc && find $(DIST)/doc -exec touch -d @$(SOURCE_DATE_EPOCH) {} +
-	GOBIN=$(CURDIR)/bin $(GO) install $(NFPM)
+	$(INSTALL_NFPM)
 	for arch in $(ARCHES); do \
 	  mkdir $(DIST)/$$arch && GOARCH=$$arch $(GO) build -trimpath -tags urfave_cli_no_docs \
 	    -ldflags '-s -w -X main.version=$(PACKAGE_VERSION)' -o $(DIST)/$$arch/solovip ./cmd/solovip || exit 1; \
@@ -82,23 +82,31 @@ VULNDB ?= https://vuln.go.dev
 vuln: ## look for known vulnerabilities in what the program calls, and in this Go; VULNDB=file:///DIR takes a copy of the database
 	$(GO) run $(GOVULNCHECK) -db $(VULNDB) ./...
 
-# Many tests run real daemons against real clocks, so packages are tested one at a time, and mostly wait. Those that only
-# compute, in virtual time, run beside them on what processor time is left. Their results are printed last.
-VIRTUAL := arbiter lab/explore lab/sim node permission
-.PHONY: test
-test: deps ## install what the tests need, and run every test; those on the kernel want root, and skip without unless CI=true
-	$(GO) build ./...
-	@mkdir -p bin; $(MAKE) --no-print-directory -k -j 2 test-real test-virtual; status=$$?; cat bin/test-virtual.log; exit $$status
+# internal/tiers/tiers.txt says which test runs in which target, and beside what. With -trimpath the tests, and the programs
+# that they build, share Go's build cache with `make build`. A test that calls make must not inherit this one's flags.
+TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/tiers
 
-.PHONY: test-real test-virtual
-test-real:
-	MAKEFLAGS= $(GO) test -p 1 -timeout 30m $(TESTFLAGS) $$($(GO) list ./... | grep -vxF $(VIRTUAL:%=-e $(MODULE)/%))
-test-virtual:
-	chrt --idle 0 $(GO) test -p 1 -timeout 80m $(TESTFLAGS) $(VIRTUAL:%=./%) >bin/test-virtual.log 2>&1
+.PHONY: quick
+quick: ## run the tests that need neither root nor anything installed; about a minute
+	$(TIERS) quick $(TESTFLAGS)
+
+.PHONY: test
+test: test-tools ## install what the tests need, and run all but the longest: each real part at least once; as root, a quarter of an hour
+	$(TIERS) test $(TESTFLAGS)
+
+.PHONY: test-all
+test-all: test-tools ## the same with every test; half an hour
+	SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
+
+# What tests build is compiled before they start, so that the compiler does not take the processors from them.
+.PHONY: test-tools
+test-tools: deps build
+	GOFLAGS="$$GOFLAGS -trimpath" $(GO) build ./...
+	$(INSTALL_NFPM)
 
 .PHONY: race
 race: ## run every test under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race -p 1 -timeout 20m $(TESTFLAGS) ./...
+	CGO_ENABLED=1 $(GO) test -count=1 -race -p 1 -timeout 20m $(TESTFLAGS) ./...
 
 # Without a limit most of the time goes into making inputs shorter that are merely new.
 .PHONY: fuzz
@@ -107,12 +115,21 @@ fuzz: ## run each fuzz target for FUZZTIME (5s), or those that match FUZZ, as in
 	  echo "fuzz: $$(dirname $$file) $${func#func }"; \
 	  $(GO) test -run '^$$' -fuzz "^$${func#func }\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x "$$(dirname $$file)" || exit 1; done
 
+# golangci-lint reports only on lines that are new since this commit.
+LINTED_SINCE := 18dbe309e2ca50d338560b22145cf0c7812b4bd3
+
 .PHONY: lint
-lint: ## run go vet, gofmt and golangci-lint (built by go run at the first time: minutes)
+lint: export GOFLAGS += -trimpath
+lint: ## run go vet and gofmt, and golangci-lint on new code (built by go run at the first time: minutes)
 	$(GO) vet ./...
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted" >&2; exit 1; fi
-	$(GO) run $(GOLANGCI_LINT) run
+	@git cat-file -e $(LINTED_SINCE) || { echo "lint: the history lacks $(LINTED_SINCE): run 'git fetch --unshallow'" >&2; exit 1; }
+	$(GO) run $(GOLANGCI_LINT) run --new-from-rev=$(LINTED_SINCE)
+
+.PHONY: api
+api: ## check that programs which use the Go packages of a release still compile
+	.ci/apidiff
 
 .PHONY: sim
 sim: ## play SEEDS (10000) random stories of faults on clusters under virtual time
@@ -163,7 +180,7 @@ site: ## all PAIRS (1000) of a site renew at one witness: renewals a second, how
 	SOLOVIP_SITE_PAIRS=$(PAIRS) SOLOVIP_SITE_ADVERT=$(ADVERT) SOLOVIP_SITE_MEMBERS=$(MEMBERS) $(GO) test -run '^$$' -bench '^BenchmarkSite$$' -benchtime 1x ./witness/etcd
 
 .PHONY: check
-check: lint test ## what a change has to pass: lint and test
+check: lint api test ## what a change has to pass: lint, api and test
 
 .PHONY: clean
 clean: ## remove what build made

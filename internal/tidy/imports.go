@@ -33,6 +33,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/bus", ""},
 	{"internal/fifo", "internal/script"}, // runs the reader
 	{"internal/tidy", ""},
+	{"internal/tiers", ""},
 	{"internal/await", ""},
 	{"internal/golden", ""},
 	{"internal/port", ""},

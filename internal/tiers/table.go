@@ -1,0 +1,120 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// tier is a set of tests. Each tier includes those before it.
+type tier int
+
+const (
+	tierQuick tier = iota
+	tierTest
+	tierAll
+)
+
+func parseTier(word string) (tier, error) {
+	i := slices.Index([]string{"quick", "test", "all"}, word)
+	if i < 0 {
+		return 0, fmt.Errorf("%q is no tier: write quick, test or all", word)
+	}
+	return tier(i), nil
+}
+
+// lane says what may run at the same time as a test. tiers.txt describes the lanes.
+type lane string
+
+const (
+	waits    lane = "waits"
+	computes lane = "computes"
+	alone    lane = "alone"
+)
+
+// rule is a line of the table.
+type rule struct {
+	line     int
+	tier     tier
+	lane     lane
+	pkg      string   // the folder, relative to the root
+	patterns []string // of test names, as for path.Match
+}
+
+func parseTable(text string) ([]rule, error) {
+	var rules []rule
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		if len(words) < 4 {
+			return nil, fmt.Errorf("tiers.txt:%d: write a tier, a lane, a package and its tests", i+1)
+		}
+		r := rule{line: i + 1, lane: lane(words[1]), pkg: words[2], patterns: words[3:]}
+		var err error
+		if r.tier, err = parseTier(words[0]); err != nil {
+			return nil, fmt.Errorf("tiers.txt:%d: %w", r.line, err)
+		}
+		if !slices.Contains([]lane{waits, computes, alone}, r.lane) {
+			return nil, fmt.Errorf("tiers.txt:%d: %q is no lane: write waits, computes or alone", r.line, r.lane)
+		}
+		rules = append(rules, r)
+	}
+	return rules, nil
+}
+
+// job is one run of `go test`: the tests of a package that share a lane.
+type job struct {
+	pkg   string
+	lane  lane
+	tests []string
+}
+
+// plan returns the jobs of a tier, in the order of the rules, for these tests by package. A pattern that decides about no
+// test is an error, whatever its tier.
+func plan(rules []rule, tests map[string][]string, want tier) ([]job, error) {
+	var jobs []job
+	add := func(pkg string, l lane, names []string) {
+		if i := slices.IndexFunc(jobs, func(j job) bool { return j.pkg == pkg && j.lane == l }); i >= 0 {
+			jobs[i].tests = append(jobs[i].tests, names...)
+		} else if len(names) > 0 {
+			jobs = append(jobs, job{pkg, l, names})
+		}
+	}
+	var stale []error
+	left := maps.Clone(tests)
+	for _, r := range rules {
+		for _, pattern := range r.patterns {
+			var taken []string
+			if taken, left[r.pkg] = split(left[r.pkg], pattern); len(taken) == 0 {
+				stale = append(stale, fmt.Errorf("tiers.txt:%d: %s has no test %s, or an earlier line has taken it: correct or remove the name", r.line, r.pkg, pattern))
+			}
+			if r.tier <= want {
+				add(r.pkg, r.lane, taken)
+			}
+		}
+	}
+	if tierTest <= want {
+		for _, pkg := range slices.Sorted(maps.Keys(left)) {
+			add(pkg, waits, left[pkg])
+		}
+	}
+	return jobs, errors.Join(stale...)
+}
+
+// split returns the names that match a pattern, and the others. A malformed pattern matches none.
+func split(names []string, pattern string) (matching, others []string) {
+	for _, name := range names {
+		if ok, _ := path.Match(pattern, name); ok {
+			matching = append(matching, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return matching, others
+}
