@@ -71,7 +71,8 @@ func argumentTraits(usage string) (traits []string) {
 func offerFlag(o release.Offers, command string, f cli.Flag) {
 	spelled := func(name string) string { return "--"[:min(2, len(name))] + name }
 	v := reflect.ValueOf(f).Elem()
-	traits := []string{strings.ToLower(strings.TrimSuffix(v.Type().Name(), "Flag"))}
+	kind := v.FieldByName("Value").Type().String()
+	traits := []string{strings.ToLower(kind[strings.LastIndex(kind, ".")+1:])}
 	name := command + " " + spelled(f.Names()[0])
 	if name != "solovip lab run --jobs" { // its default depends on the machine
 		traits = append(traits, fmt.Sprintf("default %q", fmt.Sprint(v.FieldByName("Value"))))

@@ -10,7 +10,8 @@
 // testdata/COMMIT has a file for each kind of thing: commands and flags, exit codes, JSON fields, routes, metrics,
 // keywords, and what scripts are given. The tests whose names begin with TestOffers take the same from today's code,
 // and fail when something that is recorded is gone or has changed. Additions pass. A record is never edited to make
-// a test pass. The Go API is not recorded: .ci/apidiff takes it from the history.
+// a test pass; the comments in that of the first release mark what the second one broke. The Go API is not recorded:
+// .ci/apidiff takes it from the history.
 //
 // # To record a release
 //
