@@ -472,14 +472,14 @@ func TestCommands(t *testing.T) {
 
 // Scripts depend on the fields, so each one has to be documented.
 func TestEveryFieldIsDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../docs/operations.md")
+	doc, err := os.ReadFile("../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	seen := map[reflect.Type]bool{reflect.TypeFor[netip.AddrPort](): true} // a string in JSON
 	for _, name := range append(fields(reflect.TypeFor[status.Snapshot](), seen), fields(reflect.TypeFor[lvs.Snapshot](), seen)...) {
-		if !strings.Contains(string(doc), "`"+name+"`") {
-			t.Errorf("field %s of the JSON is not in docs/operations.md: add it to the contract there", name)
+		if name != "" && !strings.Contains(string(doc), "`"+name+"`") { // a field without a tag has no name here
+			t.Errorf("field %s of the JSON is not in docs/reference/json.md: add it to the contract there", name)
 		}
 	}
 }

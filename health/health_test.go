@@ -11,13 +11,13 @@ import (
 
 // TestEveryKindHasARemedy: alert rules link to the table, and whoever is woken follows the link.
 func TestEveryKindHasARemedy(t *testing.T) {
-	doc, err := os.ReadFile("../docs/operations.md")
+	doc, err := os.ReadFile("../docs/reference/problems.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kind := range Kinds() {
 		if !strings.Contains(string(doc), "\n| `"+string(kind)+"` | ") {
-			t.Errorf("kind %s is not in the table of docs/operations.md", kind)
+			t.Errorf("kind %s is not in the table of docs/reference/problems.md", kind)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package health
 
-// Kind identifies a kind of problem. The kinds are a stable contract for alert rules and scripts. docs/operations.md has
+// Kind identifies a kind of problem. The kinds are a stable contract for alert rules and scripts. docs/reference/problems.md has
 // a table with the remedy for each.
 type Kind string
 

@@ -248,7 +248,7 @@ func (o order) elsewhere(name string) error {
 func (o order) canAgree() error {
 	n := o.n
 	if w, ok := n.keeper.Witness(o.now); ok && w.Silent {
-		return errors.New("the witness keeps the list of members, and does not answer: try again when it does. If it is gone for good: docs/operations.md, A witness that is gone for good")
+		return errors.New("the witness keeps the list of members, and does not answer: try again when it does. If it is gone for good: docs/cluster.md, A witness that is gone for good")
 	}
 	all, silent := 1+len(n.peers.nodes)+len(n.peers.witnesses), n.peers.unheard(o.now, n.keeper.Fresh())
 	if !n.keeper.Voting() || 2*len(silent) < all {

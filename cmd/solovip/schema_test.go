@@ -30,7 +30,7 @@ func TestSchemas(t *testing.T) {
 	} {
 		s := schemaOf(reflect.TypeOf(c.object))
 		s["$schema"], s["title"] = "https://json-schema.org/draft/2020-12/schema", c.command
-		s["description"] = "docs/operations.md says what the fields mean. Later versions may add fields."
+		s["description"] = "docs/reference/json.md says what the fields mean. Later versions may add fields."
 		text, err := json.MarshalIndent(s, "", "  ")
 		if err != nil {
 			t.Fatal(err)
@@ -78,7 +78,7 @@ func TestOpenAPI(t *testing.T) {
 		"openapi": "3.0.3",
 		"info": object{
 			"title": "solovip", "version": "1",
-			"description": "What the daemons answer on the control socket, and on TCP with an api block. docs/operations.md says what the fields mean. Later versions may add fields and paths.",
+			"description": "What the daemons answer on the control socket, and on TCP with an api block. docs/reference/json.md says what the fields mean. Later versions may add fields and paths.",
 		},
 		"servers":    []object{{"url": "https://{host}:9651", "variables": object{"host": object{"default": "localhost"}}}},
 		"security":   []object{{"token": []string{}}, {}}, // none: with a certificate

@@ -85,7 +85,7 @@ func (w *writer) head() {
 	w.line("# %d. On each: solovip config check", step)
 	w.line("# %d. On all balancers: systemctl disable --now keepalived", step+1)
 	w.line("#    It does not know the cluster and would hold the addresses as well. While solovip is enabled, nothing starts it.")
-	w.line("#    From here until the next step nobody has the addresses. To change over one host at a time: docs/operations.md, Coming from keepalived.")
+	w.line("#    From here until the next step nobody has the addresses. To change over one host at a time: docs/migrating.md.")
 	w.line("# %d. On all at once: systemctl enable --now solovip; then check `solovip status`.", step+2)
 	w.line("")
 	w.line("include %s", w.File)

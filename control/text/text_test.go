@@ -100,9 +100,9 @@ func TestReadmeShowsRealOutput(t *testing.T) {
 	}
 }
 
-// TestManualShowsRealOutput: so does docs/operations.md, after the command.
+// TestManualShowsRealOutput: so does docs/monitoring.md, after the command.
 func TestManualShowsRealOutput(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/operations.md")
+	manual, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestManualShowsRealOutput(t *testing.T) {
 		end := slices.IndexFunc(lines, func(line string) bool { return line != "\n" && !strings.HasPrefix(line, "    ") })
 		text := strings.TrimSpace(strings.ReplaceAll("\n"+strings.Join(lines[:max(end, 0)], ""), "\n    ", "\n"))
 		if text == "" || !strings.HasPrefix(string(real), text+"\n") {
-			t.Errorf("docs/operations.md has another output of `solovip %s` than %s:\n%s", command, file, text)
+			t.Errorf("docs/monitoring.md has another output of `solovip %s` than %s:\n%s", command, file, text)
 		}
 	}
 }

@@ -65,7 +65,7 @@ type kernel struct {
 type guard struct {
 	on      bool
 	settled bool // it was started after the addresses were added
-	excused bool // it should have stopped while the daemon could not stop it, which docs/safety.md calls an exposure
+	excused bool // it should have stopped while the daemon could not stop it, which docs/limits.md lists
 }
 
 const (

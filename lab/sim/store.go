@@ -119,7 +119,7 @@ func (s *Store) do(by *daemon, swap witness.Swap) witness.Outcome {
 		done = done && s.data.claims[name].Version == version
 	}
 	// A new machine cannot tell a wiped witness from that of a new cluster, and knows no token of the holdings since the wipe: see
-	// "Open" in docs/safety.md. Two holders are an error all the same.
+	// "Open cases" in docs/limits.md. Two holders are an error all the same.
 	if done && swap.Members != nil && s.data.members.Version == 0 && by.host.disk.enrolled.Members.Epoch == 0 {
 		s.world.Check.Forgot()
 	}

@@ -15,7 +15,12 @@ import (
 )
 
 // forOperators are the documents whose commands TestDocuments types.
-var forOperators = []string{"README.md", "README.zh.md", "deploy/README.md", "docs/configuration.md", "docs/faq.md", "docs/lab.md", "docs/operations.md", "docs/scale.md"}
+var forOperators = []string{
+	"README.md", "README.zh.md", "deploy/README.md", "docs/cluster.md", "docs/configuration.md", "docs/daemon.md", "docs/faq.md",
+	"docs/fencing.md", "docs/guards.md", "docs/lab.md", "docs/limits.md", "docs/migrating.md", "docs/monitoring.md", "docs/network.md",
+	"docs/operations.md", "docs/scale.md", "docs/upgrading.md", "docs/virtual-servers.md",
+	"docs/reference/json.md", "docs/reference/log.md", "docs/reference/problems.md",
+}
 
 // notTyped are the commands of these documents that TestDocuments leaves out, by how they begin.
 var notTyped = []string{

@@ -79,7 +79,7 @@ func (d *daemon) lostAddress() []health.Problem {
 	return []health.Problem{{
 		Kind: health.Network, Level: health.Degraded, About: own,
 		Text: "the host has lost " + own + ", its address in the cluster block: the mesh does not work without it",
-		Next: "add it again; to give the node another address, see Members in operations.md",
+		Next: "add it again; to give the node another address, see Members in docs/cluster.md",
 	}}
 }
 
