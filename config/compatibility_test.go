@@ -11,10 +11,10 @@ import (
 	"github.com/solovip/solovip/internal/golden"
 )
 
-// TestCompatibilityList compares the lists of keywords at the end of docs/compatibility.md with the table that the parser
+// TestCompatibilityList compares the lists of keywords at the end of docs/reference/keepalived.md with the table that the parser
 // reads. With -rewrite it updates them.
 func TestCompatibilityList(t *testing.T) {
-	const file, title = "../docs/compatibility.md", "## All keywords\n"
+	const file, title = "../docs/reference/keepalived.md", "## All keywords\n"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +23,7 @@ func TestCompatibilityList(t *testing.T) {
 	if !there {
 		t.Fatalf("%s has no section %q", file, title)
 	}
-	lists := "\nThese lists are made of the table that the program reads, [config/keywords.md](../config/keywords.md).\n"
+	lists := "\nThese lists are made of the table that the program reads, [config/keywords.md](../../config/keywords.md).\n"
 	for _, l := range []struct{ title, column, state, usual string }{
 		{"Keywords without effect", "what is lost and why, and what to do", "no", ""},
 		{"Keywords that need no effect", "why nothing is lost", "same", "it is about keepalived's own processes"},

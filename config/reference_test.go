@@ -19,7 +19,7 @@ func TestReference(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("# Keywords\n\n<!-- Made from config/keywords.md by: go test ./config -run TestReference -rewrite -->\n\n" +
 		"These are all keywords that have an effect, by block. [Configuration](../configuration.md) explains them.\n" +
-		"[Compatibility](../compatibility.md#all-keywords) has those of keepalived that have none.\n")
+		"[keepalived's keywords](keepalived.md) lists those that have none.\n")
 	title := func(section string) string { return strings.Replace(section, "root", "Outside of blocks", 1) }
 	value := map[string]string{"0": "none", "?": "optional", "1": "required", "+": "required"}
 	rest := slices.DeleteFunc(slices.Sorted(maps.Keys(sections())), func(s string) bool { return s == "root" })
