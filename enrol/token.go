@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 )
 
 // Token lets a host join. It is secret until it ends.
@@ -33,10 +33,16 @@ func (t Token) String() string {
 	return t.Server.String() + "/" + encode(t.Fingerprint[:]) + "/" + encode(t.Secret[:])
 }
 
-// ParseToken reads what String has written. The error does not repeat the token.
+// ParseToken reads what String has written. A token of a later format begins with format=N and a slash. The error does not repeat the token.
 func ParseToken(text string) (Token, error) {
 	var t Token
 	parts := strings.Split(strings.TrimSpace(text), "/")
+	if version, numbered := strings.CutPrefix(parts[0], "format="); numbered {
+		if _, err := format.Parse(version); err != nil {
+			return t, fmt.Errorf("the token: %w", err)
+		}
+		parts = parts[1:]
+	}
 	if len(parts) != 3 {
 		return t, errors.New("this is no token: copy the whole line after `solovip join` that the witness's host has printed")
 	}
@@ -80,11 +86,7 @@ func (a *Authority) Invite(server netip.AddrPort, now time.Time, lasts time.Dura
 	for _, addr := range guests {
 		next.Guests[addr] = now
 	}
-	text, err := json.Marshal(next)
-	if err != nil {
-		return t, fmt.Errorf("encode the invitation: %w", err)
-	}
-	if err := durable.WriteFile(filepath.Join(a.dir, invitationFile), text, 0o600); err != nil {
+	if err := durable.WriteJSON(filepath.Join(a.dir, invitationFile), next, 0o600); err != nil {
 		return t, fmt.Errorf("store the invitation: %w", err)
 	}
 	return t, nil
@@ -120,7 +122,10 @@ func (a *Authority) invitation() (i invitation, err error) {
 	if err != nil {
 		return i, fmt.Errorf("read the invitation: %w", err)
 	}
-	if err := json.Unmarshal(text, &i); err != nil {
+	switch err := format.Decode(text, &i); {
+	case format.Refused(err):
+		return i, fmt.Errorf("read the invitation: %w", err)
+	case err != nil:
 		return i, fmt.Errorf("the invitation is damaged, `solovip invite` on the witness's host makes another token: %w", err)
 	}
 	return i, nil

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/solovip/solovip/internal/format"
 )
 
 // ErrDamaged means that a line is damaged, by a power failure or a bad disk for example.
@@ -26,14 +28,20 @@ const (
 )
 
 // Line returns the record as one line of JSON that ends with a checksum field and a newline.
-func (r *Record) Line() []byte {
+func (r *Record) Line() []byte { return r.LineAfter(nil) }
+
+// LineAfter is Line for a record that replaces a former line. It keeps the fields of that line which a newer release has added.
+func (r *Record) LineAfter(former []byte) []byte {
 	c := r.Clone()
 	c.trim()
 	text, err := json.Marshal(c)
 	if err != nil {
 		panic("fencing: encode a record: " + err.Error()) // strings, numbers and times can always be encoded
 	}
-	text = append(seal(text), '\n')
+	if was, err := unseal(former); err == nil && len(was)+len(text)+sumLen < MaxLine {
+		text = format.Keep[Record](was, text)
+	}
+	text = append(seal(format.Number(text, format.Current)), '\n')
 	if len(text) > MaxLine {
 		panic(fmt.Sprintf("fencing: a line of %d bytes, although records are bounded", len(text)))
 	}
@@ -42,20 +50,29 @@ func (r *Record) Line() []byte {
 
 // ParseLine parses one line, with or without its newline. The error wraps ErrDamaged if the checksum is wrong.
 func ParseLine(line []byte) (Record, error) {
+	text, err := unseal(line)
+	if err != nil {
+		return Record{}, err
+	}
+	var r Record
+	if err := format.Decode(text, &r); err != nil {
+		return Record{}, fmt.Errorf("read a fencing: %w", err)
+	}
+	return r, nil
+}
+
+// unseal returns the JSON object of a line without its checksum, or ErrDamaged.
+func unseal(line []byte) ([]byte, error) {
 	line = bytes.TrimSuffix(line, []byte("\n"))
 	if !bytes.HasPrefix(line, []byte(start)) || len(line) < len(start)+sumLen {
-		return Record{}, ErrDamaged
+		return nil, ErrDamaged
 	}
 	body, sum := line[:len(line)-sumLen], line[len(line)-sumLen:]
 	text := append(bytes.Clone(body), '}')
 	if want := fmt.Appendf(nil, "%s%08x%s", sumLead, checksum(text), sumTail); !bytes.Equal(sum, want) {
-		return Record{}, ErrDamaged
+		return nil, ErrDamaged
 	}
-	var r Record
-	if err := json.Unmarshal(text, &r); err != nil {
-		return Record{}, fmt.Errorf("read a fencing: %w", err)
-	}
-	return r, nil
+	return text, nil
 }
 
 // Salvage returns the intact records in a damaged line. There can be some before and after the damaged one.

@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/format"
 )
 
 const (
@@ -82,7 +84,8 @@ const (
 	wordNext   = "next"
 	wordFormer = "former"
 	wordFirst  = "first"
-	wordStep   = "step" // a number follows
+	wordStep   = "step"   // a number follows
+	wordFormat = "format" // the same. It is not written, because the release of format 2 would refuse the line
 )
 
 // Text returns the text of the key file.
@@ -161,6 +164,9 @@ func LoadKeys(path string) (Keys, error) {
 		return Keys{}, fmt.Errorf("read mesh key: %w", err)
 	}
 	keys, err := ParseKeys(text)
+	if format.Refused(err) {
+		return Keys{}, fmt.Errorf("mesh key file %s: %w", path, err)
+	}
 	if err != nil {
 		return Keys{}, fmt.Errorf("mesh key file %s: %w; copy the file from another member; a new cluster gets one by 'solovip keygen'", path, err)
 	}
@@ -181,6 +187,15 @@ func ParseKeys(text []byte) (Keys, error) {
 		word := ""
 		if len(words) == 2 {
 			word = words[0]
+		}
+		if word == wordFormat {
+			if _, err := strconv.ParseUint(words[1], 10, 32); err != nil { // it may be a key, which no error may show
+				return Keys{}, fmt.Errorf("line %d: the format is no number", number)
+			}
+			if _, err := format.Parse(words[1]); err != nil {
+				return Keys{}, err
+			}
+			continue
 		}
 		if word == wordStep {
 			var err error

@@ -107,6 +107,11 @@ func fenceHistoryCommand() *cli.Command {
 					return err
 				}
 			}
+			for _, line := range history.Refused {
+				if _, err := fmt.Fprintf(c.App.ErrWriter, "solovip: %s\n", line); err != nil {
+					return err
+				}
+			}
 			records := slices.DeleteFunc(history.Records, func(r fencing.Record) bool {
 				return c.IsSet("claim") && r.Claim != c.String("claim") || r.Time.Before(since)
 			})

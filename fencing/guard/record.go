@@ -1,9 +1,7 @@
 package guard
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 )
 
 // phase is the progress of a start by commands.
@@ -85,10 +84,10 @@ var errDamaged = errors.New("it is damaged")
 
 // loadRecord reads the run file of a guard. A file of an earlier boot is removed and treated as missing,
 // because its processes ended with that boot. The error is os.ErrNotExist if there is no file, and errDamaged
-// if the file is damaged or of another version. A damaged file is renamed and kept.
+// if the file is damaged. A damaged file is renamed and kept. One of a newer format stays as it is, and is an error.
 func loadRecord(file string) (*record, error) {
 	r, err := readRecord(file)
-	if errors.Is(err, os.ErrNotExist) {
+	if errors.Is(err, os.ErrNotExist) || format.Refused(err) {
 		return nil, err
 	}
 	if err != nil {
@@ -109,14 +108,8 @@ func loadRecord(file string) (*record, error) {
 }
 
 func readRecord(file string) (*record, error) {
-	text, err := durable.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
 	var r record
-	from := json.NewDecoder(bytes.NewReader(text))
-	from.DisallowUnknownFields()
-	if err := from.Decode(&r); err != nil {
+	if err := durable.ReadJSON(file, &r); err != nil {
 		return nil, err
 	}
 	if r.Boot == "" || runFile(filepath.Dir(file), r.Name) != file {
@@ -125,11 +118,13 @@ func readRecord(file string) (*record, error) {
 	return &r, nil
 }
 
-// save replaces the run file atomically.
+// save replaces the run file atomically. The file has no number and gets no new field, because the release of format 2 would take
+// either for damage.
 func (r *record) save(file string) error {
-	b, err := json.MarshalIndent(r, "", "  ")
+	former, _ := durable.ReadFile(file) // a file that is missing or unusable has nothing to keep
+	b, err := format.Encode(*r, format.Unnumbered, former)
 	if err != nil {
-		return err
+		return fmt.Errorf("write the run file %s: %w", file, err)
 	}
 	if err := durable.Replace(file, append(b, '\n'), 0o600); err != nil {
 		return fmt.Errorf("write the run file: %w", err)

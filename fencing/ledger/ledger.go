@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -22,7 +23,8 @@ type Config struct {
 
 // Ledger writes fencings. It is safe for concurrent use. Calls are serialised and block on disk I/O.
 type Ledger struct {
-	log *linelog.Log
+	log   *linelog.Log
+	found map[string][]byte // by ID: the lines of the records that were open at the start. A newer release may have written them
 
 	mu   sync.Mutex // guards open
 	open map[string]fencing.Record
@@ -31,9 +33,12 @@ type Ledger struct {
 // New returns a ledger. It opens no file before the first Append, so that a broken disk does not prevent the
 // daemon from starting. history is the result of Read for the same directory, or nil.
 func New(cfg Config, history *History) *Ledger {
-	l := &Ledger{open: map[string]fencing.Record{}}
+	l := &Ledger{open: map[string]fencing.Record{}, found: map[string][]byte{}}
 	if history != nil {
 		l.open = history.Open()
+		for _, r := range l.open {
+			l.found[r.ID] = bytes.Clone(history.lines[r.ID])
+		}
 	}
 	l.log = linelog.New(linelog.Config{Dir: cfg.Dir, Name: fileName, Size: cfg.Size, Carry: l.carried})
 	return l
@@ -50,7 +55,7 @@ func (l *Ledger) Append(records ...fencing.Record) error {
 		} else {
 			delete(l.open, r.Claim)
 		}
-		lines = append(lines, r.Line()...)
+		lines = append(lines, r.LineAfter(l.found[r.ID])...)
 	}
 	l.mu.Unlock()
 	return explain(l.log.Append(lines))
@@ -76,7 +81,7 @@ func (l *Ledger) carried() []byte {
 	var lines []byte
 	for _, claim := range slices.Sorted(maps.Keys(l.open)) {
 		r := l.open[claim]
-		lines = append(lines, r.Line()...)
+		lines = append(lines, r.LineAfter(l.found[r.ID])...)
 	}
 	return lines
 }

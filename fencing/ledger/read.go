@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/linelog"
 )
 
@@ -28,6 +29,10 @@ func (d Damage) String() string {
 type History struct {
 	Records []fencing.Record // one for each fencing, in its latest version; oldest first
 	Damaged []Damage
+	// Refused names each line that is of a newer format, with the remedy.
+	Refused []string
+
+	lines map[string][]byte // by ID: the latest line of each record
 }
 
 // Open returns the latest record of each claim that the node still has to stay out of.
@@ -49,7 +54,7 @@ func Read(dir string) (*History, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the fencing ledger: %w", err)
 	}
-	h := &History{}
+	h := &History{lines: map[string][]byte{}}
 	at := map[string]int{}
 	for _, f := range files {
 		h.add(f.Name, f.Text, at)
@@ -64,7 +69,13 @@ func (h *History) add(name string, text []byte, at map[string]int) {
 		number++
 		records := []fencing.Record{{}}
 		var err error
-		if records[0], err = fencing.ParseLine(line); err != nil {
+		switch records[0], err = fencing.ParseLine(line); {
+		case err == nil:
+			h.lines[records[0].ID] = line
+		case format.Refused(err):
+			h.Refused = append(h.Refused, fmt.Sprintf("%s:%d: %v", name, number, err))
+			continue
+		default:
 			records = fencing.Salvage(line)
 			if len(bytes.TrimSpace(line)) > 0 {
 				h.Damaged = append(h.Damaged, Damage{File: name, Line: number, Saved: len(records)})

@@ -2,7 +2,6 @@ package mail
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 )
 
 // most is how many alerts can wait. An alert for several recipients counts once for each.
@@ -156,7 +156,7 @@ func (o *Outbox) restore() {
 	}
 	var left []*letter
 	if err == nil {
-		if err = json.Unmarshal(text, &left); err != nil {
+		if err = format.Decode(text, &left); err != nil && !format.Refused(err) {
 			_, aside := durable.SetAside(o.file)
 			err = errors.Join(err, aside)
 		}
@@ -186,11 +186,12 @@ func (o *Outbox) saveAll(ctx context.Context) {
 			}
 		}
 		o.mu.Lock()
-		text, err := json.Marshal(o.waiting)
-		o.mu.Unlock()
-		if err == nil {
-			err = durable.Replace(o.file, text, 0o600)
+		waiting := make([]letter, len(o.waiting))
+		for i, l := range o.waiting {
+			waiting[i] = *l
 		}
+		o.mu.Unlock()
+		err := durable.ReplaceJSON(o.file, waiting, 0o600)
 		if err != nil && !failed {
 			o.log.Warn("the waiting mail alerts cannot be saved: a restart would lose them", "err", err)
 		}

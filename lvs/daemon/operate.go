@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/lvs"
 )
 
@@ -86,27 +86,21 @@ func writeOverrides(dir string, all []lvs.StoredOverride) error {
 	if all == nil {
 		all = []lvs.StoredOverride{}
 	}
-	text, err := json.MarshalIndent(all, "", "\t")
-	if err == nil {
-		err = os.MkdirAll(dir, 0o750)
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
 	}
-	if err == nil {
-		err = durable.WriteFile(overridesFile(dir), append(text, '\n'), 0o640)
-	}
-	return err
+	return durable.WriteJSON(overridesFile(dir), all, 0o640)
 }
 
 // readOverrides returns the overrides stored by earlier runs.
 func readOverrides(dir string) ([]lvs.StoredOverride, error) {
-	text, err := durable.ReadFile(overridesFile(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
 	var all []lvs.StoredOverride
-	if err == nil {
-		err = json.Unmarshal(text, &all)
-	}
-	if err != nil {
+	switch err := durable.ReadJSON(overridesFile(dir), &all); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case format.Refused(err):
+		return nil, err
+	case err != nil:
 		aside, asideErr := durable.SetAside(overridesFile(dir))
 		return nil, errors.Join(fmt.Errorf("the stored overrides of real servers are damaged, and kept as %s: %w: set them again with `solovip lvs`", aside, err), asideErr)
 	}

@@ -1,12 +1,8 @@
 package daemon
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,23 +52,15 @@ func writeResults(runDir string, results []lvs.Result) error {
 		return err
 	}
 	slices.SortFunc(results, func(a, b lvs.Result) int { return strings.Compare(string(a.Check), string(b.Check)) })
-	text, err := json.Marshal(savedResults{boot, results})
-	if err != nil {
-		return err
-	}
-	return durable.Replace(resultsFile(runDir), text, 0o600)
+	return durable.ReplaceJSON(resultsFile(runDir), savedResults{boot, results}, 0o600)
 }
 
 // readResults returns the results of these checks from an earlier worker, if that has died since the last boot.
 func readResults(runDir string, checks map[lvs.CheckID]virtual.Checker) []lvs.Result {
-	text, err := durable.ReadFile(resultsFile(runDir))
-	if err != nil {
-		return nil // without valid results everything is checked again
-	}
 	var saved savedResults
 	boot, err := boottime.ID()
-	if err != nil || json.Unmarshal(text, &saved) != nil || saved.Boot != boot {
-		return nil
+	if err != nil || durable.ReadJSON(resultsFile(runDir), &saved) != nil || saved.Boot != boot {
+		return nil // without valid results everything is checked again
 	}
 	return slices.DeleteFunc(saved.Results, func(r lvs.Result) bool {
 		_, there := checks[r.Check]
@@ -82,7 +70,7 @@ func readResults(runDir string, checks map[lvs.CheckID]virtual.Checker) []lvs.Re
 
 // forgetResults removes the file. After an orderly shutdown the results are no longer valid.
 func forgetResults(runDir string) error {
-	if err := os.RemoveAll(resultsFile(runDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := durable.RemoveJSON(resultsFile(runDir)); err != nil {
 		return fmt.Errorf("remove the results of checks: %w", err)
 	}
 	return nil

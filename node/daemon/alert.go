@@ -3,7 +3,9 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -89,10 +91,8 @@ func (a *alerts) use(cfg *config.Config) {
 // run looks once a second, until ctx ends.
 func (a *alerts) run(ctx context.Context, look func() surroundings) {
 	var incident health.Incident
-	if text, err := durable.ReadFile(a.file); err == nil {
-		if err := json.Unmarshal(text, &incident); err != nil {
-			a.log.Warn("what was told about the last incident cannot be read: it may be told again", "file", a.file, "err", err)
-		}
+	if err := durable.ReadJSON(a.file, &incident); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.log.Warn("what was told about the last incident cannot be read: it may be told again", "file", a.file, "err", err)
 	}
 	tick := time.NewTicker(alertEvery)
 	defer tick.Stop()
@@ -173,11 +173,7 @@ func (a *alerts) tell(ctx context.Context, command pager, now surroundings, verd
 }
 
 func (a *alerts) keep(incident health.Incident) {
-	text, err := json.Marshal(incident)
-	if err == nil {
-		err = durable.Replace(a.file, text, 0o600)
-	}
-	if err != nil {
+	if err := durable.ReplaceJSON(a.file, incident, 0o600); err != nil {
 		a.log.Warn("what was told about an incident cannot be stored: after a restart it is told again", "err", err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/routing"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -44,6 +45,9 @@ func (d *daemon) cleanUpFormer(ctx context.Context) error {
 func (d *daemon) openRun(ctx context.Context) error {
 	var err error
 	if d.run, err = openRunState(d.opt.RunDir); err != nil {
+		if format.Refused(err) { // the kernel ends the addresses, but not the services
+			d.killGuards(ctx, nil, func(g *guard.Guard) bool { return !g.Always() })
+		}
 		return err
 	}
 	if err = errors.Join(d.openRouting(), d.openLinks()); err != nil || d.run.damage == nil {

@@ -95,6 +95,9 @@ func (c *cluster) follow(next *cluster) {
 func (s *site) start(c *cluster) error {
 	log := s.log.With("mesh", c.key)
 	c.stateDir = s.stateDir(c.key)
+	if err := refuseNewer(c.stateDir); err != nil {
+		return err
+	}
 	kept := openStore(c.stateDir, owner{Cluster: c.key, Node: c.self.Name}, log)
 	var err error
 	if c.port, err = s.ports.open(netip.AddrPortFrom(c.self.Addr, c.config.Cluster.MeshPort), s.log); err != nil {

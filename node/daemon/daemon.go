@@ -343,6 +343,9 @@ func (d *daemon) open(cfg *config.Config) error {
 	if err := settings.NotWitness(cfg, host); err != nil { // its store has the witness's promises, and must not be opened
 		return d.unfit(err)
 	}
+	if err := refuseNewer(d.opt.StateDir); err != nil {
+		return err
+	}
 	d.store = openStore(d.opt.StateDir, ownerOn(cfg, host), d.log)
 	if err := d.store.lacksCluster(cfg); err != nil {
 		return d.unfit(err)
@@ -364,6 +367,7 @@ func (d *daemon) open(cfg *config.Config) error {
 	}
 	d.setSources(d.settings)
 	d.settings.Node.ShotJitter = shotJitter(cfg)
+	d.store.migrateMembers(d.settings.Node.Members)
 	d.restored = d.store.restored()
 	if cfg.Cluster != nil {
 		d.settings.Node.Members = asked(cfg.Cluster, d.settings.Node.Mode, d.restored.Enrolled.Members, d.restored.Enrolled.File, d.settings.Self.Name)

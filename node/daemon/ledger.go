@@ -42,6 +42,9 @@ func (d *daemon) openLedger() []fencing.Record {
 	for _, damage := range history.Damaged {
 		d.log.Warn("the ledger of fencings has a damaged line", "at", damage.String())
 	}
+	for _, line := range history.Refused {
+		d.log.Warn(unreadFormat, "err", line)
+	}
 	d.ledger = ledger.New(ledger.Config{Dir: dir}, history)
 	open := history.Open()
 	var records []fencing.Record

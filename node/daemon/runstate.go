@@ -20,6 +20,7 @@ import (
 	"github.com/solovip/solovip/holding/vmac"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/nowait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -38,6 +39,7 @@ type runState struct {
 	rested time.Time
 
 	encoded encoded
+	foreign []byte // the last text of the file, if it has fields of a newer release
 
 	// damage is the error that made the previous run's file unusable, and the name under which it is kept; nil:
 	// none. After damage, everything that the configuration names may be on this host, and every guarded service
@@ -45,6 +47,7 @@ type runState struct {
 	damage error
 }
 
+// runData is the file. It has no number and gets no new field, because the release of format 2 would take either for damage.
 type runData struct {
 	Boot   string              `json:"boot"` // boot ID of the host; after another boot the file is void
 	Claims map[string]runClaim `json:"claims,omitzero"`
@@ -63,8 +66,8 @@ type runClaim struct {
 	Settled   bool          `json:"settled,omitempty"` // guarded services of the previous holder can no longer run
 }
 
-// openRunState reads the run state of the previous run. A file of an earlier boot is ignored. A file that this
-// version cannot have written is set aside as damaged.
+// openRunState reads the run state of the previous run. A file of an earlier boot is ignored. A damaged file is set
+// aside. One of a newer format stays as it is, and is an error.
 func openRunState(dir string) (*runState, error) {
 	boot, err := boottime.ID()
 	if err != nil {
@@ -72,14 +75,19 @@ func openRunState(dir string) (*runState, error) {
 	}
 	r := &runState{path: control.RunStateFile(dir), data: runData{Boot: boot, Claims: map[string]runClaim{}}}
 	r.encoded = encoded{claims: map[string]encodedClaim{}, extras: map[string][]byte{}}
-	old, err := readRunData(r.path)
+	old, text, err := readRunData(r.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+	case format.Refused(err):
+		return nil, newerState{fmt.Errorf("read %s: %w", r.path, err)}
 	case err != nil:
 		aside, asideErr := durable.SetAside(r.path)
 		r.damage = errors.Join(fmt.Errorf("the run state is damaged, and kept as %s: %w", cmp.Or(aside, r.path), err), asideErr)
 	case old.Boot == boot:
 		r.data = *old
+		if format.HasUnknown[runData](text) {
+			r.foreign = text
+		}
 	}
 	if r.data.Extras == nil {
 		r.data.Extras = map[string]holding.Extras{}
@@ -87,23 +95,20 @@ func openRunState(dir string) (*runState, error) {
 	return r, nil
 }
 
-// readRunData reads a complete run state. An unknown field was added by a newer version and may matter, so it
-// counts as damage.
-func readRunData(path string) (*runData, error) {
+// readRunData reads a complete run state, and returns its text, too.
+func readRunData(path string) (*runData, []byte, error) {
 	text, err := durable.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var data runData
-	from := json.NewDecoder(bytes.NewReader(text))
-	from.DisallowUnknownFields()
-	if err := from.Decode(&data); err != nil {
-		return nil, err
+	if err := format.Decode(text, &data); err != nil {
+		return nil, nil, err
 	}
 	if data.Boot == "" || data.Claims == nil {
-		return nil, errors.New("it has no boot ID or no claims")
+		return nil, nil, errors.New("it has no boot ID or no claims")
 	}
-	return &data, nil
+	return &data, text, nil
 }
 
 // remember records claims before anything of them takes effect. It takes them together, because each write replaces
@@ -308,6 +313,10 @@ func (r *runState) write() error {
 	text, err := r.encode()
 	if err != nil {
 		return fmt.Errorf("encode the run state: %w", err)
+	}
+	if r.foreign != nil {
+		text = format.Keep[runData](r.foreign, text)
+		r.foreign = text
 	}
 	err = durable.Replace(r.path, text, 0o600)
 	if err != nil && os.Remove(filepath.Join(filepath.Dir(r.path), roomFile)) == nil {

@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +18,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 )
@@ -29,6 +29,8 @@ type store struct {
 	path   string
 	before uint64    // the incarnation found on disk at the start
 	opened time.Time // the start of this run
+
+	format1 bool // see stored.ofFormat1
 
 	// disk is held while the file is written, and locked before mu. Readers lock only mu, so they never wait for
 	// the disk.
@@ -133,14 +135,14 @@ func openStore(dir string, self owner, log *slog.Logger) *store {
 		s.data = s.data.inAnotherCluster()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		if !errors.Is(err, errNoAnswer) {
+		if !errors.Is(err, errNoAnswer) && !format.Refused(err) {
 			aside, asideErr := durable.SetAside(s.path)
 			err = errors.Join(fmt.Errorf("kept as %s: %w", cmp.Or(aside, s.path), err), asideErr)
 		}
 		log.Error("the node's state cannot be used: it counts as lost. In a cluster this node takes nothing until every other node has answered it; whether it was in standby is forgotten", "err", err)
 		s.data.Left, s.data.Witness, s.data.Standby, s.data.Bound = true, lostWitness, false, permission.Bound{Longest: permission.LostBind}
 	}
-	s.before = s.data.Incarnation
+	s.before, s.format1 = s.data.Incarnation, err == nil && s.data.ofFormat1()
 	if self.Cluster != "" { // else it may return to its cluster
 		s.data.owner = self
 	}
@@ -172,11 +174,7 @@ func (s *store) lacksCluster(cfg *config.Config) error {
 
 // readStored reads the file. It may return a part of the data together with an error.
 func readStored(path string) (data stored, err error) {
-	text, err := durable.ReadFile(path)
-	if err != nil {
-		return data, err
-	}
-	if err := json.Unmarshal(text, &data); err != nil {
+	if err := durable.ReadJSON(path, &data); err != nil {
 		return data, err
 	}
 	if data.Incarnation == 0 {
@@ -244,13 +242,10 @@ func (s *store) change(do func(*stored)) error {
 	s.mu.Lock()
 	do(&s.data)
 	s.data.Pass(time.Since(s.opened))
-	text, err := json.MarshalIndent(s.data, "", "\t")
+	data := s.data // its maps change only while disk is held
 	s.mu.Unlock()
-	if err != nil {
-		return fmt.Errorf("encode the node's state: %w", err)
-	}
 	// After a crash there is either the old file or the new one.
-	if err := durable.WriteFile(s.path, append(text, '\n'), 0o640); err != nil {
+	if err := durable.WriteJSON(s.path, data, 0o640); err != nil {
 		return fmt.Errorf("write the node's state: %w", err)
 	}
 	return nil

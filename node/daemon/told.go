@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"encoding/json"
 	"errors"
 	"maps"
 	"os"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/status"
@@ -40,11 +40,7 @@ func (d *daemon) leaveTold(claims []status.Claim, next *settings.Settings) {
 			t.Removed[name] = in.Scripts.Notify()
 		}
 	}
-	text, err := json.Marshal(t)
-	if err == nil {
-		err = durable.Replace(filepath.Join(d.opt.RunDir, toldFile), text, 0o600)
-	}
-	if err != nil {
+	if err := durable.ReplaceJSON(filepath.Join(d.opt.RunDir, toldFile), t, 0o600); err != nil {
 		d.log.Warn("the next program may tell notify scripts a state again", "err", err)
 	}
 }
@@ -53,8 +49,12 @@ func (d *daemon) leaveTold(claims []status.Claim, next *settings.Settings) {
 func (d *daemon) takeTold() {
 	var t told
 	path := filepath.Join(d.opt.RunDir, toldFile)
-	text, err := durable.ReadFile(path)
-	if errors.Join(err, os.Remove(path), json.Unmarshal(text, &t)) != nil || d.left == nil {
+	err := durable.ReadJSON(path, &t)
+	if format.Refused(err) {
+		d.log.Warn(unreadFormat, "err", err)
+		return
+	}
+	if errors.Join(err, os.Remove(path)) != nil || d.left == nil {
 		return // every state is told, as at a start
 	}
 	d.told = t.States

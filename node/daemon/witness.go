@@ -69,6 +69,9 @@ func RunWitness(ctx context.Context, opt Options) error {
 	case <-ctx.Done():
 		return nil
 	}
+	if err := refuseNewer(opt.StateDir); err != nil { // it says which cluster has its state where
+		return err
+	}
 	socket, err := control.Listen(control.WitnessDir(opt.RunDir))
 	if err != nil {
 		return err

@@ -3,7 +3,6 @@ package history
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/linelog"
 	"github.com/solovip/solovip/status"
 )
@@ -64,14 +64,15 @@ func (s *Store) Write() error {
 		return explain(s.log.Retry())
 	}
 	var text bytes.Buffer
-	enc := json.NewEncoder(&text)
 	for _, e := range events {
 		if len(e.Why) > maxText {
 			e.Why = strings.ToValidUTF8(e.Why[:maxText], "") + "..."
 		}
-		if err := enc.Encode(e); err != nil {
+		line, err := format.Encode(e, format.Current, nil)
+		if err != nil {
 			panic("history: encode an event: " + err.Error()) // strings, numbers and times can always be encoded
 		}
+		text.Write(append(line, '\n'))
 	}
 	return explain(s.log.Append(text.Bytes()))
 }
@@ -102,6 +103,7 @@ func Read(stateDir string) (events []status.Event, damaged []string, err error) 
 	for _, d := range fenced.Damaged {
 		damaged = append(damaged, d.String())
 	}
+	damaged = append(damaged, fenced.Refused...)
 	for _, r := range fenced.Records {
 		events = append(events, fromLedger(r)...)
 	}
@@ -143,8 +145,10 @@ func read(stateDir string, newest int) (events []status.Event, damaged []string,
 		for line := range bytes.Lines(f.Text) {
 			number++
 			var e status.Event
-			switch err := json.Unmarshal(line, &e); {
+			switch err := format.Decode(line, &e); {
 			case len(bytes.TrimSpace(line)) == 0:
+			case format.Refused(err):
+				damaged = append(damaged, fmt.Sprintf("%s:%d: %v", f.Name, number, err))
 			case err != nil || e.What == "" || e.Time.IsZero():
 				damaged = append(damaged, fmt.Sprintf("%s:%d: the line is damaged and was skipped", f.Name, number))
 			default:

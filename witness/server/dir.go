@@ -13,10 +13,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/format"
 )
 
 // markFile shows that a witness created the data directory. A running witness holds a lock on it.
 const markFile = "solovip-witness"
+
+// markFormat begins the mark file of a later format, before its number.
+const markFormat = "format="
 
 // etcdDir is created by etcd in the data directory. It is moved to asideDir if it belongs to another machine.
 const (
@@ -97,6 +102,12 @@ func (d *dataDir) settle(ctx context.Context, path string, here []string) (from 
 		return "", fmt.Errorf("read %s: %w", d.mark.Name(), err)
 	}
 	before := strings.Fields(string(text))
+	if len(before) > 0 && strings.HasPrefix(before[0], markFormat) {
+		if _, err := format.Parse(strings.TrimPrefix(before[0], markFormat)); err != nil {
+			return "", fmt.Errorf("witness data directory %s: %w", path, err)
+		}
+		before = before[1:]
+	}
 	if slices.Equal(before, here) {
 		return "", nil
 	}
