@@ -483,7 +483,7 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		l.flight, l.next = nil, now // a late answer of a store that was replaced
 		return
 	}
-	if l.strange(out.ClusterID) {
+	if l.recognise(out.Observation); l.strange(out.ClusterID) {
 		l.flight, l.rest = nil, now.Add(l.renew()/4)
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/format"
 )
 
 // NodeRecord is what a node stores at the witness about itself. Only the node itself writes it, except for Taken.
@@ -51,6 +52,7 @@ type Versioned[R any] struct {
 // Observation is what one answer of the witness shows.
 type Observation struct {
 	ClusterID uint64 // of the etcd cluster: another ID means another witness
+	FormerID  uint64 // the ID that the same witness had in format 1, once its records are migrated; else 0
 	Revision  int64  // of the store when it answered
 	// Term is etcd's raft term. It changes with each restart of the witness on the same disk, and with each new
 	// leader. 0: not known.
@@ -71,6 +73,7 @@ type Swap struct {
 	Members   *arbiter.Members // nil: not written
 	Nodes     []NodeRecord
 	Claims    []ClaimRecord
+	Format    format.Version // of what is written: the newest that all members understand; 0: format 2
 }
 
 // Writes reports whether the Swap writes anything. An empty Swap only reads.
@@ -101,6 +104,8 @@ const (
 	claimKey = "claims/"
 	// MembersKey is the key of the list of members below Prefix.
 	MembersKey = "members"
+	// MigratedKey, below Prefix, says that the cluster comes from format 1, and that all its records were migrated.
+	MigratedKey = "migrated"
 )
 
 // Prefix returns the key prefix of a cluster's records. The ID distinguishes clusters of the same name: see
@@ -116,6 +121,13 @@ func Prefix(cluster, id string) string {
 // name occurs in several clusters on one etcd.
 func CommonNames(node, cluster string) []string { return []string{node, node + "." + cluster} }
 
+// HasDomain reports whether a common name is a node's name in a domain of two labels or more, as n1.example.com. One label would
+// be the name of a cluster.
+func HasDomain(commonName, node string) bool {
+	domain, is := strings.CutPrefix(strings.ToLower(commonName), strings.ToLower(node)+".")
+	return is && strings.Contains(strings.Trim(domain, "."), ".")
+}
+
 // NodeKey returns the key of a node's record below Prefix.
 func NodeKey(node string) string { return nodeKey + node }
 
@@ -126,6 +138,9 @@ func ClaimKey(claim string) string { return claimKey + claim }
 // keys: they may belong to a newer solovip. If the value does not parse, it returns an error that names the
 // key, and the observation stays as it is.
 func (o *Observation) Add(key string, value []byte, version int64) error {
+	if err := format.Check(value); err != nil && (key == MembersKey || strings.HasPrefix(key, nodeKey) || strings.HasPrefix(key, claimKey)) {
+		return fmt.Errorf("record %s: %w", key, err)
+	}
 	switch {
 	case key == MembersKey:
 		var m arbiter.Members

@@ -127,7 +127,7 @@ func (l *Lease) freeAt(now time.Time, c seenClaim) time.Time {
 // Observe updates the Lease from an answer or a watch. It ignores older versions than the known ones, so
 // observations may arrive in any order.
 func (l *Lease) Observe(now time.Time, o Observation) {
-	if l.strange(o.ClusterID) {
+	if l.recognise(o); l.strange(o.ClusterID) {
 		return
 	}
 	if why := l.wentBack(o); why != "" {

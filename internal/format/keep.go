@@ -3,6 +3,7 @@ package format
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -33,6 +34,9 @@ func Keep[T any](former, next []byte) []byte {
 func HasUnknown[T any](text []byte) bool {
 	if len(text) == 0 {
 		return false
+	}
+	if open, numbered := bytes.CutSuffix(text, fmt.Appendf(nil, ",%q:%d}", key, Current)); numbered {
+		text = append(bytes.Clone(open), '}')
 	}
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields()

@@ -13,6 +13,7 @@ import (
 // needs a line, and a reason for its position.
 var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
+	{"internal/format", ""},
 	{"internal/nowait", ""},
 	{"internal/boottime", "internal/nowait"},
 	{"internal/nearest", ""},
@@ -22,7 +23,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/own", "internal/nowait internal/smallpages"},
 	{"internal/script", "internal/own"}, // starts programs that are not part of the daemon
 	{"internal/processes", ""},
-	{"internal/durable", ""},
+	{"internal/durable", "internal/format"},
 	{"internal/lanes", ""},
 	{"internal/linelog", ""},
 	{"internal/journal", ""},
@@ -46,16 +47,16 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The pure core: it decides.
 	{"health", ""},
-	{"arbiter", "health"},
+	{"arbiter", "health internal/format"},
 	{"vrrp", ""},
 	{"bfd", ""},
 	{"holding", ""},
-	{"witness", "arbiter"},
+	{"witness", "arbiter internal/format"},
 	{"permission", "arbiter witness"},
-	{"fencing", "arbiter"},
+	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
-	{"status", "arbiter fencing health"},
+	{"status", "arbiter fencing health internal/format"},
 	{"node", "arbiter fencing health permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
@@ -70,10 +71,10 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// Adapters: each one handles one part of the outside world and knows nothing about the others.
 	{"vrrp/vip", "holding"},
-	{"internal/mail", "config internal/durable"},
+	{"internal/mail", "config internal/durable internal/format"},
 	{"vrrp/rawip", "vrrp/vip"},
 	{"bfd/speaker", "bfd"},
-	{"mesh", "arbiter health internal/boottime internal/nowait internal/repeats mesh/fresh"},
+	{"mesh", "arbiter health internal/boottime internal/format internal/nowait internal/repeats mesh/fresh"},
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding"},
@@ -81,13 +82,13 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs/ipvs", "lvs"},
 	{"checks/probe", "config/virtual internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
-	{"witness/etcd", "witness"},
-	{"witness/server", "internal/repeats witness"},
-	{"enrol", "internal/durable internal/fair internal/repeats"},
+	{"witness/etcd", "internal/format witness"},
+	{"witness/server", "internal/format internal/repeats witness"},
+	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/repeats"},
-	{"fencing/guard", "internal/durable internal/own internal/script"},
+	{"fencing/guard", "internal/durable internal/format internal/own internal/script"},
 	{"fencing/watchdog", "internal/boottime"},
-	{"fencing/ledger", "fencing internal/linelog"},
+	{"fencing/ledger", "fencing internal/format internal/linelog"},
 	{"fencing/agent", "internal/own internal/script"},
 	{"fencing/selftest", "fencing/gate internal/boottime vrrp/vip witness"},
 
@@ -103,13 +104,13 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"control/remote", "config control control/ports internal/repeats"},
 
 	// What a node has seen, on disk.
-	{"status/history", "fencing fencing/ledger internal/linelog status"},
+	{"status/history", "fencing fencing/ledger internal/format internal/linelog status"},
 
 	// The shell: it connects everything above.
 	{"node/guardian", "internal/boottime internal/journal internal/nowait internal/outlet internal/smallpages"},
-	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
+	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages lvs/daemon node/guardian"}, // not node/daemon: see its doc.go
-	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
+	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -135,32 +136,32 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 }
 
 // anyTest has the tools that every test may import.
-const anyTest = "internal/authority internal/await internal/browser internal/cable internal/deadfs internal/golden internal/port internal/postbox internal/release"
+const anyTest = "internal/authority internal/await internal/browser internal/cable internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release"
 
 // testsToo has the packages of this repository that a package's tests may import in addition to its own line and to
 // the package itself.
 var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
-	"vrrp":             "vrrp/rawip",                                           // tests against a real keepalived
-	"witness/etcd":     "witness/server",                                       // tests against a real etcd
-	"deploy":           "config",                                               // loads all samples
-	"config/virtual":   "config",                                               // loads whole files
-	"fencing/gate":     "lab/vm lab/vmtest",                                    // a kernel with IPVS
-	"lab/sim":          "lab/planted",                                          // proves that it finds bugs
-	"lab/explore":      "lab/planted",                                          // as the line above
-	"lab/netns":        "lab/turns",                                            // plays several at the same time
-	"lab/vm":           "lab/vmtest",                                           // skips tests under the same conditions
-	"lab/stories":      "bfd lab/vm lab/vmtest vrrp vrrp/rawip",                // a machine with a watchdog; a neighbour that speaks VRRP
-	"fencing/watchdog": "lab/vm lab/vmtest",                                    // a machine to be reset
-	"lvs/ipvs":         "lab/vm lab/vmtest",                                    // a kernel with IPVS
-	"lvs/settings":     "checks/probe lab/vm lab/vmtest lvs/ipvs",              // compares keepalived with us
-	"checks/probe":     "config config/reading lab/vm lab/vmtest",              // as the line above; checks as a file has them
-	"checks/runner":    "config config/reading lab/vm lab/vmtest lvs/settings", // as the line above
-	"control/remote":   "status",                                               // what a daemon answers
-	"cmd/solovip":      "node",                                                 // plays configurations
+	"vrrp":             "vrrp/rawip",                                                  // tests against a real keepalived
+	"witness/etcd":     "witness/server",                                              // tests against a real etcd
+	"deploy":           "config",                                                      // loads all samples
+	"config/virtual":   "config",                                                      // loads whole files
+	"fencing/gate":     "lab/vm lab/vmtest",                                           // a kernel with IPVS
+	"lab/sim":          "lab/planted",                                                 // proves that it finds bugs
+	"lab/explore":      "lab/planted",                                                 // as the line above
+	"lab/netns":        "lab/turns",                                                   // plays several at the same time
+	"lab/vm":           "lab/vmtest",                                                  // skips tests under the same conditions
+	"lab/stories":      "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
+	"fencing/watchdog": "lab/vm lab/vmtest",                                           // a machine to be reset
+	"lvs/ipvs":         "lab/vm lab/vmtest",                                           // a kernel with IPVS
+	"lvs/settings":     "checks/probe lab/vm lab/vmtest lvs/ipvs",                     // compares keepalived with us
+	"checks/probe":     "config config/reading lab/vm lab/vmtest",                     // as the line above; checks as a file has them
+	"checks/runner":    "config config/reading lab/vm lab/vmtest lvs/settings",        // as the line above
+	"control/remote":   "status",                                                      // what a daemon answers
+	"cmd/solovip":      "node",                                                        // plays configurations
 }
 
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/nearest", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
+var pure = []string{"internal/format", "internal/nearest", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
 
 // pureStandard has the packages of the standard library that pure packages may import.
 const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +

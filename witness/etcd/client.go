@@ -39,6 +39,9 @@ type Config struct {
 	// takes its place: the timing may change while the Client lives.
 	Timeout time.Duration
 	Logger  *slog.Logger
+	// Trusted is the ID by which this node's disk knows the witness; 0: none. If a release of format 1 has stored it, the Client
+	// migrates the cluster's records before its first answer.
+	Trusted uint64
 }
 
 const (
@@ -69,11 +72,14 @@ type Client struct {
 	timeout   time.Duration
 	log       *slog.Logger
 	endpoints []endpoint
+	migration migration
+	values    values
 
 	mu      sync.Mutex      // guards the fields below
 	current int             // index of the endpoint in use
 	moved   chan struct{}   // closed when current changes
 	bad     map[string]bool // keys of records that could not be read last time
+	newer   error           // why one of them is refused for its format; nil: none is
 	last    reading
 }
 
@@ -131,6 +137,11 @@ func New(cfg Config) (*Client, error) {
 		timeout: cfg.Timeout,
 		log:     cfg.Logger,
 		moved:   make(chan struct{}),
+		values:  values{byKey: map[string]witness.Versioned[[]byte]{}},
+		migration: migration{
+			etcd: cfg.Trusted, from: witness.Prefix(cfg.Cluster, ""), to: witness.Prefix(cfg.Cluster, cfg.ClusterID),
+			node: cfg.Node, log: cfg.Logger, renewed: map[string]renewal{},
+		},
 	}
 	for _, e := range cfg.Endpoints {
 		l := &line{}

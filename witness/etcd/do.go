@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -50,6 +51,12 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		e, index, _ := c.endpoint()
 		c.connect(ctx, e, tried)
 		sent, err := send(ctx, e, req, resp)
+		if err == nil && !s.Writes() && c.migration.due(resp.Header.GetClusterId()) {
+			if err := c.migration.run(ctx, e.client); err != nil {
+				return witness.Outcome{}, fmt.Errorf("witness %s: migrate its records: %w (%w)", e.url, err, ErrRefused)
+			}
+			return c.Do(ctx, s)
+		}
 		if err == nil {
 			return c.outcome(resp, last)
 		}
@@ -137,12 +144,14 @@ func (c *Client) request(s witness.Swap) *pb.TxnRequest {
 			Key: []byte(c.prefix + key), TargetUnion: &pb.Compare_ModRevision{ModRevision: version},
 		})
 	}
-	write := func(key string, record any) {
+	write := func(key string, value []byte) {
 		req.Success = append(req.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
-			Key: []byte(c.prefix + key), Value: witness.Encode(record),
+			Key: []byte(c.prefix + key), Value: value,
 		}}})
 	}
+	var members []byte
 	if s.IfMembers != nil {
+		members = c.values.at(c.prefix+witness.MembersKey, *s.IfMembers)
 		unchanged(witness.MembersKey, *s.IfMembers)
 	}
 	for _, node := range slices.Sorted(maps.Keys(s.IfNodes)) {
@@ -152,13 +161,15 @@ func (c *Client) request(s witness.Swap) *pb.TxnRequest {
 		unchanged(witness.ClaimKey(claim), s.IfClaims[claim])
 	}
 	if s.Members != nil {
-		write(witness.MembersKey, s.Members)
+		write(witness.MembersKey, encode(*s.Members, members, s.Format))
 	}
 	for _, r := range s.Nodes {
-		write(witness.NodeKey(r.Node), r)
+		key := witness.NodeKey(r.Node)
+		write(key, encode(r, c.values.at(c.prefix+key, s.IfNodes[r.Node]), s.Format))
 	}
 	for _, r := range s.Claims {
-		write(witness.ClaimKey(r.Claim), r)
+		key := witness.ClaimKey(r.Claim)
+		write(key, encode(r, c.values.at(c.prefix+key, s.IfClaims[r.Claim]), s.Format))
 	}
 	req.Success = append(req.Success, read)
 	return req
@@ -171,6 +182,7 @@ func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
 	}
 	out := witness.Outcome{Done: resp.Succeeded, Observation: witness.Observation{
 		ClusterID: resp.Header.GetClusterId() ^ c.id, Revision: resp.Header.GetRevision(), Term: resp.Header.GetRaftTerm(), Complete: true,
+		FormerID: c.migration.formerID(resp.Header.GetClusterId()),
 	}}
 	kvs := resp.Responses[len(resp.Responses)-1].GetResponseRange().Kvs
 	unsorted := slices.ContainsFunc(kvs, func(kv *mvccpb.KeyValue) bool { return bytes.HasPrefix(kv.GetKey(), resp.prefix) }) // no etcd does that
@@ -184,8 +196,13 @@ func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
 		kvs = append(claims.Kvs, kvs...)
 	}
 	bad := map[string]bool{}
+	var newer error
 	for _, kv := range kvs {
+		c.values.note(kv, false)
 		if err := c.add(&out.Observation, kv); err != nil {
+			if newer == nil && format.Refused(err) {
+				newer = err
+			}
 			c.complain(string(kv.Key), err, bad)
 		}
 	}
@@ -193,9 +210,17 @@ func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
 		last = reading{}
 	}
 	c.mu.Lock()
-	c.bad, c.last = bad, last
+	c.bad, c.newer, c.last = bad, newer, last
 	c.mu.Unlock()
 	return out, nil
+}
+
+// Newer returns the error for a record of a newer format in the last answer; nil: there was none. The Client leaves such a record out of
+// its observations, and never replaces it.
+func (c *Client) Newer() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.newer
 }
 
 // reading has the records of the claims in an answer, as they came and as they were read.
@@ -216,7 +241,11 @@ func (c *Client) complain(key string, err error, bad map[string]bool) {
 	c.mu.Lock()
 	known := c.bad[key]
 	c.mu.Unlock()
-	if !known {
+	switch {
+	case known:
+	case format.Refused(err):
+		c.log.Error("the witness has a record of a newer release: this node takes no part in what it describes", "key", key, "err", err)
+	default:
 		c.log.Error("the witness has an unreadable record: the claim or node in it cannot take part until the record is deleted", "key", key, "err", err)
 	}
 }

@@ -75,6 +75,10 @@ func (m self) stranger() string {
 		shown = "one that cannot be read"
 		if c, err := firstCertificate(m.certFile); err == nil {
 			shown = "CN=" + c.Subject.CommonName
+			if witness.HasDomain(c.Subject.CommonName, m.node) {
+				return fmt.Sprintf("a certificate with %s counts only from the address that %s has in the witness's cluster block; "+
+					"on an etcd of your own that user needs the cluster's role", shown, m.node)
+			}
 			if slices.Contains(want, c.Subject.CommonName) {
 				return fmt.Sprintf("if the cluster runs, this node is new or was removed: run `solovip member add` on another node; "+
 					"if not, the witness must have the cluster block of %s, with %s in it, and the same mesh key: write it there and reload; "+

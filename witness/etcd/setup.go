@@ -52,6 +52,9 @@ func Plan(ctx context.Context, auth clientv3.Auth, m Members) (steps []Step, rem
 		return nil, nil, fmt.Errorf("list the users of etcd: %w", err)
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(names, list.Users...)))) {
+		if !slices.Contains(names, name) && slices.ContainsFunc(m.Nodes, func(n string) bool { return witness.HasDomain(name, n) }) {
+			continue // it may be that node, or a host of its name in another domain: the operator gives it the role, or does not
+		}
 		if err := p.user(ctx, name, slices.Contains(list.Users, name), slices.Contains(names, name)); err != nil {
 			return nil, nil, err
 		}

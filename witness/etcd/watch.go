@@ -80,6 +80,7 @@ func (c *Client) changes(resp *pb.WatchResponse) witness.Observation {
 	}
 	for _, e := range resp.Events {
 		if e.Type != mvccpb.Event_DELETE {
+			c.values.note(e.Kv, true)
 			_ = c.add(&o, e.Kv)
 			continue
 		}

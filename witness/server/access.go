@@ -34,24 +34,26 @@ type Node struct {
 
 // access says which certificate gives access to which corners. It is never changed, only replaced.
 type access struct {
-	byName  map[string][]right // by the common name of the certificate
-	members map[netip.Addr]bool
+	byName map[string][]right // by the common name of the certificate
+	byAddr map[netip.Addr][]right
 }
 
 // right is one meaning of a common name: a node at an address, and the corner that it can access.
 type right struct {
+	name   string
 	addr   netip.Addr
 	corner *Corner
 }
 
 func newAccess(corners []Corner) *access {
-	a := &access{byName: map[string][]right{}, members: map[netip.Addr]bool{}}
+	a := &access{byName: map[string][]right{}, byAddr: map[netip.Addr][]right{}}
 	for i := range corners {
 		c := &corners[i]
 		for _, n := range c.Nodes {
-			a.members[n.Addr] = true
+			r := right{n.Name, n.Addr, c}
+			a.byAddr[n.Addr] = append(a.byAddr[n.Addr], r)
 			for _, name := range witness.CommonNames(n.Name, c.Cluster) {
-				a.byName[name] = append(a.byName[name], right{n.Addr, c})
+				a.byName[name] = append(a.byName[name], r)
 			}
 		}
 	}
@@ -148,7 +150,7 @@ func who(ctx context.Context) (name string, from netip.Addr) {
 // check returns an error unless the caller has access to everything in the request.
 func (s *Server) check(ctx context.Context, method string, req any) error {
 	name, from := who(ctx)
-	open := s.access.Load().open(name, from)
+	open := s.open(name, from)
 	refused := method
 	if keys(req, func(key, end []byte) bool {
 		refused = firstParts(string(key))

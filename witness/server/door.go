@@ -203,7 +203,7 @@ func (p proof) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, er
 		return nil, nil, err
 	}
 	if state, ok := info.(credentials.TLSInfo); ok && c != nil && len(state.State.VerifiedChains) > 0 &&
-		len(p.s.access.Load().open(state.State.VerifiedChains[0][0].Subject.CommonName, c.from)) > 0 {
+		len(p.s.open(state.State.VerifiedChains[0][0].Subject.CommonName, c.from)) > 0 {
 		p.s.door.settle(c)
 	}
 	return secured, info, nil

@@ -57,6 +57,7 @@ type Server struct {
 	fatal chan error // the first log.Fatal or log.Panic of etcd
 
 	access  atomic.Pointer[access]
+	found   prefixes // set before the first request
 	door    *door
 	serving atomic.Bool
 }
@@ -82,7 +83,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.Admit(nil)
-	s.door = newDoor(s.log, !slices.ContainsFunc(s.urls, func(u url.URL) bool { return u.Scheme == "http" }), func(a netip.Addr) bool { return s.access.Load().members[a] })
+	s.door = newDoor(s.log, !slices.ContainsFunc(s.urls, func(u url.URL) bool { return u.Scheme == "http" }), func(a netip.Addr) bool { return len(s.access.Load().byAddr[a]) > 0 })
 	return s, nil
 }
 
@@ -164,6 +165,10 @@ func (s *Server) serve(ctx context.Context, e *embed.Etcd, f *front, ready func(
 	}
 	s.serving.Store(true)
 	if err := s.freeSpace(ctx, e); err != nil && ctx.Err() == nil {
+		return err
+	}
+	var err error
+	if s.found, err = readPrefixes(ctx, e); err != nil && ctx.Err() == nil {
 		return err
 	}
 	if err := f.serve(s, e); err != nil {
