@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/format"
 )
 
 // Token is the fencing token of a claim: a number that grows with each change of holder. Zero is no token.
@@ -74,6 +75,8 @@ type Report struct {
 	// Layout is a digest of which claim has which virtual addresses and guarded services.
 	Layout string        `json:"layout,omitempty"`
 	Claims []ClaimReport `json:"claims,omitempty"`
+	// Format is the newest format that the member understands; 0: format 2, whose release does not say.
+	Format format.Version `json:"format,omitempty"`
 
 	// The fields below are for people. No decision depends on them.
 
@@ -123,7 +126,7 @@ func (r Report) Newer(old Report) bool {
 func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
 		r.Leaving == other.Leaving && r.Left == other.Left && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
-		r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems)
+		r.Format == other.Format && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems)
 }
 
 // SameClaims reports whether two lists say the same. That is quick if they are one list.

@@ -39,6 +39,8 @@ type WitnessCluster struct {
 	// Left has the hosts that have stopped being members since the witness started.
 	Left    []Departure `json:"left,omitempty"`
 	Trouble string      `json:"trouble,omitempty"`
+	// Formats says which formats the members understand.
+	Formats status.Formats `json:"formats,omitzero"`
 	// How the cluster stands by what its members report.
 	status.Judgement
 	Claims []WitnessClaim `json:"claims"` // by name

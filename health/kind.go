@@ -17,6 +17,7 @@ const (
 	Disk         Kind = "disk"         // a member cannot store its state
 	Witness      Kind = "witness"      // the witness is silent, or not the one that others use
 	Watchdog     Kind = "watchdog"     // the watchdog would not reset the machine
+	Version      Kind = "version"      // a member runs a release that is too old or too new for this one
 	Unheard      Kind = "unheard"      // a member is not heard
 	FilesDiffer  Kind = "files-differ" // two nodes have other addresses or services in their claims
 	NoSpare      Kind = "no-spare"     // nobody would take a claim over
@@ -39,7 +40,7 @@ const (
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	return []Kind{
-		TwoHold, Station, NoHolder, Service, CheckFails, Mode, Word, Members, Disk, Witness, Watchdog, Unheard, FilesDiffer, NoSpare,
+		TwoHold, Station, NoHolder, Service, CheckFails, Mode, Word, Members, Disk, Witness, Watchdog, Version, Unheard, FilesDiffer, NoSpare,
 		Fault, Check, SpareService, Standby, Fenced, Paused, Reload, Program, Certificate, Ledger, Network, FIFO, Balancing, Unwatched,
 	}
 }

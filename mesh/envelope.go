@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/hashicorp/memberlist"
+
 	"github.com/solovip/solovip/mesh/fresh"
 )
 
@@ -71,6 +73,7 @@ type locks struct {
 
 var (
 	errNoEnvelope = errors.New("no mesh traffic")
+	errOlder      = errors.New("mesh traffic of format 1")
 	errWrongKey   = errors.New("not sealed with the cluster's key")
 )
 
@@ -170,9 +173,13 @@ func (s *seal) open(sealed []byte) (envelope, error) {
 	}, nil
 }
 
-// readAddress splits an envelope into its unencrypted beginning and the sealed rest. cluster is a part of b.
+// readAddress splits an envelope into its unencrypted beginning and the sealed rest. cluster may be a part of b.
 func readAddress(b []byte) (cluster []byte, id meshID, sealed []byte, err error) {
-	if len(b) < addressBytes || b[0] != envelopeMagic {
+	// Format 1 sent memberlist's own packets, with the cluster's name as their label. They could be replayed, so they are not opened.
+	if _, label, err := memberlist.RemoveLabelHeaderFromPacket(b); err == nil && label != "" {
+		return []byte(label), id, nil, errOlder
+	}
+	if len(b) < addressBytes || b[0] != envelopeMagic || b[1] < envelopeVersion {
 		return nil, id, nil, errNoEnvelope
 	}
 	if b[1] != envelopeVersion {

@@ -6,7 +6,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Event is what the mesh delivers: ReportSeen, Asked, Answered, MemberChanged or OtherCluster.
+// Event is what the mesh delivers: ReportSeen, Asked, Answered, MemberChanged, OtherCluster or OtherRelease.
 //
 //sumtype:decl
 type Event interface{ event() }
@@ -48,6 +48,14 @@ type OtherCluster struct {
 	Name string // of the member
 }
 
+// OtherRelease says that a member's address sends traffic of a release that cannot talk to this one. It can be forged like that of
+// OtherCluster, and is delivered as rarely.
+type OtherRelease struct {
+	Name  string // of the member
+	Newer bool   // its release is newer than this one; else it is older
+}
+
+func (OtherRelease) event()  {}
 func (ReportSeen) event()    {}
 func (Asked) event()         {}
 func (Answered) event()      {}

@@ -45,7 +45,7 @@ type peer struct {
 	sending  int       // streams to it in progress
 	doubted  time.Time // since when none of its messages was proven to be new; zero: the last one was
 	doubtful bool      // that was logged
-	other    time.Time // when OtherCluster was last delivered for it
+	other    time.Time // when OtherCluster or OtherRelease was last delivered for it
 	lists    []uint64  // the lists of claims that it knows, by its last message
 	misses   names     // the members that it does not hear directly, by its last message
 	refused  time.Time // when a stream to it last failed; zero: not since it started
@@ -142,14 +142,18 @@ func (m *Mesh) SetPeers(peers []Peer) error {
 // otherEvery is the shortest time between two OtherCluster events for a member.
 const otherEvery = 500 * time.Millisecond
 
-// other delivers OtherCluster if traffic of another cluster comes from a member's address.
-func (m *Mesh) other(from netip.Addr) {
+// other delivers OtherCluster or OtherRelease if traffic that is refused for that reason comes from a member's address.
+func (m *Mesh) other(from netip.Addr, why error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range *m.peers.Load() {
 		if now := boottime.Now(); p.Addr == from && now.Sub(p.other) >= otherEvery {
 			p.other = now
-			m.deliver(OtherCluster{p.Name})
+			if newer := errors.Is(why, errNewer); newer || errors.Is(why, errOlder) {
+				m.deliver(OtherRelease{p.Name, newer})
+			} else {
+				m.deliver(OtherCluster{p.Name})
+			}
 		}
 	}
 }

@@ -190,29 +190,29 @@ func add[K comparable](counts map[K]int, key K, by int) {
 
 // find returns the mesh to which an envelope belongs, and the sealed part of the envelope; nil: it belongs to none here.
 func (p *Port) find(b []byte, from netip.Addr) (*Mesh, []byte) {
-	cluster, id, sealed, err := readAddress(b)
-	if err != nil {
-		p.refuse(from, "", err)
-		return nil, nil
-	}
+	cluster, id, sealed, why := readAddress(b)
 	p.mu.RLock()
-	m := p.meshes[id]
-	known := m != nil || p.names[string(cluster)] > 0
+	m, named := p.meshes[id], p.names[string(cluster)] > 0
 	var all []*Mesh
 	if m == nil && p.members[from] > 0 {
 		all = slices.Collect(maps.Values(p.meshes))
 	}
 	p.mu.RUnlock()
 	switch {
-	case m != nil:
+	case why == nil && m != nil:
 		return m, sealed
-	case known:
-		p.refuse(from, string(cluster), errWrongKey)
-	default:
-		p.refuse(from, string(cluster), errOtherCluster)
+	case why == nil && named:
+		why = errWrongKey
+	case why == nil:
+		why = errOtherCluster
+	case errors.Is(why, errOlder) && !named: // other programs use memberlist, too
+		why = errNoEnvelope
 	}
-	for _, m := range all {
-		m.other(from)
+	p.refuse(from, string(cluster), why)
+	if !errors.Is(why, errNoEnvelope) {
+		for _, m := range all {
+			m.other(from, why)
+		}
 	}
 	return nil, nil
 }
@@ -233,6 +233,9 @@ func (p *Port) refuse(from netip.Addr, cluster string, why error) {
 	case errors.Is(why, errNewer):
 		p.counts.newer.Add(1)
 		p.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too", "source", from)
+	case errors.Is(why, errOlder):
+		p.counts.otherCluster.Add(1)
+		p.often.Warn("mesh traffic dropped: a member runs a release of solovip that is too old; upgrade all hosts within seconds", "source", from, "name", cluster)
 	default:
 		p.counts.otherCluster.Add(1)
 		p.often.Warn("traffic on the mesh port dropped: it is not from a solovip mesh", "source", from)

@@ -154,6 +154,7 @@ func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict, decode func([]by
 	if errors.Is(err, errNewer) {
 		m.counts.newer.Add(1)
 		m.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too")
+		m.other(from.Addr, err)
 		return
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )
@@ -109,6 +110,11 @@ type (
 	// PeerOther says that the address of a member takes part in another mesh: it uses another key or another cluster
 	// name.
 	PeerOther struct{ Name string }
+	// PeerRelease says that the address of a member sends packets of a release that cannot talk to this one.
+	PeerRelease struct {
+		Name     string
+		Mismatch status.Mismatch
+	}
 	// PeerAlive says whether the mesh considers a member alive.
 	PeerAlive struct {
 		Name  string
@@ -212,6 +218,7 @@ func (Speaks) event()            {}
 func (Link) event()              {}
 func (Tracked) event()           {}
 func (PeerReport) event()        {}
+func (PeerRelease) event()       {}
 func (PeerOther) event()         {}
 func (PeerAlive) event()         {}
 func (PeerAsked) event()         {}

@@ -129,7 +129,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 		}
 	case Speaks, Link, Tracked:
 		n.applyTracked(now, ev)
-	case PeerReport, PeerOther, PeerAlive, PeerAsked, PeerAnswered:
+	case PeerReport, PeerOther, PeerRelease, PeerAlive, PeerAsked, PeerAnswered:
 		n.applyMesh(now, ev)
 	case PeerShot:
 		n.shot(now, ev)

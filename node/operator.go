@@ -132,9 +132,12 @@ func (o order) served(c *claim) error {
 	return nil
 }
 
-// trust accepts an operator's word that the members that are not heard hold nothing. A station that answers for an
-// address refutes it, unless a member that is heard holds the claim.
+// trust accepts an operator's word that the members that are not heard hold nothing. A master's adverts refute it, and
+// so does a station that answers for an address, unless a member that is heard holds the claim.
 func (o order) trust() (text string, err error) {
+	if err := runsOtherRelease(view(o)); err != nil {
+		return "", err
+	}
 	for _, c := range o.n.inOrder() {
 		heard := slices.ContainsFunc(o.n.peers.nodes, func(name string) bool {
 			p := o.n.peers.by[name]
@@ -146,6 +149,9 @@ func (o order) trust() (text string, err error) {
 		}
 		if err := o.served(c); err != nil {
 			return "", fmt.Errorf("%s: %w", c.cfg.Name, err)
+		}
+		if from, _ := c.advertises(o.now); from != "" {
+			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if it is off, and somebody forges them: `solovip take --forged %[2]s`", from, c.cfg.Name)
 		}
 	}
 	return o.n.keeper.Trust(o.now), nil
@@ -175,6 +181,9 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	if err := o.served(c); err != nil {
 		return "", err
 	}
+	if err := runsOtherRelease(view(o)); err != nil && !ev.Forged {
+		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, ev.Claim)
+	}
 	off := n.peers.unheard(o.now, n.keeper.Fresh())
 	for _, name := range off {
 		if err := o.elsewhere(name); err != nil && !ev.Forged {
@@ -187,7 +196,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	if f := n.fencings.open[ev.Claim]; f != nil && f.record.Result == fencing.Done {
 		n.fencings.clear(o.now, ev.Claim, "operator", "an operator has this node take the claim")
 	}
-	if why := cmp.Or(n.keeper.Excluded(), c.at(o.now).unable()); why != "" {
+	if why := cmp.Or(n.keeper.Excluded(), c.at(o.now).unable(), c.at(o.now).elsewhereNamed()); why != "" {
 		return "", fmt.Errorf("this node cannot take %s: %s", ev.Claim, why)
 	}
 	why := "an operator says that these are off: " + strings.Join(off, ", ")
@@ -282,7 +291,7 @@ func (o order) mayReset(off []string) error {
 			return err
 		}
 	}
-	return nil
+	return runsOtherRelease(view(o))
 }
 
 // standby begins or ends standby. The settle that follows gives held claims away.

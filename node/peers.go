@@ -21,6 +21,7 @@ type peer struct {
 	seen    time.Time // when the latest report came, or a message that it has released a claim
 	path    arbiter.Path
 	direct  time.Time // when it was last heard directly, not through a relay
+	release otherRelease
 	shot    fencing.Shot
 	record  fencing.Record // of the last shot at it
 	named   map[string]int // address or service -> index of the claim in the report that has it; nil: the report names none
@@ -114,6 +115,10 @@ func (n *Node) applyMesh(now time.Time, ev Event) {
 	switch ev := ev.(type) {
 	case PeerOther:
 		n.keeper.Other(now, ev.Name)
+	case PeerRelease:
+		if p := n.peers.by[ev.Name]; p != nil {
+			p.release = otherRelease{ev.Mismatch, now}
+		}
 	case PeerAlive:
 		if p := n.peers.by[ev.Name]; p != nil {
 			before, word := p.alive, "a member of the mesh is unreachable"

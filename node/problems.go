@@ -87,7 +87,9 @@ func (v view) met() []health.Problem {
 	heard := []status.Heard{{Report: own.Sorted(), Fresh: true}}
 	for _, name := range slices.Concat(v.n.peers.nodes, v.n.peers.witnesses) {
 		p := v.n.peers.by[name]
-		heard = append(heard, status.Heard{Report: p.report, AgeMS: age(v.now, p.seen), Fresh: v.hears(p)})
+		h := status.Heard{Report: p.report, AgeMS: age(v.now, p.seen), Fresh: v.hears(p), Mismatch: v.mismatch(p)}
+		h.Report.Node = name // it may never have reported
+		heard = append(heard, h)
 	}
 	return status.Meet(heard)
 }
@@ -275,11 +277,11 @@ func (v view) modes() []health.Problem {
 	return all
 }
 
-// byWord names a claim that this node holds by an operator's word alone.
+// byWord names a claim that this node could not hold without an operator's word.
 func (v view) byWord() []health.Problem {
 	var all []health.Problem
 	for _, c := range v.n.inOrder() {
-		if _, by := c.permission.Until(v.now); c.is(Held) && by == arbiter.ByWord {
+		if c.is(Held) && v.n.keeper.Needed() && c.permission.Vouched(v.now) {
 			all = append(all, health.Problem{
 				Kind: health.Word, Level: health.Unsafe, Claim: c.cfg.Name, Member: v.n.cfg.Name,
 				Text: "it is held because an operator says that the members that are not heard are off: if one of them runs, two nodes hold it",
@@ -398,7 +400,7 @@ func outsider(s sight) string {
 // cutOff says that this node does not reach the witness, although it hears it in the mesh. The others see a healthy spare, so they
 // have to be told.
 func (v view) cutOff() []health.Problem {
-	if !v.n.keeper.Leasing() || !v.n.keeper.Silent(v.now) {
+	if !v.n.keeper.Leasing() || !v.n.keeper.Silent(v.now) || migrating(v) != nil {
 		return nil
 	}
 	for _, name := range v.n.peers.witnesses {
@@ -415,6 +417,12 @@ func (v view) cutOff() []health.Problem {
 func (v view) witnessTrouble() []health.Problem {
 	if !v.n.keeper.Leasing() || len(v.cutOff()) > 0 {
 		return nil
+	}
+	if held := migrating(v); held != nil {
+		if runsOtherRelease(v) != nil {
+			return nil // that is the cause
+		}
+		return held
 	}
 	var text string
 	next := "systemctl status solovip-witness, on the witness"
@@ -440,7 +448,7 @@ func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem
 }
 
 func (v view) seen() []health.Problem {
-	return slices.Concat(v.unheld(true, nil), v.otherMode(), v.astray(), v.listed(), v.apart(), v.hearing(), v.missed(), v.filesDiffer(), v.timingsDiffer())
+	return slices.Concat(v.unheld(true, nil), v.otherMode(), v.astray(), v.listed(), v.apart(), v.hearing(), v.missed(), v.filesDiffer(), v.timingsDiffer(), warmingUp(v))
 }
 
 // apart names the members that take no part in this cluster, but may run.
@@ -453,7 +461,7 @@ func (v view) apart() []health.Problem {
 		p := n.peers.by[name]
 		is := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Next: status.Join}
 		switch stranger := n.keeper.IsStranger(v.now, name); {
-		case v.takesPart(p) || status.Apart(all, name):
+		case v.takesPart(p) || status.Apart(all, name) || v.mismatch(p) != status.NoMismatch:
 			continue
 		case stranger && alone: // the others may hear each other
 			if is.Member, is.Text = n.cfg.Name, "it has another mesh key than "+name+", or another name of the cluster"; status.Apart(all, is.Member) {
@@ -481,6 +489,10 @@ func (v view) outside() []health.Problem {
 	if len(v.n.keeper.Outside(v.now)) == 0 {
 		return nil
 	}
+	join := status.Join
+	if runsOtherRelease(v) != nil {
+		join = status.UpgradeAll
+	}
 	var all []health.Problem
 	for _, c := range v.n.inOrder() {
 		at := c.at(v.now)
@@ -488,7 +500,7 @@ func (v view) outside() []health.Problem {
 		if holder, _ := at.holder(); m == nil || holder != m.MasterAddr().String() {
 			continue
 		}
-		p := health.Problem{Kind: health.Mode, Level: health.Unsafe, Claim: c.cfg.Name, Text: "it has the addresses, and takes no part in this cluster: two nodes can hold them at once", Next: status.Join}
+		p := health.Problem{Kind: health.Mode, Level: health.Unsafe, Claim: c.cfg.Name, Text: "it has the addresses, and takes no part in this cluster: two nodes can hold them at once", Next: join}
 		if name, known := stationed(at, m.MasterAddr()); known {
 			p.Member = name
 		} else {

@@ -13,8 +13,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/golden"
 	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )
@@ -467,8 +469,13 @@ func (s *scriptRun) peer(p *peerSim, words []string) error {
 		case "other": // its address takes part in another mesh
 			s.w.step(PeerOther{Name: p.name})
 			return nil
+		case "older", "newer": // its address sends a packet of a release that cannot talk to this one
+			s.w.step(PeerRelease{Name: p.name, Mismatch: status.MismatchOf(key == "newer")})
+			return nil
+		case "format": // the newest one that it understands
+			p.report.Format = format.Version(n)
 		case "restarted":
-			p.report = arbiter.Report{Node: p.name, Incarnation: p.report.Incarnation + 1, Mode: p.report.Mode}
+			p.report = arbiter.Report{Node: p.name, Incarnation: p.report.Incarnation + 1, Mode: p.report.Mode, Format: p.report.Format}
 		case "leaving":
 			p.report.Leaving = is
 		case "mode":

@@ -58,6 +58,9 @@ func (v view) snapshot() status.Snapshot {
 		s.Claims = append(s.Claims, v.claim(v.n.claims[name]))
 	}
 	s.Members = v.members()
+	if len(s.Peers) > 0 {
+		s.Formats = Formats(v.n)
+	}
 	s.Judge(v.problems(s.Claims), v.allWell())
 	return s
 }

@@ -414,6 +414,7 @@ func TestEveryProblemIsNamed(t *testing.T) {
 		health.Disk:         well + "\ndisk no space left\nrun 1s",
 		health.Witness:      well + "\nwitness down\nrun 3s",
 		health.Watchdog:     "node mode=lease peers=n2 watchdog=preferred\nfail watchdog no such file\n" + holderScene,
+		health.Version:      well + "\npeer n2 silent\nrun 3s\npeer n2 older\nrun 1s",
 		health.Unheard:      well + "\npeer n2 silent\nrun 3s",
 		health.FilesDiffer:  well + "\npeer n2 layout=another\nrun 1s",
 		health.NoSpare:      well + "\npeer n2 barred=ill\nrun 1s",

@@ -82,7 +82,8 @@ const watch = "solovip status --watch: it should end by itself within seconds"
 // vacancy says why nobody takes the claim, as far as another problem is the reason, and what to do about it. It calls the claim by that
 // name.
 func vacancy(s sight, told []health.Problem, name string) (why, next string) {
-	if rescuable(s) {
+	release, mixed := status.OtherRelease(told)
+	if rescuable(s) && !mixed {
 		return "", fmt.Sprintf("if %s off: solovip take %s", together(s.n.peers.unheard(s.now, s.n.keeper.Fresh())), name)
 	}
 	barred := s.barred()
@@ -91,6 +92,9 @@ func vacancy(s sight, told []health.Problem, name string) (why, next string) {
 		if p, found := status.Hinders(told, s.n.cfg.Name, s.cfg.Name); found {
 			return p.Member + ": " + p.Text, p.Next
 		}
+	}
+	if mixed {
+		return release.Member + ": " + release.Text, "on " + release.Member + ": " + release.Next
 	}
 	for _, p := range (view{s.n, s.now}).otherMode() {
 		if p.Member != s.n.cfg.Name { // it refuses its promise
@@ -117,7 +121,7 @@ func rescuable(s sight) bool {
 	f, why := s.n.fencings.open[s.cfg.Name], s.unable()
 	station, _ := s.link.Stands(s.now)
 	banned := f != nil && f.record.Result == fencing.Done && why == s.n.fencings.bans(s.cfg.Name)
-	return (why == "" || banned) && station != arbiter.Yes && s.n.keeper.Stranger(s.now) == ""
+	return (why == "" || banned) && station != arbiter.Yes && s.n.keeper.Stranger(s.now) == "" && runsOtherRelease(view{s.n, s.now}) == nil
 }
 
 // isolated reports whether this node takes nothing because of on_isolation hold: it hears nothing of another node.

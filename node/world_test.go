@@ -13,6 +13,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )
@@ -83,7 +84,7 @@ func newWorld(cfg setup) (*world, error) {
 	for i, name := range slices.Concat(w.node.peers.nodes, w.node.peers.witnesses) {
 		p := &peerSim{
 			name: name, addr: netip.AddrFrom4([4]byte{10, 0, 0, byte(12 + i)}), promises: "yes",
-			report: arbiter.Report{Node: name, Incarnation: 1, Mode: cfg.Mode, Witness: slices.Contains(w.node.peers.witnesses, name)},
+			report: arbiter.Report{Node: name, Incarnation: 1, Mode: cfg.Mode, Format: format.Current, Witness: slices.Contains(w.node.peers.witnesses, name)},
 		}
 		if cfg.Mode == arbiter.ModeLease && !p.report.Witness {
 			p.lease = witness.NewLease(witness.Config{Node: name, Incarnation: 1, Timing: cfg.Timing})

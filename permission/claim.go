@@ -265,10 +265,10 @@ func (c *Claim) Kept(now time.Time, token arbiter.Token) (leased, promised time.
 			leased = until
 		}
 	}
-	switch until, by := c.Until(now); {
+	switch _, by := c.Until(now); {
 	case !c.Permitted(now):
 		return leased, promised, errors.New("its permission has just ended")
-	case by == arbiter.ByWord && until.After(now):
+	case c.k.Needed() && c.Vouched(now):
 		return leased, promised, errors.New("it is held by an operator's word alone, which ends with this program: wait until the witness or the other nodes are back")
 	case by == arbiter.ByPromises && c.absent(now) != "":
 		return leased, promised, fmt.Errorf("it is held by what %s promised when it stopped, and only this program knows of that: wait until the witness or %[1]s is back", c.absent(now))

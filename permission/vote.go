@@ -63,3 +63,9 @@ func (k *Keeper) Remember() {
 		}
 	}
 }
+
+// Abstains reports whether this member's vote is needed for majorities, and it promises nothing yet: a promise of its previous run may
+// still bind it.
+func (k *Keeper) Abstains(now time.Time) bool {
+	return k.Voting() && k.promises != nil && now.Before(k.promises.freeAt())
+}

@@ -79,7 +79,7 @@ func (c *Claim) renewWord(now time.Time) {
 	}
 	switch until, by := c.ordinary(); {
 	case !c.Vouched(now):
-	case until.Sub(now) > t.Renew:
+	case until.Sub(now) > t.Renew && !c.k.needsWord(now):
 		// The operator's word also covers the list in this node's file until the witness says who belongs to
 		// the cluster.
 		members, _ := c.k.roll.Members()
@@ -94,6 +94,13 @@ func (c *Claim) renewWord(now time.Time) {
 	case c.wordUntil.Sub(now) < t.Hold-t.Renew:
 		c.wordUntil = now.Add(t.Hold)
 	}
+}
+
+// needsWord reports whether this node could hold nothing without the operator's word, whatever permission it has: it is at its first start
+// or a new member, and waits for members that are off.
+func (k *Keeper) needsWord(now time.Time) bool {
+	mine, _ := k.roll.Members()
+	return k.roll.kept.Founding || !slices.Contains(mine.Former, k.set.Name) && !k.counts(now)
 }
 
 // refuted reports whether the witness shows that another node is alive and has the claim. Right after a silence

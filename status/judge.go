@@ -44,6 +44,8 @@ type Heard struct {
 	AgeMS  int64          // since it arrived
 	Fresh  bool           // the member was heard lately
 	New    bool           // it was never heard, in a cluster that has agreed on nothing yet
+	// Mismatch says that it is not heard because of its release.
+	Mismatch Mismatch
 }
 
 // HoldsFor returns for how long the member has held a claim, in milliseconds; -1: it does not.
@@ -66,6 +68,9 @@ func Meet(all []Heard) []health.Problem {
 	failing := map[string][]string{} // check -> nodes on which it is down
 	nodes := 0
 	for _, h := range all {
+		if h.Mismatch != NoMismatch {
+			met = append(met, h.Mismatch.Problem(h.Report.Node))
+		}
 		if !h.Fresh {
 			continue
 		}
@@ -157,7 +162,7 @@ func Absent(name string, witness, leaving, voters bool) health.Problem {
 // Apart reports whether the problems say why a member takes no part in the cluster.
 func Apart(problems []health.Problem, member string) bool {
 	return slices.ContainsFunc(problems, func(p health.Problem) bool {
-		return p.Member == member && (p.Kind == health.Mode || p.Kind == health.Station || p.Kind == health.Unheard && p.About == "")
+		return p.Member == member && (p.Kind == health.Mode || p.Kind == health.Station || p.Kind == health.Version || p.Kind == health.Unheard && p.About == "")
 	})
 }
 
@@ -194,6 +199,9 @@ func WithoutSpare(problems []health.Problem, claim, holder string, spares []stri
 // reason returns the problem because of which nobody holds the claim, if one explains that. able says that one of the nodes would take
 // it; then a witness may refuse its promise.
 func reason(problems []health.Problem, nodes []string, claim string, able bool) (p health.Problem, found bool) {
+	if p, found := OtherRelease(problems); found {
+		return p, true
+	}
 	i := slices.IndexFunc(problems, func(p health.Problem) bool { return p.Kind == health.Members && !slices.Contains(nodes, p.Member) })
 	for _, name := range nodes {
 		if p, found := Hinders(problems, name, claim); found && !able {
@@ -243,8 +251,11 @@ func Survey(all []Heard) Judgement {
 			}
 		}
 	}
+	release, mixed := OtherRelease(problems)
 	switch {
 	case heard:
+	case mixed:
+		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no balancer is heard, so no holder is known", Next: "on " + release.Member + ": " + release.Next})
 	case !joined:
 		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no balancer has joined yet", Next: "on each balancer: " + Join})
 	default:

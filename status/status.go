@@ -27,6 +27,7 @@ type Snapshot struct {
 	Witness     *Witness  `json:"witness,omitempty"`
 	Watchdog    *Watchdog `json:"watchdog,omitempty"`
 	Members     *Members  `json:"members,omitempty"`
+	Formats     Formats   `json:"formats,omitzero"` // zero: there are no other members
 	Peers       []Peer    `json:"peers"`
 	Claims      []Claim   `json:"claims"`
 	// Mended counts what other programs have changed on this host and the daemon has repaired since its start.

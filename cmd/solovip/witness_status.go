@@ -130,6 +130,11 @@ func witnessText(s control.WitnessSnapshot) string {
 	_ = claims.Flush() // as above
 	out.WriteString("\n")
 	_ = members.Flush()
+	for _, c := range s.Clusters {
+		if note := c.Formats.Note(); note != "" {
+			fmt.Fprintf(&out, "\nupgrade%s: %s\n", s.Of(c), note)
+		}
+	}
 	etcd := "it has no etcd, and only votes"
 	if len(s.Etcd) > 0 {
 		etcd = "etcd at " + strings.Join(s.Etcd, " ")

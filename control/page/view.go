@@ -129,6 +129,9 @@ func ofNode(s status.Snapshot, cluster string, now time.Time) view {
 	v.Groups = []group{newGroup("Claims", claims), newGroup("Members", members)}
 	v.Groups[1].Picture = draw(s)
 	v.Notes = []string{"Mode " + s.Mode + ": " + s.ModeInWords + "."}
+	if note := s.Formats.Note(); note != "" {
+		v.Notes = append(v.Notes, "Upgrade: "+note+".")
+	}
 	return v
 }
 
@@ -267,6 +270,9 @@ func ofWitness(s control.WitnessSnapshot, events []status.Event, now time.Time) 
 	v.Notes = []string{"The witness runs solovip " + cmp.Or(s.Version, "of an unknown version") + "."}
 	for _, cluster := range s.Clusters {
 		of := s.Of(cluster)
+		if note := cluster.Formats.Note(); note != "" {
+			v.Notes = append(v.Notes, "Upgrade"+of+": "+note+".")
+		}
 		var claims, members []card
 		for _, c := range cluster.Claims {
 			show := card{Name: c.Name, Mark: "held by " + strings.Join(c.Holders, " and "), Class: "ok"}

@@ -47,6 +47,9 @@ func Status(s status.Snapshot, now time.Time, width int) string {
 			p.line("         ", m.Trouble)
 		}
 	}
+	if note := s.Formats.Note(); note != "" {
+		p.line("upgrade  ", note)
+	}
 	if len(s.Mended) > 0 {
 		p.line("mended   ", mended(s.Mended))
 	}

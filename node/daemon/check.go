@@ -244,10 +244,10 @@ func checkCommonName(cfg *config.Config, host []netip.Addr) []config.Finding {
 		return nil
 	}
 	names := witness.CommonNames(self.Name, cfg.Cluster.Name)
-	if slices.Contains(names, pair.Leaf.Subject.CommonName) {
+	if slices.Contains(names, pair.Leaf.Subject.CommonName) || witness.HasDomain(pair.Leaf.Subject.CommonName, self.Name) {
 		return nil
 	}
 	// An etcd without authentication accepts it.
-	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, and this node is %s: the witness will refuse it", w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
+	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, and this node is %s: the witness will refuse it, unless the cluster comes from a release of format 1", w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
 		fmt.Sprintf("make one with CN=%s or CN=%s: deploy/README.md says how", names[0], names[1]))}
 }

@@ -504,6 +504,7 @@ func (d *daemon) openCluster() error {
 		d.witness, err = etcd.New(etcd.Config{
 			Endpoints: w.Endpoints, CAFile: w.CAFile, CertFile: w.CertFile, KeyFile: w.CertKeyFile,
 			Cluster: c.Name, ClusterID: d.clusterID, Node: d.settings.Self.Name, Timeout: d.settings.Node.Timing.Renew, Logger: d.log,
+			Trusted: d.restored.Trusted,
 		})
 		return err
 	}

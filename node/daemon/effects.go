@@ -12,6 +12,7 @@ import (
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -57,7 +58,7 @@ func (d *daemon) do(a node.Action) node.Event {
 	case node.Publish:
 		d.holdings.note(a.Report)
 		if d.mesh != nil {
-			a.Report.Version, a.Report.Alerted = d.opt.Version, d.alerts.alerted()
+			a.Report.Format, a.Report.Version, a.Report.Alerted = format.Current, d.opt.Version, d.alerts.alerted()
 			a.Report.Problems = health.Told(slices.Concat(a.Report.Problems, node.Seen(d.node, boottime.Now(), d.problems)))
 			if err := d.mesh.Publish(a.Report); err != nil {
 				d.log.Error("telling the mesh how this node stands", "err", err)
@@ -342,6 +343,7 @@ func pause(ctx context.Context, wait time.Duration) bool {
 // askWitness sends a Swap to the witness, beside the loop.
 func (d *daemon) askWitness(a node.AskWitness) {
 	op := a.Operation
+	op.Swap.Format = node.Formats(d.node).InUse
 	d.work.Go(func() error {
 		ctx, cancel := context.WithTimeout(d.workCtx, op.Timeout)
 		defer cancel()

@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness/etcd"
 )
 
@@ -64,6 +65,8 @@ func (d *daemon) deliver(ev mesh.Event) {
 		d.post(node.PeerAnswered{Answer: ev.Answer, Path: ev.Path})
 	case mesh.OtherCluster:
 		d.post(node.PeerOther{Name: ev.Name})
+	case mesh.OtherRelease:
+		d.post(node.PeerRelease{Name: ev.Name, Mismatch: status.MismatchOf(ev.Newer)})
 	case mesh.MemberChanged:
 		d.post(node.PeerAlive{Name: ev.Name, Alive: ev.Alive})
 	}

@@ -42,6 +42,9 @@ func (d *daemon) problems() []health.Problem {
 	if d.reloads.stayed > 0 {
 		add(health.Program, "", "", "the former version of the program still runs: "+d.reloads.stays, "solovip node --take-over")
 	}
+	if d.witness != nil && d.witness.Newer() != nil {
+		add(health.Version, "", "witness", "the witness has a record of a newer release: "+d.witness.Newer().Error(), "upgrade solovip: see upgrading.md")
+	}
 	for _, m := range d.routing.Missing() {
 		add(health.Network, m.Claim, m.What, fmt.Sprintf("%s is missing: %s", m.What, m.Why), "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip")
 	}

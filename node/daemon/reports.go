@@ -16,8 +16,24 @@ const heardWithin = time.Second
 
 // reports has the latest report of each member of a cluster, for the status of a witness.
 type reports struct {
-	mu   sync.Mutex // guards last
-	last map[string]heardReport
+	mu       sync.Mutex // guards the fields below
+	last     map[string]heardReport
+	releases map[string]heardRelease
+}
+
+// heardRelease is the last packet from a member's address that was of a release which cannot talk to this one.
+type heardRelease struct {
+	mismatch status.Mismatch
+	at       time.Time
+}
+
+func (r *reports) noteRelease(now time.Time, name string, mismatch status.Mismatch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.releases == nil {
+		r.releases = map[string]heardRelease{}
+	}
+	r.releases[name] = heardRelease{mismatch, now}
 }
 
 type heardReport struct {
@@ -46,6 +62,9 @@ func (r *reports) of(now time.Time, members []arbiter.Member) []status.Heard {
 		last, known := r.last[m.Name]
 		h := status.Heard{Report: last.report, Fresh: known && now.Sub(last.at) <= heardWithin, AgeMS: now.Sub(last.at).Milliseconds()}
 		h.Report.Node, h.Report.Witness = m.Name, m.Witness
+		if other := r.releases[m.Name]; !h.Fresh && now.Sub(other.at).Milliseconds() <= status.MismatchForMS {
+			h.Mismatch = other.mismatch
+		}
 		all = append(all, h)
 	}
 	return all

@@ -12,8 +12,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -24,7 +26,7 @@ const reportEvery = 200 * time.Millisecond
 const witnessUnit = "solovip-witness"
 
 // voter is the witness's part in the mesh of one cluster: it gives promises, votes on the list of members, and
-// reports that it is alive. Except for edited, only the goroutine of run uses it.
+// reports that it is alive. Except for its atomic fields, only the goroutine of run uses it.
 type voter struct {
 	keeper *permission.Keeper
 	mesh   *mesh.Mesh
@@ -33,6 +35,7 @@ type voter struct {
 	log    *slog.Logger
 	report arbiter.Report
 	disk   atomic.Pointer[string] // why the state cannot be stored, for the status; nil: it can
+	starts atomic.Bool            // it does not vote yet
 	agreed atomic.Bool            // the members have agreed on who belongs to the cluster
 
 	stored []func(now time.Time) // results of stores that the keeper has to be told
@@ -57,7 +60,7 @@ type edited struct {
 func newVoter(self arbiter.Member, list arbiter.Members, timing witness.Timing, m *mesh.Mesh, kept *store, version string, log *slog.Logger) (*voter, error) {
 	r := kept.restored()
 	v := &voter{mesh: m, store: kept, log: log, tried: make(chan error), roster: newRoster(m, self, r.Enrolled.Members, list, log)}
-	v.report = arbiter.Report{Node: self.Name, Incarnation: r.Incarnation, Mode: list.Mode, Witness: true, Version: version}
+	v.report = arbiter.Report{Node: self.Name, Incarnation: r.Incarnation, Mode: list.Mode, Witness: true, Format: format.Current, Version: version}
 	v.agreed.Store(r.Enrolled.Members.Epoch > 0) // at once: until then a removed node could renew its keys
 	var err error
 	v.keeper, err = permission.New(permission.Settings{Name: self.Name, Witness: true, Mode: list.Mode, Members: list, Timing: timing}, permission.Restored{
@@ -90,7 +93,8 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 			v.keeper.Remember()
 			v.report.Seq++
 			v.report.Alerted = v.alerts.alerted()
-			v.report.Problems = v.alerts.problems(witnessUnit)
+			v.starts.Store(v.keeper.Abstains(boottime.Now()))
+			v.report.Problems = slices.Concat(v.abstention(), v.alerts.problems(witnessUnit))
 			if ill := v.site.Load(); ill != nil {
 				v.report.Problems = health.Told(slices.Concat(*ill, v.report.Problems))
 			}
@@ -120,6 +124,17 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 	}
 }
 
+// abstention returns the problem that this witness does not vote yet. Whoever restarts one host after the other has to wait for its end.
+func (v *voter) abstention() []health.Problem {
+	if !v.starts.Load() {
+		return nil
+	}
+	return []health.Problem{{
+		Kind: health.Witness, Level: health.Degraded, Member: v.roster.self.Name,
+		Text: "it has just started, and does not vote yet", Next: "solovip status --watch; stop no other member until this has ended",
+	}}
+}
+
 // follow applies a reloaded configuration. Promises given before remain valid.
 func (v *voter) follow(e edited) {
 	v.keeper.Retime(boottime.Now(), e.timing)
@@ -140,6 +155,8 @@ func (v *voter) take(ev mesh.Event) {
 		v.keeper.Answered(boottime.Now(), ev.Answer)
 	case mesh.MemberChanged:
 		v.log.Info("mesh member", "name", ev.Name, "alive", ev.Alive)
+	case mesh.OtherRelease:
+		v.heard.noteRelease(boottime.Now(), ev.Name, status.MismatchOf(ev.Newer))
 	case mesh.OtherCluster: // matters to a node alone, at its first start
 	}
 }
