@@ -1,0 +1,228 @@
+package stories_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/status"
+)
+
+// variants returns all of them in `make test-all`, and else the first one.
+func variants(all ...string) []string {
+	if os.Getenv("SOLOVIP_TEST_ALL") == "" {
+		return all[:1]
+	}
+	return all
+}
+
+// eachOrder runs a story for each order in which three hosts can be upgraded.
+func eachOrder(t *testing.T, story func(t *testing.T, mode arbiter.Mode, order []string)) {
+	t.Helper()
+	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
+		for _, order := range variants("w1-n2-n1", "w1-n1-n2", "n2-w1-n1", "n2-n1-w1", "n1-w1-n2", "n1-n2-w1") {
+			t.Run(order, func(t *testing.T) {
+				t.Parallel()
+				story(t, mode, strings.Split(order, "-"))
+			})
+		}
+	})
+}
+
+// begin starts all hosts with one program, and a client.
+func (s *mixedSite) begin(p program) {
+	s.t.Helper()
+	for _, name := range []string{"w1", "n1", "n2"} {
+		s.hosts[name].install(p)
+	}
+	s.awaitWell("the start")
+	s.watch()
+}
+
+// startPause is what the manual asks for between two hosts: members of format 2 do not say that one has just started.
+const startPause = 5 * time.Second
+
+// change brings one host to another program. The client must not wait for longer than at a handover.
+func (s *mixedSite) change(name string, p program) {
+	s.t.Helper()
+	what := fmt.Sprintf("%s has changed to %v", name, p)
+	s.hosts[name].install(p)
+	s.b.never(startPause, what+": the client waits", func() bool { return s.web.longest.Load() > int64(handoverGap) })
+	s.awaitWell(what)
+	s.web.most(s.t, what, handoverGap)
+}
+
+// thereAndBack upgrades the hosts in the order, and takes them back in the same one. Meanwhile an upgraded node names those that lag.
+func (s *mixedSite) thereAndBack(order []string, old, next program) {
+	s.t.Helper()
+	for i, name := range order {
+		s.change(name, next)
+		want := status.Formats{InUse: format.Current, Newest: format.Current}
+		if was := format.Version(old.release.Format); was < format.Current && i+1 < len(order) {
+			want.InUse, want.Lagging = was, slices.Sorted(slices.Values(order[i+1:]))
+		}
+		for _, upgraded := range slices.DeleteFunc(slices.Clone(order[:i+1]), func(name string) bool { return name == "w1" }) {
+			s.await(fmt.Sprintf("%s says %+v", upgraded, want), func() bool {
+				got := s.snapshot(upgraded).Formats
+				return got.InUse == want.InUse && slices.Equal(got.Lagging, want.Lagging)
+			})
+		}
+	}
+	for _, name := range order {
+		s.change(name, old)
+	}
+}
+
+// TestUpgradeByRestart goes from the newest release to the program under test one host at a time, and back.
+func TestUpgradeByRestart(t *testing.T) {
+	t.Parallel()
+	old, next := newestRelease(t), underTest(t)
+	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
+		s := plainSite(t, mode, siteFiles(t, mode, "", "", ""))
+		s.begin(old)
+		first := s.token
+		s.thereAndBack(order, old, next)
+		if s.token < first+4 { // each restart of n1 moves the claim twice
+			t.Errorf("the token has gone from %d to %d", first, s.token)
+		}
+	})
+}
+
+// TestFaultsWhileMixed cuts the holder off, and later switches it off, while some hosts are upgraded and others are not.
+func TestFaultsWhileMixed(t *testing.T) {
+	t.Parallel()
+	old, next := newestRelease(t), underTest(t)
+	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
+		for _, upgraded := range variants("w1-n2", "n2", "n1", "w1-n1") {
+			t.Run(upgraded, func(t *testing.T) {
+				t.Parallel()
+				s := plainSite(t, mode, siteFiles(t, mode, "", "clear_after 1", ""))
+				s.begin(old)
+				for name := range strings.SplitSeq(upgraded, "-") {
+					s.change(name, next)
+				}
+				mend := s.cut("n1")
+				s.awaitHolder("n2")
+				s.web.most(t, "the holder is cut off", failoverGap)
+				mend()
+				s.awaitWell("the cut")
+				s.web.most(t, "it is back", handoverGap)
+				s.powerOff("n1")
+				s.awaitHolder("n2")
+				s.web.most(t, "the holder is dead", failoverGap)
+			})
+		}
+	})
+}
+
+// packageHost is a host with systemd. The package starts the new program in the place of a running node.
+type packageHost struct {
+	*systemd
+	unit string
+}
+
+func (h packageHost) install(p program) {
+	h.b.t.Helper()
+	file := "/srv/1.1.0.deb"
+	if p.release != nil {
+		file = "/srv/release.deb"
+	}
+	if said := h.must("dpkg", "--force-confold", "--force-unsafe-io", "-i", file); strings.Contains(said, "goes on") || strings.Contains(said, "does not start") {
+		h.b.t.Errorf("dpkg -i %s:\n%s", file, said)
+	}
+	h.must("systemctl", "start", h.unit)
+}
+
+func (h packageHost) solovip(args ...string) (string, error) {
+	return h.in(append([]string{"solovip"}, args...)...)
+}
+
+func (h packageHost) holds() bool {
+	out, _ := h.in("ip", "-o", "addr", "show", "eth0") // without an answer it is not seen to hold
+	return strings.Contains(out, " "+siteVIP+"/")
+}
+
+// releasePackage holds the text of the newest release's .deb, which is built once.
+var releasePackage struct {
+	sync.Once
+	text []byte
+	err  error
+}
+
+// packageOf builds the package of the newest release by that release's own Makefile.
+func packageOf(t *testing.T, p program) []byte {
+	t.Helper()
+	releasePackage.Do(func() {
+		source, err := p.release.Source(t.Context())
+		if releasePackage.err = err; err != nil {
+			return
+		}
+		dir := filepath.Join(t.TempDir(), "source")
+		out, err := exec.Command("sh", "-c", `cp -r "$0" "$1" && MAKEFLAGS= make -C "$1" package ARCHES=amd64 PACKAGE_VERSION=1.0.0 SOURCE_DATE_EPOCH=1`, source, dir).CombinedOutput()
+		if err != nil {
+			releasePackage.err = fmt.Errorf("make package: %w: %s", err, out)
+			return
+		}
+		releasePackage.text, releasePackage.err = os.ReadFile(filepath.Join(dir, "dist", "solovip_1.0.0_amd64.deb"))
+	})
+	if releasePackage.err != nil {
+		t.Fatal(releasePackage.err)
+	}
+	return releasePackage.text
+}
+
+// TestUpgradeByPackage does what TestUpgradeByRestart does with dpkg and systemd. The claim never moves, and its guarded service
+// is never restarted.
+func TestUpgradeByPackage(t *testing.T) {
+	t.Parallel()
+	old, next := newestRelease(t), program{}
+	deb := packageOf(t, old)
+	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
+		s := &mixedSite{t: t, b: newBench(t, siteNet), mode: mode, hosts: map[string]siteHost{}}
+		for name, files := range siteFiles(t, mode, "", "", "guard web {\n protects VI_1\n systemd nginx.service\n}\n") {
+			dir := disk(t)
+			if err := os.WriteFile(filepath.Join(dir, "release.deb"), deb, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			h := packageHost{s.b.host(t, name, fmt.Sprintf("%s.%d", siteNet, siteOctets[name]), dir), "solovip"}
+			if name == "w1" {
+				h.unit = "solovip-witness"
+			}
+			for file, text := range files {
+				h.must("sh", "-c", `mkdir -p /etc/solovip; umask 077; printf %s "$1" >/etc/solovip/$0`, file, strings.ReplaceAll(text, "@DIR@", "/etc/solovip"))
+			}
+			s.hosts[name] = h
+		}
+		s.begin(old)
+		service := func() string { return s.hosts["n1"].(packageHost).must("systemctl", "show", "-P", "MainPID", "nginx") }
+		token, process := s.token, service()
+		s.thereAndBack(order, old, next)
+		if s.token != token || service() != process {
+			t.Errorf("the token has gone from %d to %d, and the service's process from %s to %s", token, s.token, process, service())
+		}
+	})
+}
+
+// TestWitnessSaysThatItDoesNotVoteYet: an operator who waits for OK does not stop a node while the majority needs it. With a new disk,
+// and a node that it has not heard, the witness abstains for a minute.
+func TestWitnessSaysThatItDoesNotVoteYet(t *testing.T) {
+	t.Parallel()
+	s := plainSite(t, arbiter.ModeQuorum, siteFiles(t, arbiter.ModeQuorum, "", "", ""))
+	for _, name := range []string{"w1", "n1"} {
+		s.hosts[name].install(underTest(t))
+	}
+	for _, name := range []string{"w1", "n1"} {
+		s.await(name+" says so", func() bool {
+			out, _ := s.hosts[name].solovip("status", "--json") // the exit code is the verdict
+			return strings.Contains(out, "does not vote yet")
+		})
+	}
+}
