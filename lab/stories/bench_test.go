@@ -70,7 +70,7 @@ func install(from, to string) error {
 }
 
 func TestMain(m *testing.M) {
-	await.Together(6)
+	await.Together(8)
 	code := m.Run()
 	if built != "" {
 		_ = os.RemoveAll(built) // a temporary directory
@@ -332,7 +332,11 @@ func looks(here, inMachine time.Duration) time.Duration {
 func (b *bench) await(limit time.Duration, what string, holds func() bool, ms ...*machine) time.Duration {
 	b.t.Helper()
 	begin := time.Now()
-	tick := time.NewTicker(looks(5*time.Millisecond, 400*time.Millisecond))
+	every := 25 * time.Millisecond // most looks start a program, which takes the processors from other tests
+	if _, measures := b.t.(*testing.B); measures {
+		every = 5 * time.Millisecond
+	}
+	tick := time.NewTicker(looks(every, 400*time.Millisecond))
 	defer tick.Stop()
 	for range tick.C {
 		if holds() {
