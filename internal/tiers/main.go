@@ -19,12 +19,12 @@ import (
 var table string
 
 // waitingAtOnce is how many jobs of the lane "waits" run at the same time.
-const waitingAtOnce = 5
+const waitingAtOnce = 4
 
 func main() {
 	if err := run(context.Background(), table, os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "tiers:", err)
-		os.Exit(1) //nolint:forbidigo // this is a program of its own
+		os.Exit(1)
 	}
 }
 
@@ -48,7 +48,13 @@ func run(ctx context.Context, table string, args []string, out io.Writer) error 
 	if err != nil {
 		return err
 	}
-	r := runner{flags: args[1:], out: out, begin: time.Now()}
+	shared, err := os.MkdirTemp("", "solovip-tests-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(shared)
+	env := append(os.Environ(), "SOLOVIP_TEST_TIER="+args[0], "SOLOVIP_TEST_SHARED="+shared)
+	r := runner{flags: args[1:], env: env, out: out, begin: time.Now()}
 	if err := compile(ctx, jobs); err != nil {
 		return err
 	}
@@ -80,6 +86,7 @@ func compile(ctx context.Context, jobs []job) error {
 // runner runs jobs, and prints the output of each in one piece.
 type runner struct {
 	flags []string // for go test
+	env   []string
 	begin time.Time
 
 	mu     sync.Mutex // guards what follows
@@ -112,6 +119,7 @@ func (r *runner) runJob(ctx context.Context, j job) {
 	}
 	args = slices.Concat(args, r.flags, []string{"./" + j.pkg})
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Env = r.env
 	begin := time.Now()
 	said, err := cmd.CombinedOutput()
 

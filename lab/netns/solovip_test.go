@@ -11,6 +11,19 @@ import (
 	"github.com/solovip/solovip/lab/scenario"
 )
 
+// onlyInTestAll has the runs that `make test` leaves to `make test-all`. Most are variants of a run that it plays.
+var onlyInTestAll = []string{
+	"lease/address-changed", "lease/block-all-n1-to-c1", "lease/block-arp-n1-n2", "lease/block-witness-w1-to-n1",
+	"lease/default-firewall-both", "lease/dual-master", "lease/etcd-leader-killed-meanwhile", "lease/etcd-leader-moves",
+	"lease/etcd-member-lost", "lease/flapping", "lease/freeze-by-lifetime", "lease/freeze-many", "lease/handover-under-load",
+	"lease/interface-made-anew-standby", "lease/interface-renamed", "lease/loss-30", "lease/many-addresses",
+	"lease/network-restarted", "lease/nopreempt-reboot", "lease/pause", "lease/reload-addresses", "lease/service-hung", "lease/stall",
+	"lease/sync-group-handover", "lease/three-nodes-standby", "lease/vrrp-blocked-inbound", "lease/witness-and-peer-stopped",
+	"lease/witness-slow-disk", "lease/witness-slow-disk-power-off", "lease/worker-frozen", "quorum/freeze", "quorum/worker-killed",
+	"veto/freeze", "veto/handover", "veto/isolation-fence-power-off", "veto/isolation-hold-power-off", "veto/vrrp-blocked-inbound",
+	"vrrp/forged-advert", "vrrp/killed",
+}
+
 // TestSolovip plays the scenarios on the real binary with a witness, but only a part of the matrix. There must never be
 // two holders, and every other limit in the scenarios applies, too. Some scenarios also run in the other modes.
 // `make accept` plays all of them in the modes lease and quorum, and `make compare` in all modes.
@@ -50,16 +63,22 @@ func playSolovip(t *testing.T, delicate bool) {
 		others[s.Name] = s
 		runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
 	}
+	for _, run := range onlyInTestAll {
+		if system, name, _ := strings.Cut(run, "/"); !slices.Contains(runs[scenario.System(system)], name) {
+			t.Fatalf("there is no run %s: correct or remove it in onlyInTestAll", run)
+		}
+	}
 	for system, names := range runs {
 		for _, name := range names {
 			s, other := others[name]
 			if !other {
 				s = shipped(t, name)
 			}
-			if s.Expect[system].Delicate() != delicate {
+			run := string(system) + "/" + name
+			if s.Expect[system].Delicate() != delicate || os.Getenv("SOLOVIP_TEST_TIER") == "test" && slices.Contains(onlyInTestAll, run) {
 				continue
 			}
-			t.Run(string(system)+"/"+name, func(t *testing.T) {
+			t.Run(run, func(t *testing.T) {
 				if !delicate {
 					t.Parallel()
 				}

@@ -17,6 +17,7 @@ import (
 // TestClockStep runs the shipped scenario with the lab's command, as operators do. The daemons' logs have to show that
 // the clock has jumped.
 func TestClockStep(t *testing.T) {
+	t.Parallel()
 	bin, err := binary()
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package stories_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -50,18 +51,26 @@ const packageConf = `vrrp_instance VI_1 {
 }
 `
 
+// sharedEnv names a directory that all test processes of one `make test` share, and that is removed after it.
+const sharedEnv = "SOLOVIP_TEST_SHARED"
+
 // packages builds the versions 1.0.0 and 1.1.0 of the package, once for all tests, and returns their texts by file name.
 var packages = sync.OnceValues(func() (map[string][]byte, error) {
-	dir, err := os.MkdirTemp("", "solovip-packages-")
+	dir, err := os.MkdirTemp(os.Getenv(sharedEnv), "solovip-packages-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	all := map[string][]byte{}
 	for _, version := range []string{"1.0.0", "1.1.0"} {
-		made, err := makePackage(filepath.Join(dir, version), version)
+		dist := filepath.Join(cmp.Or(os.Getenv(sharedEnv), dir), "package-"+version)
+		made, err := readPackage(dist, version)
 		if err != nil {
-			return nil, err
+			fresh := filepath.Join(dir, version)
+			if made, err = makePackage(fresh, version); err != nil {
+				return nil, err
+			}
+			_ = os.Rename(fresh, dist) // it fails if another process was faster
 		}
 		maps.Copy(all, made)
 	}
@@ -74,7 +83,12 @@ func makePackage(dist, version string) (map[string][]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make package: %w: %s", err, out)
 	}
-	all := map[string][]byte{}
+	return readPackage(dist, version)
+}
+
+// readPackage returns the texts of the .deb and .rpm in dist.
+func readPackage(dist, version string) (all map[string][]byte, err error) {
+	all = map[string][]byte{}
 	for kind, name := range map[string]string{".deb": "solovip_" + version + "_amd64.deb", ".rpm": "solovip-" + version + "-1.x86_64.rpm"} {
 		if all[version+kind], err = os.ReadFile(filepath.Join(dist, name)); err != nil {
 			return nil, err
@@ -85,6 +99,7 @@ func makePackage(dist, version string) (map[string][]byte, error) {
 
 // TestPackageIsReproducible: at another time and in another directory the same commit gives the same bytes.
 func TestPackageIsReproducible(t *testing.T) {
+	t.Parallel()
 	first, err := packages()
 	if err != nil {
 		t.Fatal(err)
