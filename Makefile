@@ -120,12 +120,13 @@ LINTED_SINCE := 18dbe309e2ca50d338560b22145cf0c7812b4bd3
 
 .PHONY: lint
 lint: export GOFLAGS += -trimpath
-lint: ## run go vet and gofmt, and golangci-lint on new code (built by go run at the first time: minutes)
+lint: ## run go vet and gofmt, and golangci-lint on new code (minutes at the first time, to build it)
 	$(GO) vet ./...
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted" >&2; exit 1; fi
 	@git cat-file -e $(LINTED_SINCE) || { echo "lint: the history lacks $(LINTED_SINCE): run 'git fetch --unshallow'" >&2; exit 1; }
-	$(GO) run $(GOLANGCI_LINT) run --new-from-rev=$(LINTED_SINCE)
+	GOFLAGS= GOBIN=$(CURDIR)/bin $(GO) install $(GOLANGCI_LINT)
+	bin/golangci-lint run --new-from-rev=$(LINTED_SINCE)
 
 .PHONY: api
 api: ## check that programs which use the Go packages of a release still compile
