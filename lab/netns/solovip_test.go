@@ -27,13 +27,7 @@ var onlyInTestAll = []string{
 // TestSolovip plays the scenarios on the real binary with a witness, but only a part of the matrix. There must never be
 // two holders, and every other limit in the scenarios applies, too. Some scenarios also run in the other modes.
 // `make accept` plays all of them in the modes lease and quorum, and `make compare` in all modes.
-func TestSolovip(t *testing.T) { playSolovip(t, false) }
-
-// TestSolovipDelicate plays those of the scenarios that allow only a short gap. Nothing else may run next to them.
-func TestSolovipDelicate(t *testing.T) { playSolovip(t, true) }
-
-func playSolovip(t *testing.T, delicate bool) {
-	t.Helper()
+func TestSolovip(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes more than a minute")
 	}
@@ -75,11 +69,11 @@ func playSolovip(t *testing.T, delicate bool) {
 				s = shipped(t, name)
 			}
 			run := string(system) + "/" + name
-			if s.Expect[system].Delicate() != delicate || os.Getenv("SOLOVIP_TEST_TIER") == "test" && slices.Contains(onlyInTestAll, run) {
+			if os.Getenv("SOLOVIP_TEST_TIER") == "test" && slices.Contains(onlyInTestAll, run) {
 				continue
 			}
 			t.Run(run, func(t *testing.T) {
-				if !delicate {
+				if !s.Expect[system].Delicate() { // nothing else may run next to these
 					t.Parallel()
 				}
 				if s.Web {
