@@ -113,6 +113,7 @@ linters:
             - time
             - github.com/solovip/solovip/arbiter
             - github.com/solovip/solovip/health$
+            - github.com/solovip/solovip/internal/format$
             - github.com/solovip/solovip/vrrp$
             - github.com/solovip/solovip/witness$
             - github.com/solovip/solovip/fencing$
