@@ -112,8 +112,8 @@ func (r *runner) runLane(ctx context.Context, jobs []job, l lane, atOnce int) {
 }
 
 func (r *runner) runJob(ctx context.Context, j job) {
-	// `make lint` vets all packages at once.
-	args := []string{"go", "test", "-count=1", "-vet=off", "-timeout=30m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
+	// `make lint` vets all packages at once. The linker gives way to the tests that run already.
+	args := []string{"go", "test", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=30m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
 	if j.lane == computes {
 		args = slices.Concat([]string{"chrt", "--idle", "0"}, args, []string{"-timeout=80m"})
 	}

@@ -79,7 +79,7 @@ var packages = sync.OnceValues(func() (map[string][]byte, error) {
 
 // makePackage builds one version in dist, and returns the texts of its .deb and .rpm.
 func makePackage(dist, version string) (map[string][]byte, error) {
-	out, err := exec.Command("make", "-C", "../..", "package", "ARCHES=amd64", "DIST="+dist, "PACKAGE_VERSION="+version).CombinedOutput()
+	out, err := exec.Command("nice", "make", "-C", "../..", "package", "ARCHES=amd64", "DIST="+dist, "PACKAGE_VERSION="+version).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("make package: %w: %s", err, out)
 	}
