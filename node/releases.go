@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
-	"github.com/solovip/solovip/arbiter"
 )
 
 // otherRelease is what the last packet from a member's address has shown, if it was of a release that cannot talk to this one.
