@@ -17,7 +17,7 @@ func TestRunFileOfANewerRelease(t *testing.T) {
 	rec, err := loadRecord(file)
 	check(t, err)
 	check(t, rec.save(file))
-	if text, _ := os.ReadFile(file); !strings.Contains(string(text), `"later":1`) || strings.Contains(string(text), "format") {
+	if text, _ := os.ReadFile(file); !strings.Contains(string(text), `"later": 1`) || strings.Contains(string(text), "format") {
 		t.Errorf("it has to keep the field, and stay without a number: %s", text)
 	}
 

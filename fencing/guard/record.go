@@ -1,7 +1,9 @@
 package guard
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -123,10 +125,14 @@ func readRecord(file string) (*record, error) {
 func (r *record) save(file string) error {
 	former, _ := durable.ReadFile(file) // a file that is missing or unusable has nothing to keep
 	b, err := format.Encode(*r, format.Unnumbered, former)
+	var text bytes.Buffer
+	if err == nil {
+		err = json.Indent(&text, append(b, '\n'), "", "  ")
+	}
 	if err != nil {
 		return fmt.Errorf("write the run file %s: %w", file, err)
 	}
-	if err := durable.Replace(file, append(b, '\n'), 0o600); err != nil {
+	if err := durable.Replace(file, text.Bytes(), 0o600); err != nil {
 		return fmt.Errorf("write the run file: %w", err)
 	}
 	return nil
@@ -206,6 +212,18 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 		guards = append(guards, g)
 	}
 	return guards, errors.Join(errs...)
+}
+
+// CheckFormats returns an error if a newer release has written a run file in the directory. Such a service could be neither started
+// nor shown to be stopped.
+func CheckFormats(runDir string) error {
+	files, _ := filepath.Glob(filepath.Join(escapeGlob(runDir), filePrefix+"*"+fileSuffix)) // the pattern is sound
+	for _, file := range files {
+		if _, err := readRecord(file); format.Refused(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // escapeGlob escapes a path so that the pattern matches only this path.

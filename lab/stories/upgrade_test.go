@@ -179,15 +179,16 @@ func packageOf(t *testing.T, p program) []byte {
 	return releasePackage.text
 }
 
-// TestUpgradeByPackage does what TestUpgradeByRestart does with dpkg and systemd. The claim never moves, and its guarded service
-// is never restarted.
+// TestUpgradeByPackage does what TestUpgradeByRestart does with dpkg and systemd. The claim never moves, and its guarded services,
+// a unit and a command, are never restarted.
 func TestUpgradeByPackage(t *testing.T) {
 	t.Parallel()
 	old, next := newestRelease(t), program{}
 	deb := packageOf(t, old)
+	const guards = "guard web {\n protects VI_1\n systemd nginx.service\n}\nguard job {\n protects VI_1\n start \"/bin/sleep 9999\"\n}\n"
 	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
 		s := &mixedSite{t: t, b: newBench(t, siteNet), mode: mode, hosts: map[string]siteHost{}}
-		for name, files := range siteFiles(t, mode, "", "", "guard web {\n protects VI_1\n systemd nginx.service\n}\n") {
+		for name, files := range siteFiles(t, mode, "", "", guards) {
 			dir := disk(t)
 			if err := os.WriteFile(filepath.Join(dir, "release.deb"), deb, 0o644); err != nil {
 				t.Fatal(err)
@@ -202,11 +203,13 @@ func TestUpgradeByPackage(t *testing.T) {
 			s.hosts[name] = h
 		}
 		s.begin(old)
-		service := func() string { return s.hosts["n1"].(packageHost).must("systemctl", "show", "-P", "MainPID", "nginx") }
-		token, process := s.token, service()
+		services := func() string {
+			return s.hosts["n1"].(packageHost).must("sh", "-ec", "pgrep -ox nginx; pgrep -xf '/bin/sleep 9999'")
+		}
+		token, processes := s.token, services()
 		s.thereAndBack(order, old, next)
-		if s.token != token || service() != process {
-			t.Errorf("the token has gone from %d to %d, and the service's process from %s to %s", token, s.token, process, service())
+		if s.token != token || services() != processes {
+			t.Errorf("the token has gone from %d to %d, and the services' processes from %q to %q", token, s.token, processes, services())
 		}
 	})
 }

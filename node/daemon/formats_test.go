@@ -63,7 +63,8 @@ func TestNewerStateIsRefused(t *testing.T) {
 			openStore(dir, owner{}, slog.New(slog.DiscardHandler)) // as if the disk had not answered refuseNewer
 			return refuseNewer(dir)
 		},
-		"claims.json": func(dir string) error { _, err := openRunState(dir); return err },
+		"claims.json":    func(dir string) error { _, err := openRunState(dir); return err },
+		"guard-web.json": func(dir string) error { _, err := openRunState(dir); return err },
 	} {
 		dir, text := fileWith(t, name, newer)
 		if err := open(dir); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), name+": it has format 99") || text() != newer {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"github.com/solovip/solovip/fencing/guard"
 	"io/fs"
 	"maps"
 	"os"
@@ -67,11 +68,14 @@ type runClaim struct {
 }
 
 // openRunState reads the run state of the previous run. A file of an earlier boot is ignored. A damaged file is set
-// aside. One of a newer format stays as it is, and is an error.
+// aside. One of a newer format stays as it is, and is an error. So is a guard's run file of a newer format.
 func openRunState(dir string) (*runState, error) {
 	boot, err := boottime.ID()
 	if err != nil {
 		return nil, fmt.Errorf("read the run state: %w", err)
+	}
+	if err := guard.CheckFormats(dir); err != nil {
+		return nil, newerState{err}
 	}
 	r := &runState{path: control.RunStateFile(dir), data: runData{Boot: boot, Claims: map[string]runClaim{}}}
 	r.encoded = encoded{claims: map[string]encodedClaim{}, extras: map[string][]byte{}}
