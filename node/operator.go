@@ -168,6 +168,9 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	case !n.cfg.Mode.Consults():
 		return "", errors.New("in mode vrrp nobody needs permission: the claim is taken when no master is heard")
 	}
+	if err := runsOtherRelease(view(o)); err != nil && !ev.Forged {
+		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, ev.Claim)
+	}
 	holder, by := c.at(o.now).holder()
 	// A forger may use another address for each advert, so any address among those that are off says that adverts are forged.
 	forged := ev.Forged || slices.ContainsFunc(ev.Off, func(name string) bool { _, err := netip.ParseAddr(name); return err == nil })
@@ -180,9 +183,6 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	}
 	if err := o.served(c); err != nil {
 		return "", err
-	}
-	if err := runsOtherRelease(view(o)); err != nil && !ev.Forged {
-		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, ev.Claim)
 	}
 	off := n.peers.unheard(o.now, n.keeper.Fresh())
 	for _, name := range off {
@@ -286,12 +286,15 @@ func (o order) mayReset(off []string) error {
 	if !o.n.keeper.Needed() {
 		return nil // others may hold already in a mode without permission, too
 	}
+	if err := runsOtherRelease(view(o)); err != nil {
+		return err
+	}
 	for _, c := range o.n.inOrder() {
 		if err := o.served(c); err != nil {
 			return err
 		}
 	}
-	return runsOtherRelease(view(o))
+	return nil
 }
 
 // standby begins or ends standby. The settle that follows gives held claims away.
