@@ -11,7 +11,10 @@ esac
 systemd-sysusers solovip.conf # before the new program starts, which looks for the group
 systemctl daemon-reload
 
-if [ -z "$upgrade" ]; then
+if [ -z "$upgrade" ] && systemctl --quiet is-active solovip.service solovip-witness.service; then
+    echo "solovip: a program from before this package runs. /usr/share/doc/solovip/docs/upgrading.md says how to replace it."
+    exit 0
+elif [ -z "$upgrade" ]; then
     echo "solovip: nothing runs yet. /etc/solovip/solovip.conf says what to do next."
     exit 0
 fi
