@@ -185,7 +185,7 @@ func TestUpgradeByPackage(t *testing.T) {
 	t.Parallel()
 	old, next := newestRelease(t), program{}
 	deb := packageOf(t, old)
-	const guards = "guard web {\n protects VI_1\n systemd nginx.service\n}\nguard job {\n protects VI_1\n start \"/bin/sleep 9999\"\n}\n"
+	const guards = "guard web {\n protects VI_1\n systemd nginx.service\n}\nguard job {\n protects VI_1\n start \"/bin/sleep 9999\"\n stop \"/usr/bin/pkill -x sleep\"\n}\n"
 	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
 		s := &mixedSite{t: t, b: newBench(t, siteNet), mode: mode, hosts: map[string]siteHost{}}
 		for name, files := range siteFiles(t, mode, "", "", guards) {
