@@ -199,7 +199,7 @@ func rows(t *testing.T) map[string]row {
 	}
 	all := map[string]row{}
 	_, table, _ := strings.Cut(string(text), "\n| broken | ")
-	table, _, _ = strings.Cut(table, "\n\n")
+	table, _, _ = strings.Cut(strings.TrimSpace(table), "\n\n")
 	for _, line := range strings.Split(table, "\n")[2:] {
 		cells := strings.Split(strings.Trim(strings.ReplaceAll(line, "`", ""), "| "), " | ")
 		if len(cells) != 4 {
