@@ -260,7 +260,21 @@ func byHand(s trio) {
 	s.lb02.types("solovip node --take-over")
 	s.w1.types("systemctl restart solovip-witness")
 	s.well("OK: ")
+	toThePackage(s)
 	withOwnEtcd(s)
+}
+
+// toThePackage replaces the program and the units that were copied to lb02.
+func toThePackage(s trio) {
+	s.lb02.must("cp", "/srv/1.0.0.deb", "/srv/solovip_1.0.0_amd64.deb")
+	s.lb02.sees("a program from before this package runs", "dpkg --force-confold -i...")
+	for _, c := range []string{"rm -f /etc/systemd/system/...", "systemctl reenable solovip", "solovip node --take-over"} {
+		s.lb02.types(c)
+	}
+	if unit := s.lb02.must("systemctl", "show", "-P", "FragmentPath", "solovip"); !strings.Contains(unit, "/lib/systemd/system/") {
+		s.t.Errorf("the unit is still %s", unit)
+	}
+	s.well("OK: ")
 }
 
 // withOwnEtcd puts Debian's etcd in the place of the witness.
