@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const often = 20 * time.Millisecond
@@ -40,6 +42,8 @@ func TestWatchFindsAnEnd(t *testing.T) {
 			cfg.Start, cfg.HealthInterval, cfg.HealthTimeout = sh(daemon, p.path("pid")), often, time.Second
 			g := p.guard(cfg)
 			check(t, g.Start(t.Context(), nil))
+			// An end while the start command still runs is reported by Exited.
+			await.That(t, "the start command has exited", func() bool { return !g.driver.watched() })
 			found := make(chan error, 1)
 			go func() { found <- g.Watch(t.Context()) }()
 			killed(t, p.pid("pid"))

@@ -60,6 +60,7 @@ func newHost(t *testing.T, owner bool, want ...string) *host {
 		must(t, <-ended)
 		must(t, k.Close())
 	})
+	await.That(t, "the watch has begun", func() bool { return len(h.events) > 0 }) // it does not report an earlier removal
 	return h
 }
 
