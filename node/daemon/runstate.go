@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"github.com/solovip/solovip/fencing/guard"
 	"io/fs"
 	"maps"
 	"os"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/vmac"
 	"github.com/solovip/solovip/internal/boottime"
