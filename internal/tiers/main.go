@@ -61,6 +61,7 @@ func run(ctx context.Context, table string, args []string, out io.Writer) error 
 	var idle sync.WaitGroup
 	idle.Go(func() { r.runLane(ctx, jobs, computes, runtime.GOMAXPROCS(0)) })
 	r.runLane(ctx, jobs, waits, waitingAtOnce)
+	r.runLane(ctx, jobs, crowds, 1)
 	r.runLane(ctx, jobs, alone, 1)
 	idle.Wait()
 	if len(r.failed) > 0 {
@@ -113,7 +114,7 @@ func (r *runner) runLane(ctx context.Context, jobs []job, l lane, atOnce int) {
 
 func (r *runner) runJob(ctx context.Context, j job) {
 	// `make lint` vets all packages at once. The linker gives way to the tests that run already.
-	args := []string{"go", "test", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=30m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
+	args := []string{"go", "test", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=20m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
 	if j.lane == computes {
 		args = slices.Concat([]string{"chrt", "--idle", "0"}, args, []string{"-timeout=80m"})
 	}

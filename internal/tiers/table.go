@@ -31,6 +31,7 @@ type lane string
 
 const (
 	waits    lane = "waits"
+	crowds   lane = "crowds"
 	computes lane = "computes"
 	alone    lane = "alone"
 )
@@ -60,8 +61,8 @@ func parseTable(text string) ([]rule, error) {
 		if r.tier, err = parseTier(words[0]); err != nil {
 			return nil, fmt.Errorf("tiers.txt:%d: %w", r.line, err)
 		}
-		if !slices.Contains([]lane{waits, computes, alone}, r.lane) {
-			return nil, fmt.Errorf("tiers.txt:%d: %q is no lane: write waits, computes or alone", r.line, r.lane)
+		if !slices.Contains([]lane{waits, crowds, computes, alone}, r.lane) {
+			return nil, fmt.Errorf("tiers.txt:%d: %q is no lane: write waits, crowds, computes or alone", r.line, r.lane)
 		}
 		rules = append(rules, r)
 	}
