@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"crypto/rand"
 	"os"
 	"strings"
 	"testing"
@@ -9,10 +10,19 @@ import (
 	"github.com/solovip/solovip/internal/await"
 )
 
+// testCgroup creates a control group where a guard would.
+func testCgroup(name string) (cgroup, error) {
+	parents, err := ownCgroups()
+	if err != nil {
+		return "", err
+	}
+	return newCgroup(parents[0], name, rand.Text()+"-")
+}
+
 // hasCgroups reports whether this process may create control groups.
 func hasCgroups(t *testing.T) bool {
 	t.Helper()
-	g, err := newCgroup("probe", "x")
+	g, err := testCgroup("probe")
 	if err != nil {
 		t.Log("no control groups here:", err)
 		return false

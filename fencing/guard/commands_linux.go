@@ -9,8 +9,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // settle is how long a start command must keep running to count as a service in the
@@ -47,6 +45,7 @@ type commands struct {
 	stopped    bool    // the last operation was a successful stop
 	closing    chan struct{}
 	closed     sync.Once
+	ungrouped  sync.Once // warns that the service gets no control group
 	wg         sync.WaitGroup
 }
 
@@ -143,12 +142,6 @@ func (c *commands) contained() bool {
 	return c.rec != nil && c.rec.Contained
 }
 
-func (c *commands) watched() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.rec != nil && c.rec.Phase == phaseForeground
-}
-
 func (c *commands) state(ctx context.Context) (State, error) {
 	members, doubtful, at, err := c.look()
 	switch {
@@ -168,16 +161,6 @@ func (c *commands) state(ctx context.Context) (State, error) {
 		return Stopped, nil // no process is left, and there is nothing else to ask
 	}
 	return Unknown, errNoStatus
-}
-
-// unnamed returns why the main process is unknown, if only the pid file could name it.
-func (c *commands) unnamed() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.rec == nil || c.pidFamily != nil || c.rec.Contained || c.rec.Phase == phaseForeground {
-		return nil
-	}
-	return c.pidFileErr
 }
 
 func (c *commands) wasStopped() bool {
@@ -248,18 +231,12 @@ func (c *commands) take(rec *record) error {
 // error, the command was not run.
 func (c *commands) spawn(ctx context.Context, rec *record) error {
 	rec.Mark, rec.Phase = markOf(c.file)+rand.Text(), phaseStarting
-	if !c.cfg.noCgroup {
-		var err error
-		if rec.Cgroup, err = newCgroup(rec.Name, rec.Mark); err != nil {
-			c.cfg.Logger.Debug("cannot create a control group for the guarded service", "why", err)
-		}
-	}
-	ch, err := startGated(ctx, c.cfg.Start.Args, environment(rec), &rec.Cgroup, outputOf(c.file), c.output(starts), func(pid int) error {
+	ch, err := startGated(ctx, c.cfg.Start.Args, environment(rec), outputOf(c.file), c.output(starts), func(pid int) error {
 		p, err := stat(pid)
 		if err != nil {
 			return err
 		}
-		rec.PID, rec.Ticks = pid, p.ticks
+		rec.PID, rec.Ticks, rec.Cgroup = pid, p.ticks, c.contain(rec, pid)
 		return rec.save(c.file)
 	})
 	if err != nil {
@@ -383,50 +360,6 @@ func (c *commands) watch(ch *child, upBy time.Time) {
 			c.leaderEnded(rec, ch.err, time.Now().Before(upBy))
 		case <-c.closing:
 		}
-	})
-}
-
-// watchAdopted waits for the end of a foreground service that an earlier daemon has started. Its exit status
-// is unknown, because only the parent gets it.
-func (c *commands) watchAdopted() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.rec == nil || c.rec.Phase != phaseForeground || c.child != nil || c.awaited {
-		return
-	}
-	fd, err := unix.PidfdOpen(c.rec.PID, unix.PIDFD_NONBLOCK)
-	if err != nil {
-		return // it has just exited, which the next look notices
-	}
-	f := os.NewFile(uintptr(fd), "pidfd")
-	c.awaited = true
-	rec := c.rec
-	ended := make(chan struct{})
-	c.wg.Go(func() {
-		defer close(ended)
-		waitReadable(f)
-	})
-	c.wg.Go(func() {
-		select {
-		case <-ended:
-			_ = f.Close()
-			c.leaderEnded(rec, errors.New("exit status unknown"), false)
-		case <-c.closing:
-			_ = f.Close() // ends the other goroutine
-		}
-	})
-}
-
-// waitReadable blocks until the file is readable or closed. A pidfd is readable when its process has exited.
-func waitReadable(f *os.File) {
-	conn, err := f.SyscallConn()
-	if err != nil {
-		return
-	}
-	_ = conn.Read(func(fd uintptr) bool {
-		p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-		n, err := unix.Poll(p, 0)
-		return n > 0 || (err != nil && err != unix.EINTR)
 	})
 }
 

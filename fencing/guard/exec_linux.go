@@ -23,9 +23,8 @@ type child struct {
 	err  error         // nil: exit status 0
 }
 
-// startProcess starts a program, in the control group unless that is empty. follow receives
-// the read end of the pipe for its output; see outputPipe for named.
-func startProcess(cmd *exec.Cmd, group cgroup, named string, follow func(*os.File)) (*child, error) {
+// startProcess starts a program. follow receives the read end of the pipe for its output; see outputPipe for named.
+func startProcess(cmd *exec.Cmd, named string, follow func(*os.File)) (*child, error) {
 	r, w, err := outputPipe(named)
 	if err != nil {
 		return nil, err
@@ -34,15 +33,6 @@ func startProcess(cmd *exec.Cmd, group cgroup, named string, follow func(*os.Fil
 	// when a service in the background exits.
 	cmd.Stdout, cmd.Stderr, cmd.Dir = w, w, "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if group != "" {
-		dir, err := os.Open(string(group))
-		if err != nil {
-			_, _ = r.Close(), w.Close()
-			return nil, err
-		}
-		defer dir.Close()
-		cmd.SysProcAttr.UseCgroupFD, cmd.SysProcAttr.CgroupFD = true, int(dir.Fd())
-	}
 	err = own.Start(cmd)
 	_ = w.Close()
 	if err != nil {
@@ -108,10 +98,8 @@ func openOutput(path string) (*os.File, error) {
 const gateScript = `IFS= read -r go <&3 && exec "$@" 3<&-`
 
 // startGated starts a process that executes the program only after commit has returned nil. commit gets the
-// process ID, which does not change.
-//
-// The process starts in the control group. If that fails, it starts outside, and group is set to empty.
-func startGated(ctx context.Context, args, env []string, group *cgroup, named string, follow func(*os.File), commit func(pid int) error) (*child, error) {
+// process ID, which does not change. Until then the process has no children, so commit can move it to a control group.
+func startGated(ctx context.Context, args, env []string, named string, follow func(*os.File), commit func(pid int) error) (*child, error) {
 	if _, err := script.Find(ctx, args[0]); err != nil {
 		return nil, err
 	}
@@ -120,18 +108,10 @@ func startGated(ctx context.Context, args, env []string, group *cgroup, named st
 		return nil, err
 	}
 	defer w.Close()
-	program := func() *exec.Cmd {
-		cmd := exec.Command("/bin/sh", append([]string{"-c", gateScript, "guard"}, args...)...) //nolint:noctx // a service outlives the call that started it
-		cmd.Env = env
-		cmd.ExtraFiles = []*os.File{r}
-		return cmd
-	}
-	c, err := startProcess(program(), *group, named, follow)
-	if err != nil && *group != "" {
-		group.remove()
-		*group = ""
-		c, err = startProcess(program(), "", named, follow)
-	}
+	cmd := exec.Command("/bin/sh", append([]string{"-c", gateScript, "guard"}, args...)...) //nolint:noctx // a service outlives the call that started it
+	cmd.Env = env
+	cmd.ExtraFiles = []*os.File{r}
+	c, err := startProcess(cmd, named, follow)
 	_ = r.Close()
 	if err != nil {
 		return nil, err
@@ -156,7 +136,7 @@ func run(ctx context.Context, args, env []string, follow func(*os.File)) error {
 	cmd := exec.Command(program, args[1:]...) //nolint:noctx // its whole process group is killed below
 	cmd.Args[0] = args[0]
 	cmd.Env = env
-	c, err := startProcess(cmd, "", "", follow)
+	c, err := startProcess(cmd, "", follow)
 	if err != nil {
 		return err
 	}

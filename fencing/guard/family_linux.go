@@ -41,12 +41,9 @@ type family struct {
 
 // look returns the living members, and the processes that may be members.
 func (f *family) look() (members, doubtful []process, err error) {
-	if f.leader <= 1 {
-		return nil, nil, nil // nothing was started; kill(2) gives 0, 1 and negative numbers another meaning
-	}
 	grouped, err := f.grouped()
-	if err != nil {
-		return nil, nil, err
+	if err != nil || f.leader <= 1 { // no session is known; kill(2) gives 0, 1 and negative numbers another meaning
+		return grouped, nil, err
 	}
 	all, err := processes()
 	if err != nil {
@@ -83,35 +80,37 @@ func (f *family) look() (members, doubtful []process, err error) {
 
 // grouped returns the living processes of the control group.
 func (f *family) grouped() ([]process, error) {
-	pids, err := f.group.pids()
-	if err != nil {
-		return nil, fmt.Errorf("look into the control group: %w", err)
-	}
-	var alive []process
-	for _, pid := range pids {
-		p, err := stat(pid)
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) {
-			continue // it has exited meanwhile
-		}
+	// A process that ends after it was listed may have left a child. So only a list that is empty or does not change shows that
+	// none is alive.
+	const tries = 100
+	var before []int
+	for range tries {
+		pids, err := f.group.visiblePIDs()
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("look into the control group: %w", err)
 		}
-		if !p.dead {
-			alive = append(alive, p)
+		if slices.Equal(pids, before) {
+			return nil, nil
 		}
+		listed, err := statAll(pids)
+		if alive := slices.DeleteFunc(listed, func(p process) bool { return p.dead }); err != nil || len(alive) > 0 {
+			return alive, err
+		}
+		before = pids
 	}
-	return alive, nil
+	return nil, errors.New("look into the control group: its processes keep changing")
 }
 
-// kill sends SIGKILL repeatedly until no member is alive, but not longer than killLimit.
+// kill sends SIGKILL repeatedly until no member is alive, but not longer than killLimit. If the members cannot be listed, it
+// goes on trying for that long.
 func (f *family) kill() error {
 	end := time.Now().Add(killLimit)
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		members, _, err := f.look()
-		if err != nil || len(members) == 0 {
+		switch late := time.Now().After(end); {
+		case err == nil && len(members) == 0, err != nil && late:
 			return err
-		}
-		if time.Now().After(end) {
+		case late:
 			return fmt.Errorf("process %d is still there %v after SIGKILL", members[0].pid, killLimit)
 		}
 		f.group.kill()
@@ -125,26 +124,39 @@ func (f *family) kill() error {
 func (f *family) signal(members []process, sig unix.Signal) {
 	whole := false
 	for _, p := range members {
-		if p.group == f.leader && !whole {
+		switch {
+		case p.group != f.leader || f.leader <= 1:
+			signalOne(p, sig)
+		case !whole:
 			whole = true
 			_ = unix.Kill(-f.leader, sig) // the caller checks the effect
-		} else if p.group != f.leader {
-			signalOne(p, sig)
 		}
 	}
 }
 
-// signalOne signals the process, but not another one that has got the same ID.
+// signalOne signals the process, but not another one that has got the same ID. The caller checks the effect.
+//
+// Package os holds on to the process by a pidfd. Where it gets none, as before Linux 5.4, it uses kill(2): then the ID would have
+// to be given away in the instant after the start times were compared.
 func signalOne(p process, sig unix.Signal) {
-	fd, err := unix.PidfdOpen(p.pid, 0)
+	found, err := os.FindProcess(p.pid)
 	if err != nil {
 		return
 	}
-	defer unix.Close(fd)
+	defer found.Release() //nolint:errcheck // it cannot fail on Linux
 	if now, err := stat(p.pid); err == nil && now.ticks == p.ticks {
-		_ = unix.PidfdSendSignal(fd, sig, nil, 0)
+		_ = found.Signal(sig)
 	}
 }
+
+// ended reports whether the process is shown to have ended. It is false if /proc cannot be read.
+func (p process) ended() bool {
+	now, err := stat(p.pid)
+	return exited(err) || err == nil && (now.dead || now.ticks != p.ticks)
+}
+
+// exited reports whether an error from reading in /proc/PID means that there is no such process. No other error does.
+func exited(err error) bool { return errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) }
 
 // processes returns all processes in /proc.
 func processes() ([]process, error) {
@@ -157,15 +169,22 @@ func processes() ([]process, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []process
+	var pids []int
 	for _, name := range names {
-		pid, err := strconv.Atoi(name)
-		if err != nil {
-			continue
+		if pid, err := strconv.Atoi(name); err == nil {
+			pids = append(pids, pid)
 		}
+	}
+	return statAll(pids)
+}
+
+// statAll returns those of the processes that still exist.
+func statAll(pids []int) ([]process, error) {
+	var all []process
+	for _, pid := range pids {
 		p, err := stat(pid)
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) {
-			continue // it has exited meanwhile
+		if exited(err) {
+			continue
 		}
 		if err != nil {
 			return nil, err
@@ -191,7 +210,7 @@ func parseStat(s string) (process, error) {
 		return process{}, fmt.Errorf("process status %.80q: no name", s)
 	}
 	f := strings.Fields(s[end+1:])
-	const state, group, session, start = 0, 2, 3, 19 // fields 3, 5, 6 and 22
+	const state, group, session, threads, start = 0, 2, 3, 17, 19 // fields 3, 5, 6, 20 and 22
 	if len(f) <= start {
 		return process{}, fmt.Errorf("process status %.80q: too short", s)
 	}
@@ -202,7 +221,8 @@ func parseStat(s string) (process, error) {
 	if err := errors.Join(err0, err1, err2, err3); err != nil {
 		return process{}, fmt.Errorf("process status: %w", err)
 	}
-	dead := f[state] == "Z" || f[state] == "X"
+	// The state is that of the first thread. It may have ended while others go on, or hang in a write.
+	dead := (f[state] == "Z" || f[state] == "X") && (f[threads] == "0" || f[threads] == "1")
 	return process{pid: pid, group: g, session: ses, ticks: ticks, dead: dead}, nil
 }
 

@@ -47,10 +47,14 @@ func readPIDFile(file string) (p process, sure bool, err error) {
 			go func() { <-done; hanging.Delete(file) }()
 		}
 	}
-	return process{}, false, fmt.Errorf("pid file %s: its file system does not answer", file)
+	return process{}, false, fmt.Errorf("pid file %s %w: its file system does not answer", file, errUnreadable)
 }
 
 const pidFileAnswers = 2 * time.Second
+
+// errUnreadable means that a pid file may name a living process, but the host does not tell. A file that is no pid file at all
+// gives another error.
+var errUnreadable = errors.New("cannot be read")
 
 // hanging has the pid files of which a read hangs. It is global, like the threads that these reads block.
 var hanging sync.Map //nolint:gochecknoglobals // see above
@@ -59,24 +63,26 @@ var hanging sync.Map //nolint:gochecknoglobals // see above
 func readPID(file string) (p process, sure bool, err error) {
 	// The owner of the directory can put anything there, for example a named pipe.
 	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-	if errors.Is(err, os.ErrNotExist) {
+	switch {
+	case errors.Is(err, os.ErrNotExist), errors.Is(err, unix.ENOTDIR):
 		return process{}, true, nil
-	}
-	if err != nil {
-		return process{}, false, fmt.Errorf("open the pid file: %w", err)
+	case errors.Is(err, unix.ELOOP), errors.Is(err, unix.ENXIO): // a link, a socket
+		return process{}, false, fmt.Errorf("pid file %s is no plain file", file)
+	case err != nil:
+		return process{}, false, fmt.Errorf("the pid file %w: %w", errUnreadable, err)
 	}
 	defer f.Close()
 	text := make([]byte, 64) // longer than any process ID
 	n, err := f.Read(text)
 	info, statErr := f.Stat() // after reading, because the file may have been written in between
-	if statErr != nil || err != nil && !errors.Is(err, io.EOF) {
-		return process{}, false, fmt.Errorf("read the pid file: %w", errors.Join(err, statErr))
-	}
-	st, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || !info.Mode().IsRegular() {
+	if statErr == nil && !info.Mode().IsRegular() {
 		return process{}, false, fmt.Errorf("pid file %s is no plain file", file)
 	}
-	sure = st.Uid == 0 || int(st.Uid) == os.Geteuid()
+	if statErr != nil || err != nil && !errors.Is(err, io.EOF) {
+		return process{}, false, fmt.Errorf("the pid file %w: %w", errUnreadable, errors.Join(err, statErr))
+	}
+	st, ok := info.Sys().(*syscall.Stat_t)
+	sure = ok && (st.Uid == 0 || int(st.Uid) == os.Geteuid())
 	line, _, _ := strings.Cut(strings.TrimSpace(string(text[:n])), "\n")
 	if line == "" {
 		return process{}, sure, nil // the file is just being written
@@ -86,24 +92,28 @@ func readPID(file string) (p process, sure bool, err error) {
 		return process{}, sure, fmt.Errorf("pid file %s: %.40q is not the process ID of a service", file, line)
 	}
 	p, err = stat(pid)
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) || err == nil && p.dead {
-		return process{}, sure, nil
+	current := err == nil && p.started().Sub(info.ModTime()) <= staleAfter
+	if err == nil && !current {
+		current, err = p.namedLike(file)
 	}
-	if err != nil || p.started().Sub(info.ModTime()) > staleAfter && !p.namedLike(file) {
-		return process{}, sure, err
+	switch {
+	case err != nil && !exited(err):
+		return process{}, sure, fmt.Errorf("the process in pid file %s %w: %w", file, errUnreadable, err)
+	case p.dead || !current:
+		return process{}, sure, nil
 	}
 	return p, sure, nil
 }
 
 // namedLike reports whether the pid file or its directory has the name of the process, as nginx.pid has that of nginx. Such a
 // file counts whatever its age: when the wall clock is set forward, as often soon after a boot, every pid file looks stale.
-func (p process) namedLike(file string) bool {
+func (p process) namedLike(file string) (bool, error) {
 	const longest = 15 // the kernel cuts the name of a process
 	text, err := os.ReadFile("/proc/" + strconv.Itoa(p.pid) + "/comm")
 	names := []string{strings.TrimSuffix(filepath.Base(file), ".pid"), filepath.Base(filepath.Dir(file))}
 	return err == nil && slices.ContainsFunc(names, func(name string) bool {
 		return name[:min(len(name), longest)] == strings.TrimSuffix(string(text), "\n")
-	})
+	}), err
 }
 
 // started returns when the process started, by the current wall clock.
@@ -138,12 +148,28 @@ func (c *commands) follow() {
 		c.pidFileErr = err
 		return
 	case p.pid == 0:
+		if c.rec == nil {
+			c.pidFileErr = nil
+		}
 		return
 	}
 	c.pidFileErr = nil
 	if c.pidFamily == nil || c.pidFamily.leader != p.pid || c.pidFamily.ticks != p.ticks {
 		c.pidFamily = &family{leader: p.pid, ticks: p.ticks, known: map[int]uint64{}}
 	}
+}
+
+// unnamed returns why the main process is unknown, if only the pid file could name it.
+func (c *commands) unnamed() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.rec == nil && !c.stopped && errors.Is(c.pidFileErr, errUnreadable):
+		return c.pidFileErr // somebody else may have started the service
+	case c.rec == nil, c.pidFamily != nil, c.rec.Contained, c.rec.Phase == phaseForeground:
+		return nil
+	}
+	return c.pidFileErr
 }
 
 // started reports whether this guard has started the process. The mark only counts before the service is up:

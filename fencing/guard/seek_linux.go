@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -34,26 +37,8 @@ func seek(file string) (*record, error) {
 		return nil, err
 	}
 	rec := &record{Name: name, Boot: boot, Phase: phaseBackground, StopTimeout: defaultStop}
-	all, err := processes()
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range all {
-		if mark := markIn(p.pid, markOf(file)); mark != "" && !p.dead {
-			rec.Mark, rec.PID = mark, p.session
-			if leader, err := stat(p.session); err == nil {
-				rec.Ticks = leader.ticks
-			}
-			break
-		}
-	}
-	if own, err := ownCgroup(); err == nil {
-		groups, _ := filepath.Glob(escapeGlob(filepath.Join(own, groupPrefix(name)+markOf(file))) + "*") // the pattern is valid
-		for _, dir := range groups {
-			if pids, err := cgroup(dir).pids(); err == nil && len(pids) > 0 {
-				rec.Cgroup, rec.Contained = cgroup(dir), true
-			}
-		}
+	if err := errors.Join(rec.seekSession(markOf(file)), rec.seekCgroup(markOf(file))); err != nil {
+		return nil, fmt.Errorf("search for its processes: %w", err)
 	}
 	if rec.PID == 0 && rec.Cgroup == "" {
 		return nil, nil //nolint:nilnil // nothing found
@@ -61,18 +46,69 @@ func seek(file string) (*record, error) {
 	return rec, nil
 }
 
-// markIn returns the mark in the environment of a process if it has the given prefix, else an empty string.
-func markIn(pid int, begins string) string {
-	env, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ")
+// seekSession notes the session of a process whose mark begins in this way, if there is one.
+func (r *record) seekSession(begins string) error {
+	all, err := processes()
 	if err != nil {
-		return "" // it has exited meanwhile
+		return err
+	}
+	for _, p := range all {
+		mark, err := markIn(p.pid, begins)
+		if err != nil {
+			return err
+		}
+		if mark == "" || p.dead {
+			continue
+		}
+		r.Mark, r.PID = mark, p.session
+		if i := slices.IndexFunc(all, func(o process) bool { return o.pid == p.session }); i >= 0 {
+			r.Ticks = all[i].ticks
+		}
+		break
+	}
+	return nil
+}
+
+// seekCgroup notes a control group that has processes and whose mark begins in this way, if there is one.
+func (r *record) seekCgroup(begins string) error {
+	parents, err := ownCgroups()
+	if err != nil && !errors.Is(err, errNoHierarchy) {
+		return err
+	}
+	for _, parent := range parents {
+		groups, err := os.ReadDir(parent)
+		if err != nil {
+			return err
+		}
+		for _, entry := range groups {
+			if !strings.HasPrefix(entry.Name(), groupPrefix(r.Name)+begins) {
+				continue
+			}
+			g := cgroup(filepath.Join(parent, entry.Name()))
+			pids, err := g.pids()
+			if err != nil {
+				return err
+			}
+			if len(pids) > 0 {
+				r.Cgroup, r.Contained = g, true
+			}
+		}
+	}
+	return nil
+}
+
+// markIn returns the mark in the environment of a process if it has the given prefix, else an empty string.
+func markIn(pid int, begins string) (string, error) {
+	env, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ")
+	if err != nil && !exited(err) && !errors.Is(err, os.ErrPermission) { // every host has processes that may not be looked into
+		return "", err
 	}
 	for v := range bytes.SplitSeq(env, []byte{0}) {
 		if mark, ok := strings.CutPrefix(string(v), markName+"="); ok && strings.HasPrefix(mark, begins) {
-			return mark
+			return mark, nil
 		}
 	}
-	return ""
+	return "", nil
 }
 
 // recover searches once for processes of an earlier start if there is no run file. The caller holds mu.

@@ -3,7 +3,6 @@ package guard
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -102,7 +101,7 @@ func bootSystemd(t *testing.T) int {
 	if _, err := os.Stat("/lib/systemd/systemd"); err != nil {
 		unavailable("needs systemd: %v", err)
 	}
-	group, err := newCgroup("systemd", rand.Text())
+	group, err := testCgroup("systemd")
 	if err != nil {
 		unavailable("needs a control group: %v", err)
 	}

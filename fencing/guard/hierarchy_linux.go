@@ -1,0 +1,100 @@
+package guard
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// cgroupRemedy says what to do if a guard with commands gets no control group.
+const cgroupRemedy = "mount /sys/fs/cgroup writable and run solovip as root, or give the guard a pid_file or a status command"
+
+// errNoHierarchy means that there is no place for control groups.
+var errNoHierarchy = errors.New("neither control groups of version 2 nor systemd's of version 1 are mounted")
+
+// CheckControlGroups returns an error, with the remedy, if guards with commands get no control group on this host. It creates
+// nothing, and needs no privileges.
+func CheckControlGroups() error {
+	dirs, err := ownCgroups()
+	for _, dir := range dirs {
+		var fs unix.Statfs_t
+		if err = unix.Statfs(dir, &fs); err == nil && fs.Flags&unix.ST_RDONLY == 0 {
+			return nil
+		}
+		err = errors.Join(err, fmt.Errorf("%s is not writable", dir))
+	}
+	return fmt.Errorf("%w: %s", err, cgroupRemedy)
+}
+
+// ownCgroups returns the directories of this process's control groups below which a service can get one, the best first. If there
+// is no error, there is at least one.
+func ownCgroups() ([]string, error) {
+	groups, err := os.ReadFile("/proc/self/cgroup")
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, errNoHierarchy // the kernel was built without them
+	}
+	if err != nil {
+		return nil, err
+	}
+	mounts, err := os.ReadFile("/proc/self/mountinfo")
+	if err != nil {
+		return nil, err
+	}
+	dirs := slices.DeleteFunc(cgroupDirs(string(groups), string(mounts)), func(dir string) bool {
+		is, _ := isCgroup(dir) // another file system may cover the mount
+		return !is
+	})
+	if len(dirs) == 0 {
+		return nil, errNoHierarchy
+	}
+	return dirs, nil
+}
+
+// cgroupDirs returns the directories of a process's groups, from its files cgroup and mountinfo in /proc: first that of version 2,
+// then that in systemd's hierarchy of version 1, which RHEL 8 has instead. A group in that one has no limits of its own either.
+func cgroupDirs(groups, mounts string) []string {
+	var dirs []string
+	for _, hierarchy := range []struct{ name, fsType string }{{"", "cgroup2"}, {"name=systemd", "cgroup"}} {
+		path, ok := cgroupPath(groups, hierarchy.name)
+		for line := range strings.Lines(mounts) {
+			// proc_pid_mountinfo(5): root and mount point are fields 4 and 5. Type, source and options follow a single dash.
+			const root, point, fsType, options = 3, 4, 0, 2
+			before, after, _ := strings.Cut(line, " - ")
+			mount, fs := strings.Fields(before), strings.Fields(after)
+			if !ok || len(mount) <= point || len(fs) <= options || fs[fsType] != hierarchy.fsType ||
+				hierarchy.name != "" && !slices.Contains(strings.Split(fs[options], ","), hierarchy.name) {
+				continue
+			}
+			// A container may have only its own part of the hierarchy mounted.
+			if below, err := filepath.Rel(mount[root], path); err == nil && filepath.IsLocal(below) {
+				dirs = append(dirs, filepath.Join(mount[point], below))
+			}
+		}
+	}
+	return dirs
+}
+
+// cgroupPath returns the path in the hierarchy with this name, from lines as cgroups(7) describes them: ID:name:path.
+func cgroupPath(groups, name string) (string, bool) {
+	for line := range strings.Lines(groups) {
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		if path, ok := strings.CutPrefix(rest, name+":"); ok {
+			return path, true
+		}
+	}
+	return "", false
+}
+
+// isCgroup reports whether a directory is a control group, of either version.
+func isCgroup(dir string) (bool, error) {
+	var fs unix.Statfs_t
+	if err := unix.Statfs(dir, &fs); err != nil {
+		return false, &os.PathError{Op: "statfs", Path: dir, Err: err}
+	}
+	return fs.Type == unix.CGROUP2_SUPER_MAGIC || fs.Type == unix.CGROUP_SUPER_MAGIC, nil
+}
