@@ -5,5 +5,7 @@
 // remove. What the host has by its own configuration is never changed or removed. A route that the kernel refuses
 // is logged and tried again when something changes on the host; it never keeps an address from being held.
 //
+// Routes and rules have no lifetime in the kernel. EndAt sees to it that a stopped process goes on in time to remove them.
+//
 // Start at Keeper.
 package routing

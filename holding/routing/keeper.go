@@ -39,6 +39,7 @@ type Config struct {
 type Keeper struct {
 	Config
 	kernel kernel
+	ends   endings
 
 	mu      sync.Mutex // guards the fields below
 	on      map[string]*kept
@@ -86,6 +87,7 @@ func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 	k := &Keeper{
 		Config: cfg, kernel: kernel{routes, cfg.Promote}, on: map[string]*kept{}, users: map[string]int{}, lacking: map[string]bool{},
 		host: map[string]bool{}, links: map[string]int{}, beside: map[holding.Place]bool{}, changed: make(chan struct{}),
+		ends: endings{by: map[string]*ending{}},
 	}
 	for claim, e := range left {
 		k.on[claim] = newKept(e)
@@ -97,8 +99,13 @@ func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 	return k, nil
 }
 
-// Close closes the socket. Everything stays on the host.
-func (k *Keeper) Close() { k.kernel.Close() }
+// Close closes the socket, and cancels EndAt. Everything stays on the host.
+func (k *Keeper) Close() {
+	for claim := range k.ends.by {
+		k.ends.cancel(claim)
+	}
+	k.kernel.Close()
+}
 
 // Hold adds what is wanted for a claim, and removes what is no longer wanted. A further call with the same slices
 // costs nothing. After an error nothing new was added, because it could not be recorded. coming are the claim's virtual
@@ -233,6 +240,7 @@ func (k *Keeper) Follow(ctx context.Context, group string, tell func(whole bool)
 
 // Drop removes what is on this host for a claim, except for items that another claim uses, too.
 func (k *Keeper) Drop(claim string) {
+	defer k.ends.cancel(claim) // last: this process may be stopped before all is removed
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	h := k.on[claim]

@@ -77,7 +77,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"mesh", "arbiter health internal/boottime internal/format internal/nowait internal/repeats mesh/fresh"},
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
-	{"holding/routing", "holding"},
+	{"holding/routing", "holding internal/boottime"},
 	{"holding/vmac", "holding"},
 	{"lvs/ipvs", "lvs"},
 	{"checks/probe", "config/virtual internal/numberfile internal/script lvs"},

@@ -56,6 +56,12 @@ guard web {
 // bootSystemd starts it.
 func bootSystemd(t *testing.T) *systemd {
 	t.Helper()
+	return bootSystemdWith(t, unitConf)
+}
+
+// bootSystemdWith is bootSystemd with another configuration.
+func bootSystemdWith(t *testing.T, conf string) *systemd {
+	t.Helper()
 	dir := t.TempDir()
 	bin, err := binary()
 	if err != nil {
@@ -63,7 +69,7 @@ func bootSystemd(t *testing.T) *systemd {
 	}
 	units := filepath.Join(dir, "units")
 	for name, text := range map[string]string{
-		"solovip.conf":          unitConf,
+		"solovip.conf":          conf,
 		"units/lab.target":      "[Unit]\nDefaultDependencies=no\n",
 		"units/web.service":     "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 100000\n",
 		"units/solovip.service": shippedUnit(t, bin, filepath.Join(dir, "solovip.conf"), filepath.Join(dir, "state")),

@@ -195,7 +195,8 @@ func CleanUp(ctx context.Context, opt Options, kill bool) error {
 	return err
 }
 
-// planCleanUp reads the configuration for what the run state does not contain.
+// planCleanUp reads the configuration for what the run state does not contain. After damage it removes the routes and rules
+// of all claims.
 func (d *daemon) planCleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, planWithin)
 	defer cancel()
@@ -209,6 +210,11 @@ func (d *daemon) planCleanUp(ctx context.Context) error {
 	}
 	if d.settings, err = settings.New(cfg, host); err != nil {
 		return err
+	}
+	if d.run.damage != nil {
+		for _, name := range sortedKeys(d.settings.Claims) {
+			d.routing.Sweep(name, d.settings.Claims[name].Extras)
+		}
 	}
 	return d.assume()
 }

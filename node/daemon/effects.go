@@ -167,6 +167,9 @@ func (d *daemon) renewed(gates []node.ArmGate) {
 			last.Until = a.Until
 			d.added[a.Claim] = last
 			d.announcing.renew(last)
+			if !d.claim(a.Claim).Extras.Empty() {
+				d.limitExtras(a.Claim)
+			}
 		}
 	}
 }

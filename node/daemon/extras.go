@@ -113,6 +113,7 @@ func (d *daemon) addExtras(claim string, coming ...holding.Address) {
 			coming = append(coming, a)
 		}
 	}
+	d.limitExtras(claim)
 	if err := d.routing.Hold(claim, set.Extras, coming...); err != nil {
 		d.log.Error("the routes and rules of a claim cannot be added", "claim", claim, "err", err)
 	}

@@ -24,9 +24,14 @@ func (a *asleep) slept(total time.Duration) time.Duration {
 }
 
 // wakeUp arms the gate again by the boot clock if the machine was suspended, before anything else happens. That
-// shuts what has expired in the meantime, and corrects the deadlines of the rest. It returns the present time.
+// shuts what has expired in the meantime, and corrects the deadlines of the rest. It also removes routes and rules
+// that are overdue. It returns the present time.
 func (d *daemon) wakeUp() time.Time {
 	now, suspended := boottime.Read()
+	for d.routing != nil && d.routing.Overdue(now) {
+		d.dropOverdue()
+		now, suspended = boottime.Read()
+	}
 	slept := d.asleep.slept(suspended)
 	if slept == 0 {
 		return now
