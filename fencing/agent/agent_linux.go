@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -50,10 +51,14 @@ func (a *Agent) Program() string { return a.cfg.Program }
 // ErrNotOff and describes the last attempt.
 func (a *Agent) Off(ctx context.Context) error {
 	var last error
+	var switched *output
 	for range a.cfg.Retries + 1 {
-		_, err := a.call(ctx, "off")
-		// The result of action=off is not trusted: only the status counts.
-		if last = a.verify(ctx); last == nil {
+		out, err := a.call(ctx, "off")
+		if err == nil {
+			switched = &out
+		}
+		// The success of action=off proves nothing by itself: the status has to confirm it.
+		if last = a.verify(ctx, switched); last == nil {
 			return a.rebooted(ctx)
 		}
 		if err != nil {
@@ -66,13 +71,13 @@ func (a *Agent) Off(ctx context.Context) error {
 	return fmt.Errorf("%s: %w: %w", a.cfg.Program, ErrNotOff, last)
 }
 
-// verify queries the status until it is off or the time for verification is over.
-func (a *Agent) verify(ctx context.Context) error {
+// verify queries the status until it is off or the time for verification is over. switched is as for status.
+func (a *Agent) verify(ctx context.Context, switched *output) error {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Verify+a.cfg.Timeout)
 	defer cancel()
 	end := time.Now().Add(a.cfg.Verify)
 	for {
-		state, err := a.Status(ctx)
+		state, err := a.status(ctx, switched)
 		switch {
 		case state == Off:
 			return nil
@@ -99,8 +104,12 @@ func (a *Agent) rebooted(ctx context.Context) error {
 }
 
 // Status asks the agent whether the node is switched on. If the state is Unknown, the error
-// says why, where a reason is known.
-func (a *Agent) Status(ctx context.Context) (State, error) {
+// says why. The state is only Off if the agent also prints "Status: OFF": a broken program exits with 2 as well.
+func (a *Agent) Status(ctx context.Context) (State, error) { return a.status(ctx, nil) }
+
+// status is Status. switched is the output of an action=off that has succeeded; nil: none has. Such a success shows
+// that the program works, so its exit status is enough then.
+func (a *Agent) status(ctx context.Context, switched *output) (State, error) {
 	out, err := a.call(ctx, "status")
 	exit := exitOn
 	if err != nil {
@@ -110,14 +119,21 @@ func (a *Agent) Status(ctx context.Context) (State, error) {
 		}
 		exit = failed.ExitCode()
 	}
-	state := ParseStatus(exit, out)
-	if state == Unknown && err == nil {
-		err = fmt.Errorf("%s: exit status %d contradicts the output %.80q", a.cfg.Program, exit, out)
+	state := ParseStatus(exit, out.both())
+	switch {
+	case state == Unknown && (exit == exitOn || exit == exitOff):
+		return Unknown, fmt.Errorf("%s: exit status %d contradicts the output %.80q", a.cfg.Program, exit, bytes.TrimSpace(out.both()))
+	case state == Unknown:
+		return Unknown, err
+	case state == On || len(statusLines(out.stdout)) > 0:
+		return state, nil
+	case switched == nil:
+		return Unknown, fmt.Errorf(`%w: that means off only with the line "Status: OFF", or after action=off has succeeded: run the agent by hand`, err)
 	}
-	if state != Unknown {
-		err = nil
+	if line := complaint(out.both(), switched.both()); line != nil {
+		return Unknown, fmt.Errorf(`%s action=status: exit status 2 with the error %.200q: mend that, or let the agent print "Status: OFF"`, a.cfg.Program, line)
 	}
-	return state, err
+	return Off, nil
 }
 
 // Check reports whether the agent is installed, supports the actions that are needed, and reaches its device.
@@ -127,7 +143,7 @@ func (a *Agent) Check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m, err := ParseMetadata(out)
+	m, err := ParseMetadata(out.stdout)
 	if err != nil {
 		return fmt.Errorf("%s: %w", a.cfg.Program, err)
 	}
@@ -138,14 +154,20 @@ func (a *Agent) Check(ctx context.Context) error {
 	return err
 }
 
-// call runs the agent once and returns its standard output. The error wraps an *exec.ExitError if the agent
+// output is what one run of an agent has printed.
+type output struct{ stdout, stderr []byte }
+
+// both returns the lines of both streams.
+func (o output) both() []byte { return slices.Concat(o.stdout, []byte("\n"), o.stderr) }
+
+// call runs the agent once and returns its output. The error wraps an *exec.ExitError if the agent
 // exited with a failure, and contains the last line of its stderr.
-func (a *Agent) call(ctx context.Context, action string) ([]byte, error) {
+func (a *Agent) call(ctx context.Context, action string) (output, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
 	program, err := programs.Find(ctx, a.cfg.Program)
 	if err != nil {
-		return nil, fmt.Errorf("action=%s: %w", action, err)
+		return output{}, fmt.Errorf("action=%s: %w", action, err)
 	}
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Stdin = strings.NewReader(a.input(action))
@@ -162,13 +184,13 @@ func (a *Agent) call(ctx context.Context, action string) ([]byte, error) {
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, fmt.Errorf("%s action=%s: killed after %v", a.cfg.Program, action, a.cfg.Timeout)
+		return output{}, fmt.Errorf("%s action=%s: killed after %v", a.cfg.Program, action, a.cfg.Timeout)
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%s action=%s: %w", a.cfg.Program, action, ctx.Err())
-	case err != nil:
-		return out.text, fmt.Errorf("%s action=%s: %w: %s", a.cfg.Program, action, err, lastLine(said.text))
+		return output{}, fmt.Errorf("%s action=%s: %w", a.cfg.Program, action, ctx.Err())
+	case err != nil && !errors.Is(err, exec.ErrWaitDelay): // that is exit status 0, with such a child
+		return output{out.text, said.text}, fmt.Errorf("%s action=%s: %w: %s", a.cfg.Program, action, err, lastLine(said.text))
 	}
-	return out.text, nil
+	return output{out.text, said.text}, nil
 }
 
 // input returns the agent's standard input.

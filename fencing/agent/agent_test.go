@@ -245,3 +245,52 @@ func FuzzOutput(f *testing.F) {
 		}
 	})
 }
+
+// TestErrorsAreNotOff: 2 is also the exit status of shells, interpreters and parsers of arguments that have failed.
+func TestErrorsAreNotOff(t *testing.T) {
+	const offWorks = "#!/bin/sh\ngrep -q action=off && exit 0\n"
+	const offFails = "#!/bin/sh\ngrep -q action=off && exit 1\n"
+	for _, tt := range []struct {
+		name, program string
+		status        State // before action=off
+		off           bool
+	}{
+		{"syntax error", "#!/bin/sh\ncase x in\n", Unknown, false},
+		{"syntax error after the part for off", offWorks + "case x in\n", Unknown, false},
+		{"missing interpreter", "#!/nowhere/python\n", Unknown, false},
+		{"missing script", "#!/bin/sh\nexec sh /nowhere/agent\n", Unknown, false},
+		{"arguments refused", "#!/bin/sh\necho 'usage: fence_x [-h] --ip IP' >&2; exit 2\n", Unknown, false},
+		{"arguments of status refused", offWorks + "echo 'usage: fence_x [-h] --ip IP'; exit 2\n", Unknown, false},
+		{"a command of status fails", offWorks + "grep -q on /nowhere/state\n", Unknown, false},
+		{"empty file", "", Unknown, false},
+		{"does nothing", "#!/bin/sh\n", On, false},
+		{"always 2", "#!/bin/sh\nexit 2\n", Unknown, false},
+		{"killed by signal 2", offWorks + "echo 'Status: OFF'; kill -INT $$; kill -KILL $$\n", Unknown, false},
+		{"hangs after its answer", offWorks + "trap 'exit 2' TERM; echo 'Status: OFF'; sleep 100\n", Unknown, false},
+		{"says on", offWorks + "echo 'Status: ON'; exit 2\n", Unknown, false},
+		{"says on, on stderr", offWorks + "echo 'Status: ON' >&2; exit 2\n", Unknown, false},
+		{"says off and fails", offWorks + "echo 'Status: OFF'; exit 1\n", Unknown, false},
+		{"bare 2 after a failure", offFails + "exit 2\n", Unknown, false},
+		{"bare 2 after a success", offWorks + "exit 2\n", Unknown, true},
+		{"bare 2 with a log", offWorks + "echo 'asking outlet 4' >&2; exit 2\n", Unknown, true},
+		{"bare 2 with the same warning as off", "#!/bin/sh\necho 'cannot verify the certificate' >&2\ngrep -q action=off && exit 0\nexit 2\n", Unknown, true},
+		{"off already", offFails + "echo 'error: no session' >&2; echo 'Status: OFF'; exit 2\n", Off, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			program := filepath.Join(t.TempDir(), "fence_x")
+			if err := os.WriteFile(program, []byte(tt.program), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			a := New(Config{Program: program, Timeout: 10 * time.Second})
+			if strings.Contains(tt.program, "sleep") {
+				a.cfg.Timeout = 200 * time.Millisecond
+			}
+			if state, err := a.Status(t.Context()); state != tt.status || (err != nil) != (state == Unknown) {
+				t.Errorf("its status is %v, %v; want %v", state, err, tt.status)
+			}
+			if err := a.Off(t.Context()); (err == nil) != tt.off || err != nil && !errors.Is(err, ErrNotOff) {
+				t.Errorf("switching off ended with %v", err)
+			}
+		})
+	}
+}

@@ -35,7 +35,7 @@ const (
 )
 
 // ParseStatus interprets the result of action=status. It returns Unknown if the exit status and the output
-// ("Status: OFF") contradict each other.
+// ("Status: OFF") contradict each other. An Off without that line is no proof yet: see [Agent.Status].
 func ParseStatus(exit int, output []byte) State {
 	state := Unknown
 	switch exit {
@@ -44,6 +44,15 @@ func ParseStatus(exit int, output []byte) State {
 	case exitOff:
 		state = Off
 	}
+	if slices.ContainsFunc(statusLines(output), func(said State) bool { return said != state }) {
+		return Unknown
+	}
+	return state
+}
+
+// statusLines returns what each line "Status: ..." of an output says.
+func statusLines(output []byte) []State {
+	var all []State
 	for line := range bytes.Lines(output) {
 		word, found := bytes.CutPrefix(bytes.ToLower(bytes.TrimSpace(line)), []byte("status:"))
 		if !found {
@@ -56,11 +65,28 @@ func ParseStatus(exit int, output []byte) State {
 		case "off":
 			said = Off
 		}
-		if said != state {
-			return Unknown
+		all = append(all, said)
+	}
+	return all
+}
+
+// complaints are what shells, interpreters and common tools print when they exit with 2 because of an error.
+var complaints = []string{ //nolint:gochecknoglobals // a table
+	"error", "usage:", "traceback", "panic:", "failed", "cannot", "can't", "unable to", "not found", "no such", "not set", "denied",
+	"illegal", "invalid", "unrecognized", "unknown", "expected", "missing", "bad ", "too many",
+}
+
+// complaint returns a line of the output that reports an error; nil: there is none. Lines that the agent also
+// prints when it succeeds, which are in usual, are only warnings.
+func complaint(output, usual []byte) []byte {
+	for line := range bytes.Lines(output) {
+		line = bytes.TrimSpace(line)
+		lower := strings.ToLower(string(line))
+		if slices.ContainsFunc(complaints, func(c string) bool { return strings.Contains(lower, c) }) && !bytes.Contains(usual, line) {
+			return line
 		}
 	}
-	return state
+	return nil
 }
 
 // Metadata is an agent's description of itself.
