@@ -30,8 +30,12 @@ func newFile(check virtual.FileCheck, o Options) fileWatcher {
 func (w fileWatcher) Watch(ctx context.Context, report func(Outcome)) {
 	var told *Outcome
 	f := w.check.File
-	w.files.Watch(ctx, numberfile.File{Path: f.Path, Init: f.Init, Overwrite: f.Overwrite}, w.log, func(number int) {
-		if is := fileOutcome(w.check, int64(number)); told == nil || *told != is {
+	w.files.Watch(ctx, numberfile.File{Path: f.Path, Init: f.Init, Overwrite: f.Overwrite}, w.log, func(number int, err error) {
+		is := fileOutcome(w.check, int64(number))
+		if err != nil {
+			is = failed(unmadeError{fmt.Errorf("file %s: %w", f.Path, err)})
+		}
+		if told == nil || *told != is {
 			told = &is
 			report(is)
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -67,7 +68,7 @@ func reports(t *testing.T, check virtual.FileCheck, o Options) <-chan Outcome {
 	return out
 }
 
-// put replaces the file atomically. A file that is written in place is empty for a moment and could be read then.
+// put replaces the file atomically.
 func put(t *testing.T, path, text string) {
 	t.Helper()
 	write(t, path+".new", text)
@@ -97,13 +98,27 @@ func TestFileReports(t *testing.T) {
 	put(t, path, "-3")
 	next(-6)
 	put(t, path, "no number")
-	next(0)
+	await.That(t, "a word about it", func() bool { return strings.Contains(log.String(), "is no number") })
 	put(t, path, "1")
 	next(2)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
 	next(0)
+}
+
+// TestFileWithoutNumber: a file that has never had a number says nothing about the server.
+func TestFileWithoutNumber(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "health")
+	put(t, path, "timed out\n")
+	out := reports(t, virtual.FileCheck{File: reading.TrackFile{Path: path}}, Options{})
+	if got := <-out; got.OK || !got.Unknown || !strings.Contains(got.Why, `"timed out" is no number`) {
+		t.Errorf("%+v", got)
+	}
+	put(t, path, "0\n")
+	if got := <-out; got != (Outcome{OK: true}) {
+		t.Errorf("with a number: %+v", got)
+	}
 }
 
 // TestFileInit: init_file creates the file once in the lifetime of a daemon.

@@ -263,6 +263,7 @@ func solovip(t *testing.T, file string) []string {
 		for _, c := range real.Checkers {
 			got := find(t, c)
 			switch {
+			case got.Unknown && trials[i].meets == "file": // the server stays as it is
 			case !got.OK:
 				found[i] = down
 			case got.Adjust.Kind == lvs.Set:

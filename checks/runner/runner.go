@@ -248,7 +248,7 @@ func (r *Runner) turn(ctx context.Context) {
 			r.end(now, m)
 		case noticed:
 			if r.checks[m.check.id] == m.check {
-				r.report(lvs.Result{Check: m.check.id, Up: m.outcome.OK, Adjust: m.outcome.Adjust, Why: m.outcome.Why})
+				r.report(lvs.Result{Check: m.check.id, Up: m.outcome.OK, Unknown: m.outcome.Unknown, Adjust: m.outcome.Adjust, Why: m.outcome.Why})
 			}
 		}
 	}

@@ -136,7 +136,7 @@ func TestTrackersAsKeepalived(t *testing.T) {
 			m.keepalived(file)
 		}
 		lines.still(b, m)
-		for _, number := range []string{"5", "-254", "0", "0x10 of something", "no number", "7"} {
+		for _, number := range []string{"5", "-254", "0", "0x10 of something", "00", "7"} {
 			m.write("number", number+"\n", 0o644)
 			lines.still(b, m)
 		}

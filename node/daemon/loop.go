@@ -378,6 +378,9 @@ func (d *daemon) firstState(ctx context.Context, beat <-chan time.Time) (early [
 		limit = releaseWithin // nobody holds the claims of the previous run, and others wait for their release
 	}
 	if d.left != nil {
+		for path, number := range d.left.Files {
+			d.files.Remember(path, number)
+		}
 		for kind, up := range map[node.TrackerKind]map[string]bool{node.Script: d.left.Scripts, node.BFD: d.left.BFD, node.Process: d.left.Processes} {
 			for _, name := range sortedKeys(up) {
 				t := node.Tracker{Kind: kind, Name: name}

@@ -29,6 +29,7 @@ type leftBehind struct {
 	Scripts   map[string]bool      `json:"scripts,omitempty"`   // whether each tracked script is up
 	BFD       map[string]bool      `json:"bfd,omitempty"`       // the same for BFD sessions
 	Processes map[string]bool      `json:"processes,omitempty"` // and for tracked processes
+	Files     map[string]int       `json:"files,omitempty"`     // by path: the last number of each tracked file
 }
 
 // leftClaim is the permission for one claim. Times are counted from the boot.
@@ -116,7 +117,7 @@ func (d *daemon) leaveInPlace(next *settings.Settings) error {
 	}
 	left := &leftBehind{
 		Mode: d.settings.Node.Mode.String(), Claims: map[string]leftClaim{}, Scripts: d.up[node.Script], BFD: d.up[node.BFD],
-		Processes: d.up[node.Process],
+		Processes: d.up[node.Process], Files: d.files.Numbers(),
 	}
 	for name, k := range kept {
 		until := k.Until()

@@ -93,14 +93,12 @@ func (d *daemon) keepValue(t node.Tracked) {
 	}
 }
 
-// watchFile reports the number in a file whenever it changes.
+// watchFile reports the number in a file whenever it changes. Until the file has had one, the tracker has no value.
 func (d *daemon) watchFile(ctx context.Context, t settings.Tracker) {
-	last, known := 0, false
-	d.files.Watch(ctx, t.File, d.log, func(number int) {
-		if known && number == last {
+	d.files.Watch(ctx, t.File, d.log, func(number int, err error) {
+		if err != nil {
 			return
 		}
-		last, known = number, true
 		d.log.Info("track file", "file", t.Name, "number", number)
 		d.post(node.Tracked{Tracker: t.Tracker, Value: number})
 	})
