@@ -2,10 +2,13 @@ package processes
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // Pattern selects processes.
@@ -32,7 +35,7 @@ const MaxName = 15
 // ByName reports whether the pattern matches only the kernel's name of the process.
 func (p Pattern) ByName() bool { return len(p.Args) == 0 && p.Match == Usual && !p.Full }
 
-// Count returns how many processes match the pattern at present.
+// Count returns how many processes match the pattern at present. After an error the number is unknown.
 func (p Pattern) Count() (int, error) {
 	dir, err := os.Open("/proc")
 	if err != nil {
@@ -43,27 +46,44 @@ func (p Pattern) Count() (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("count processes: %w", err)
 	}
+	return p.count(names, os.ReadFile)
+}
+
+// count counts among the entries of /proc.
+func (p Pattern) count(names []string, read func(path string) ([]byte, error)) (int, error) {
 	file := "/cmdline"
 	if p.ByName() {
 		file = "/comm"
 	}
+	pids := slices.DeleteFunc(names, func(name string) bool { return name[0] < '1' || name[0] > '9' })
+	if len(pids) == 0 {
+		return 0, errors.New("count processes: /proc shows none, not even this one: mount it")
+	}
 	n := 0
-	for _, pid := range names {
-		if pid[0] < '1' || pid[0] > '9' {
-			continue
+	for _, pid := range pids {
+		text, err := read("/proc/" + pid + file)
+		if err == nil && p.means(text) {
+			if text, err = read("/proc/" + pid + "/status"); err == nil && !isZombie(text) {
+				n++
+			}
 		}
-		text, err := os.ReadFile("/proc/" + pid + file)
-		if err == nil && p.means(text) && !isZombie(pid) { // an error means that the process has ended
-			n++
+		if err != nil && !isOutOfSight(err) {
+			return 0, fmt.Errorf("count processes: %w", err)
 		}
 	}
 	return n, nil
 }
 
-// isZombie reports whether all threads of a process have ended. It keeps its name until its parent has waited for it.
-func isZombie(pid string) bool {
-	text, err := os.ReadFile("/proc/" + pid + "/status")
-	return err != nil || bytes.Contains(text, []byte("\nState:\tZ")) && bytes.Contains(text, []byte("\nThreads:\t1\n"))
+// isOutOfSight reports whether an error means that a process has ended, or is hidden from this user (hidepid). If a
+// hidden process made each count fail, the end of a visible one would never be noticed.
+func isOutOfSight(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) || errors.Is(err, fs.ErrPermission)
+}
+
+// isZombie reports whether all threads of a process with this status have ended. It keeps its name until its parent has
+// waited for it.
+func isZombie(status []byte) bool {
+	return bytes.Contains(status, []byte("\nState:\tZ")) && bytes.Contains(status, []byte("\nThreads:\t1\n"))
 }
 
 // means reports whether the pattern matches a process with this name or command line.

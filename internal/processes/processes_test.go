@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/solovip/solovip/internal/await"
@@ -86,5 +87,36 @@ func BenchmarkCount(b *testing.B) {
 		if _, err := (Pattern{Command: "nginx"}).Count(); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// TestCountErrors: only the end of a process, or that it is hidden, makes it not count. Any other error is no count.
+func TestCountErrors(t *testing.T) {
+	for _, tt := range []struct {
+		file  string
+		err   error
+		want  int
+		fails bool
+	}{
+		{"", nil, 2, false},
+		{"7/comm", syscall.ENOENT, 1, false},
+		{"7/comm", syscall.ESRCH, 1, false},
+		{"7/comm", syscall.EPERM, 1, false},
+		{"7/status", syscall.ENOENT, 1, false},
+		{"7/comm", syscall.EMFILE, 0, true},
+		{"7/status", syscall.ENOMEM, 0, true},
+	} {
+		n, err := Pattern{Command: "nginx"}.count([]string{"7", "8", "self"}, func(path string) ([]byte, error) {
+			if path == "/proc/"+tt.file {
+				return nil, tt.err
+			}
+			return []byte("nginx\n"), nil
+		})
+		if n != tt.want || (err != nil) != tt.fails {
+			t.Errorf("%s: %v: counted %d, %v", tt.file, tt.err, n, err)
+		}
+	}
+	if n, err := (Pattern{Command: "nginx"}).count(nil, os.ReadFile); err == nil {
+		t.Errorf("counted %d without /proc", n)
 	}
 }
