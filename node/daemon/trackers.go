@@ -174,12 +174,11 @@ func (d *daemon) watchScript(ctx context.Context, t settings.Tracker, state hyst
 		if ctx.Err() != nil {
 			return
 		}
-		ok := err == nil
-		if script.Unstarted(err) { // somebody may be replacing it; keepalived takes that for a success
+		if unstarted := script.Unstarted(err); unstarted && state.known { // somebody may be replacing it; keepalived takes that for a success
 			d.often.Warn("a tracked script cannot be run: its last result stays valid", "script", s.Name, "err", err)
-			ok = state.up || !state.known
-		}
-		if up, changed := state.result(ok); changed {
+		} else if unstarted {
+			d.often.Warn("a tracked script cannot be run: it has no result yet", "script", s.Name, "err", err)
+		} else if up, changed := state.result(err == nil); changed {
 			attrs := []slog.Attr{slog.String("script", s.Name), slog.Bool("up", up)}
 			if err != nil {
 				attrs = append(attrs, slog.String("why", err.Error()))
