@@ -244,7 +244,7 @@ func TestOurBlocks(t *testing.T) {
 		},
 		Guards: []Guard{
 			{
-				Name: "web", Protects: "VI_1", Systemd: "nginx.service", Always: true, StopTimeout: 2500 * time.Millisecond,
+				Name: "web", Protects: "VI_1", Systemd: "nginx.service", Always: true, StopTimeout: 2500 * time.Millisecond, KillTimeout: 2 * time.Second, Given: GivenTimeouts{Stop: true},
 				StartTimeout: 10 * time.Second, HealthInterval: time.Second, HealthTimeout: time.Second, HealthFall: 2, Restarts: 2,
 			},
 			{
@@ -252,7 +252,7 @@ func TestOurBlocks(t *testing.T) {
 				Start:   reading.Command{Args: []string{"/bin/true", "start"}, Text: "/bin/true start"},
 				StopCmd: reading.Command{Args: []string{"/bin/true", "stop"}, Text: "/bin/true stop"},
 				Status:  reading.Command{Args: []string{"/bin/true", "a b"}, Text: "/bin/true 'a b'"},
-				PIDFile: "/run/batch.pid", StartTimeout: 20 * time.Second,
+				PIDFile: "/run/batch.pid", StartTimeout: 20 * time.Second, KillTimeout: 2 * time.Second, Given: GivenTimeouts{Start: true},
 				Health:         reading.Command{Args: []string{"/bin/true", "health"}, Text: "/bin/true health"},
 				HealthInterval: 2 * time.Second, HealthTimeout: 1500 * time.Millisecond, HealthFall: 3, Restarts: -1,
 			},

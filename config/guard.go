@@ -20,8 +20,10 @@ type Guard struct {
 	Systemd      string        // the name of the unit; empty: the service uses commands
 	Always       bool          // run_on always: the service is only stopped by a fence
 	MayOverlap   bool          // the service does no harm if it runs on two nodes for a moment
-	StopTimeout  time.Duration // default 2 s
-	StartTimeout time.Duration // default 10 s
+	StopTimeout  time.Duration // 2 s unless the file sets it: see Given
+	StartTimeout time.Duration // 10 s unless the file sets it
+	KillTimeout  time.Duration // 2 s unless the file sets it
+	Given        GivenTimeouts
 
 	Health         reading.Command // exit status 0 means healthy; empty: a running service is healthy
 	HealthInterval time.Duration   // default 1 s
@@ -31,6 +33,9 @@ type Guard struct {
 
 	Pos syntax.Pos
 }
+
+// GivenTimeouts says which timeouts of a guard its block sets. Without them a start or stop takes as long as the service's unit allows.
+type GivenTimeouts struct{ Start, Stop, Kill bool }
 
 // The defaults of guards.
 const (
@@ -45,7 +50,7 @@ const (
 func (l *loader) readGuard(block *syntax.Node) {
 	name := block.Args()[0]
 	g := Guard{
-		Name: name.Text, StopTimeout: defaultStopTimeout, StartTimeout: defaultStartTimeout,
+		Name: name.Text, StopTimeout: defaultStopTimeout, StartTimeout: defaultStartTimeout, KillTimeout: defaultStopTimeout,
 		HealthInterval: defaultHealth, HealthFall: defaultHealthFall, Restarts: defaultRestarts, Pos: name.Pos,
 	}
 	l.plainName(name, "guard")
@@ -120,7 +125,7 @@ func (l *loader) replace(g Guard, w syntax.Word) {
 func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 	const shortest = 100 * time.Millisecond
 	times := map[string]*time.Duration{
-		"stop_timeout": &g.StopTimeout, "start_timeout": &g.StartTimeout,
+		"stop_timeout": &g.StopTimeout, "start_timeout": &g.StartTimeout, "kill_timeout": &g.KillTimeout,
 		"health_interval": &g.HealthInterval, "health_timeout": &g.HealthTimeout,
 	}
 	switch k := n.Keyword(); k {
@@ -139,6 +144,8 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 	default:
 		if t, ok := l.Duration(k, w, shortest, time.Hour, "it cannot be used"); ok {
 			*times[k] = t
+			given := g.Given
+			g.Given = GivenTimeouts{Start: given.Start || k == "start_timeout", Stop: given.Stop || k == "stop_timeout", Kill: given.Kill || k == "kill_timeout"}
 		}
 	}
 }
@@ -151,7 +158,7 @@ func (l *loader) guardComplete(block *syntax.Node, name syntax.Word, g Guard) {
 	if !has("protects") && !l.AnyBad(block, "protects") {
 		l.Fail(name, "write protects and the name of an instance or a sync group", "guard %s protects nothing", quote(g.Name))
 	}
-	commands := has("start") || has("stop") || has("status") || has("pid_file")
+	commands := has("start") || has("stop") || has("status") && !has("systemd") || has("pid_file")
 	switch {
 	case has("systemd") && commands:
 		l.Fail(name, "write one of the two", "guard %s has both a systemd unit and commands", quote(g.Name))

@@ -100,6 +100,15 @@ type (
 		Claim  string
 		Always bool
 		Kill   bool
+		// Permitted says that they may take their time, until HurryGuards.
+		Permitted bool
+	}
+	// HurryGuards says that the permission has ended during a StopGuards. Those services that may take longer than GuardLimit are
+	// killed at once; with All, every one is. The GuardsDone of that StopGuards follows.
+	HurryGuards struct {
+		Claim  string
+		Always bool
+		All    bool
 	}
 	// Notify runs the notify scripts of an instance, or of a sync group.
 	Notify struct {
@@ -179,6 +188,7 @@ func (Announce) action()        {}
 func (ProbeAddresses) action()  {}
 func (StartGuards) action()     {}
 func (StopGuards) action()      {}
+func (HurryGuards) action()     {}
 func (Notify) action()          {}
 func (Publish) action()         {}
 func (Question) action()        {}

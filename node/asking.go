@@ -163,6 +163,7 @@ func (c *claim) offeredBy(now time.Time, p *peer, r arbiter.Request) {
 		c.offer = offer{at: now, from: p.name, token: r.Token, toThis: r.For != "", unsettled: r.Unsettled}
 		c.request.given = c.offer.toThis && now.Sub(c.request.at) < BrokenFor
 	}
+	c.services.released(now, r)
 	c.permission.Released(now, r)
 }
 

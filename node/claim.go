@@ -107,19 +107,27 @@ func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
 }
 
 // Same reports whether the claim can stay held through a reload from c to other: everything in which they differ can
-// change while it is held. A sync group has to keep one of its instances.
+// change while it is held. A sync group has to keep one of its instances. Guards may be added, but not removed.
 func (c ClaimConfig) Same(other ClaimConfig) bool {
 	if c.Group && other.Group {
 		if c.Instances, other.Instances = c.shared(other), other.shared(c); len(c.Instances) == 0 {
 			return false
 		}
 	}
+	if len(c.GuardVersions) < len(other.GuardVersions) && inOrder(c.GuardVersions, other.GuardVersions) {
+		c.Guarded, c.GuardedAlways, c.Services, c.Guards, c.GuardVersions = other.Guarded, other.GuardedAlways, other.Services, other.Guards, other.GuardVersions
+	}
 	return reflect.DeepEqual(c.fixed(), other.fixed())
+}
+
+// inOrder reports whether all has each of some, in the same order.
+func inOrder(some, all []string) bool {
+	return slices.Equal(some, slices.DeleteFunc(slices.Clone(all), func(one string) bool { return !slices.Contains(some, one) }))
 }
 
 // fixed returns the part of c that cannot change while the claim is held.
 func (c ClaimConfig) fixed() ClaimConfig {
-	c.GuardTries, c.GuardLate, c.Overlap = 0, 0, false
+	c.GuardTries, c.GuardLimit, c.GuardKill, c.GuardLate, c.Overlap = 0, 0, 0, 0, false
 	c.Instances = slices.Clone(c.Instances)
 	for i, in := range c.Instances {
 		c.Instances[i] = in.fixed()
@@ -164,6 +172,7 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 		c.sharing.reload(c.cfg.addresses(), cfg.addresses())
 		c.permission.Has(now, cfg.things()) // new addresses wait for the witness
 	}
+	c.services.tune(now, cfg)
 	c.cfg = cfg
 	c.permission.Guards(cfg.guardLimit())
 	c.permission.Consists(cfg.things())

@@ -25,6 +25,7 @@ type Config struct {
 	ShotJitter time.Duration // random extra delay before a shot, for both nodes; chosen anew at each start
 	ClearAfter time.Duration // the shortest time that a fenced node stays out; 0: until an operator clears it
 	Watchdog   WatchdogMode
+	Agents     bool // there are fence agents, which can say whether another node is off
 	// ByLifetime says that there is no gate: if the daemon dies or hangs, only the lifetime of an address silences
 	// it. So the lifetimes are extended with each renewal, and Timing has to allow for that.
 	ByLifetime bool
@@ -81,9 +82,14 @@ type ClaimConfig struct {
 	// GuardedAlways says that the claim has guarded services that run on every node, and are stopped only when the
 	// node is fenced.
 	GuardedAlways bool
-	// GuardLimit is the longest time that the guarded services take to stop, killing included. A node that takes the
-	// claim without a release by the previous holder waits this long before it starts its own.
+	// GuardLimit is the longest time that the guarded services take to stop once the permission has ended, killing included. A node
+	// that takes the claim without a release by the previous holder waits this long before it starts its own.
 	GuardLimit time.Duration
+	// GuardKill is set if some of them may take longer than that while the permission lasts: see [HurryGuards]. It is how long they
+	// get to stop in order when this node must not hold the claim any more.
+	GuardKill time.Duration
+	// GuardVersions has a text for each guard, in their order, that changes with what a reload cannot change while it runs.
+	GuardVersions []string
 	// GuardLate is how late their stop may begin, beyond what the timing allows for. It is added to GuardLimit.
 	GuardLate time.Duration
 	// Overlap says that these services do no harm if they run on two nodes for a moment. The new holder does not wait.

@@ -199,6 +199,7 @@ type (
 		On     bool
 		Stray  bool // the services run, but this node has not started them; the other fields say nothing then
 		Err    error
+		Unseen string // after a start: the names of the guards that cannot see whether their services run
 	}
 )
 

@@ -132,7 +132,7 @@ func (s outlook) ifNodeLost(name string) string {
 		return taker + " has an agent switch " + name + " off, and takes the claim when that is shown (on_isolation fence)"
 	}
 	advert := s.instances[0].cfg.VRRP.AdvertInterval
-	return fmt.Sprintf("%s takes the claim after %v", taker, TakeOver(mode, s.n.cfg.Timing, advert, s.patience()))
+	return fmt.Sprintf("%s takes the claim after %v", taker, TakeOver(mode, s.n.cfg.Timing, advert, s.patience())) + servicesLater(s.sight)
 }
 
 // majorityWithout reports whether a majority of voters would be heard if that member were lost.

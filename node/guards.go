@@ -1,8 +1,8 @@
 package node
 
 import (
+	"strings"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -35,6 +35,9 @@ type guards struct {
 	failed int       // how many times in a row they failed to start, or ended by themselves
 	why    string    // reason of the last failure; for services that run only where the claim is held, since it is held
 	strays int       // how often they were found running although this node had not started them
+	unseen string    // the guards that were started, but cannot see their services
+	added  bool      // a reload has added a guard since they were last started
+	grace  grace
 }
 
 // steady reports whether the services have run for so long that earlier failures no longer count.
@@ -45,29 +48,34 @@ func (g *guards) steady(now time.Time) bool {
 // steer starts or stops the services as needed. A stop does not wait for a start that is under way: the daemon aborts
 // the start.
 func (g *guards) steer(c *claim, now time.Time, start StartGuards, run, kill bool) {
-	stop := StopGuards{Claim: start.Claim, Always: start.Always, Kill: kill}
+	stop := func(kill bool) {
+		a := StopGuards{Claim: start.Claim, Always: start.Always, Kill: kill, Permitted: !kill && (start.Always || c.is(Held, Leaving))}
+		if g.state, g.grace = guardsStopping, (grace{}); a.Permitted {
+			g.grace.began = now
+		}
+		c.n.emit(a)
+	}
 	switch g.state {
 	case guardsOff:
 		if run && !c.early(now, g.retry) {
-			g.state = guardsStarting
+			g.state, g.added = guardsStarting, false
 			c.n.emit(start)
 		}
 	case guardsStarting, guardsOn:
 		if !run {
-			g.state = guardsStopping
-			c.n.emit(stop)
+			stop(kill)
+		} else if g.added && g.state == guardsOn { // a start leaves alone what runs already
+			g.state, g.added = guardsStarting, false
+			c.n.emit(start)
 		}
 	case guardsFailed:
 		if !run || !c.early(now, g.retry) {
-			stop.Kill = kill && !run // a restart may take its time
-			g.state = guardsStopping
-			c.n.emit(stop)
+			stop(kill && !run) // a restart may take its time
 		}
 	case guardsStuck:
 		if !c.early(now, g.retry) {
-			stop.Kill = true
-			g.state = guardsStopping
-			c.n.emit(stop)
+			g.state, g.grace.began = guardsStopping, time.Time{}
+			c.n.emit(StopGuards{Claim: start.Claim, Always: start.Always, Kill: true})
 		}
 	case guardsStopping:
 	}
@@ -81,7 +89,7 @@ func (g *guards) done(now time.Time, ev GuardsDone) (text string) {
 		g.state, g.retry = guardsFailed, now // stop them in an orderly way, and start them if they are to run here
 	case ev.Stray:
 	case ev.On && g.state == guardsStarting && ev.Err == nil:
-		g.state, g.on = guardsOn, now
+		g.state, g.on, g.unseen = guardsOn, now, ev.Unseen
 	case ev.On && ev.Err != nil && g.state == guardsOn:
 		text = "a guarded service has ended by itself, or is not healthy"
 		if g.steady(now) {
@@ -113,9 +121,8 @@ type services struct {
 	held   guards // run only where the claim is held
 	always guards // run on every node, unless it is fenced
 
-	from    time.Time // held is not started earlier, as services of the previous holder may still be stopping
-	waiting time.Time // start of that wait
-	off     []string  // nodes that are off by the operator's word by which the claim was taken, and were not heard since
+	doubt
+	retimed time.Time // when a reload last changed how long they take to stop; zero: never
 
 	told string // why they do not run although the claim is held here, as last logged
 
@@ -148,12 +155,28 @@ func (s *services) settle(now time.Time) {
 		if !run || !now.Before(s.pause.until) {
 			s.held.steer(s.c, now, StartGuards{Claim: s.c.cfg.Name, Token: s.c.token, Until: s.c.verdict.Until}, run, leaves && l.forced)
 		}
+		s.watchGrace(now)
 	}
 	if s.c.cfg.GuardedAlways {
 		run := s.c.n.fencings.open[s.c.cfg.Name] == nil
 		if !run || !now.Before(s.pause.until) {
 			s.always.steer(s.c, now, StartGuards{Claim: s.c.cfg.Name, Always: true, Token: s.c.token}, run, true)
 		}
+		if g := &s.always; !run && g.state == guardsStopping && !g.grace.began.IsZero() { // a fencing does not wait for a restart
+			g.grace = grace{}
+			s.c.n.emit(HurryGuards{Claim: s.c.cfg.Name, Always: true})
+		}
+	}
+}
+
+// tune follows a reload that adds guards or changes their times.
+func (s *services) tune(now time.Time, next ClaimConfig) {
+	cfg := s.c.cfg
+	if s.held.state != guardsOff && (cfg.GuardLimit != next.GuardLimit || cfg.GuardKill != next.GuardKill) {
+		s.retimed = now
+	}
+	if len(next.GuardVersions) > len(cfg.GuardVersions) {
+		s.held.added, s.always.added = s.c.is(Held), true
 	}
 }
 
@@ -167,73 +190,21 @@ func (s *services) elsewhere(now time.Time) bool {
 	return may
 }
 
-// awaitFormer sets the earliest start of the services. If the previous holder released the claim, its services are
-// stopped. If its permission ran out instead, nobody knows, so this node waits for the longest time that stopping
-// takes, or until all other nodes answer that their services are off. In mode lease, promises of all other nodes show
-// the same, so there is no wait.
-func (s *services) awaitFormer(now time.Time) {
-	s.from = now
-	if !s.c.permission.Vouched(now) {
-		s.off = nil
-	}
-	limit := s.c.permission.GuardLimit()
-	// The offer does not count if another node has tried to get the claim since.
-	offered := s.c.offered(now) && s.c.offer.token >= s.c.permission.Highest() && !s.c.offer.unsettled
-	if !s.c.cfg.Guarded || !s.c.permission.FormerMayRun(now, limit, offered) {
-		return
-	}
-	s.from, s.waiting = now.Add(limit), now
-}
-
-// guardsMayStart reports whether no other node can be running the services: the wait is over, the nodes that might have let go
-// since, or every other node that is on has answered so since the wait began. Earlier answers may be out of date.
-func (s sight) guardsMayStart() bool {
-	if !s.now.Before(s.services.from) || s.permission.FormerStopped(s.now, s.permission.GuardLimit()) {
-		return true
-	}
-	if !s.permission.AllAnswer(s.now, s.permission.GuardLimit()) {
-		return false
-	}
-	for _, name := range s.n.peers.nodes {
-		if slices.Contains(s.services.off, name) {
-			continue
-		}
-		if a := s.asking.answers[name]; a.asked.Before(s.services.waiting) || a.yes || a.guards {
-			return false
-		}
-	}
-	return true
-}
-
-// wait reports whether services of a previous holder may still be running, and asks the peers meanwhile.
-func (s *services) wait(now time.Time) bool {
-	s.off = slices.DeleteFunc(s.off, func(name string) bool {
-		p := s.c.n.peers.by[name]
-		return p == nil || p.heard(now, s.c.n.keeper.Fresh())
-	})
-	if s.c.at(now).guardsMayStart() {
-		return false
-	}
-	s.c.askHolders(now)
-	s.c.early(now, s.from)
-	s.c.early(now, s.c.asking.at.Add(askEvery))
-	return true
-}
-
-// forgetFormer notes that no other node runs the services, so that the next holder need not wait.
-func (s *services) forgetFormer() {
-	s.from = time.Time{}
-	s.c.permission.Settled()
-}
-
 // done handles the result of a start or stop, or the end of a service.
 func (s *services) done(now time.Time, ev GuardsDone) {
 	g, what := &s.held, stepGuards
 	if ev.Always {
 		g, what = &s.always, stepAlways
 	}
-	if s.pauses(now, g, ev) {
+	if s.pauses(now, g, ev) || ev.Stray && g.added && s.c.is(Held) { // the latter ran here before it got its guard
 		return
+	}
+	switch {
+	case !ev.On || ev.Err != nil || g.state != guardsStarting:
+	case ev.Unseen != "":
+		s.c.n.tell(Warning, s.c.cfg.Name, "the guarded services are started, but their end would not be noticed", unseenWhy(ev.Unseen))
+	case !ev.Always:
+		s.c.n.tell(Info, s.c.cfg.Name, "the guarded services are started", strings.Join(s.c.cfg.Guards, ", "))
 	}
 	strays := g.strays
 	switch text := g.done(now, ev); {

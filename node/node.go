@@ -133,6 +133,10 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.applyMesh(now, ev)
 	case PeerShot:
 		n.shot(now, ev)
+	case PeerPower:
+		if p := n.peers.by[ev.Peer]; p != nil {
+			p.power.done(ev.Off)
+		}
 	case ReferenceDone:
 		n.reference = reference{arbiter.No, now}
 		if ev.Answers {

@@ -163,6 +163,8 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Claim)
+	case c.at(o.now).waits():
+		return endWait(c.at(o.now), ev.Off)
 	case !c.is(Idle):
 		return "", fmt.Errorf("this node has %s already (%v)", ev.Claim, c.phase.is())
 	case !n.cfg.Mode.Consults():
@@ -205,11 +207,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	}
 	n.keeper.Vouch(o.now, ev.Claim)
 	c.services.off = slices.DeleteFunc(off, func(name string) bool { return !slices.Contains(n.peers.nodes, name) })
-	r := n.fencings.record(o.now, ev.Claim, fencing.Word, why)
-	r.Token, r.Evidence = c.permission.Known(), c.at(o.now).inWords()
-	r.Finish(o.now)
-	r.Clear(o.now, "rule", "it keeps nobody out")
-	n.fencings.write(r)
+	noteWord(c.at(o.now), why)
 	n.tell(Warning, ev.Claim, "taking it without permission", why)
 	return fmt.Sprintf("taking %s: %s; the ordinary rules return by themselves", ev.Claim, why), nil
 }

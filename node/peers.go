@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -19,10 +20,12 @@ type peer struct {
 	alive   arbiter.Tri
 	report  arbiter.Report
 	seen    time.Time // when the latest report came, or a message that it has released a claim
+	said    time.Time // the latest report was made after this instant
 	path    arbiter.Path
 	direct  time.Time // when it was last heard directly, not through a relay
 	release otherRelease
 	shot    fencing.Shot
+	power   power
 	record  fencing.Record // of the last shot at it
 	named   map[string]int // address or service -> index of the claim in the report that has it; nil: the report names none
 }
@@ -49,7 +52,7 @@ func (p *peer) hear(now time.Time, ev PeerReport) (news bool) {
 		ev.Report = ev.Report.Sorted()
 		p.named = byAddress(ev.Report.Claims)
 	}
-	p.report, p.seen, p.path = ev.Report, now, ev.Path
+	p.report, p.seen, p.said, p.path = ev.Report, now, cmp.Or(ev.Said, now), ev.Path
 	return true
 }
 

@@ -116,6 +116,13 @@ func (r *rules) action(now time.Time, a Action) string {
 		if c := r.claim(a.Claim); !a.Always && c.on && c.armed && !c.broken {
 			return "guards stopped while the addresses still serve"
 		}
+		if !a.Always && a.Permitted && r.cfg.Claims[0].GuardKill > 0 {
+			r.claim(a.Claim).until = now.Add(time.Hour) // the permission is renewed without the gate, until HurryGuards
+		}
+	case HurryGuards:
+		if c := r.claim(a.Claim); !a.Always && c.until.After(now) {
+			c.until = now
+		}
 	case AskWitness:
 		for _, rec := range a.Operation.Swap.Claims {
 			if c := r.claim(rec.Claim); rec.Released && (c.on || c.guards) {
@@ -157,7 +164,7 @@ func (r *rules) action(now time.Time, a Action) string {
 				return "stopped while something of " + name + " may be on"
 			}
 		}
-	case Begin, End, Moved, StoreMembers, UseMembers, SendAdvert, StoreToken, StoreLeft, StoreStandby, StoreWitness, Announce, Notify, AskReference, ProbeAddresses, ShootPeer, Respond, OpenWatchdog, Tell:
+	case Begin, End, Moved, StoreMembers, UseMembers, SendAdvert, StoreToken, StoreLeft, StoreStandby, StoreWitness, Announce, Notify, AskReference, ProbeAddresses, ShootPeer, AskPower, Respond, OpenWatchdog, Tell:
 	}
 	return ""
 }

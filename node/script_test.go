@@ -41,6 +41,7 @@ import (
 //	ended [always]             a guarded service has ended by itself
 //	mended [always]            an operator has started it again
 //	fail | slow | works EFFECT [TEXT | D]   store, add, remove, start, stop, reference, watchdog
+//	                           agent (fail: it does not show the node off), seeing (fail: these guards are blind)
 //	                           (slow: its shortest timeout), pet; slow witness: replies come that much later than the watch
 //	pretimeout D               the watchdog warns the kernel that long before the reset
 //	script NAME up | down, link NAME up | down
@@ -741,6 +742,15 @@ func setting(cfg *setup, key, value string) error {
 		claims(func(c *ClaimConfig) { c.GuardTries = n })
 	case "limit":
 		claims(func(c *ClaimConfig) { duration(&c.GuardLimit) })
+	case "kill": // they have two times
+		claims(func(c *ClaimConfig) { duration(&c.GuardKill) })
+	case "guards": // by their names
+		claims(func(c *ClaimConfig) {
+			names := strings.Split(value, ",")
+			c.Guarded, c.Services, c.Guards, c.GuardVersions = true, names, names, names
+		})
+	case "agents":
+		cfg.Agents = true
 	case "token":
 		n, perr := strconv.ParseUint(value, 10, 64)
 		err = perr

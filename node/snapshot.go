@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"maps"
 	"time"
 
@@ -111,22 +110,7 @@ func (v view) claim(c *claim) status.Claim {
 		}
 	}
 	s.Conflicts = c.link.status(v.now)
-	if c.cfg.Guarded {
-		s.Guards, s.Strays = c.services.held.state.String(), c.services.held.strays
-		switch {
-		case !c.is(Held) || c.services.held.state != guardsOff:
-		case c.services.told != "":
-			s.Guards += ": " + c.services.told
-		case !at.guardsMayStart():
-			s.Guards += fmt.Sprintf(": those of the former holder may still run; they start here in %v at the latest", c.services.from.Sub(v.now).Round(100*time.Millisecond))
-		}
-	}
-	if at.early(c.services.pause.until) {
-		s.PausedMS = c.services.pause.until.Sub(v.now).Milliseconds()
-		if len(c.services.pause.failed) > 0 {
-			s.Guards = "ended while paused"
-		}
-	}
+	s.Services = servicesOf(at)
 	for _, in := range c.instances {
 		s.Instances = append(s.Instances, status.Instance{
 			Name: in.name(), State: in.machine.State().String(), VRID: uint8(in.cfg.VRRP.VRID),

@@ -181,10 +181,10 @@ func (w *watchdog) mayLive(c *claim) time.Time {
 	case left && w.n.started.IsZero() && c.cfg.Guarded && w.n.keeper.Needed():
 		return kept.Until().Add(c.cfg.GuardLimit + w.n.cfg.Timing.Late) // the services still run, and this node has not adopted them yet
 	case running && w.n.keeper.Needed():
-		return c.armed.Add(c.cfg.GuardLimit + w.n.cfg.Timing.Late)
+		return later(c.armed, c.services.held.grace.until).Add(c.cfg.GuardLimit + w.n.cfg.Timing.Late)
 	case running && !held:
 		// No other node waits for these services, but if they cannot be stopped, the reset stops them.
-		return c.since.Add(c.cfg.GuardLimit + w.timeout/2)
+		return later(c.since, c.services.held.grace.until).Add(c.cfg.GuardLimit + w.timeout/2)
 	case held && w.n.keeper.Needed():
 		return c.armed.Add(w.timeout) // the gate silences the addresses
 	}
@@ -215,7 +215,7 @@ func (w *watchdog) done(now time.Time, ev WatchdogDone) {
 	case ev.Err != nil:
 		w.trouble = ev.Err.Error()
 	case w.excess() > 0:
-		w.trouble = fmt.Sprintf("its timeout is %v, but the timing and the guards' stop_timeout allow %v at most: otherwise "+
+		w.trouble = fmt.Sprintf("its timeout is %v, but the timing and the guards' kill_timeout allow %v at most: otherwise "+
 			"another node could start the guarded services before this machine is reset", w.timeout, w.most.Truncate(10*time.Millisecond))
 	}
 	switch {

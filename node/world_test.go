@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -24,6 +25,7 @@ var testStart = time.Unix(1000, 0).UTC()
 // world is everything around the node under test, in virtual time: the daemon that carries out its actions, a
 // witness, and simple peers that report what they are told to.
 type world struct {
+	hurry   func() // ends the last stop of guarded services, unless it has ended
 	cfg     setup
 	node    *Node
 	now     time.Time
@@ -195,9 +197,15 @@ func (w *world) do(a Action) Event {
 	case RemoveAddresses:
 		return AddressesDone{Claim: a.Claim, Err: w.failed("remove")}
 	case StartGuards:
-		w.later("start", 20*time.Millisecond, GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: w.failed("start")})
+		w.later("start", 20*time.Millisecond, GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: w.failed("start"), Unseen: w.fails["seeing"]})
 	case StopGuards:
-		w.later("stop", 50*time.Millisecond, GuardsDone{Claim: a.Claim, Always: a.Always, Err: w.failed("stop")})
+		done := GuardsDone{Claim: a.Claim, Always: a.Always, Err: w.failed("stop")}
+		w.hurry = sync.OnceFunc(func() { w.step(done) })
+		w.after(cmp.Or(w.slow["stop"], 50*time.Millisecond), w.hurry)
+	case HurryGuards:
+		w.after(50*time.Millisecond, w.hurry)
+	case AskPower:
+		w.later("agent", 300*time.Millisecond, PeerPower{Peer: a.Peer, Off: w.failed("agent") == nil})
 	case AskReference:
 		w.later("reference", 5*time.Millisecond, ReferenceDone{Answers: w.failed("reference") == nil})
 	case ProbeAddresses:
@@ -535,6 +543,10 @@ func (w *world) describe(a Action) string {
 			return fmt.Sprintf("refuse: %v", a.Err)
 		}
 		return "respond: " + a.Text
+	case HurryGuards:
+		return fmt.Sprintf("%s: kill the guards%s that are stopping; all: %t", a.Claim, always(a.Always), a.All)
+	case AskPower:
+		return "ask the agents whether " + a.Peer + " is off"
 	case ShootPeer:
 		return "switch " + a.Peer + " off"
 	case WriteFencing:

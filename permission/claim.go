@@ -364,6 +364,12 @@ func (c *Claim) FormerStopped(now time.Time, limit time.Duration) bool {
 	return c.leased(now) && !c.FormerMayRun(now, limit, false)
 }
 
+// FormerReleased reports whether the word of the last holder, that no services were left when it let go, is all that was missing.
+// A word that is not recent does not count while the witness may have lost a later holding.
+func (c *Claim) FormerReleased(now time.Time, limit time.Duration, recent bool) bool {
+	return (recent || c.k.lease == nil || !witness.Forgotten(c.k.lease, now, limit)) && !c.FormerMayRun(now, limit, true)
+}
+
 // AllAnswer reports whether only members can have anything of the claim, so that nothing of it is left when all
 // of them say so. A node that was removed may have it until its permission has ended and limit has passed.
 func (c *Claim) AllAnswer(now time.Time, limit time.Duration) bool {

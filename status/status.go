@@ -263,7 +263,15 @@ type Services struct {
 	Guards   string `json:"guards,omitempty"`    // empty: there are none
 	Strays   int    `json:"strays,omitempty"`    // how often they had to be stopped because somebody else had started them here
 	PausedMS int64  `json:"paused_ms,omitempty"` // for how long an operator's pause still lasts
+	// StartsInMS is how long this holder may still wait for the services of the former one before it starts its own.
+	StartsInMS int64 `json:"starts_in_ms,omitempty"`
 }
+
+// Values of Services.Guards that other packages use.
+const (
+	GuardsStopping = "stopping"
+	GuardsUnseen   = "started, but not seen" // a reason follows: nothing shows whether the service of some guard runs
+)
 
 // Served reports whether a holder of the claim is known.
 func (c Claim) Served() bool { return c.Phase == Held || c.Holder != "" }

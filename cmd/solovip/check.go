@@ -64,7 +64,8 @@ func timingCommand() *cli.Command {
 			}
 			text += takeoverText(settings.Takeovers(cfg, fastest))
 			if cfg.Cluster != nil && slices.ContainsFunc(cfg.Guards, func(g config.Guard) bool { return !g.Always && !g.MayOverlap }) {
-				text += "guarded services start up to their stop_timeout and half a second later: the former holder may still be stopping them; " +
+				text += "guarded services start up to their kill_timeout and half a second later, or their stop_timeout if they have only that: " +
+					"the former holder may still be stopping them; " +
 					"`may_overlap` in their guards spares that\n"
 			}
 			if cfg.Cluster != nil && cfg.Fencing.Watchdog.Mode != config.WatchdogOff {
@@ -127,7 +128,7 @@ func watchdogText(cfg *config.Config) (string, error) {
 		return text + "there is no guarded service that it would have to stop, so T has no upper limit\n", nil
 	case timeout > most:
 		return text + fmt.Sprintf("T <= R + X + G - P, G being how long the guarded services take to stop: %v is MORE than %v\n"+
-			"A watchdog counts whole seconds, so another node could start the guarded services first: raise hold, or the guards' stop_timeout.\n", timeout, most), nil
+			"A watchdog counts whole seconds, so another node could start the guarded services first: raise hold, or the guards' kill_timeout.\n", timeout, most), nil
 	}
 	return text + fmt.Sprintf("T <= R + X + G - P, G being how long the guarded services take to stop: %v <= %v\n", timeout, most), nil
 }
@@ -141,7 +142,7 @@ func checkWatchdog(cfg *config.Config, report *config.Report) {
 	f := config.Finding{
 		Pos: cfg.Fencing.Pos, Severity: config.Warning,
 		Text:   fmt.Sprintf("a watchdog needs a timeout of at least %v, and may have %v at most here: it could reset this machine after another node has started the guarded services", timeout, most),
-		Remedy: "raise hold in the witness's timing, or the guards' stop_timeout: `solovip config timing` shows the sum",
+		Remedy: "raise hold in the witness's timing, or the guards' kill_timeout: `solovip config timing` shows the sum",
 	}
 	if cfg.Fencing.Watchdog.Mode == config.WatchdogRequired {
 		f.Severity = config.Error

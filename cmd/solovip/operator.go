@@ -17,8 +17,8 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// moveLimit is how long the outcome of a command is waited for. It is longer than guarded services usually have to stop, and as long as a
-// node tries to change the members: see permission.ChangeWithin.
+// moveLimit is how long the outcome of a command is waited for. It is as long as a node tries to change the members: see
+// permission.ChangeWithin. The time in which guarded services stop does not count.
 const moveLimit = 30 * time.Second
 
 var errUnfinished = fmt.Errorf("not finished after %v: 'solovip status' shows the present state", moveLimit)
@@ -106,6 +106,9 @@ func takeCommand() *cli.Command {
 			if len(off) > 0 {
 				effect = fmt.Sprintf("This node takes %s. You confirm that these hosts are off, or hold nothing: %s. If one of them still serves, there will be two holders.", claim, strings.Join(off, ", "))
 			}
+			if slices.ContainsFunc(s.Claims, func(of status.Claim) bool { return of.Name == claim && of.StartsInMS > 0 }) && len(off) > 0 {
+				effect = fmt.Sprintf("This node starts the guarded services of %s now. You confirm that these hosts are off: %s. If one of them is on, a service may run twice.", claim, strings.Join(off, ", "))
+			}
 			if err := confirm(c, effect); err != nil {
 				return err
 			}
@@ -167,6 +170,11 @@ func trustWitnessCommand() *cli.Command {
 	}
 }
 
+// stopsServices reports whether the node is letting go of the claim, and waits for its guarded services to stop in order.
+func stopsServices(c status.Claim) bool {
+	return c.Guards == status.GuardsStopping && c.Phase != status.Idle && c.Phase != status.Held && c.Fenced == nil
+}
+
 func holdsNothing(s status.Snapshot) (string, bool) {
 	for _, c := range s.Claims {
 		if c.Phase != status.Idle {
@@ -216,11 +224,21 @@ func operate(c *cli.Context, do func(context.Context, *control.Client) (string, 
 	if _, err := fmt.Fprintln(c.App.Writer, text); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(c.Context, moveLimit)
+	ctx, cancel := context.WithCancel(c.Context)
 	defer cancel()
+	limit := time.AfterFunc(moveLimit, cancel)
+	defer limit.Stop()
 	var outcome string
+	waits := false                // for guarded services
 	errDone := errors.New("done") // ends the watch
 	err = client.Watch(ctx, func(s status.Snapshot) error {
+		if stops := slices.ContainsFunc(s.Claims, stopsServices); stops {
+			waits = true
+			limit.Stop()
+		} else if waits {
+			waits = false
+			limit.Reset(moveLimit)
+		}
 		var ok bool
 		if outcome, ok = done(s); ok {
 			return errDone

@@ -51,7 +51,7 @@ func (s scrape) claims(n status.Snapshot) {
 		fenced(one(c.Fenced != nil), c.Name)
 		conflicts(float64(len(c.Conflicts)), c.Name)
 		if c.Guards != "" {
-			guards(one(strings.HasPrefix(c.Guards, "running")), c.Name)
+			guards(one(strings.HasPrefix(c.Guards, "running") || strings.HasPrefix(c.Guards, status.GuardsUnseen)), c.Name)
 		}
 	}
 }

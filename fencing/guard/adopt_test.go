@@ -343,9 +343,9 @@ func FuzzParseStat(f *testing.F) {
 }
 
 func TestParseStat(t *testing.T) {
-	got, err := parseStat("12 (a) Z (b) Z 0 34 56 0 -1 4194560 1 1 1 1 1 1 1 1 20 0 1 0 78 1 1\n")
+	got, err := parseStat("12 (a) Z (b) Z 1 34 56 0 -1 4194560 1 1 1 1 1 1 1 1 20 0 1 0 78 1 1\n")
 	check(t, err)
-	if want := (process{pid: 12, group: 34, session: 56, ticks: 78, dead: true}); got != want {
+	if want := (process{pid: 12, parent: 1, group: 34, session: 56, ticks: 78, dead: true}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	for _, bad := range []string{"", "1", "1 (a)", "1 )(", "x (a) S 0 1 1 0 -1 0 1 1 1 1 1 1 1 1 20 0 1 0 77 1"} {

@@ -142,6 +142,11 @@ func (c *commands) contained() bool {
 	return c.rec != nil && c.rec.Contained
 }
 
+func (c *commands) unseen() bool {
+	members, _, _, err := c.look()
+	return !c.tellable() && err == nil && len(members) == 0
+}
+
 func (c *commands) state(ctx context.Context) (State, error) {
 	members, doubtful, at, err := c.look()
 	switch {
@@ -171,7 +176,11 @@ func (c *commands) wasStopped() bool {
 
 // status runs the status command.
 func (c *commands) status(ctx context.Context) (State, error) {
-	err := run(ctx, c.cfg.Status.Args, c.env(), c.output("status"))
+	return stateBy(run(ctx, c.cfg.Status.Args, c.env(), c.output("status")))
+}
+
+// stateBy returns what the result of a status command says.
+func stateBy(err error) (State, error) {
 	code, ok := exitCode(err)
 	switch {
 	case !ok:
@@ -201,7 +210,7 @@ func (c *commands) start(ctx context.Context, env []string) error {
 		return err
 	}
 	if err := c.awaitUp(ctx); err != nil {
-		killed := c.kill(context.WithoutCancel(ctx))
+		killed := abort(ctx, c)
 		look, cancel := context.WithTimeout(context.WithoutCancel(ctx), reasonLimit)
 		defer cancel()
 		return errors.Join(explain(look, err, c.out.lines(look)), killed)
@@ -258,6 +267,8 @@ func (c *commands) awaitUp(ctx context.Context) error {
 	settled := time.NewTimer(settle)
 	defer settled.Stop()
 	done := c.child.done
+	idle := time.NewTicker(defaultStart)
+	defer idle.Stop()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		if c.tells(ctx) {
 			return c.up(ctx)
@@ -276,12 +287,22 @@ func (c *commands) awaitUp(ctx context.Context) error {
 			if !c.tellable() {
 				return c.up(ctx)
 			}
+		case <-idle.C:
+			if c.hasDied() {
+				return errors.New("it is not up, and all its processes have ended")
+			}
 		case <-ctx.Done():
-			return fmt.Errorf("it is not up: %w", ctx.Err())
+			return fmt.Errorf("it is not up: %w", context.Cause(ctx))
 		case <-next.C:
 		}
 		next.Stop()
 	}
+}
+
+// hasDied reports whether nothing is left that could bring the service up. With a status command another program may do that.
+func (c *commands) hasDied() bool {
+	members, doubtful, _, err := c.look()
+	return !c.cfg.Status.isSet() && err == nil && len(members)+len(doubtful) == 0
 }
 
 // tellable reports whether a status command or a pid file can tell when the service is up.
@@ -367,7 +388,7 @@ func (c *commands) watch(ch *child, upBy time.Time) {
 // reports that by Exited. If the start command exits early with 0, it may just have been slow to put the
 // service into the background.
 func (c *commands) leaderEnded(rec *record, how error, early bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.StopTimeout)
+	ctx, cancel := c.cfg.times.Load().toKill().within(context.Background())
 	defer cancel()
 	members, _, _, err := c.look()
 	alive := len(members) > 0 || err != nil

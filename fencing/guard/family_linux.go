@@ -21,6 +21,7 @@ const markName = "SOLOVIP_GUARD_MARK"
 // process is the content of /proc/PID/stat.
 type process struct {
 	pid, group, session int
+	parent              int
 	ticks               uint64 // start time, in clock ticks since the boot
 	dead                bool   // a zombie, not reaped by its parent yet
 }
@@ -210,7 +211,7 @@ func parseStat(s string) (process, error) {
 		return process{}, fmt.Errorf("process status %.80q: no name", s)
 	}
 	f := strings.Fields(s[end+1:])
-	const state, group, session, threads, start = 0, 2, 3, 17, 19 // fields 3, 5, 6, 20 and 22
+	const state, parent, group, session, threads, start = 0, 1, 2, 3, 17, 19 // fields 3 to 6, 20 and 22
 	if len(f) <= start {
 		return process{}, fmt.Errorf("process status %.80q: too short", s)
 	}
@@ -218,12 +219,13 @@ func parseStat(s string) (process, error) {
 	g, err1 := strconv.Atoi(f[group])
 	ses, err2 := strconv.Atoi(f[session])
 	ticks, err3 := strconv.ParseUint(f[start], 10, 64)
-	if err := errors.Join(err0, err1, err2, err3); err != nil {
+	up, err4 := strconv.Atoi(f[parent])
+	if err := errors.Join(err0, err1, err2, err3, err4); err != nil {
 		return process{}, fmt.Errorf("process status: %w", err)
 	}
 	// The state is that of the first thread. It may have ended while others go on, or hang in a write.
 	dead := (f[state] == "Z" || f[state] == "X") && (f[threads] == "0" || f[threads] == "1")
-	return process{pid: pid, group: g, session: ses, ticks: ticks, dead: dead}, nil
+	return process{pid: pid, parent: up, group: g, session: ses, ticks: ticks, dead: dead}, nil
 }
 
 // hasMark reports whether the process has the mark in its initial environment.

@@ -45,7 +45,7 @@ func (c Command) isSet() bool { return len(c.Args) > 0 }
 type Config struct {
 	Name string // of the guard, used for its run file and in log messages
 
-	// A service without Systemd needs Start. Stop and Status are optional.
+	// A service without Systemd needs Start. Stop and Status are optional. A unit may have Status, too.
 	Start, Stop, Status Command
 
 	// PIDFile is the file in which the service stores the ID of its main process. With a pid file, neither
@@ -73,6 +73,9 @@ type Config struct {
 	StopTimeout  time.Duration // how long the service gets before SIGKILL; also the limit for the stop command and for the final check; default 2 s
 	StartTimeout time.Duration // a service that is not up in time is killed; default 10 s
 
+	// Grace is how long a stop may take while the service is permitted to run: see [Set.StopWhile]. With 0 that is StopTimeout.
+	Grace time.Duration
+
 	// RunDir is the directory of the run files. It must survive a restart of the daemon, but
 	// not a reboot: /run/solovip.
 	RunDir string
@@ -83,7 +86,8 @@ type Config struct {
 	// the guard and must neither block nor call the guard. It may be nil.
 	Exited func(error)
 
-	noCgroup bool // for tests of the case without control groups
+	noCgroup bool                   // for tests of the case without control groups
+	times    *atomic.Pointer[times] // of a guard: they count instead of the fields above
 }
 
 // Defaults and limits.
@@ -100,11 +104,12 @@ const (
 // context ends, a method has to finish quickly but still in an orderly way.
 type driver interface { //nolint:interfacebloat // everything that differs between the two kinds of services
 	start(ctx context.Context, env []string) error
-	stop(ctx context.Context) error
+	stop(ctx context.Context, l limit) error
 	kill(ctx context.Context) error
 	state(ctx context.Context) (State, error)
 	env() []string // the environment for commands of this service
 	watched() bool // Exited reports the end of the service
+	unseen() bool  // the service was started, but nothing shows whether it runs
 	close()
 }
 
@@ -126,8 +131,7 @@ type Guard struct {
 	driver driver
 	out    *output // for the health command
 
-	health       atomic.Pointer[healthCheck] // counts instead of the same fields of cfg
-	startTimeout atomic.Int64                // a time.Duration; counts instead of that of cfg
+	health atomic.Pointer[healthCheck] // counts instead of the same fields of cfg
 
 	turn chan struct{} // holds one token; its owner may operate the driver
 
@@ -166,12 +170,13 @@ func adopt(cfg Config, rec *record) (*Guard, error) {
 	cfg.fill()
 	file := runFile(cfg.RunDir, cfg.Name)
 	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
+	cfg.times = new(atomic.Pointer[times])
+	cfg.times.Store(timesOf(cfg))
 	g := &Guard{name: cfg.Name, cfg: cfg, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
-	g.startTimeout.Store(int64(cfg.StartTimeout))
 	g.health.Store(healthOf(cfg))
 	g.turn <- struct{}{}
 	if cfg.Systemd != "" {
-		g.driver = &unit{cfg: cfg, file: file}
+		g.driver = &unit{cfg: cfg, file: file, out: g.out}
 	} else {
 		g.driver = newCommands(cfg, file, rec)
 	}
@@ -194,11 +199,11 @@ func (c *Config) complete() error {
 		return errors.New("it has no directory for its run file")
 	case c.Systemd == "" && !c.Start.isSet():
 		return errors.New("it needs a start command or a systemd unit")
-	case c.Systemd != "" && (c.Start.isSet() || c.Stop.isSet() || c.Status.isSet() || c.PIDFile != ""):
+	case c.Systemd != "" && (c.Start.isSet() || c.Stop.isSet() || c.PIDFile != ""):
 		return errors.New("it has both a systemd unit and commands: choose one")
 	case c.Systemd != "" && c.Units == nil:
 		return errors.New("it has a systemd unit, and there is no connection to systemd")
-	case c.StopTimeout < 0 || c.StartTimeout < 0 || c.HealthInterval < 0 || c.HealthTimeout < 0:
+	case c.StopTimeout < 0 || c.Grace < 0 || c.StartTimeout < 0 || c.HealthInterval < 0 || c.HealthTimeout < 0:
 		return errors.New("a timeout is negative")
 	}
 	c.fill()
@@ -228,22 +233,22 @@ func (g *Guard) Always() bool { return g.cfg.Always }
 // for a moment. If there is a health command, it must succeed as well. A service that already runs is left
 // alone. env is added to the environment of the start command, and to that of all later commands.
 //
-// After an error the service was stopped again; if that could not be verified, the error says so. Start
-// blocks for up to StartTimeout, and after a failure for as long as Kill.
+// After an error the service was stopped again, unless the cause was [ErrStopFollows]; if that could not be verified, the
+// error says so. Start blocks for up to StartTimeout, and after a failure for as long as Kill.
 func (g *Guard) Start(ctx context.Context, env []string) error {
 	ctx, done, err := g.begin(ctx, starting)
 	if err != nil {
 		return fmt.Errorf("start guard %s: %w", g.name, err)
 	}
 	defer done()
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(g.startTimeout.Load()))
+	ctx, cancel := g.cfg.times.Load().toStart().within(ctx)
 	defer cancel()
 	g.byHand.Store(false)
 	if err := g.driver.start(ctx, env); err != nil {
 		return fmt.Errorf("start guard %s: %w", g.name, err)
 	}
 	if err := g.awaitHealth(ctx); err != nil {
-		return errors.Join(fmt.Errorf("start guard %s: %w", g.name, err), g.driver.kill(context.WithoutCancel(ctx)))
+		return errors.Join(fmt.Errorf("start guard %s: %w", g.name, err), abort(ctx, g.driver))
 	}
 	return nil
 }
@@ -251,10 +256,12 @@ func (g *Guard) Start(ctx context.Context, env []string) error {
 // Stop stops the service and returns nil only if it was verified to be stopped. It uses the stop command, or
 // SIGTERM if there is none. Processes that are left after StopTimeout, or when ctx ends, are killed. Stop
 // blocks for up to twice StopTimeout plus one second.
-func (g *Guard) Stop(ctx context.Context) error {
+func (g *Guard) Stop(ctx context.Context) error { return g.stop(ctx, g.cfg.times.Load().toKill()) }
+
+func (g *Guard) stop(ctx context.Context, l limit) error {
 	ctx, done, _ := g.begin(ctx, stopping)
 	defer done()
-	if err := g.driver.stop(ctx); err != nil {
+	if err := g.driver.stop(ctx, l); err != nil {
 		return fmt.Errorf("stop guard %s: %w", g.name, err)
 	}
 	return nil

@@ -34,22 +34,22 @@ func Fixed(all []Config) []Config {
 	for i := range all {
 		c := &all[i]
 		c.Health, c.HealthInterval, c.HealthTimeout, c.HealthFall = Command{}, 0, 0, 0
-		c.StartTimeout = 0
+		c.StartTimeout, c.StopTimeout, c.Grace = 0, 0, 0
 	}
 	return all
 }
 
-// Tune gives each guard the health settings and the StartTimeout of the configuration with its name. The services are left as they
-// are, and a start that has begun keeps its time. If the health settings differ, failures are counted anew. Tune does not block.
+// Tune gives each guard the health settings and the timeouts of the configuration with its name. The services are left as they
+// are, and a start or stop that has begun keeps its time. If the health settings differ, failures are counted anew. Tune does not block.
 func (s *Set) Tune(all []Config) {
 	for _, cfg := range all {
 		cfg.fill()
 		next := healthOf(cfg)
-		for _, g := range s.guards {
+		for _, g := range s.all() {
 			if g.name != cfg.Name {
 				continue
 			}
-			g.startTimeout.Store(int64(cfg.StartTimeout))
+			g.cfg.times.Store(timesOf(cfg))
 			if !next.equal(g.health.Load()) {
 				close(g.health.Swap(next).replaced)
 			}
@@ -97,7 +97,7 @@ func (g *Guard) Await(ctx context.Context) error {
 		look, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 		s, err := g.driver.state(look)
 		cancel()
-		if s == Running && g.healthy(ctx) == nil {
+		if s == Running && !errors.Is(err, errPartly) && g.healthy(ctx) == nil {
 			g.byHand.Store(errors.Is(err, errOutside))
 			return nil
 		}
@@ -113,7 +113,7 @@ func (g *Guard) ended(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 	defer cancel()
 	s, err := g.driver.state(ctx) // the reason for an unknown state does not matter here
-	return s == Stopped || errors.Is(err, errOutside) && !g.byHand.Load()
+	return s == Stopped || errors.Is(err, errPartly) || errors.Is(err, errOutside) && !g.byHand.Load()
 }
 
 // healthy runs the health command. It returns nil if there is none.
@@ -122,7 +122,7 @@ func (g *Guard) healthy(ctx context.Context) error {
 	if !health.command.isSet() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, health.timeout)
+	ctx, cancel := limit{"health_timeout", health.timeout}.within(ctx)
 	defer cancel()
 	follow := func(r *os.File) { g.out.follow(r, "health", slog.LevelDebug) }
 	if err := run(ctx, health.command.Args, g.driver.env(), follow); err != nil {
@@ -133,20 +133,28 @@ func (g *Guard) healthy(ctx context.Context) error {
 
 // awaitHealth waits until a service that has just started is healthy.
 func (g *Guard) awaitHealth(ctx context.Context) error {
+	if u, is := g.driver.(*unit); is {
+		var cancel context.CancelFunc
+		ctx, cancel = u.toStart().within(ctx)
+		defer cancel()
+	}
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, g.health.Load().interval) {
 		err := g.healthy(ctx)
 		if err == nil {
 			return nil
 		}
+		if g.ended(ctx) {
+			return fmt.Errorf("it has ended before it was healthy: %w", err)
+		}
 		if !wait(ctx, pause) {
-			return fmt.Errorf("it is up, but not healthy: %w", err)
+			return fmt.Errorf("it is up, but not healthy, and %w: %w", context.Cause(ctx), err)
 		}
 	}
 }
 
 // Await waits until all services of the set run and are healthy. It returns an error only when ctx ends.
 func (s *Set) Await(ctx context.Context) error {
-	for _, g := range s.guards {
+	for _, g := range s.all() {
 		if err := g.Await(ctx); err != nil {
 			return err
 		}
@@ -156,15 +164,16 @@ func (s *Set) Await(ctx context.Context) error {
 
 // Watch monitors all guards of the set and returns when the first service has ended or is unhealthy.
 func (s *Set) Watch(ctx context.Context) error {
-	if len(s.guards) == 0 {
+	guards := s.all()
+	if len(guards) == 0 {
 		<-ctx.Done()
 		return ctx.Err()
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	found := make(chan error, len(s.guards))
+	found := make(chan error, len(guards))
 	var wg sync.WaitGroup
-	for _, g := range s.guards {
+	for _, g := range guards {
 		wg.Go(func() { found <- g.Watch(ctx) })
 	}
 	first := <-found

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
 	"regexp"
@@ -63,12 +62,12 @@ func listener(ctx context.Context, port string) string {
 
 // explain adds to the error of a failed start what the unit's processes have written to systemd's journal since.
 func (u *unit) explain(err error, since time.Time) error {
-	if errors.Is(err, context.Canceled) {
-		return err // it was told to stop meanwhile
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), reasonLimit)
 	defer cancel()
-	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--no-pager", "--output=cat", "--lines=50", //nolint:gosec // the unit's name comes from the configuration
-		fmt.Sprintf("--since=@%d", since.Unix()), "_SYSTEMD_UNIT="+u.cfg.Systemd).Output() // without a journal there is nothing to add
+	args := []string{"--quiet", "--no-pager", "--output=cat", "--lines=50", fmt.Sprintf("--since=@%d", since.Unix())}
+	for _, name := range u.members() {
+		args = append(args, "_SYSTEMD_UNIT="+name)
+	}
+	out, _ := exec.CommandContext(ctx, "journalctl", args...).Output() // without a journal there is nothing to add
 	return explain(ctx, err, strings.Split(string(out), "\n"))
 }

@@ -72,7 +72,7 @@ func newRecord(cfg Config, env []string) (*record, error) {
 	return &record{
 		Name: cfg.Name, Systemd: cfg.Systemd, Start: cfg.Start.Args, Stop: cfg.Stop.Args,
 		Status: cfg.Status.Args, Env: append(append([]string{}, cfg.Env...), env...),
-		StopTimeout: cfg.StopTimeout, PIDFile: cfg.PIDFile, Always: cfg.Always, Boot: boot,
+		StopTimeout: cfg.times.Load().stop, PIDFile: cfg.PIDFile, Always: cfg.Always, Boot: boot,
 	}, nil
 }
 

@@ -268,7 +268,7 @@ func TestAStartThatFails(t *testing.T) {
 		}, "not up"},
 		{"status hangs", func(p *place) Config {
 			return Config{Start: sh(stays, p.path("pid")), Status: sh("sleep 1000"), StartTimeout: 300 * time.Millisecond}
-		}, "deadline"},
+		}, "start_timeout (300ms) is over"},
 		{"no room for the run file", func(p *place) Config {
 			check(t, os.Remove(p.dir))
 			check(t, os.WriteFile(p.dir, nil, 0o600)) // where the run directory was: a directory that is missing is made anew

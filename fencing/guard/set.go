@@ -9,19 +9,65 @@ import (
 
 // Set is the guards of one claim. They start in order and stop in reverse order.
 type Set struct {
-	guards []*Guard
+	mu     sync.Mutex // guards the field below
+	guards []*Guard   // replaced, never changed
 }
 
 // NewSet returns a set of guards that start in the given order.
 func NewSet(guards ...*Guard) *Set { return &Set{guards: guards} }
 
 // Empty reports whether the set has no guards.
-func (s *Set) Empty() bool { return len(s.guards) == 0 }
+func (s *Set) Empty() bool { return len(s.all()) == 0 }
+
+func (s *Set) all() []*Guard {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.guards
+}
+
+// Grow adds a guard for each configuration whose name the set lacks, in the order of the configurations. If they lack a
+// guard of the set, it does nothing. open makes a guard; one for which it fails is left out. An operation that is under way does not see new guards.
+func (s *Set) Grow(configs []Config, open func(Config) (*Guard, error)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, g := range s.guards {
+		if !slices.ContainsFunc(configs, func(cfg Config) bool { return cfg.Name == g.name }) {
+			return nil
+		}
+	}
+	var next []*Guard
+	var errs []error
+	for _, cfg := range configs {
+		if at := slices.IndexFunc(s.guards, func(g *Guard) bool { return g.name == cfg.Name }); at >= 0 {
+			next = append(next, s.guards[at])
+			continue
+		}
+		g, err := open(cfg)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		next = append(next, g)
+	}
+	s.guards = next
+	return errors.Join(errs...)
+}
+
+// Unseen returns the names of the guards that were started, but cannot see whether their services run.
+func (s *Set) Unseen() []string {
+	var names []string
+	for _, g := range s.all() {
+		if g.driver.unseen() && !g.health.Load().command.isSet() {
+			names = append(names, g.name)
+		}
+	}
+	return names
+}
 
 // Start starts the guards one after the other and returns the first error. Guards that were
 // started before it keep running.
 func (s *Set) Start(ctx context.Context, env []string) error {
-	for _, g := range s.guards {
+	for _, g := range s.all() {
 		if err := g.Start(ctx, env); err != nil {
 			return err
 		}
@@ -33,17 +79,57 @@ func (s *Set) Start(ctx context.Context, env []string) error {
 // if all are verified to be stopped.
 func (s *Set) Stop(ctx context.Context) error {
 	var errs []error
-	for _, g := range slices.Backward(s.guards) {
+	for _, g := range slices.Backward(s.all()) {
 		errs = append(errs, g.Stop(ctx))
 	}
 	return errors.Join(errs...)
 }
 
+// StopWhile stops the guards in reverse order, as Stop does, but gives each its Grace. When permitted ends, the guards that have a
+// Grace are killed at once, all at the same time. The others go on, each within its StopTimeout. When ctx ends, they are killed too.
+// permitted has to end with ctx.
+func (s *Set) StopWhile(ctx, permitted context.Context) error {
+	guards := s.all()
+	errs := make([]error, len(guards))
+	last := make(chan struct{})
+	close(last)
+	for i, g := range slices.Backward(guards) {
+		turn, done := last, make(chan struct{})
+		last = done
+		go func() {
+			defer close(done)
+			errs[i] = g.stopInTurn(ctx, permitted, turn)
+			<-turn
+		}()
+	}
+	<-last
+	return errors.Join(errs...)
+}
+
+// stopInTurn stops the service when its turn has come, or kills it as soon as it may no longer take its time.
+func (g *Guard) stopInTurn(ctx, permitted context.Context, turn <-chan struct{}) error {
+	t := g.cfg.times.Load()
+	if t.grace > 0 {
+		ctx = permitted
+	}
+	select {
+	case <-turn:
+	case <-ctx.Done():
+	}
+	if ctx.Err() == nil {
+		if err := g.stop(ctx, t.toStop()); err == nil || ctx.Err() == nil {
+			return err
+		}
+	}
+	return g.Kill(context.WithoutCancel(ctx))
+}
+
 // Kill kills all guards at the same time. It returns nil only if all are verified to be stopped.
 func (s *Set) Kill(ctx context.Context) error {
-	errs := make([]error, len(s.guards))
+	guards := s.all()
+	errs := make([]error, len(guards))
 	var wg sync.WaitGroup
-	for i, g := range s.guards {
+	for i, g := range guards {
 		wg.Go(func() { errs[i] = g.Kill(ctx) })
 	}
 	wg.Wait()
@@ -55,7 +141,7 @@ func (s *Set) Kill(ctx context.Context) error {
 func (s *Set) Running(ctx context.Context) (State, error) {
 	all := Stopped
 	var errs []error
-	for _, g := range s.guards {
+	for _, g := range s.all() {
 		one, err := g.Running(ctx)
 		errs = append(errs, err)
 		if one == Running || all == Stopped {
@@ -70,7 +156,7 @@ func (s *Set) Running(ctx context.Context) (State, error) {
 
 // Close closes all guards.
 func (s *Set) Close() {
-	for _, g := range s.guards {
+	for _, g := range s.all() {
 		g.Close()
 	}
 }

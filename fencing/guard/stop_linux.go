@@ -9,25 +9,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func (c *commands) stop(ctx context.Context) error {
+func (c *commands) stop(ctx context.Context, l limit) error {
 	c.setEnding(true)
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.StopTimeout)
+	ctx, cancel := l.within(ctx)
 	defer cancel()
 	if c.stoppedAlready(ctx) {
 		return c.finish()
 	}
 	stopErr := c.ask(ctx)
-	if c.awaitStopped(ctx, stopErr) {
+	short, cancel := context.WithTimeout(ctx, c.cfg.times.Load().stop)
+	defer cancel()
+	if c.awaitStopped(short, stopErr) || ctx.Err() == nil && c.remind(stopErr) && c.awaitStopped(ctx, stopErr) {
 		return c.finish()
 	}
-	c.cfg.Logger.Warn("guarded service does not stop; killing it", "stop_command", stopErr)
+	c.cfg.Logger.Warn("guarded service does not stop; killing it", "stop_command", stopErr, "why", context.Cause(ctx))
 	return c.verify(stopErr, c.killFamily())
 }
 
 // stoppedAlready checks the state before the stop command runs. The check gets only a part of the time, so
 // that a hanging status command leaves enough for the stop command.
 func (c *commands) stoppedAlready(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.StopTimeout/4)
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.times.Load().stop/4)
 	defer cancel()
 	s, _ := c.state(ctx)
 	return s == Stopped
@@ -45,15 +47,33 @@ func (c *commands) ask(ctx context.Context) error {
 	defer c.mu.Unlock()
 	if c.pidFamily != nil && !c.cfg.Stop.isSet() {
 		// The main process stops the others.
-		signalOne(process{pid: c.pidFamily.leader, ticks: c.pidFamily.ticks}, unix.SIGTERM)
+		terminate(process{pid: c.pidFamily.leader, ticks: c.pidFamily.ticks})
 		return stopErr
 	}
 	if c.rec != nil {
 		if members, _, err := c.fam.look(); err == nil {
 			c.fam.signal(members, unix.SIGTERM)
+			c.fam.signal(members, unix.SIGCONT)
 		}
 	}
 	return stopErr
+}
+
+// remind sends SIGTERM to what a stop command has left, as systemd does. It reports whether there is a reason to go on waiting.
+func (c *commands) remind(stopErr error) bool {
+	members, _, _, _ := c.look() // the caller looks again
+	if stopErr == nil {
+		for _, p := range eldest(members) {
+			terminate(p)
+		}
+	}
+	return stopErr == nil || len(members) > 0
+}
+
+// terminate asks a process to end. One that a signal has stopped is continued, so that it can.
+func terminate(p process) {
+	signalOne(p, unix.SIGTERM)
+	signalOne(p, unix.SIGCONT)
 }
 
 // runStop runs the stop command. Many stop commands fail if there is nothing to stop. So the exit status is
@@ -96,7 +116,7 @@ func shown(s State, err, stopErr error) bool {
 func (c *commands) kill(ctx context.Context) error {
 	c.setEnding(true)
 	killErr := c.killFamily()
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.StopTimeout)
+	ctx, cancel := c.cfg.times.Load().toKill().within(ctx)
 	defer cancel()
 	stopErr := errNoStop
 	if c.cfg.Stop.isSet() && !c.gone(ctx) {
@@ -136,7 +156,7 @@ func (c *commands) setEnding(v bool) {
 
 // verify checks the state for the last time.
 func (c *commands) verify(stopErr, killErr error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.StopTimeout)
+	ctx, cancel := c.cfg.times.Load().toKill().within(context.Background())
 	defer cancel()
 	s, err := c.state(ctx)
 	if shown(s, err, stopErr) {

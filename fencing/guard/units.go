@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"log/slog"
+	"os"
 	"slices"
+	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
@@ -29,16 +30,35 @@ type Units interface { //nolint:interfacebloat // everything that is needed from
 // replace is the job mode: a new job replaces a queued one.
 const replace = "replace"
 
-// unit controls a systemd unit. All its processes are in the unit's control group. systemd may report the unit as
-// inactive while some are left there, for example with KillMode=process. So after a stop the group is checked as well.
-type unit struct {
-	cfg  Config
-	file string
+// surveyEvery is how often the members of a service are looked up anew while it is only watched. Its engine is asked as often while
+// all its units are stopped.
+const surveyEvery = 5 * time.Second
 
-	mu    sync.Mutex // guards the fields below
-	given []string   // the environment of the last start; only commands get it, the unit does not
-	main  string     // the unit's own pid file (PIDFile=)
-	asked bool       // systemd was asked for it
+// errPartly means that something of the service runs, but not the service as it was started.
+var errPartly = errors.New("only a part of it runs")
+
+// unit controls a systemd unit with all that belongs to it: see [survey] and [offspring]. systemd may report a unit as inactive
+// while some of that is left, for example with KillMode=process. So its word alone never counts as a stop.
+type unit struct {
+	cfg       Config
+	file      string
+	out       *output // for the status command
+	offspring offspring
+	unstopped []string // members whose stop has failed, if nothing else can show whether it has worked
+
+	mu      sync.Mutex // guards the fields below
+	given   []string   // the environment of the last start; only commands get it, the unit does not
+	service *service   // nil: systemd has not been asked yet
+	signs   signs
+	engines bool // containers ran when the engines were last asked
+}
+
+// signs are what has shown after the start that the service runs, beside the state of a guarded unit that needs no process.
+type signs struct {
+	members    []string
+	containers []string
+	processes  bool
+	unseen     bool // nothing has
 }
 
 func (u *unit) close() {}
@@ -52,22 +72,34 @@ func (u *unit) env() []string {
 // watched returns false: the end of a unit is found by polling its state.
 func (u *unit) watched() bool { return false }
 
-func (u *unit) state(ctx context.Context) (State, error) {
-	var s State
-	err := u.with(ctx, func(c Units) (err error) {
-		if s, err = u.look(ctx, c); s != Stopped {
-			return err
-		}
-		p, err := u.outside(ctx, c)
-		switch {
-		case err != nil:
-			s = Unknown
-		case p.pid != 0:
-			s, err = Running, errOutside
-		}
-		return err
-	})
-	return s, err
+func (u *unit) unseen() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.signs.unseen
+}
+
+// members returns the names of the units that the service was last seen to consist of.
+func (u *unit) members() []string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.service == nil {
+		return []string{u.cfg.Systemd}
+	}
+	return u.service.names()
+}
+
+// toStart returns how long the service may take to be shown as up and healthy after systemd has started it.
+func (u *unit) toStart() limit {
+	if l := u.cfg.times.Load().toStart(); l.time != NoLimit {
+		return l
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	longest := time.Duration(0)
+	for _, m := range u.service.members {
+		longest = max(longest, m.timeout("TimeoutStartUSec"))
+	}
+	return limit{"start_timeout", longest}
 }
 
 // with opens a connection for one operation, because systemd and the bus may be restarted between operations.
@@ -80,32 +112,119 @@ func (u *unit) with(ctx context.Context, do func(Units) error) error {
 	return do(c)
 }
 
-// look returns the unit's state.
-func (u *unit) look(ctx context.Context, c Units) (State, error) {
-	s, _, err := u.ask(ctx, c)
-	return s, err
+// survey returns what the service consists of. It asks systemd unless the last answer is younger than age.
+func (u *unit) survey(ctx context.Context, c Units, age time.Duration) (s *service, fresh bool, err error) {
+	u.mu.Lock()
+	s = u.service
+	u.mu.Unlock()
+	if s != nil && time.Since(s.asked) < age {
+		return s, false, nil
+	}
+	if s, err = survey(ctx, c, u.cfg.Systemd); err != nil {
+		return nil, false, err
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.service = s
+	return s, true, nil
 }
 
-// ask returns the unit's state, and whether systemd reports the unit as failed.
-func (u *unit) ask(ctx context.Context, c Units) (s State, failed bool, err error) {
-	all, err := c.ListUnitsByNamesContext(ctx, []string{u.cfg.Systemd})
-	if err == nil && len(all) != 1 {
-		err = fmt.Errorf("systemd returned %d units for that name", len(all))
-	}
-	if err != nil {
-		return Unknown, false, fmt.Errorf("ask for %s: %w", u.cfg.Systemd, err)
-	}
-	switch active := all[0].ActiveState; active {
-	case "active", "reloading", "refreshing", "activating", "deactivating", "maintenance":
-		return Running, false, nil
-	case "inactive", "failed":
-		if all[0].LoadState == "not-found" {
-			return Unknown, false, fmt.Errorf("systemd has no unit %s: is its name right?", u.cfg.Systemd)
+func (u *unit) state(ctx context.Context) (State, error) {
+	state := Unknown
+	err := u.with(ctx, func(c Units) error {
+		s, fresh, err := u.survey(ctx, c, surveyEvery)
+		if err != nil {
+			return err
 		}
-		return Stopped, active == "failed", nil
-	default:
-		return Unknown, false, fmt.Errorf("%s is in the state %q", u.cfg.Systemd, active)
+		all, err := s.look(ctx, c)
+		switch {
+		case err != nil:
+		case isUp(all[0]):
+			state, err = Running, u.whole(ctx, s, all)
+		case len(all.up()) > 0:
+			state, err = Running, fmt.Errorf("%w: %s", errPartly, strings.Join(all.up(), ", "))
+		default:
+			state, err = u.remains(ctx, c, s, fresh)
+		}
+		return err
+	})
+	return state, err
+}
+
+// whole returns errPartly if the guarded unit is active, but what showed after the start that the service runs is gone.
+func (u *unit) whole(ctx context.Context, s *service, all states) error {
+	u.mu.Lock()
+	signs := u.signs
+	u.mu.Unlock()
+	gone := without(signs.members, all.up())
+	if len(signs.containers) > 0 {
+		running, err := s.inContainers(ctx, "")
+		if err != nil {
+			return err
+		}
+		gone = append(gone, without(signs.containers, running)...)
 	}
+	if signs.processes && !u.offspring.alive() {
+		if left, err := u.offspring.look(s); err == nil && len(left) == 0 {
+			gone = append(gone, "its last process")
+		}
+	}
+	if len(gone) > 0 {
+		return fmt.Errorf("%w: %s has ended", errPartly, strings.Join(gone, ", "))
+	}
+	if state, _ := u.status(ctx); state == Stopped && u.cfg.Status.isSet() && all[0].ActiveState == "active" {
+		return fmt.Errorf("%w: the status command says that it has ended", errPartly)
+	}
+	return nil
+}
+
+// without returns the names that are not among others.
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+}
+
+// remains returns the state of a service all of whose units are stopped. The engines are asked only with fresh, or if they have
+// had something running.
+func (u *unit) remains(ctx context.Context, c Units, s *service, fresh bool) (State, error) {
+	left, err := s.grouped()
+	if err != nil {
+		return Unknown, err
+	}
+	if len(left) > 0 || u.offspring.alive() {
+		return Running, fmt.Errorf("%w: processes have outlived %s", errPartly, u.cfg.Systemd)
+	}
+	if p, err := u.outside(ctx, c, s); err != nil {
+		return Unknown, err
+	} else if p.pid != 0 {
+		return Running, errOutside
+	}
+	u.mu.Lock()
+	ask := fresh || u.engines || len(u.signs.containers) > 0
+	u.mu.Unlock()
+	if ask {
+		running, err := s.inContainers(ctx, "")
+		u.mu.Lock()
+		u.engines = len(running) > 0
+		u.mu.Unlock()
+		if len(running) > 0 {
+			return Running, fmt.Errorf("%w: the container %s", errPartly, strings.Join(running, ", "))
+		} else if err != nil {
+			return Unknown, err
+		}
+	}
+	state, err := u.status(ctx)
+	if state == Running {
+		err = errOutside
+	}
+	return state, err
+}
+
+// status runs the status command. Without one, the result is Stopped: there is no sign of the service.
+func (u *unit) status(ctx context.Context) (State, error) {
+	if !u.cfg.Status.isSet() {
+		return Stopped, nil
+	}
+	return stateBy(run(ctx, u.cfg.Status.Args, u.env(), func(r *os.File) { u.out.follow(r, "status", slog.LevelDebug) }))
 }
 
 // UnitName returns what systemd itself calls a unit that may have been given by an alias.
@@ -122,151 +241,36 @@ func UnitName(ctx context.Context, connect func(context.Context) (Units, error),
 	return all[0].Name, nil
 }
 
-// ended calls do, which stops the unit. If systemd then reports the unit as failed, for example because it ended by a
-// signal, ended resets that, because the stop was intended. A unit that had failed before stays failed.
-func (u *unit) ended(ctx context.Context, c Units, do func() error) error {
-	before, _ := u.look(ctx, c)
-	if err := do(); err != nil {
-		return err
-	}
-	if _, failed, _ := u.ask(ctx, c); failed && before != Stopped {
-		if err := c.ResetFailedUnitContext(ctx, u.cfg.Systemd); err != nil {
-			u.cfg.Logger.Warn("the unit was stopped on purpose, but systemd shows it as failed", "unit", u.cfg.Systemd, "err", err)
-		}
-	}
-	return nil
-}
+// silentAtMost is how long systemd may fail to answer while a start or stop is awaited. It does not answer while it is upgraded.
+const silentAtMost = 30 * time.Second
 
-func (u *unit) start(ctx context.Context, env []string) error {
-	u.mu.Lock()
-	u.given = env
-	u.mu.Unlock()
-	rec, err := newRecord(u.cfg, nil)
-	if err != nil {
-		return err
-	}
-	if err := rec.save(u.file); err != nil {
-		return err
-	}
-	began := time.Now()
-	err = u.with(ctx, func(c Units) error {
-		if s, _ := u.look(ctx, c); s == Stopped { // else its port may be in use
-			if err := u.clear(ctx, c, false); err != nil {
-				return fmt.Errorf("start %s: %w: %w", u.cfg.Systemd, errOutside, err)
-			}
-		}
-		result := make(chan string, 1) // buffered, because a blocked send would block the whole connection
-		if _, err := c.StartUnitContext(ctx, u.cfg.Systemd, replace, result); err != nil {
-			return fmt.Errorf("start %s: %w", u.cfg.Systemd, err)
-		}
-		select {
-		case r := <-result:
-			if r != "done" {
-				return fmt.Errorf("start %s: the job ended as %q", u.cfg.Systemd, r)
-			}
-		case <-ctx.Done():
-			return fmt.Errorf("start %s: it is not up: %w", u.cfg.Systemd, ctx.Err())
-		}
-		if s, err := u.look(ctx, c); s != Running {
-			return errors.Join(fmt.Errorf("start %s: it is %s after the start", u.cfg.Systemd, s), err)
-		}
-		return nil
-	})
-	if err != nil {
-		killed := u.kill(context.WithoutCancel(ctx))
-		return errors.Join(u.explain(err, began), killed)
-	}
-	return nil
-}
+// errNotYet wraps what a start or stop is still waiting for.
+var errNotYet = errors.New("still waiting")
 
-func (u *unit) stop(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, u.cfg.StopTimeout)
-	defer cancel()
-	asked := u.with(ctx, func(c Units) error {
-		err := u.ended(ctx, c, func() error {
-			if _, err := c.StopUnitContext(ctx, u.cfg.Systemd, replace, nil); err != nil {
-				return fmt.Errorf("stop %s: %w", u.cfg.Systemd, err)
-			}
-			return u.await(ctx, c)
-		})
-		if err != nil {
-			return err
-		}
-		return u.clear(ctx, c, false)
-	})
-	if asked == nil {
-		return forget(u.file)
-	}
-	u.cfg.Logger.Warn("guarded unit does not stop; killing it", "unit", u.cfg.Systemd, "err", asked)
-	return u.kill(ctx)
-}
-
-// kill sends SIGKILL to all processes of the unit. It also queues a stop job, so that
-// Restart= does not start the unit again.
-func (u *unit) kill(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.cfg.StopTimeout+killLimit)
-	defer cancel()
-	err := u.with(ctx, func(c Units) error {
-		err := u.ended(ctx, c, func() error {
-			c.KillUnitContext(ctx, u.cfg.Systemd, int32(syscall.SIGKILL)) // the effect is checked below
-			if _, err := c.StopUnitContext(ctx, u.cfg.Systemd, replace, nil); err != nil {
+// poll calls look until it returns an error that is not errNotYet, or nil. Each call gets a new connection and the present states.
+func (u *unit) poll(ctx context.Context, s *service, look func(Units, states) error) error {
+	answered, last := time.Now(), errNotYet
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+		asked := false
+		err := u.with(ctx, func(c Units) error {
+			all, err := s.look(ctx, c)
+			if err != nil {
 				return err
 			}
-			c.KillUnitContext(ctx, u.cfg.Systemd, int32(syscall.SIGKILL)) // in case it was restarted in between
-			return u.await(ctx, c)
+			asked, answered = true, time.Now()
+			return look(c, all)
 		})
-		if err != nil {
+		switch {
+		case err == nil:
+			return nil
+		case ctx.Err() != nil:
+		case asked && !errors.Is(err, errNotYet), time.Since(answered) > silentAtMost:
 			return err
-		}
-		return u.clear(ctx, c, true)
-	})
-	if err != nil {
-		return fmt.Errorf("it cannot be shown to be stopped: %w", err)
-	}
-	return forget(u.file)
-}
-
-// await waits until the unit is verified to be stopped. It kills processes that outlive the unit.
-func (u *unit) await(ctx context.Context, c Units) error {
-	told := false
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		var left []int
-		s, err := u.look(ctx, c)
-		if s == Stopped {
-			if left, err = u.left(ctx, c); err == nil && len(left) == 0 {
-				return nil
-			}
-		}
-		if len(left) > 0 {
-			if !told {
-				u.cfg.Logger.Warn("guarded unit has left processes behind; killing them", "unit", u.cfg.Systemd, "pids", left)
-				told = true
-			}
-			c.KillUnitContext(ctx, u.cfg.Systemd, int32(syscall.SIGKILL)) // the effect is checked in the next round
+		default:
+			last = err
 		}
 		if !wait(ctx, pause) {
-			return errors.Join(fmt.Errorf("%s is %s, and %d processes are left of it", u.cfg.Systemd, s, len(left)), err, ctx.Err())
+			return fmt.Errorf("%w, and %w", last, context.Cause(ctx))
 		}
 	}
-}
-
-// left returns the processes in the unit's control group.
-func (u *unit) left(ctx context.Context, c Units) ([]int, error) {
-	all, err := c.GetAllPropertiesContext(ctx, u.cfg.Systemd)
-	if err != nil {
-		return nil, fmt.Errorf("ask for the control group of %s: %w", u.cfg.Systemd, err)
-	}
-	path, _ := all["ControlGroup"].(string)
-	if path == "" { // it has none, or none any more
-		return nil, nil
-	}
-	var pids []int
-	for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"} { // version 2, version 1
-		more, err := cgroup(filepath.Join(root, path)).pids()
-		if err != nil {
-			return nil, fmt.Errorf("look for processes of %s: %w", u.cfg.Systemd, err)
-		}
-		pids = append(pids, more...)
-	}
-	return pids, nil
 }

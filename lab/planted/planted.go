@@ -95,6 +95,15 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	{"nobody waits for the services of a node that was removed", sim.OneGuard, []Edit{
 		{"permission/claim.go", "return !c.k.roll.Departed(now, limit)", "return true"},
 	}, "TestSimServicesOfTheFormerHolder"},
+	{"the permission is not renewed during a slow stop", sim.KeepsHealthy, []Edit{
+		{"node/grace.go", "if c.is(Leaving) && g.cut.IsZero() {", "if false {"},
+	}, ""},
+	{"a slow stop goes on when the permission has ended", sim.OneGuard, []Edit{
+		{"node/grace.go", "end.add(later(until, g.began))", "end.add(later(until, g.began).Add(time.Minute))"},
+	}, ""},
+	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
+		{"node/guards.go", "g.state, g.retry, g.why = guardsFailed, now, ev.Err.Error()", "g.state, g.retry, g.why = guardsOff, now.Add(retryEvery), ev.Err.Error()"},
+	}, ""},
 	{"the witness's word on an address is for one name of its claim alone", sim.OneHolder, []Edit{
 		{"witness/things.go", "return c.Record, true", "return c.Record, false"},
 	}, "TestSimNamesDiffer"},

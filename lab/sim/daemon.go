@@ -48,8 +48,8 @@ type daemon struct {
 	parted   bool             // it says that a node uses another etcd cluster
 	handing  []bool           // by claim: a handover was agreed to, or the operator asked for one
 	changing []bool           // by claim: the configuration has changed
+	running  []running        // by claim: the settings that it uses now
 	ailing   []bool           // by claim: its guard has ended by itself since the start, so others are preferred
-	limits   []time.Duration  // by claim: how long its guards may take to stop, by the file at its beginning
 	token    []arbiter.Token  // by claim: the token last stored or being stored
 	told     []arbiter.Token  // by claim: the highest token of another node's holding that this node was told of
 	mesh     membership
@@ -156,7 +156,7 @@ func (h *Host) launch() {
 		mesh: newMembership(w, h.number, kept.Enrolled.Dropped, kept.Enrolled.Members, h.file.members),
 		host: h, node: n, trusts: kept.Trusted, ungated: make([]bool, claims), holds: make([]bool, claims), handing: make([]bool, claims),
 		fenced:   make([]fencing.Result, claims),
-		changing: make([]bool, claims), ailing: make([]bool, claims), limits: make([]time.Duration, claims),
+		changing: make([]bool, claims), ailing: make([]bool, claims), running: make([]running, claims),
 		token: make([]arbiter.Token, claims), told: append([]arbiter.Token(nil), h.disk.tokens...),
 		added: map[string]node.AddAddresses{},
 	}
@@ -197,7 +197,7 @@ func (h *Host) config() node.Config {
 	s := h.world.Shape
 	return node.Config{
 		Name: h.Name, Mode: s.Mode, Members: h.file.members, Timing: h.file.Timing, Isolation: s.Isolation, ClearAfter: s.ClearAfter, Pause: s.Pause,
-		Together: s.Together, Claims: h.claimConfigs(),
+		Together: s.Together, Agents: s.Agents, Claims: h.claimConfigs(),
 	}
 }
 
@@ -375,7 +375,7 @@ func (d *daemon) rereads(a node.Action) {
 func isEffect(a node.Action) bool {
 	switch a.(type) {
 	case node.StoreToken, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.StartGuards,
-		node.StopGuards, node.AskWitness, node.SendAdvert, node.Reply, node.StoreLeft:
+		node.StopGuards, node.HurryGuards, node.AskWitness, node.SendAdvert, node.Reply, node.StoreLeft:
 		return true
 	default:
 		return false
@@ -504,8 +504,8 @@ func (h *Host) overstays() {
 		if k.there(h.mono()) {
 			h.world.Check.Kept(h.world.Now, name, h.Name, "address", over, t.Late)
 		}
-		if g.runs && !g.failed {
-			h.world.Check.Kept(h.world.Now, name, h.Name, "guard", over, t.Late+h.daemon.limits[i])
+		if g.runs && !g.failed && !g.stop.patient { // the gate does not show how long the permission lasts for a patient stop
+			h.world.Check.Kept(h.world.Now, name, h.Name, "guard", over, t.Late+max(g.stop.limit, h.daemon.running[i].GuardLimit))
 		}
 	}
 	h.world.report()

@@ -317,6 +317,7 @@ func (w *World) faultOperator(h *Host) {
 func (h *Host) pauseGuards(claim int, lasts time.Duration) {
 	if d := h.daemon; d != nil && d.runs() {
 		h.world.words++
+		h.guards[claim].unwatched = true
 		d.step(node.PauseGuards{ID: h.world.words, Name: h.claimName(claim), For: lasts})
 	}
 }

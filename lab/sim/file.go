@@ -41,12 +41,17 @@ func (h *Host) reload() {
 		return
 	}
 	d.receive(internal, func() {
-		if d.file.Advert != h.file.Advert || d.file.GuardLimit != h.file.GuardLimit {
+		if d.file.Advert != h.file.Advert {
 			for i := range d.changing {
 				d.changing[i] = true
 			}
 		}
 		d.file = h.file
+		for i, r := range d.running {
+			if next := h.world.Shape.claimConfig(i, h); !h.without[i] && r.config.Same(next) {
+				d.running[i] = running{h.file.Setting, next}
+			}
+		}
 		d.configurePlacer()
 		d.step(node.Reconfigure{Claims: h.claimConfigs(), Members: h.file.members, Timing: h.file.Timing, Moves: d.moves()})
 		// A script that was not tracked before now runs for the first time.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/node"
@@ -9,10 +10,25 @@ import (
 
 // guard is a guarded service of one claim on one host.
 type guard struct {
-	runs    bool
-	excused bool // see Host.excuse
-	failed  bool // stopping it has failed, so its time limit no longer applies
-	life    int  // numbers the starts
+	runs      bool
+	excused   bool // see Host.excuse
+	failed    bool // stopping it has failed, so its time limit no longer applies
+	life      int  // numbers the starts
+	hidden    bool // its main process has ended, and others live on where only a stop finds them
+	unwatched bool // since its start it was paused, or the program was replaced: its end may have led to no stop
+	stop      stop // the one that is under way
+}
+
+// running is the settings of a claim. One that a reload replaces keeps its old ones until it is released.
+type running struct {
+	Setting
+	config node.ClaimConfig
+}
+
+// stop is an orderly stop of a service.
+type stop struct {
+	limit   time.Duration // GuardLimit when it began; 0: there is none
+	patient bool          // it may take longer than that, until it is hurried
 }
 
 const (
@@ -43,7 +59,10 @@ func (d *daemon) startGuards(a node.StartGuards) {
 	}
 	h.settled[claim] = true
 	g := &h.guards[claim]
-	*g = guard{runs: true, life: g.life + 1}
+	if g.hidden && !g.unwatched {
+		h.world.Check.Problem(h.world.Now, OneGuard, "%s starts the guard of %s beside the processes that are left of it", h.Name, a.Claim)
+	}
+	*g = guard{runs: true, life: g.life + 1, unwatched: g.unwatched}
 	life := g.life
 	h.world.note("%s starts the guard of %s with token %d", h.Name, a.Claim, a.Token)
 	h.world.changed(claim)
@@ -63,21 +82,54 @@ func (d *daemon) stopGuards(a node.StopGuards) {
 	}
 	g := &h.guards[claim]
 	g.life++ // cancels the result of a start
-	took := h.world.upTo(d.limits[claim])
+	g.stop = stop{limit: d.running[claim].GuardLimit, patient: a.Permitted && d.running[claim].Grace > 0}
+	longest := g.stop.limit
+	if g.stop.patient {
+		longest = d.running[claim].Grace
+	}
+	took := h.world.upTo(longest)
 	switch {
 	case a.Kill:
 		took = h.world.upTo(guardKill)
 	case h.trouble.guardSlow:
-		took = d.limits[claim] - 1
+		took = longest - 1
 	}
 	if !a.Kill && h.trouble.guardFails && h.world.chance(2) {
+		life := g.life
 		d.after(took, func() {
-			g.failed = g.runs
-			d.step(node.GuardsDone{Claim: a.Claim, Err: errGuardStuck})
+			if g.life == life {
+				g.failed, g.stop = g.runs, stop{}
+				d.step(node.GuardsDone{Claim: a.Claim, Err: errGuardStuck})
+			}
 		})
 		return
 	}
 	h.endGuard(claim, took, func() { d.step(node.GuardsDone{Claim: a.Claim}) })
+}
+
+// hurryGuards kills a service in the middle of its stop. A healthy holder that can get permission must not do that.
+func (d *daemon) hurryGuards(a node.HurryGuards) {
+	h, claim := d.host, d.host.world.Shape.claim(a.Claim)
+	g := &h.guards[claim]
+	if a.Always || g.stop.limit == 0 || !g.stop.patient && !a.All {
+		return
+	}
+	if g.stop.patient && g.runs && d.fenced[claim] == "" && !g.excused {
+		h.world.lost(h, claim, "")
+	}
+	g.life++
+	g.stop = stop{patient: true} // the kill is on its way
+	h.endGuard(claim, h.world.upTo(guardKill), func() { d.step(node.GuardsDone{Claim: a.Claim}) })
+}
+
+// agentTakes is the longest time that a fence agent takes to answer.
+const agentTakes = time.Second
+
+// askPower has a fence agent say whether a host is switched off.
+func (d *daemon) askPower(peer string) {
+	w := d.host.world
+	off := slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.Name == peer && !h.on })
+	d.after(w.upTo(agentTakes), func() { d.step(node.PeerPower{Peer: peer, Off: off}) })
 }
 
 // endGuard ends a service after a time and tells the daemon, if it is still the same one. If the daemon is frozen by
@@ -109,13 +161,17 @@ func (h *Host) guardGone(claim int) {
 	h.world.changed(claim)
 }
 
-// guardDies makes a service end by itself.
+// guardDies makes a service end by itself. Every other one leaves processes behind.
 func (h *Host) guardDies(claim int) {
 	if !h.runsGuard(claim) {
 		return
 	}
 	h.world.note("%s: the guard of %s ends by itself", h.Name, h.world.Shape.Claims[claim].Name)
-	h.guardGone(claim)
+	if g := &h.guards[claim]; g.life%2 == 0 || g.stop != (stop{}) {
+		g.hidden = true
+	} else {
+		h.guardGone(claim)
+	}
 	if d := h.daemon; d != nil {
 		d.receive(internal, func() {
 			d.ailing[claim] = true

@@ -22,6 +22,9 @@ func (h *Host) Replace(takes time.Duration) {
 	}
 	h.world.note("%s: the daemon leaves what it holds to a successor: %v", h.Name, kept)
 	h.daemon, h.able = nil, notAble
+	for i := range h.guards {
+		h.guards[i].unwatched = true
+	}
 	h.lives++
 	h.world.look()
 	life, left := h.lives, h.boot()

@@ -29,6 +29,7 @@ type Shape struct {
 	ClearAfter time.Duration
 	Pause      time.Duration // see node.Config
 	Together   bool          // the same
+	Agents     bool          // the same
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,
 	// and nobody has to take over a claim that another node holds under another name. Only a second holder is an error.
 	Names bool
@@ -41,11 +42,24 @@ type Setting struct {
 	Advert     time.Duration
 	Timing     witness.Timing
 	GuardLimit time.Duration // how long stopping a guard may take, including killing it
+	Grace      time.Duration // how long an orderly stop may take while the permission lasts; 0: GuardLimit, which is then the only time
 }
 
 // String returns the setting in words.
 func (s Setting) String() string {
-	return fmt.Sprintf("advert %v, timing %v, guards stop in %v", s.Advert, s.Timing, s.GuardLimit)
+	text := fmt.Sprintf("advert %v, timing %v, guards stop in %v", s.Advert, s.Timing, s.GuardLimit)
+	if s.Grace > 0 {
+		text += fmt.Sprintf(" or, with permission, in %v", s.Grace)
+	}
+	return text
+}
+
+// kill returns the kill_timeout of the guards; 0: they have one time only.
+func (s Setting) kill() time.Duration {
+	if s.Grace == 0 {
+		return 0
+	}
+	return s.GuardLimit - guardKill
 }
 
 // ClaimShape is one claim of a Shape.
@@ -99,6 +113,11 @@ func ShapeOf(seed uint64) Shape {
 		s.Claims[i].Alone = !s.Claims[i].Always && r.IntN(3) == 0
 	}
 	s.Together = r.IntN(4) > 0
+	graces := []time.Duration{0, 8 * time.Second, 20 * time.Second}
+	s.Grace, s.Agents = graces[r.IntN(len(graces))], r.IntN(4) == 0
+	for i := range s.Other {
+		s.Other[i].Grace = []time.Duration{s.Grace, graces[r.IntN(len(graces))]}[r.IntN(2)]
+	}
 	return s
 }
 
@@ -178,6 +197,7 @@ func (s Shape) fold(pick func(a, b time.Duration) time.Duration) Setting {
 	f := s.Setting
 	for _, o := range s.Other {
 		f.Advert, f.GuardLimit = pick(f.Advert, o.Advert), pick(f.GuardLimit, o.GuardLimit)
+		f.Grace = pick(f.Grace, o.Grace)
 		f.Timing.Renew, f.Timing.Hold = pick(f.Timing.Renew, o.Timing.Renew), pick(f.Timing.Hold, o.Timing.Hold)
 		f.Timing.Wait, f.Timing.Late = pick(f.Timing.Wait, o.Timing.Wait), pick(f.Timing.Late, o.Timing.Late)
 	}
@@ -239,6 +259,9 @@ func (s Shape) claimConfig(claim int, h *Host) node.ClaimConfig {
 	cfg := node.ClaimConfig{
 		Name: h.claimName(claim), Group: c.Group, Guarded: !c.Alone, GuardedAlways: c.Always, GuardLimit: h.file.GuardLimit, GuardTries: 3,
 		Version: fmt.Sprint(h.revision[claim]),
+	}
+	if cfg.Guarded {
+		cfg.GuardKill = h.file.kill()
 	}
 	for i, vip := range s.addresses(claim) {
 		name := c.Name

@@ -51,6 +51,10 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.startGuards(a)
 	case node.StopGuards:
 		d.stopGuards(a)
+	case node.HurryGuards:
+		d.hurryGuards(a)
+	case node.AskPower:
+		d.askPower(a.Peer)
 	case node.AskWitness:
 		d.askWitness(a.Operation)
 	case node.Tell:
@@ -77,7 +81,7 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.say(a)
 	case node.Begin:
 		claim := d.host.world.Shape.claim(a.Claim)
-		d.changing[claim], d.limits[claim] = false, d.file.GuardLimit
+		d.changing[claim], d.running[claim] = false, running{d.file.Setting, d.host.world.Shape.claimConfig(claim, d.host)}
 		d.after(d.host.world.upTo(reportTakes), func() {
 			for _, c := range d.host.claimConfigs() {
 				if c.Name == a.Claim {

@@ -202,7 +202,10 @@ func stories(rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
 func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
 	shape := sim.ShapeOf(seed)
 	if slices.Contains(slices.Collect(maps.Values(rareStories)), seed) {
-		shape.Together = false // they were found without it, and it would make other stories of them
+		shape.Together, shape.Agents, shape.Grace = false, false, 0 // they were found without these, which would make other stories of them
+		for i := range shape.Other {
+			shape.Other[i].Grace = 0
+		}
 	}
 	w := sim.NewWorld(seed, shape)
 	w.Check.Only = rule

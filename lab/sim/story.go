@@ -91,7 +91,7 @@ func (w *World) untilHeld(since, bound time.Duration) {
 //   - a node whose kernel or disk has refused something, and which then leaves the claim to others for a while
 func (s Shape) Bound() time.Duration {
 	slow := s.most()
-	sum := longDelay + respawn + 2*slow.Timing.Wait + node.FreeLifetime(slow.Advert, downAdverts) + slow.GuardLimit + node.BrokenFor + time.Second
+	sum := longDelay + respawn + 2*slow.Timing.Wait + node.FreeLifetime(slow.Advert, downAdverts) + slow.GuardLimit + slow.Grace + node.BrokenFor + time.Second
 	if s.Mode == arbiter.ModeQuorum {
 		return permission.LostBind + sum // a voter with a new disk waits that long while a node is off, and all else follows
 	}

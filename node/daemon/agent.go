@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/config"
@@ -57,6 +58,22 @@ func (d *daemon) shoot(a node.ShootPeer) {
 			d.often.Error("a fence agent could not switch a node off", "node", a.Peer, "agent", one.Program(), "err", err)
 		}
 		d.post(node.PeerShot{Peer: a.Peer, Err: err})
+		return nil
+	})
+}
+
+// askPower asks the fence agents, beside the loop, whether a peer is switched off. An agent that fails says nothing.
+func askPower(d *daemon, peer string) {
+	agents := d.agents(peer)
+	d.work.Go(func() error {
+		off := slices.ContainsFunc(agents, func(one *agent.Agent) bool {
+			state, err := one.Status(d.workCtx)
+			if err != nil {
+				d.often.Warn("a fence agent cannot say whether a node is off", "node", peer, "agent", one.Program(), "err", err)
+			}
+			return state == agent.Off
+		})
+		d.post(node.PeerPower{Peer: peer, Off: off})
 		return nil
 	})
 }

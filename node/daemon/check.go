@@ -80,7 +80,7 @@ func Check(site *config.Site, self string) []config.Finding {
 			}
 		}
 		found = append(found, files...)
-		found = append(found, checkOutlets(cfg.Global)...)
+		found = slices.Concat(found, checkOutlets(cfg.Global), checkGuards(s))
 		if missing := gate.Missing(); missing != nil && s.Gated() {
 			found = append(found, checked(cfg.Cluster.Pos, gateError(s.Node.Mode, missing), ""))
 		}

@@ -389,7 +389,7 @@ func (d *daemon) stopOthers(ctx context.Context) {
 		}
 		all.Go(func() {
 			left := d.openGuards(name, set)
-			err := left.err
+			err := left.broken()
 			if err == nil {
 				err = left.only.Stop(ctx)
 			}

@@ -188,10 +188,6 @@ type commands struct {
 // eventQueue is how many events can wait for the loop. Whoever has another one waits.
 const eventQueue = 1024
 
-// stopLimit is the longest time that an orderly stop may take. After that the daemon ends with whatever is still
-// held.
-const stopLimit = 90 * time.Second
-
 // Run runs a node until ctx ends and everything held is released, or until an error that it cannot recover from. It
 // returns nil after an orderly stop. Only after ErrLeft are some of its goroutines still running.
 func Run(ctx context.Context, opt Options) error {

@@ -36,6 +36,8 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.lanes.Run("store", func(context.Context) { d.keep(a) })
 	case node.ShootPeer:
 		d.shoot(a)
+	case node.AskPower:
+		askPower(d, a.Peer)
 	case node.WriteFencing:
 		d.writeFencing(a)
 	case node.Respond:
@@ -48,6 +50,8 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.startGuards(a)
 	case node.StopGuards:
 		d.stopGuards(a)
+	case node.HurryGuards:
+		d.guards[a.Claim].hurry(a)
 	case node.Notify:
 		d.notify(a)
 	case node.UseMembers:

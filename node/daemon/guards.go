@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,49 +25,66 @@ import (
 // guardSet is the guarded services of one claim. only has those with run_on master, always the others.
 type guardSet struct {
 	only, always *guard.Set
-	err          error // why a service could not be set up; then none can be started
 
-	mu          sync.Mutex                  // guards the fields below
-	turn        int                         // counts the starts and stops of the services in only
-	off         bool                        // the services in only are stopped, as far as this node knows
-	stopLooking context.CancelFunc          // stops lookForStrays
-	cancel      map[bool]context.CancelFunc // by kind (true: always): stops a start that is under way, and the monitoring that follows it
+	mu          sync.Mutex                       // guards the fields below
+	err         error                            // why a service could not be set up; then none can be started
+	turn        int                              // counts the starts and stops of the services in only
+	off         bool                             // the services in only are stopped, as far as this node knows
+	stopLooking context.CancelFunc               // stops lookForStrays
+	cancel      map[bool]context.CancelCauseFunc // by kind (true: always): stops a start that is under way, and the monitoring that follows it
+	stops       map[bool]*orderlyStop            // by kind: the stop with permission that is under way
+}
+
+// orderlyStop is a stop in which the services may take their time.
+type orderlyStop struct {
+	hurry context.CancelFunc // kills those that have a kill_timeout
+	cut   context.CancelFunc // kills all
 }
 
 // openGuards creates the drivers of a claim's guarded services. They also take over services that a previous run of
 // the daemon started.
 func (d *daemon) openGuards(claim string, set settings.Claim) *guardSet {
-	g := &guardSet{off: true, cancel: map[bool]context.CancelFunc{}}
-	for _, kind := range []struct {
-		always  bool
-		configs []guard.Config
-		into    **guard.Set
-	}{{false, set.Guards, &g.only}, {true, set.Always, &g.always}} {
-		var made []*guard.Guard
-		for _, cfg := range kind.configs {
-			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = d.opt.RunDir, d.log, systemdUnits, kind.always
-			cfg.Exited = func(err error) {
-				// Not in the guard's own goroutine: it must not wait for the loop.
-				go d.post(node.GuardsDone{Claim: claim, Always: kind.always, On: true, Err: fmt.Errorf("guard %s has ended: %w", cfg.Name, cmp.Or(err, errEnded))})
-			}
-			one, err := guard.New(cfg)
-			if err != nil {
-				g.err = errors.Join(g.err, fmt.Errorf("guard %s: %w", cfg.Name, err))
-				continue
-			}
-			made = append(made, one)
-		}
-		*kind.into = guard.NewSet(made...)
-	}
+	g := &guardSet{only: guard.NewSet(), always: guard.NewSet(), off: true, cancel: map[bool]context.CancelCauseFunc{}, stops: map[bool]*orderlyStop{}}
+	g.grow(d, claim, set)
 	return g
 }
 
-// tuneGuards gives the guards the health checks and start timeouts of their claims' present settings.
+// grow creates the drivers that the set lacks.
+func (g *guardSet) grow(d *daemon, claim string, set settings.Claim) {
+	var failed error
+	for always, configs := range map[bool][]guard.Config{false: set.Guards, true: set.Always} {
+		failed = errors.Join(failed, g.kind(always).Grow(configs, func(cfg guard.Config) (*guard.Guard, error) {
+			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = d.opt.RunDir, d.log, systemdUnits, always
+			cfg.Exited = func(err error) {
+				// Not in the guard's own goroutine: it must not wait for the loop.
+				go d.post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: fmt.Errorf("guard %s has ended: %w", cfg.Name, cmp.Or(err, errEnded))})
+			}
+			return guard.New(cfg)
+		}))
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.err = failed
+}
+
+// broken returns why a service could not be set up; nil: all were.
+func (g *guardSet) broken() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.err
+}
+
+// tuneGuards gives the claims the guards that a reload has added, and the guards their present health checks and timeouts.
 func (d *daemon) tuneGuards() {
 	for name, g := range d.guards {
 		set := d.claim(name)
+		g.grow(d, name, set)
 		g.only.Tune(set.Guards)
 		g.always.Tune(set.Always)
+		d.watchStrays(name, g)
+		if err := d.run.setGuards(name, set.GuardNames()); err != nil {
+			d.log.Warn("the run state lacks a new guard: an upgrade would release the claim", "claim", name, "err", err)
+		}
 	}
 }
 
@@ -103,7 +121,7 @@ func systemdUnits(ctx context.Context) (guard.Units, error) {
 func (g *guardSet) close() {
 	g.mu.Lock()
 	for _, cancel := range g.cancel {
-		cancel()
+		cancel(nil)
 	}
 	if g.stopLooking != nil {
 		g.stopLooking()
@@ -128,30 +146,31 @@ func (d *daemon) startGuards(a node.StartGuards) {
 			d.log.Warn("the run state cannot be written: if this daemon dies, the next holder waits for guarded services that no longer run", "claim", a.Claim, "err", err)
 		}
 	}
-	ctx, cancel := context.WithCancel(d.workCtx)
+	ctx, cancel := context.WithCancelCause(d.workCtx)
 	g.turns(a.Always)
 	g.mu.Lock()
 	if before := g.cancel[a.Always]; before != nil {
-		before() // after a pause the same services are started again, and must not be watched twice
+		before(nil) // after a pause the same services are started again, and must not be watched twice
 	}
 	g.cancel[a.Always] = cancel
 	g.mu.Unlock()
 	env := []string{"SOLOVIP_CLAIM=" + a.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", a.Token)}
 	d.lanes.Run(guardLane(a.Claim, a.Always), func(context.Context) {
-		err := g.err
+		broken := g.broken()
+		err := broken
 		if err == nil && !a.Until.IsZero() && !boottime.Now().Before(a.Until) {
 			err = errTooLate
 		}
 		if err == nil {
 			err = g.kind(a.Always).Start(ctx, env)
 		}
-		d.post(node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err})
-		if g.err != nil {
-			cancel()
+		d.post(node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Unseen: strings.Join(g.kind(a.Always).Unseen(), ", ")})
+		if broken != nil {
+			cancel(nil)
 			return
 		}
 		d.work.Go(func() error {
-			defer cancel()
+			defer cancel(nil)
 			d.watchGuards(ctx, a, g.kind(a.Always), err == nil)
 			return nil
 		})
@@ -180,23 +199,69 @@ func (d *daemon) stopGuards(a node.StopGuards) {
 	turn := g.turns(a.Always)
 	g.mu.Lock()
 	if cancel := g.cancel[a.Always]; cancel != nil {
-		cancel()
+		cancel(guard.ErrStopFollows)
 	}
 	g.mu.Unlock()
+	stop := g.stopper(a)
 	if _, on := d.added[a.Claim]; !on && !a.Always {
 		go d.disconnect(a.Claim, d.claim(a.Claim).Addresses)
 	}
 	d.lanes.Run(guardLane(a.Claim, a.Always), func(ctx context.Context) {
-		stop := g.kind(a.Always).Stop
-		if a.Kill {
-			stop = g.kind(a.Always).Kill
-		}
 		err := stop(ctx)
 		g.mu.Lock()
 		g.off = g.off || err == nil && !a.Always && g.turn == turn
 		g.mu.Unlock()
 		d.post(node.GuardsDone{Claim: a.Claim, Always: a.Always, Err: err})
 	})
+}
+
+// stopper returns the function that carries out the stop. From now on the stop can be hurried.
+func (g *guardSet) stopper(a node.StopGuards) func(context.Context) error {
+	set := g.kind(a.Always)
+	switch {
+	case a.Kill:
+		return set.Kill
+	case !a.Permitted:
+		return set.Stop
+	}
+	lasts, cut := context.WithCancel(context.Background())
+	permitted, hurry := context.WithCancel(lasts)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.stops[a.Always] = &orderlyStop{hurry: hurry, cut: cut}
+	return func(ctx context.Context) error {
+		defer context.AfterFunc(ctx, cut)()
+		defer cut()
+		err := set.StopWhile(lasts, permitted)
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.stops, a.Always)
+		return err
+	}
+}
+
+// hurry kills the services that are taking their time to stop.
+func (g *guardSet) hurry(a node.HurryGuards) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if stop := g.stops[a.Always]; stop != nil && a.All {
+		stop.cut()
+	} else if stop != nil {
+		stop.hurry()
+	}
+}
+
+// takingTheirTime reports whether the services of some claim are being stopped with permission.
+func takingTheirTime(all map[string]*guardSet) bool {
+	for _, g := range all {
+		g.mu.Lock()
+		stop := g.stops[false]
+		g.mu.Unlock()
+		if stop != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // disconnect ends the connections of clients with addresses that have left this host. A service that stops in an orderly way
@@ -227,7 +292,7 @@ const strayEvery = 500 * time.Millisecond
 
 // watchStrays reports guarded services that run although the node has not started them, until g is closed.
 func (d *daemon) watchStrays(claim string, g *guardSet) {
-	if g.only.Empty() {
+	if g.only.Empty() || g.stopLooking != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(d.workCtx)

@@ -34,7 +34,7 @@ func (d *daemon) loop(ctx context.Context) error {
 	beat.Stop() // the timer takes its place
 	d.opt.Notify(sd.SdNotifyReady)
 	stop := ctx.Done()
-	var limit <-chan time.Time
+	var leaving shutdown
 	times := wakings{looked: boottime.Now()}
 	for {
 		if err := timer.Set(times.next(d.node.Deadline(), d.settings.Turn)); err != nil {
@@ -74,11 +74,13 @@ func (d *daemon) loop(ctx context.Context) error {
 		case <-stop:
 			stop = nil
 			d.opt.Notify(sd.SdNotifyStopping)
-			limit = time.After(stopLimit)
+			leaving.begin()
 			d.awaited.stopping = true
 			done = d.step(node.Stop{})
-		case <-limit:
-			return fmt.Errorf("the orderly stop took more than %v: ending while claims are still held; the kernel removes their addresses when the lifetimes end", stopLimit)
+		case <-leaving.look:
+			if err := leaving.goOn(takingTheirTime(d.guards), d.opt.Notify); err != nil {
+				return err
+			}
 		}
 		if done {
 			beat.Reset(beatEvery)

@@ -252,7 +252,7 @@ func (d *daemon) loaded(r latest.Result[configuration]) (stopped, left bool) {
 func (d *daemon) pausedAndChanged(next *settings.Settings) string {
 	var changed []string
 	for _, old := range d.settings.Node.Claims {
-		goesOn := func(c node.ClaimConfig) bool { return c.Name == old.Name && c.Same(old) }
+		goesOn := func(c node.ClaimConfig) bool { return c.Name == old.Name && old.Same(c) }
 		if len(old.Guards) > 0 && !slices.ContainsFunc(next.Node.Claims, goesOn) {
 			changed = append(changed, old.Name)
 		}
@@ -374,7 +374,7 @@ func (d *daemon) retire(next *settings.Settings) {
 func (d *daemon) resume(next *settings.Settings) bool {
 	ready := map[string]node.ClaimConfig{}
 	for _, c := range next.Node.Claims {
-		if r, is := d.retired[c.Name]; is && c.Same(r.config) && !d.lends(c.Name) {
+		if r, is := d.retired[c.Name]; is && r.config.Same(c) && !d.lends(c.Name) {
 			ready[c.Name] = c
 		}
 	}
@@ -423,12 +423,12 @@ func (d *daemon) reconfigure() node.Reconfigure {
 	d.reloads.waiting = false
 	var claims []node.ClaimConfig
 	for _, c := range d.settings.Node.Claims {
-		if !users.block(c) && (!d.lends(c.Name) || !c.Same(d.retired[c.Name].config)) {
+		if !users.block(c) && (!d.lends(c.Name) || !d.retired[c.Name].config.Same(c)) {
 			claims = append(claims, c)
 			continue
 		}
 		d.reloads.waiting = true
-		if r, runs := d.retired[c.Name]; runs && c.Same(r.config) {
+		if r, runs := d.retired[c.Name]; runs && r.config.Same(c) {
 			claims = append(claims, r.config)
 		}
 	}

@@ -148,6 +148,17 @@ func (r *runState) settle(name string) error {
 	return r.write()
 }
 
+// setGuards records the guards of a claim that is on this host.
+func (r *runState) setGuards(name string, guards []string) error {
+	c, known := r.data.Claims[name]
+	if !known || slices.Equal(c.Guards, guards) {
+		return nil
+	}
+	c.Guards = guards
+	r.data.Claims[name] = c
+	return r.write()
+}
+
 // forget drops claims of which nothing is left. tidy then updates the file.
 func (r *runState) forget(names ...string) {
 	for _, name := range names {

@@ -6,9 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -229,6 +227,7 @@ func (s *Settings) cluster(host []netip.Addr) error {
 	s.Node.Name = self.Name
 	s.Node.Mode = Mode(s.Config)
 	s.Node.Members = Members(c, s.Node.Mode)
+	s.Node.Agents = len(s.Config.Fencing.Agents) > 0
 	s.Node.Isolation = arbiter.IsolationHold // also for unknown values
 	switch s.Config.Fencing.OnIsolation {
 	case config.IsolationClaim:
@@ -286,29 +285,11 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 		}
 		c.Instances = append(c.Instances, s.decided(name, in))
 	}
-	for _, g := range s.Config.Guards {
-		if g.Protects != name {
-			continue
-		}
-		c.Guards = append(c.Guards, g.Name)
-		if tries := g.Restarts + 1; tries > 0 && (c.GuardTries == 0 || tries < c.GuardTries) {
-			c.GuardTries = tries // all are restarted together, so the smallest number counts
-		}
-		if g.Always {
-			c.GuardedAlways = true
-			set.Always = append(set.Always, service(g))
-			continue
-		}
-		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded) // they start together, so all have to allow it
-		c.Guarded, c.Services = true, append(c.Services, identity(g, s.Config.Cluster)...)
-		c.GuardLimit += g.StopTimeout + guardKill // they are stopped one after the other
-		set.Guards = append(set.Guards, service(g))
-	}
+	s.guards(&c, &set)
 	for i, in := range members {
 		set.Instances = append(set.Instances, in.Name)
 		c.Instances[i].Version = version(s.Instances[in.Name].Socket, s.Instances[in.Name].Near)
 	}
-	c.Version = version(guard.Fixed(set.Guards), guard.Fixed(set.Always))
 	s.Claims[name] = set
 	s.Node.Claims = append(s.Node.Claims, c)
 }
@@ -317,74 +298,6 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 func version(settings ...any) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%+v", settings))
 	return hex.EncodeToString(sum[:16])
-}
-
-// guardKill is how long the kernel may take to end a killed service.
-const guardKill = 500 * time.Millisecond
-
-// identity returns the names by which nodes recognise that they guard the same service: the unit, or the name of the guard
-// and a digest of its commands, because another file may have given the guard another name. If the commands start a unit,
-// its name is among them, because another file may guard the unit itself.
-func identity(g config.Guard, c *config.Cluster) []string {
-	switch {
-	case g.Systemd != "":
-		return []string{g.Systemd}
-	case len(g.Start.Args) == 0:
-		return []string{g.Name}
-	}
-	sum := sha256.Sum256([]byte(neutral(fmt.Sprintf("%q %q", g.Start.Args, g.PIDFile), c)))
-	names := []string{g.Name, filepath.Base(g.Start.Args[0]) + "-" + hex.EncodeToString(sum[:4])}
-	if unit := startedUnit(g.Start.Args); unit != "" {
-		names = append(names, unit)
-	}
-	return names
-}
-
-// neutral takes the names and addresses of the cluster's nodes out of a command: each node may have its own there.
-func neutral(command string, c *config.Cluster) string {
-	if c == nil {
-		return command
-	}
-	var hosts []string
-	for _, n := range c.Nodes {
-		hosts = append(hosts, regexp.QuoteMeta(n.Name), regexp.QuoteMeta(n.Addr.String()))
-	}
-	slices.SortFunc(hosts, func(a, b string) int { return len(b) - len(a) }) // lb-10 before lb-1
-	return regexp.MustCompile(`\b(`+strings.Join(hosts, "|")+`)\b`).ReplaceAllString(command, "%")
-}
-
-// starters are the programs that start units.
-var starters = []string{"systemctl", "service", "invoke-rc.d"} //nolint:gochecknoglobals // a table
-
-// startedUnit returns the systemd unit that a command starts, as `systemctl start nginx` or `service nginx start`, also
-// through env or a shell; empty: none.
-func startedUnit(args []string) string {
-	words := slices.DeleteFunc(strings.Fields(strings.Join(args, " ")), func(a string) bool { return strings.HasPrefix(a, "-") })
-	at := slices.IndexFunc(words, func(a string) bool { return slices.Contains(starters, filepath.Base(a)) })
-	if at < 0 {
-		return ""
-	}
-	unit, program := "", filepath.Base(words[at])
-	switch words = words[at+1:]; {
-	case len(words) < 2:
-	case program == "systemctl" && strings.Contains(words[0], "start"): // restart and reload-or-restart, too
-		unit = words[1]
-	case program != "systemctl":
-		unit = words[0]
-	}
-	if unit != "" && !strings.Contains(unit, ".") {
-		unit += ".service"
-	}
-	return unit
-}
-
-// service returns how a guarded service is started, checked and stopped.
-func service(g config.Guard) guard.Config {
-	return guard.Config{
-		Name: g.Name, Systemd: g.Systemd, StopTimeout: g.StopTimeout, StartTimeout: g.StartTimeout, PIDFile: g.PIDFile,
-		Start: guard.Command{Args: g.Start.Args}, Stop: guard.Command{Args: g.StopCmd.Args}, Status: guard.Command{Args: g.Status.Args},
-		Health: guard.Command{Args: g.Health.Args}, HealthInterval: g.HealthInterval, HealthTimeout: g.HealthTimeout, HealthFall: g.HealthFall,
-	}
 }
 
 // instance returns the daemon's settings for an instance.

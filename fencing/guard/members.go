@@ -1,0 +1,224 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+)
+
+// service is what a guarded unit consists of, as systemd has described it at one time.
+type service struct {
+	members    []member // the guarded unit comes first
+	containers []containers
+	nameless   bool     // it runs a container that has no name by which the engine could be asked
+	loose      []string // the services that a guarded target starts, but does not stop
+	asked      time.Time
+}
+
+// member is a unit that is part of the service.
+type member struct {
+	name   string
+	wanted bool // the start of the guarded unit starts it
+	properties
+}
+
+// properties are what systemd says about a unit. A property that the unit's kind lacks has its zero value.
+type properties map[string]any
+
+func property[T any](p properties, name string) T {
+	v, _ := p[name].(T)
+	return v
+}
+
+// units returns the units that the dependencies of these kinds name.
+func (p properties) units(kinds ...string) []string {
+	var all []string
+	for _, kind := range kinds {
+		all = append(all, property[[]string](p, kind)...)
+	}
+	return all
+}
+
+// timeout returns one of the unit's own timeouts, or Patience if that is unlimited.
+func (p properties) timeout(name string) time.Duration {
+	if us := property[uint64](p, name); us > 0 && us < math.MaxInt64/1000 {
+		return time.Duration(us) * time.Microsecond
+	}
+	return Patience
+}
+
+// passive reports whether the unit can be active without any process: a oneshot, a target, a mount.
+func (m member) passive() bool {
+	if kind := path.Ext(m.name); kind != ".service" && kind != ".scope" {
+		return true
+	}
+	return property[string](m.properties, "Type") == "oneshot" || property[bool](m.properties, "RemainAfterExit")
+}
+
+// hollow reports whether the unit's state says nothing about what it has started. systemd itself watches a mount or a socket.
+func (m member) hollow() bool {
+	kind := path.Ext(m.name)
+	return kind == ".target" || kind == ".service" && m.passive()
+}
+
+// group returns the path of the unit's control group; empty: its kind has none. systemd 243 to 246 forget the path when the unit is
+// inactive, even if processes are left in the group, so it is then derived from the slice.
+func (m member) group() string {
+	slice := property[string](m.properties, "Slice")
+	if known := property[string](m.properties, "ControlGroup"); known != "" || slice == "" {
+		return known
+	}
+	dir, stem := "/", ""
+	for part := range strings.FieldsFuncSeq(strings.TrimSuffix(slice, ".slice"), func(r rune) bool { return r == '-' }) {
+		stem += part
+		dir = path.Join(dir, stem+".slice")
+		stem += "-"
+	}
+	return path.Join(dir, m.name)
+}
+
+func (s *service) root() member { return s.members[0] }
+
+// hollow reports whether no member and no container can show that the service runs.
+func (s *service) hollow() bool {
+	return len(s.containers) == 0 && !slices.ContainsFunc(s.members, func(m member) bool { return !m.hollow() })
+}
+
+func (s *service) names() []string {
+	names := make([]string, len(s.members))
+	for i, m := range s.members {
+		names[i] = m.name
+	}
+	return names
+}
+
+// maxMembers limits the search for members, in case a guard names a unit that half the host depends on.
+const maxMembers = 256
+
+// survey asks systemd what belongs to a unit: the units that stop with it, and theirs, and the containers that they start.
+func survey(ctx context.Context, c Units, name string) (*service, error) {
+	s := &service{members: []member{{name: name}}, asked: time.Now()}
+	var wanted []string
+	own := ""
+	for i := 0; i < len(s.members); i++ {
+		m := &s.members[i]
+		var err error
+		if m.properties, err = c.GetAllPropertiesContext(ctx, m.name); err != nil {
+			return nil, fmt.Errorf("ask for %s: %w", m.name, err)
+		}
+		m.name = cmp.Or(property[string](m.properties, "Id"), m.name)
+		wanted = append(wanted, m.units("Wants", "Requires", "BindsTo", "Upholds")...)
+		s.findContainers(*m)
+		parts, err := s.partsOf(ctx, c, *m)
+		if err != nil {
+			return nil, err
+		}
+		if len(parts) > 0 && own == "" {
+			own = ownUnit(ctx, c)
+		}
+		for _, part := range parts {
+			if part != own && !slices.Contains(s.names(), part) {
+				s.members = append(s.members, member{name: part})
+			}
+		}
+		if len(s.members) > maxMembers {
+			return nil, fmt.Errorf("more than %d units stop with %s: guard the units of the service itself", maxMembers, name)
+		}
+	}
+	for i, m := range s.members {
+		s.members[i].wanted = slices.Contains(wanted, m.name)
+	}
+	s.loose = slices.DeleteFunc(s.loose, func(name string) bool { return slices.Contains(s.names(), name) })
+	return s, nil
+}
+
+// partsOf returns the units that belong to a member directly.
+func (s *service) partsOf(ctx context.Context, c Units, m member) ([]string, error) {
+	parts := m.units("ConsistsOf", "BoundBy", "PropagatesStopTo", "Triggers")
+	if path.Ext(m.name) == ".target" {
+		for _, name := range m.units("Wants", "Requires") {
+			p, err := c.GetAllPropertiesContext(ctx, name)
+			switch {
+			case err != nil:
+				return nil, fmt.Errorf("ask for %s: %w", name, err)
+			case property[bool](p, "StopWhenUnneeded"):
+				parts = append(parts, name)
+			case path.Ext(name) == ".service":
+				s.loose = append(s.loose, name)
+			}
+		}
+	}
+	lister, can := c.(interface {
+		ListUnitsByPatternsContext(ctx context.Context, states, patterns []string) ([]dbus.UnitStatus, error)
+	})
+	if !can || !m.passive() || strings.Contains(m.name, "@") {
+		return parts, nil
+	}
+	// A unit without processes stands for the instances of the template that has its name.
+	instances, err := lister.ListUnitsByPatternsContext(ctx, nil, []string{strings.TrimSuffix(m.name, path.Ext(m.name)) + "@*.service"})
+	if err != nil {
+		return nil, fmt.Errorf("ask for the instances of %s: %w", m.name, err)
+	}
+	for _, one := range instances {
+		parts = append(parts, one.Name)
+	}
+	return parts, nil
+}
+
+// ownUnit returns the unit of this process; empty: it has none. It is never a member, even if it is bound to the guarded unit.
+func ownUnit(ctx context.Context, c Units) string {
+	name, _ := c.GetUnitNameByPID(ctx, uint32(os.Getpid())) //nolint:gosec // a process ID is positive
+	return name
+}
+
+// states are the states of a service's members, in their order.
+type states []dbus.UnitStatus
+
+// look asks for the states of the members. An error means that the state of one is unknown.
+func (s *service) look(ctx context.Context, c Units) (states, error) {
+	name := s.root().name
+	all, err := c.ListUnitsByNamesContext(ctx, s.names())
+	if err == nil && len(all) != len(s.members) {
+		err = fmt.Errorf("systemd returned %d units for %d names", len(all), len(s.members))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ask for %s: %w", name, err)
+	}
+	if all[0].LoadState == "not-found" && !isUp(all[0]) {
+		return nil, fmt.Errorf("systemd has no unit %s: is its name right?", name)
+	}
+	return all, nil
+}
+
+// up returns the names of the members that are not shown to be stopped.
+func (all states) up() []string {
+	var names []string
+	for _, one := range all {
+		if isUp(one) {
+			names = append(names, one.Name)
+		}
+	}
+	return names
+}
+
+// isUp reports whether a unit may run, or is about to. That includes every state that a later systemd may add.
+func isUp(u dbus.UnitStatus) bool {
+	return u.ActiveState != "inactive" && !isFailed(u) || strings.Contains(u.JobType, "start")
+}
+
+func isFailed(u dbus.UnitStatus) bool { return u.ActiveState == "failed" }
+
+// isStarting reports whether a unit's start is under way. One that waits for its Restart= has failed to start.
+func isStarting(u dbus.UnitStatus) bool {
+	return (u.JobId != 0 || u.ActiveState == "activating") && !isRestarting(u)
+}
+
+func isRestarting(u dbus.UnitStatus) bool { return strings.HasPrefix(u.SubState, "auto-restart") }

@@ -1,0 +1,76 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	godbus "github.com/godbus/dbus/v5"
+)
+
+// When the host shuts down, systemd stops all units at once that have no order among them. So each guarded unit gets a latch: a
+// transient unit without processes, which is ordered after the guarded units and before solovip's own. Stops go in the reverse
+// order, so the guarded units wait for their latch, and that waits for solovip. solovip opens the latch when it is the guard's turn.
+
+// unordered is the job mode in which a job waits for no other.
+const unordered = "ignore-dependencies"
+
+// transients is the part of a connection to systemd that creates units. go-systemd's has it.
+type transients interface {
+	StartTransientUnitContext(ctx context.Context, name, mode string, properties []dbus.Property, result chan<- string) (int, error)
+}
+
+func (u *unit) latch() string {
+	return "solovip-latch-" + strings.NewReplacer("@", "_", ".", "_").Replace(u.cfg.Systemd) + ".service"
+}
+
+// closeLatch keeps a shutdown of the host from stopping the service before solovip does.
+func (u *unit) closeLatch(ctx context.Context, c Units, s *service) {
+	maker, can := c.(transients)
+	own := ownUnit(ctx, c)
+	if !can || !strings.HasSuffix(own, ".service") {
+		return // systemd does not run this program
+	}
+	later, err := orderedAfter(ctx, c, own)
+	if at := slices.IndexFunc(s.names(), func(name string) bool { return slices.Contains(later, name) }); at >= 0 {
+		err = errors.New(s.names()[at] + " is ordered after " + own + ": remove that After=") // the latch would make it a cycle
+	}
+	if err == nil {
+		_, err = maker.StartTransientUnitContext(ctx, u.latch(), unordered, []dbus.Property{
+			dbus.PropDescription("solovip stops " + u.cfg.Systemd + " at a shutdown"), dbus.PropAfter(s.names()...), dbus.PropBefore(own),
+			dbus.PropType("oneshot"), dbus.PropRemainAfterExit(true), dbus.PropExecStart([]string{"/bin/true"}, false),
+		}, nil)
+	}
+	if e := new(godbus.Error); errors.As(err, e) && e.Name == "org.freedesktop.systemd1.UnitExists" {
+		_, err = c.StartUnitContext(ctx, u.latch(), unordered, nil)
+	}
+	if err != nil {
+		u.cfg.Logger.Warn("a shutdown of this host will stop the guarded unit out of turn", "unit", u.cfg.Systemd, "err", err)
+	}
+}
+
+// openLatch lets systemd stop the service.
+func (u *unit) openLatch(ctx context.Context, c Units) {
+	if _, can := c.(transients); can {
+		_, _ = c.StopUnitContext(ctx, u.latch(), unordered, nil) // there may be none
+	}
+}
+
+// orderedAfter returns the units that start after a unit, directly or by way of others.
+func orderedAfter(ctx context.Context, c Units, name string) ([]string, error) {
+	all := []string{name}
+	for i := 0; i < len(all); i++ {
+		p, err := c.GetAllPropertiesContext(ctx, all[i])
+		if err != nil {
+			return nil, err
+		}
+		for _, next := range properties(p).units("Before") {
+			if next != "shutdown.target" && !slices.Contains(all, next) {
+				all = append(all, next)
+			}
+		}
+	}
+	return all[1:], nil
+}

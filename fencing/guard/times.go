@@ -1,0 +1,63 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// NoLimit, as the StartTimeout or Grace of a unit, leaves the limit to the unit's own timeouts.
+const NoLimit = 100 * 365 * 24 * time.Hour
+
+// Patience is how long a service may take to start or stop if neither its guard nor its unit says. systemd has the same default.
+const Patience = 90 * time.Second
+
+// ErrStopFollows is the cause with which a caller cancels a Start when it is about to stop the service itself. Start then leaves
+// the service as it is, instead of killing it.
+var ErrStopFollows = errors.New("the service is being stopped")
+
+// times are the timeouts of a guard. They never change: Tune replaces them.
+type times struct{ start, stop, grace time.Duration }
+
+func timesOf(cfg Config) *times {
+	cfg.fill()
+	return &times{start: cfg.StartTimeout, stop: cfg.StopTimeout, grace: cfg.Grace}
+}
+
+// limit is a timeout with the keyword that sets it. As an error it says that this time is over.
+type limit struct {
+	keyword string
+	time    time.Duration
+}
+
+func (l limit) Error() string { return fmt.Sprintf("%s (%v) is over", l.keyword, l.time) }
+
+func (limit) Unwrap() error { return context.DeadlineExceeded }
+
+// within returns a context that ends with the limit, and has the limit as its cause.
+func (l limit) within(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, l.time, l)
+}
+
+func (t *times) toStart() limit { return limit{"start_timeout", t.start} }
+
+// toStop returns the limit of a stop while the service is permitted to run.
+func (t *times) toStop() limit { return limit{"stop_timeout", cmp.Or(t.grace, t.stop)} }
+
+// toKill returns the limit of a stop without permission.
+func (t *times) toKill() limit {
+	if t.grace > 0 {
+		return limit{"kill_timeout", t.stop}
+	}
+	return limit{"stop_timeout", t.stop}
+}
+
+// abort kills what a failed start has left, unless the caller is about to stop it.
+func abort(ctx context.Context, d driver) error {
+	if errors.Is(context.Cause(ctx), ErrStopFollows) {
+		return nil
+	}
+	return d.kill(context.WithoutCancel(ctx))
+}

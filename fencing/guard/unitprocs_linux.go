@@ -1,0 +1,134 @@
+package guard
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+)
+
+// grouped returns the living processes in the member's control group.
+func (m member) grouped() ([]process, error) {
+	group := m.group()
+	if group == "" {
+		return nil, nil
+	}
+	var pids []int
+	for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"} { // version 2, version 1
+		more, err := cgroup(filepath.Join(root, group)).pids()
+		if err != nil {
+			return nil, fmt.Errorf("look for processes of %s: %w", m.name, err)
+		}
+		pids = append(pids, more...)
+	}
+	if slices.Contains(pids, 0) {
+		return nil, fmt.Errorf("%s has a process of another PID namespace", m.name)
+	}
+	all, err := statAll(pids)
+	return slices.DeleteFunc(all, func(p process) bool { return p.dead }), err
+}
+
+// grouped returns the living processes in the control groups of all members.
+func (s *service) grouped() ([]process, error) {
+	var all []process
+	for _, m := range s.members {
+		more, err := m.grouped()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, more...)
+	}
+	return all, nil
+}
+
+// offspring follows the processes of a unit wherever they go, for example into a scope by systemd-run, or into a session by su.
+// It knows them by the ID of the unit's run, which systemd puts into their environment, and by their parents.
+type offspring struct {
+	mu    sync.Mutex     // guards the fields below
+	runs  [][]byte       // INVOCATION_ID=, for each run of a member that was seen
+	known map[int]uint64 // the start times of the processes seen so far, by process ID
+}
+
+// look returns all living processes of the service. It reads all of /proc.
+func (o *offspring) look(s *service) ([]process, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found, err := s.grouped()
+	if err != nil {
+		return nil, err
+	}
+	all, err := processes()
+	if err != nil {
+		return nil, err
+	}
+	is := map[int]bool{}
+	for _, p := range found {
+		is[p.pid] = true
+	}
+	for _, m := range s.members {
+		id := property[[]byte](m.properties, "InvocationID")
+		if run := []byte("INVOCATION_ID=" + hex.EncodeToString(id)); len(id) > 0 && !containsBytes(o.runs, run) {
+			o.runs = append(o.runs, run)
+		}
+	}
+	all = slices.DeleteFunc(all, func(p process) bool { return p.dead || p.pid == 1 || p.pid == os.Getpid() || is[p.pid] })
+	belongs := func(p process) bool { return o.known[p.pid] == p.ticks && p.ticks != 0 || o.inRun(p.pid) }
+	for more := true; more; belongs = func(p process) bool { return is[p.parent] } {
+		before := len(found)
+		for _, p := range all {
+			if !is[p.pid] && (is[p.parent] || belongs(p)) {
+				found, is[p.pid] = append(found, p), true
+			}
+		}
+		more = len(found) > before
+	}
+	o.known = map[int]uint64{}
+	for _, p := range found {
+		o.known[p.pid] = p.ticks
+	}
+	return found, nil
+}
+
+// inRun reports whether the process has the ID of a run in its initial environment.
+func (o *offspring) inRun(pid int) bool {
+	if len(o.runs) == 0 {
+		return false
+	}
+	env, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ") // threads of the kernel have none
+	return slices.ContainsFunc(bytes.Split(env, []byte{0}), func(v []byte) bool { return containsBytes(o.runs, v) })
+}
+
+func containsBytes(all [][]byte, one []byte) bool {
+	return slices.ContainsFunc(all, func(b []byte) bool { return bytes.Equal(b, one) })
+}
+
+// alive reports whether a process that look has found may still live.
+func (o *offspring) alive() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for pid, ticks := range o.known {
+		if !(process{pid: pid, ticks: ticks}).ended() {
+			return true
+		}
+	}
+	return false
+}
+
+// forget is called when the service is verified to be stopped.
+func (o *offspring) forget() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.runs, o.known = nil, nil
+}
+
+// adopt makes a process a part of the service, and returns it.
+func (o *offspring) adopt(p process) process {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.known[p.pid] = p.ticks // look has made the map
+	return p
+}

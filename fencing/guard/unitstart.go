@@ -1,0 +1,124 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+func (u *unit) start(ctx context.Context, env []string) error {
+	u.mu.Lock()
+	u.given, u.signs = env, signs{}
+	u.mu.Unlock()
+	rec, err := newRecord(u.cfg, nil)
+	if err != nil {
+		return err
+	}
+	if err := rec.save(u.file); err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := u.with(ctx, func(c Units) error { return u.bringUp(ctx, c) }); err != nil {
+		killed := abort(ctx, u)
+		if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.DeadlineExceeded) { // else it was told to stop meanwhile
+			err = u.explain(err, began)
+		}
+		return errors.Join(fmt.Errorf("start %s: %w", u.cfg.Systemd, err), killed)
+	}
+	return nil
+}
+
+// bringUp has systemd start the guarded unit, and waits for it and for its members.
+func (u *unit) bringUp(ctx context.Context, c Units) error {
+	s, _, err := u.survey(ctx, c, 0)
+	if err != nil {
+		return err
+	}
+	if all, err := s.look(ctx, c); err == nil && len(all.up()) == 0 { // else its port may be in use
+		if err := u.clear(ctx, c, s); err != nil {
+			return fmt.Errorf("%w: %w", errOutside, err)
+		}
+	}
+	u.closeLatch(ctx, c, s)
+	result := make(chan string, 1) // buffered, because a blocked send would block the whole connection
+	if _, err := c.StartUnitContext(ctx, u.cfg.Systemd, replace, result); err != nil {
+		return err
+	}
+	err = u.poll(ctx, s, func(_ Units, all states) error {
+		select {
+		case r := <-result:
+			if r != "done" {
+				return fmt.Errorf("the job ended as %q", r)
+			}
+		default:
+		}
+		return started(s, all)
+	})
+	if err != nil {
+		return err
+	}
+	return u.findSigns(ctx)
+}
+
+// started returns nil if the guarded unit is up, and no member is starting any more. If the guarded unit only stands for its
+// members, none that it has started may have failed.
+func started(s *service, all states) error {
+	for _, one := range all {
+		if isStarting(one) && (one == all[0] || s.root().hollow()) {
+			return fmt.Errorf("%w for %s, which is not up", errNotYet, one.Name)
+		}
+	}
+	if root := all[0]; !isUp(root) || isRestarting(root) {
+		return fmt.Errorf("it is %s after the start", root.SubState)
+	}
+	for i, one := range all {
+		if s.root().hollow() && s.members[i].wanted && (isFailed(one) || isRestarting(one)) {
+			return fmt.Errorf("%s has failed", one.Name)
+		}
+	}
+	return nil
+}
+
+// findSigns notes what shows that the service runs. A unit that needs a process shows that by its state.
+func (u *unit) findSigns(ctx context.Context) error {
+	var s *service
+	err := u.with(ctx, func(c Units) (err error) {
+		s, _, err = u.survey(ctx, c, 0) // the start may have made instances
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := u.toStart().within(ctx)
+	defer cancel()
+	var found signs
+	err = u.poll(ctx, s, func(_ Units, all states) error {
+		processes, err := u.offspring.look(s)
+		if err != nil || !s.root().hollow() {
+			return err
+		}
+		if u.cfg.Status.isSet() {
+			if state, err := u.status(ctx); state != Running {
+				return errors.Join(fmt.Errorf("%w for the status command, which says %v", errNotYet, state), err)
+			}
+			return nil
+		}
+		for i, m := range s.members {
+			if !m.hollow() && isUp(all[i]) && !strings.HasSuffix(m.name, ".timer") {
+				found.members = append(found.members, m.name)
+			}
+		}
+		if found.containers, err = s.inContainers(ctx, ""); err != nil {
+			return err
+		}
+		others := len(found.members)+len(found.containers) > 0
+		found.processes, found.unseen = !others && len(processes) > 0, !others && len(processes) == 0
+		return nil
+	})
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.signs = found
+	return err
+}

@@ -1,0 +1,210 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+func (u *unit) stop(ctx context.Context, l limit) error {
+	ctx, cancel := l.within(ctx)
+	defer cancel()
+	err := u.end(ctx, false)
+	if err == nil {
+		return nil
+	}
+	u.cfg.Logger.Warn("guarded unit does not stop; killing it", "unit", u.cfg.Systemd, "err", err)
+	return u.kill(ctx)
+}
+
+// kill sends SIGKILL to all processes of the service. It also queues stop jobs, so that Restart= does not start it again.
+func (u *unit) kill(ctx context.Context) error {
+	l := u.cfg.times.Load().toKill()
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), l.time+killLimit, l)
+	defer cancel()
+	if err := u.end(ctx, true); err != nil {
+		return fmt.Errorf("it cannot be shown to be stopped: %w", err)
+	}
+	return nil
+}
+
+// ending is one stop of a service.
+type ending struct {
+	*unit
+	s      *service
+	force  bool      // by SIGKILL
+	blind  bool      // only the result of ExecStop= tells whether the service has stopped
+	before states    // of the members, when it began; nil: unknown
+	asked  time.Time // when what has outlived the units was asked to end; zero: not yet
+}
+
+// end stops the service, and waits until that is verified.
+func (u *unit) end(ctx context.Context, force bool) error {
+	e := &ending{unit: u, force: force}
+	if err := u.with(ctx, func(c Units) error { return e.begin(ctx, c) }); err != nil {
+		if left, _ := u.offspring.look(&service{}); force { // those that are known need no systemd
+			signalAll(left, unix.SIGKILL)
+		}
+		return err
+	}
+	err := u.poll(ctx, e.s, func(c Units, all states) error {
+		if err := e.units(ctx, c, all); err != nil {
+			return err
+		}
+		if err := e.rest(ctx, c); err != nil {
+			return err
+		}
+		return e.failures(ctx, c, all)
+	})
+	if err != nil {
+		return err
+	}
+	u.offspring.forget()
+	u.mu.Lock()
+	u.signs = signs{}
+	u.mu.Unlock()
+	return forget(u.file)
+}
+
+// begin tells systemd to stop all members.
+func (e *ending) begin(ctx context.Context, c Units) (err error) {
+	if e.s, _, err = e.survey(ctx, c, 0); err != nil {
+		return err
+	}
+	e.before, _ = e.s.look(ctx, c)        // the stop is tried anyway
+	processes, _ := e.offspring.look(e.s) // while their parents live; an error shows again when the stop is verified
+	e.mu.Lock()
+	e.blind = e.s.hollow() && len(processes) == 0 && !e.signs.processes && !e.cfg.Status.isSet() && e.before != nil && !isStarting(e.before[0]) || e.signs.unseen
+	e.mu.Unlock()
+	e.killUnits(ctx, c)
+	if e.force {
+		signalAll(slices.DeleteFunc(processes, e.controls), unix.SIGKILL)
+	}
+	e.openLatch(ctx, c)
+	if _, err := c.StopUnitContext(ctx, e.cfg.Systemd, replace, nil); err != nil {
+		return fmt.Errorf("stop %s: %w", e.cfg.Systemd, err)
+	}
+	e.killUnits(ctx, c) // in case one was restarted in between
+	if e.force {
+		_, _ = e.s.inContainers(ctx, "kill") // ExecStop= would wait for them; the effect is checked later
+	}
+	return nil
+}
+
+// killUnits has systemd kill the members that are their processes. A passive one is ended only by its ExecStop=, which has to run.
+func (e *ending) killUnits(ctx context.Context, c Units) {
+	for _, m := range e.s.members {
+		if e.force && !m.passive() {
+			c.KillUnitContext(ctx, m.name, int32(unix.SIGKILL)) // the effect is checked later
+		}
+	}
+}
+
+// controls reports whether the process is part of the ExecStop= of a passive member. systemd gives each command a session.
+func (e *ending) controls(p process) bool {
+	return slices.ContainsFunc(e.s.members, func(m member) bool {
+		return m.passive() && property[string](m.properties, "ActiveState") == "deactivating" && p.session == int(property[uint32](m.properties, "ControlPID"))
+	})
+}
+
+func signalAll(all []process, sig unix.Signal) {
+	for _, p := range all {
+		signalOne(p, sig)
+	}
+}
+
+// units returns nil if all members are stopped. It stops those that the guarded unit has not taken along, or that were started again.
+func (e *ending) units(ctx context.Context, c Units, all states) error {
+	for _, one := range all {
+		if isUp(one) && one.JobType != "stop" && one.ActiveState != "deactivating" {
+			_, _ = c.StopUnitContext(ctx, one.Name, replace, nil) // the effect is checked in the next round
+		}
+	}
+	if up := all.up(); len(up) > 0 {
+		return fmt.Errorf("%w for %s to stop", errNotYet, strings.Join(up, ", "))
+	}
+	return nil
+}
+
+// rest returns nil if nothing has outlived the units. Otherwise it ends that. In an orderly stop it gives it the unit's own timeout.
+func (e *ending) rest(ctx context.Context, c Units) error {
+	left, err := e.offspring.look(e.s)
+	if err != nil {
+		return err
+	}
+	p, err := e.outside(ctx, c, e.s)
+	if err != nil {
+		return err
+	}
+	if p.pid != 0 {
+		left = append(left, e.offspring.adopt(p))
+	}
+	first, verb := e.asked.IsZero(), "stop"
+	if first {
+		e.asked = time.Now()
+	}
+	if first && len(left) > 0 {
+		e.cfg.Logger.Warn("processes of a guarded service run outside of its active units; stopping them", "unit", e.cfg.Systemd, "pid", left[0].pid, "processes", len(left))
+	}
+	switch {
+	case e.force, time.Since(e.asked) > e.s.root().timeout("TimeoutStopUSec"):
+		signalAll(left, unix.SIGKILL)
+		verb = "kill"
+	case first:
+		for _, p := range eldest(left) {
+			terminate(p)
+		}
+	}
+	running, err := e.s.inContainers(ctx, verb)
+	if _, never := os.Stat(e.file); errors.Is(never, os.ErrNotExist) && len(e.before.up()) == 0 {
+		err = nil // at boot the engine may not run yet, and nobody has started the unit
+	}
+	state, statusErr := e.status(ctx)
+	switch {
+	case len(left) > 0:
+		return fmt.Errorf("%w for %d processes that have outlived %s", errNotYet, len(left), e.cfg.Systemd)
+	case len(running) > 0:
+		return fmt.Errorf("%w for the container %s", errNotYet, strings.Join(running, ", "))
+	case err != nil || statusErr != nil:
+		return errors.Join(err, statusErr)
+	case state != Stopped && verb == "kill" && !e.force:
+		return errors.New("the status command says that it still runs")
+	case state != Stopped:
+		return fmt.Errorf("%w for the status command, which says that it runs", errNotYet)
+	}
+	return nil
+}
+
+// eldest returns the processes whose parents are not among them. A main process stops its children itself.
+func eldest(all []process) []process {
+	return slices.DeleteFunc(slices.Clone(all), func(p process) bool {
+		return slices.ContainsFunc(all, func(o process) bool { return o.pid == p.parent })
+	})
+}
+
+// failures resets the members that systemd shows as failed because of this stop, for example because they ended by a signal. One
+// that had failed before stays failed. If nothing else shows the service, a failed stop means that it may still run.
+func (e *ending) failures(ctx context.Context, c Units, all states) error {
+	var unstopped []string
+	for i, one := range all {
+		switch byThis := e.before == nil || isUp(e.before[i]); {
+		case !isFailed(one):
+		case slices.Contains(e.unstopped, one.Name), byThis && e.blind:
+			unstopped = append(unstopped, one.Name)
+		case byThis:
+			if err := c.ResetFailedUnitContext(ctx, one.Name); err != nil {
+				e.cfg.Logger.Warn("the unit was stopped on purpose, but systemd shows it as failed", "unit", one.Name, "err", err)
+			}
+		}
+	}
+	if e.unstopped = unstopped; len(unstopped) > 0 {
+		return fmt.Errorf("the stop of %s has failed: end what it has started, then run systemctl reset-failed %[1]s", strings.Join(unstopped, " "))
+	}
+	return nil
+}

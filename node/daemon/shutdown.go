@@ -1,0 +1,31 @@
+package daemon
+
+import (
+	"fmt"
+	"time"
+)
+
+// stopLimit is the longest time that an orderly stop may take, not counting guarded services that stop with permission. After that the
+// daemon ends with whatever is still held.
+const stopLimit = 90 * time.Second
+
+// shutdown limits the time of the daemon's orderly stop.
+type shutdown struct {
+	look <-chan time.Time // when goOn has to be called; nil: the daemon is not stopping
+	end  time.Time
+}
+
+func (s *shutdown) begin() { s.look, s.end = time.Tick(time.Second), time.Now().Add(stopLimit) }
+
+// goOn returns an error if the time is over. While guarded services take their time it starts anew, and so does systemd's
+// TimeoutStopSec=.
+func (s *shutdown) goOn(services bool, notify func(state string)) error {
+	if services {
+		s.end = time.Now().Add(stopLimit)
+		notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", stopLimit.Microseconds()))
+	}
+	if time.Now().After(s.end) {
+		return fmt.Errorf("the orderly stop took more than %v: ending while claims are still held; the kernel removes their addresses when the lifetimes end", stopLimit)
+	}
+	return nil
+}
