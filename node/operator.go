@@ -163,7 +163,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Claim)
-	case c.at(o.now).waits():
+	case servicesWait(c.at(o.now)):
 		return endWait(c.at(o.now), ev.Off)
 	case !c.is(Idle):
 		return "", fmt.Errorf("this node has %s already (%v)", ev.Claim, c.phase.is())

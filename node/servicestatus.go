@@ -20,7 +20,7 @@ func servicesOf(s sight) status.Services {
 			is.Guards = status.GuardsUnseen + ": " + unseenWhy(only.unseen)
 		case s.is(Held) && only.state == guardsOff && s.services.told != "":
 			is.Guards += ": " + s.services.told
-		case s.waits():
+		case servicesWait(s):
 			left := s.services.from.Sub(s.now)
 			is.StartsInMS = left.Milliseconds()
 			is.Guards += fmt.Sprintf(": those of the former holder may still run; they start here in %v at the latest", left.Round(100*time.Millisecond))
@@ -89,11 +89,11 @@ func ofServices(s sight) []health.Problem {
 			text = "is being started"
 		case only.state == guardsOff && s.services.told != "":
 			text = "does not run: " + s.services.told
-		case s.waits():
-			text = "starts " + s.startsWhen()
+		case servicesWait(s):
+			text = "starts " + startsWhen(s)
 		}
 		p := problem(health.Service, health.Down, called(s.cfg)+" "+text)
-		if silent := unheardInDoubt(s); s.waits() && len(silent) > 0 {
+		if silent := unheardInDoubt(s); servicesWait(s) && len(silent) > 0 {
 			p[0].Next = fmt.Sprintf("if %s off: solovip take %s", together(silent), name)
 		}
 		return p

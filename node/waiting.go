@@ -113,20 +113,20 @@ func (s *services) wait(now time.Time) bool {
 	}
 	if !s.logged && !c.cfg.Overlap && now.Sub(s.waiting) >= slowAfter {
 		s.logged = true
-		n.tell(Info, c.cfg.Name, "the guarded services wait", "they start "+c.at(now).startsWhen())
+		n.tell(Info, c.cfg.Name, "the guarded services wait", "they start "+startsWhen(c.at(now)))
 	}
 	c.early(now, s.from)
 	c.early(now, c.asking.at.Add(askEvery))
 	return true
 }
 
-// waits reports whether the claim is held here, and its services wait for those of an earlier holder.
-func (s sight) waits() bool {
+// servicesWait reports whether the claim is held here, and its services wait for those of an earlier holder.
+func servicesWait(s sight) bool {
 	return s.cfg.Guarded && s.is(Held) && s.services.held.state == guardsOff && !s.guardsMayStart()
 }
 
 // startsWhen says when the wait ends, and for whom it is.
-func (s sight) startsWhen() string {
+func startsWhen(s sight) string {
 	who := "a former member"
 	if names := inDoubt(s.claim); len(names) > 0 {
 		who = strings.Join(names, " or ")
@@ -144,7 +144,7 @@ func unheardInDoubt(s sight) []string {
 func endWait(s sight, off []string) (text string, err error) {
 	silent := unheardInDoubt(s)
 	if len(silent) == 0 || len(silent) < len(inDoubt(s.claim)) {
-		return "", fmt.Errorf("this node has %s already, and not all that it waits for are silent; its guarded services start %s", s.cfg.Name, s.startsWhen())
+		return "", fmt.Errorf("this node has %s already, and not all that it waits for are silent; its guarded services start %s", s.cfg.Name, startsWhen(s))
 	}
 	for _, name := range silent {
 		if !slices.Contains(off, name) {

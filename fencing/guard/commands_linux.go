@@ -28,7 +28,7 @@ var (
 
 // commands runs a service by start, stop and status commands.
 type commands struct {
-	cfg  Config
+	cfg  tuned
 	file string
 	out  *output
 
@@ -49,7 +49,7 @@ type commands struct {
 	wg         sync.WaitGroup
 }
 
-func newCommands(cfg Config, file string, rec *record) *commands {
+func newCommands(cfg tuned, file string, rec *record) *commands {
 	c := &commands{cfg: cfg, file: file, out: newOutput(cfg.Logger), closing: make(chan struct{})}
 	if rec != nil {
 		c.remember(rec)
@@ -288,7 +288,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 				return c.up(ctx)
 			}
 		case <-idle.C:
-			if c.hasDied() {
+			if hasDied(c) {
 				return errors.New("it is not up, and all its processes have ended")
 			}
 		case <-ctx.Done():
@@ -300,7 +300,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 }
 
 // hasDied reports whether nothing is left that could bring the service up. With a status command another program may do that.
-func (c *commands) hasDied() bool {
+func hasDied(c *commands) bool {
 	members, doubtful, _, err := c.look()
 	return !c.cfg.Status.isSet() && err == nil && len(members)+len(doubtful) == 0
 }

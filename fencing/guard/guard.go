@@ -86,8 +86,7 @@ type Config struct {
 	// the guard and must neither block nor call the guard. It may be nil.
 	Exited func(error)
 
-	noCgroup bool                   // for tests of the case without control groups
-	times    *atomic.Pointer[times] // of a guard: they count instead of the fields above
+	noCgroup bool // for tests of the case without control groups
 }
 
 // Defaults and limits.
@@ -127,7 +126,7 @@ const (
 // interrupts a Start, and Kill interrupts both.
 type Guard struct {
 	name   string
-	cfg    Config
+	cfg    tuned
 	driver driver
 	out    *output // for the health command
 
@@ -163,17 +162,17 @@ func New(cfg Config) (*Guard, error) {
 
 // adopt returns the guard for a record. The record may be all that is known about the
 // service. rec is nil if there is none.
-func adopt(cfg Config, rec *record) (*Guard, error) {
+func adopt(given Config, rec *record) (*Guard, error) {
+	cfg := tuned{given, new(atomic.Pointer[times])}
 	if cfg.Systemd != "" && cfg.Units == nil {
 		return nil, fmt.Errorf("guard %s: there is no connection to systemd", cfg.Name)
 	}
 	cfg.fill()
 	file := runFile(cfg.RunDir, cfg.Name)
 	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
-	cfg.times = new(atomic.Pointer[times])
-	cfg.times.Store(timesOf(cfg))
+	cfg.times.Store(timesOf(given))
 	g := &Guard{name: cfg.Name, cfg: cfg, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
-	g.health.Store(healthOf(cfg))
+	g.health.Store(healthOf(given))
 	g.turn <- struct{}{}
 	if cfg.Systemd != "" {
 		g.driver = &unit{cfg: cfg, file: file, out: g.out}

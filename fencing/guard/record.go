@@ -64,7 +64,7 @@ func runFile(dir, name string) string {
 }
 
 // newRecord returns a record with the fields that come from the configuration.
-func newRecord(cfg Config, env []string) (*record, error) {
+func newRecord(cfg tuned, env []string) (*record, error) {
 	boot, err := bootID()
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 	stopErr := c.ask(ctx)
 	short, cancel := context.WithTimeout(ctx, c.cfg.times.Load().stop)
 	defer cancel()
-	if c.awaitStopped(short, stopErr) || ctx.Err() == nil && c.remind(stopErr) && c.awaitStopped(ctx, stopErr) {
+	if c.awaitStopped(short, stopErr) || ctx.Err() == nil && remind(c, stopErr) && c.awaitStopped(ctx, stopErr) {
 		return c.finish()
 	}
 	c.cfg.Logger.Warn("guarded service does not stop; killing it", "stop_command", stopErr, "why", context.Cause(ctx))
@@ -60,7 +60,7 @@ func (c *commands) ask(ctx context.Context) error {
 }
 
 // remind sends SIGTERM to what a stop command has left, as systemd does. It reports whether there is a reason to go on waiting.
-func (c *commands) remind(stopErr error) bool {
+func remind(c *commands, stopErr error) bool {
 	members, _, _, _ := c.look() // the caller looks again
 	if stopErr == nil {
 		for _, p := range eldest(members) {
@@ -119,7 +119,7 @@ func (c *commands) kill(ctx context.Context) error {
 	ctx, cancel := c.cfg.times.Load().toKill().within(ctx)
 	defer cancel()
 	stopErr := errNoStop
-	if c.cfg.Stop.isSet() && !c.gone(ctx) {
+	if c.cfg.Stop.isSet() && !gone(ctx, c) {
 		if stopErr = c.runStop(ctx); stopErr == nil {
 			c.awaitStopped(ctx, stopErr)
 		}
@@ -129,7 +129,7 @@ func (c *commands) kill(ctx context.Context) error {
 
 // gone reports whether all processes of the service have exited. It does not run the status command, which
 // might hang and use up the time for the stop command.
-func (c *commands) gone(ctx context.Context) bool {
+func gone(ctx context.Context, c *commands) bool {
 	if c.cfg.Status.isSet() {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,6 +21,12 @@ var ErrStopFollows = errors.New("the service is being stopped")
 
 // times are the timeouts of a guard. They never change: Tune replaces them.
 type times struct{ start, stop, grace time.Duration }
+
+// tuned is the configuration of a guard with its present timeouts. They count instead of the fields of Config.
+type tuned struct {
+	Config
+	times *atomic.Pointer[times]
+}
 
 func timesOf(cfg Config) *times {
 	cfg.fill()

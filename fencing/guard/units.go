@@ -40,7 +40,7 @@ var errPartly = errors.New("only a part of it runs")
 // unit controls a systemd unit with all that belongs to it: see [survey] and [offspring]. systemd may report a unit as inactive
 // while some of that is left, for example with KillMode=process. So its word alone never counts as a stop.
 type unit struct {
-	cfg       Config
+	cfg       tuned
 	file      string
 	out       *output // for the status command
 	offspring offspring

@@ -44,6 +44,21 @@ var (
 	errTooLate    = errors.New("the permission has ended meanwhile")
 )
 
+// guard carries out an action that concerns guarded services.
+func (d *daemon) guard(a node.Action) {
+	switch a := a.(type) {
+	case node.StartGuards:
+		d.startGuards(a)
+	case node.StopGuards:
+		d.stopGuards(a)
+	case node.HurryGuards:
+		d.hurryGuards(a)
+	case node.AskPower:
+		d.askPower(a.Peer)
+	default: // it does not
+	}
+}
+
 // startGuards starts a claim's services. They count as running from the beginning.
 func (d *daemon) startGuards(a node.StartGuards) {
 	h, claim := d.host, d.host.world.Shape.claim(a.Claim)

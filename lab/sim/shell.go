@@ -47,14 +47,8 @@ func (d *daemon) do(a node.Action) node.Event {
 		return node.AddressesDone{Claim: a.Claim, On: true, Err: d.addAddresses(a)}
 	case node.RemoveAddresses:
 		return node.AddressesDone{Claim: a.Claim, Err: d.removeAddresses(a)}
-	case node.StartGuards:
-		d.startGuards(a)
-	case node.StopGuards:
-		d.stopGuards(a)
-	case node.HurryGuards:
-		d.hurryGuards(a)
-	case node.AskPower:
-		d.askPower(a.Peer)
+	case node.StartGuards, node.StopGuards, node.HurryGuards, node.AskPower:
+		d.guard(a)
 	case node.AskWitness:
 		d.askWitness(a.Operation)
 	case node.Tell:
