@@ -4,6 +4,7 @@
 // After [Open] the machine is reset unless somebody keeps calling [Device.Pet]. Only [Device.Disarm] stops
 // the timer. If the process ends in any other way, the timer keeps running: a killed daemon has to be back in
 // time, or the machine is reset. The next process that opens the device continues with the running timer.
+// Some drivers differ: see [Device.NoWayOut] and [Device.StopsOnClose].
 //
 // Package node decides when the device may be petted and for how long. This package refuses to pet if the
 // machine could then outlive the deadline that it was given. It starts no goroutine that pets, because a

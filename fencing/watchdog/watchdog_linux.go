@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -14,19 +13,18 @@ import (
 
 // Device is an open watchdog. It is not safe for concurrent use.
 type Device struct {
-	file     *os.File
-	path     string
-	identity string
-	options  uint32
-	noWayOut bool
-	timeout  time.Duration
+	file    *os.File
+	path    string
+	driver  driver
+	closing closing
+	timeout time.Duration
 }
 
 // ErrLate means that the watchdog was not petted, because it would have reset the machine too late.
 var ErrLate = errors.New("the watchdog is not petted: it would reset this machine too late")
 
 // Open opens the device, /dev/watchdog for example, which starts its timer with the timeout that it has. Call
-// SetTimeout right after it.
+// SetTimeout right after it. A device that does not reset the machine is closed again, and the error wraps ErrNoReset.
 func Open(path string) (*Device, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
 	switch {
@@ -41,47 +39,42 @@ func Open(path string) (*Device, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("query %s: %w: it is not a watchdog", path, err), file.Close())
 	}
-	return &Device{
-		file: file, path: path, options: info.Options,
-		identity: unix.ByteSliceToString(info.Identity[:]),
-		noWayOut: noWayOut(file),
-	}, nil
-}
-
-// noWayOut reports whether the kernel prevents the device from being stopped. If that cannot be found out,
-// the device is assumed to be stoppable; Disarm reports a failure.
-func noWayOut(file *os.File) bool {
 	var st unix.Stat_t
-	if err := unix.Fstat(int(file.Fd()), &st); err != nil {
-		return false
+	_ = unix.Fstat(int(file.Fd()), &st)                                                                                                      // without its number, the device's settings count as unknown
+	drv := driver{identity: unix.ByteSliceToString(info.Identity[:]), options: info.Options, number: uint64(st.Rdev), sys: os.DirFS("/sys")} //nolint:unconvert // 32 bits on some processors
+	d := &Device{file: file, path: path, driver: drv, closing: drv.closing()}
+	if err := drv.resets(); err != nil {
+		return nil, errors.Join(fmt.Errorf("the watchdog %s (%s): %w", path, drv.identity, err), d.Disarm())
 	}
-	dir := fmt.Sprintf("/sys/dev/char/%d:%d", unix.Major(st.Rdev), unix.Minor(st.Rdev))
-	// The first watchdog also exists as a misc device, which has other device numbers.
-	const misc, old = 10, 130
-	if unix.Major(st.Rdev) == misc && unix.Minor(st.Rdev) == old {
-		dir = "/sys/class/watchdog/watchdog0"
-	}
-	value, err := os.ReadFile(dir + "/nowayout")
-	return err == nil && strings.TrimSpace(string(value)) == "1"
+	return d, nil
 }
 
 // Identity returns the driver's name for the device.
-func (d *Device) Identity() string { return d.identity }
+func (d *Device) Identity() string { return d.driver.identity }
 
 // NoWayOut reports whether the device cannot be stopped after it was opened. The machine is then reset some
 // time after solovip has ended, even after an orderly shutdown.
-func (d *Device) NoWayOut() bool { return d.noWayOut || d.options&unix.WDIOF_MAGICCLOSE == 0 }
+func (d *Device) NoWayOut() bool { return d.closing == stopsNever }
+
+// StopsOnClose reports whether any close stops the timer. Such a device resets the machine if this process
+// hangs, but not if it is killed.
+func (d *Device) StopsOnClose() bool { return d.closing == stopsAlways }
 
 // SetTimeout sets the timeout, in whole seconds, and restarts the timer. It returns the timeout that the
 // device has accepted, which may differ.
 func (d *Device) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	fd := int(d.file.Fd())
-	if d.options&unix.WDIOF_SETTIMEOUT != 0 {
-		if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(timeout/time.Second)); err != nil && !errors.Is(err, unix.EINVAL) {
-			return 0, fmt.Errorf("set the watchdog %s to %v: %w", d.path, timeout, err)
-		} // EINVAL: outside the device's range, so the old timeout stays
+	if d.driver.isIPMI() && d.Pretimeout() >= timeout.Truncate(time.Second) { // for other drivers the kernel drops it
+		_ = unix.IoctlSetPointerInt(fd, unix.WDIOC_SETPRETIMEOUT, 0) // if the controller fails, so does the next call
+	}
+	// The option bits do not tell whether this works.
+	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(timeout/time.Second)); err != nil && !d.driver.keepsTimeout(err) {
+		return 0, fmt.Errorf("set the watchdog %s to %v: %w", d.path, timeout, err)
 	}
 	seconds, err := unix.IoctlGetInt(fd, unix.WDIOC_GETTIMEOUT)
+	if err == nil && seconds <= 0 {
+		err = fmt.Errorf("it says %d s: name another device", seconds)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("read the timeout of the watchdog %s: %w", d.path, err)
 	}
@@ -130,7 +123,7 @@ func (d *Device) Disarm() error {
 	return errors.Join(err, d.Close())
 }
 
-// Close closes the device. Its timer keeps running.
+// Close closes the device. Its timer keeps running, unless [Device.StopsOnClose].
 func (d *Device) Close() error {
 	if err := d.file.Close(); err != nil {
 		return fmt.Errorf("close the watchdog %s: %w", d.path, err)

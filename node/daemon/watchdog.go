@@ -3,6 +3,7 @@ package daemon
 import (
 	"errors"
 
+	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/fencing/watchdog"
 	"github.com/solovip/solovip/node"
 )
@@ -25,6 +26,9 @@ func (d *daemon) openWatchdog(a node.OpenWatchdog) node.Event {
 		if device.NoWayOut() {
 			d.log.Warn("this watchdog cannot be stopped (nowayout): this machine is reset when solovip stops and is not started again in time")
 		}
+		if device.StopsOnClose() {
+			d.log.Warn("this watchdog stops when its device is closed: it resets this machine if solovip hangs, but not if solovip is killed")
+		}
 	}
 	timeout, err := d.dog.SetTimeout(a.Timeout)
 	pretimeout := d.dog.Pretimeout() // set by an administrator; the kernel drops a pretimeout that is not below the timeout
@@ -32,8 +36,19 @@ func (d *daemon) openWatchdog(a node.OpenWatchdog) node.Event {
 		// A watchdog whose timeout is unknown is better stopped than left to reset the machine.
 		err = errors.Join(err, d.dog.Disarm())
 		d.dog.Device, timeout = nil, 0
+	} else {
+		err = unfitWatchdog(d.dog.StopsOnClose(), d.settings.Config)
 	}
 	return node.WatchdogDone{Timeout: timeout, Pretimeout: pretimeout, Err: err}
+}
+
+// unfitWatchdog returns an error if the watchdog cannot stop the guarded services of a daemon that was killed. It is
+// petted all the same, because it helps against a daemon that hangs.
+func unfitWatchdog(stopsOnClose bool, cfg *config.Config) error {
+	if !stopsOnClose || len(cfg.Guards) == 0 {
+		return nil
+	}
+	return errors.New("it stops when solovip is killed, and the guarded services would go on: load its module with nowayout=1, or name another device")
 }
 
 // petWatchdog pets the watchdog. Only the loop calls it, so a loop that hangs stops petting.
@@ -46,7 +61,9 @@ func (d *daemon) petWatchdog(a node.PetWatchdog) node.Event {
 	case errors.Is(err, watchdog.ErrLate):
 		d.log.Warn("watchdog not petted", "err", err)
 	case failed || d.dog.failing:
-		d.dog.failing = failed
+		if d.dog.failing = failed; !failed {
+			err = unfitWatchdog(d.dog.StopsOnClose(), d.settings.Config)
+		}
 		return node.WatchdogDone{Petted: true, Timeout: d.dog.Timeout(), Pretimeout: d.dog.Pretimeout(), Err: err}
 	}
 	return nil
@@ -59,6 +76,9 @@ func (d *daemon) closeWatchdog() {
 	d.dog.Device = nil
 	switch {
 	case device == nil:
+	case !d.node.Clear() && device.StopsOnClose():
+		d.log.Error("ending with something still held, and this watchdog stops with solovip: nothing resets this machine")
+		_ = device.Close() // it stops either way
 	case !d.node.Clear():
 		d.log.Error("ending with something still held: the watchdog is left running", "timeout", device.Timeout())
 		if err := device.Close(); err != nil {
