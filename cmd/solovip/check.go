@@ -206,6 +206,9 @@ func checkConfig(c *cli.Context, file string, strict bool) error {
 	if !report.HasErrors() {
 		checkStart(site, report, c.String("node"))
 	}
+	if len(site.Scripts) > 0 {
+		checkScripts(file, opt, report)
+	}
 	report.Sort()
 	if err := report.Render(c.App.Writer); err != nil {
 		return err

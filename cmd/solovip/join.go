@@ -295,14 +295,14 @@ const noAddress = "# The members of the cluster are in cluster.conf, which `solo
 
 // propose returns the configuration of a host that goes on with the keepalived.conf old, if there is one.
 func propose(old string) (string, error) {
-	cfg, report := config.Load(old, config.Options{})
+	cfg, report := config.Load(old, forAnyHost(config.Options{}))
 	switch _, err := os.Stat(old); {
 	case errors.Is(err, fs.ErrNotExist):
 		return noAddress, nil
 	case report.HasErrors():
 		return "", fmt.Errorf("%s has errors: 'solovip config check %[1]s' shows them", old)
 	}
-	text, err := upgrade.Write(cfg, upgrade.Options{File: old, Include: "cluster.conf", ReadFile: os.ReadFile})
+	text, err := upgrade.Write(cfg, upgrade.Options{File: old, Include: "cluster.conf", ReadFile: readScript})
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", old, err)
 	}

@@ -43,11 +43,11 @@ func upgradeConfig(c *cli.Context) error {
 		return err
 	}
 	// The result is for all hosts, so it does not matter which programs this host has.
-	cfg, report := config.Load(file, config.Options{ConfigID: c.String("config-id"), Program: func(string, string) error { return nil }})
+	cfg, report := config.Load(file, forAnyHost(config.Options{ConfigID: c.String("config-id")}))
 	if report.HasErrors() {
 		return cli.Exit(fmt.Errorf("%s has errors: 'solovip config check %s' shows them", file, file), exitUsage)
 	}
-	opt := upgrade.Options{File: file, Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), ReadFile: os.ReadFile}
+	opt := upgrade.Options{File: file, Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), ReadFile: readScript}
 	if opt.Quorum && c.String("witness") == "" {
 		return cli.Exit("--quorum needs a third voter: name it by --witness NAME=ADDRESS", exitUsage)
 	}

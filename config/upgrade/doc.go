@@ -4,4 +4,6 @@
 //
 // The package guesses from the text of scripts what they do. The new file says in comments what was found,
 // and where. The package runs nothing and changes no files. Start reading at [Write].
+//
+// [CheckScripts] uses the same reading of scripts for `solovip config check`.
 package upgrade

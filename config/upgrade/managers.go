@@ -76,7 +76,7 @@ func (s service) fill(text string) string {
 // lines returns how a guard starts, checks and stops the service.
 func (s service) lines() []string {
 	if s.manager == nil {
-		return []string{"systemd " + s.name + ".service"}
+		return []string{"systemd " + unitName(s.name)}
 	}
 	var all []string
 	for _, l := range s.manager.guard {
@@ -93,7 +93,7 @@ func (s service) disable() string {
 	return s.fill(s.manager.atBoot)
 }
 
-// title returns the name of the service's guard. A compose file without names of services is called like its directory.
+// title returns what the service is called. A compose file without names of services is called like its directory.
 func (s service) title() string {
 	name := s.name
 	if name == "" {
@@ -102,5 +102,5 @@ func (s service) title() string {
 			name = filepath.Base(filepath.Dir(words[len(words)-1]))
 		}
 	}
-	return strings.ReplaceAll(name, ":", "-")
+	return name
 }

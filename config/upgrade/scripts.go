@@ -17,7 +17,7 @@ import (
 //
 //nolint:gochecknoglobals // patterns
 var verb = syntax.Pattern(
-	`(?:/[\w/]+/)?systemctl(?:\s+-\S+)*\s+(\S+)((?:\s+[\w@.:-]+)+)` + `|(?:/[\w/]+/)?\bservice\s+([\w@.-]+)\s+(\S+)` + `|/etc/(?:rc\.d/)?init\.d/([\w@.-]+)\s+(\S+)`)
+	`(?:/[\w/]+/)?systemctl(?:\s+-\S+)*\s+(\S+)((?:\s+[\w@.:=\\-]+)+)` + `|(?:/[\w/]+/)?\bservice\s+([\w@.-]+)\s+(\S+)` + `|/etc/(?:rc\.d/)?init\.d/([\w@.-]+)\s+(\S+)`)
 
 // network matches checks that query a service over the network, and host the hosts that they ask.
 //
@@ -53,16 +53,20 @@ var redirection = syntax.Pattern(`\s*[\d&]*>+\s*&?[^\s;&|)]*`)
 // lines returns a command and, if it runs a script, the lines of the script without comments.
 func (w *writer) lines(c reading.Command) []line {
 	all := []line{{place(c.Pos), c.Text}}
-	for i, arg := range c.Args {
-		if !strings.HasPrefix(arg, "/") {
+	words := c.Args
+	if len(words) > 2 && isShell(words[0]) && words[1] == "-c" {
+		words = slices.Concat(words[:1], strings.FieldsFunc(words[2], func(r rune) bool { return strings.ContainsRune(" \t;&|()\"'", r) }))
+	}
+	for i, arg := range words {
+		if !strings.HasPrefix(arg, "/") || slices.Contains(words[:i], arg) {
 			continue
 		}
 		script, err := w.ReadFile(arg)
 		if i == 0 && err != nil && !slices.Contains(w.unread, arg) {
 			w.unread = append(w.unread, arg)
 		}
-		plain := i == 0 && !slices.Contains(script, 0) // a script may lack its first line
-		if err != nil || !plain && !strings.HasPrefix(string(script), "#!") {
+		run := i == 0 || isShell(words[i-1]) || strings.HasSuffix(arg, ".sh") || strings.HasSuffix(arg, ".py") // so it may lack its first line
+		if err != nil || slices.Contains(script, 0) || !run && !strings.HasPrefix(string(script), "#!") {
 			continue
 		}
 		for i, text := range strings.Split(string(script), "\n") {
@@ -72,6 +76,11 @@ func (w *writer) lines(c reading.Command) []line {
 		}
 	}
 	return all
+}
+
+// isShell reports whether a program is a shell.
+func isShell(program string) bool {
+	return slices.Contains([]string{"sh", "bash", "dash", "ksh", "zsh"}, filepath.Base(program))
 }
 
 // text returns a command and, if it runs a script, the text of the script.
@@ -101,8 +110,9 @@ func moves(text string) []move {
 		if what == "" {
 			what, names = cmp.Or(m[4], m[6]), []string{cmp.Or(m[3], m[5])}
 		}
+		names = slices.DeleteFunc(names, func(name string) bool { return name[0] == '-' }) // options
 		for i := range names {
-			names[i] = strings.TrimSuffix(names[i], ".service")
+			names[i] = strings.ReplaceAll(strings.TrimSuffix(names[i], ".service"), `\\`, `\`)
 		}
 		switch strings.Trim(what, `"';`) {
 		case "start", "restart", "reload-or-restart":
@@ -122,8 +132,17 @@ func checks(text, service string, here func(host string) bool) bool {
 			names = append(names, family...)
 		}
 	}
+	if template, instance, is := strings.Cut(service, "@"); is && template == "wg-quick" {
+		names = append(names, instance) // it has no process, but an interface of that name
+	} else if is {
+		names = append(names, template)
+	}
 	for _, name := range names {
-		if regexp.MustCompile(`(^|[^\w-])` + regexp.QuoteMeta(name) + `($|[^\w-])`).MatchString(text) {
+		end := `($|[^\w-])`
+		if name != service && strings.Contains(service, "@") {
+			end = `($|[^\w@-])` // that would be another instance
+		}
+		if regexp.MustCompile(`(^|[^\w-])` + regexp.QuoteMeta(name) + end).MatchString(text) {
 			return true
 		}
 	}
@@ -134,22 +153,6 @@ func checks(text, service string, here func(host string) bool) bool {
 			return strings.Contains(name, "$") || here(name) // a variable may be this host
 		}))
 	})
-}
-
-// killsKeepalived matches commands that end keepalived without its service manager.
-//
-//nolint:gochecknoglobals // patterns
-var killsKeepalived = syntax.Pattern(`\b(pkill|killall)\b[^\n;&|]*\bkeepalived\b`)
-
-// stopsKeepalived returns the command in a line that stops keepalived; empty: there is none. Many checks do that to give
-// up an address.
-func stopsKeepalived(text string) string {
-	for _, m := range moves(text) {
-		if m.stops && slices.Contains(m.names, "keepalived") {
-			return m.command
-		}
-	}
-	return killsKeepalived().FindString(text)
 }
 
 // place returns a position for a comment.

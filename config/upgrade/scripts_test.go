@@ -18,6 +18,8 @@ func TestMoves(t *testing.T) {
 		{"service mysqld stop", nil, []string{"mysqld"}},
 		{"sudo /etc/init.d/nginx start >/dev/null", []string{"nginx"}, nil},
 		{"/etc/rc.d/init.d/nginx stop", nil, []string{"nginx"}},
+		{"systemctl start --no-block --job-mode=fail wg-quick@wg0", []string{"wg-quick@wg0"}, nil},
+		{`systemctl stop 'srv-my\x2ddata.mount' srv-a\\x2db.mount`, nil, []string{`srv-my\x2ddata.mount`, `srv-a\x2db.mount`}},
 		{"systemctl is-active nginx || exit 1", nil, nil},
 		{"sudo docker start web db >/dev/null; docker stop -t 5 cache || true", []string{"web", "db"}, []string{"cache"}},
 		{"/usr/bin/docker compose -f /srv/app/compose.yml up -d web", []string{"web"}, nil},
@@ -69,22 +71,15 @@ func TestChecks(t *testing.T) {
 		{"mariadb", "mysqladmin ping", true},
 		{"postgresql@15-main", "pg_isready -q", true},
 		{"postgresql-15", "pidof postgres", true},
+		{"postgresql@15-main", "systemctl is-active postgresql@15-main.service", true},
+		{"postgresql@15-main", "systemctl is-active postgresql@15-other", false},
+		{"openvpn@office", "pidof openvpn", true},
+		{"wg-quick@wg0", "wg show wg0", true},
+		{"wg-quick@wg0", "wg show wg1", false},
 		{"apache2", "mysqladmin ping", false},
 	} {
 		if got := checks(tt.text, tt.service, here); got != tt.want {
 			t.Errorf("%q checks %s: %v", tt.text, tt.service, got)
-		}
-	}
-}
-
-// TestStopsKeepalived recognises checks that stop keepalived to release the address.
-func TestStopsKeepalived(t *testing.T) {
-	for text, want := range map[string]bool{
-		"killall keepalived": true, "pkill -9 keepalived": true, "systemctl stop keepalived": true, "service keepalived stop": true,
-		"systemctl status keepalived": false, "killall nginx": false,
-	} {
-		if got := stopsKeepalived(text); (got != "") != want {
-			t.Errorf("%q: %q", text, got)
 		}
 	}
 }

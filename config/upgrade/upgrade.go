@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -29,9 +30,10 @@ type writer struct {
 
 	cfg      *config.Config
 	out      strings.Builder
-	replaces []string // checks that are replaced by guards
-	unread   []string // scripts that are not on this host
-	unclear  []line   // commands that may stop a service for which no guard is written
+	groups   []config.SyncGroup // those that the new file adds
+	replaces []string           // checks that are replaced by guards
+	unread   []string           // scripts that are not on this host
+	unclear  []line             // commands that may stop a service for which no guard is written
 }
 
 // ErrCluster means that the configuration already has a cluster block.
@@ -138,11 +140,21 @@ type service struct {
 
 // guards writes a guard for each service that runs only on the master, and comments on other things that scripts do.
 func (w *writer) guards() {
+	w.pairStacks()
+	w.writeGroups()
+	var taken []string
+	for _, g := range w.cfg.Guards {
+		taken = append(taken, g.Name)
+	}
 	for _, s := range w.services() {
+		if s.manager == nil && slices.ContainsFunc(w.cfg.Guards, func(g config.Guard) bool { return g.Systemd == unitName(s.name) }) {
+			continue // it has a guard
+		}
 		w.line("")
 		name := s.title()
 		if len(s.claims) > 1 {
 			w.line("# %s is started and stopped for %s. A guard can protect only one of them, so the scripts stay in charge.", name, strings.Join(s.claims, " and "))
+			w.line("# If it must run only once, put their instances into one vrrp_sync_group, and write this file again.")
 			continue
 		}
 		claim := s.claims[0]
@@ -154,7 +166,8 @@ func (w *writer) guards() {
 		}
 		w.line("# If they stay, the guard finds a service that it has not started, and restarts it: it would be down for a moment after each take-over.")
 		w.line("# It must not start at boot: %s", s.disable())
-		w.line("guard %s {", name)
+		taken = append(taken, freeName(name, taken))
+		w.line("guard %s {", taken[len(taken)-1])
 		w.line("    protects %s", quoted(claim))
 		for _, l := range s.lines() {
 			w.line("    %s", l)
@@ -166,12 +179,17 @@ func (w *writer) guards() {
 		w.replaced(name, claim)
 		w.line("}")
 	}
+	w.leftOver()
+}
+
+// leftOver writes comments on what scripts do and no guard replaces.
+func (w *writer) leftOver() {
 	for _, s := range w.cfg.Scripts {
-		for _, l := range w.lines(s.Command) {
-			if command := stopsKeepalived(l.text); command != "" && !slices.Contains(w.replaces, s.Name) {
-				w.line("")
-				w.line("# %s stops keepalived, which does not run any more. Write exit 1 instead, which releases the address:", s.Name)
-				w.line("#   %s: %s", l.at, command)
+		if stops := w.stops(s); len(stops) > 0 && !slices.Contains(w.replaces, s.Name) {
+			w.line("")
+			w.line("# %s stops keepalived, which does not run any more. Write exit 1 instead, which releases the address:", s.Name)
+			for _, l := range stops {
+				w.line("#   %s: %s", l.at, l.text)
 			}
 		}
 	}
@@ -275,12 +293,7 @@ func (w *writer) alsoTrack(claim, check string) (others []string) {
 
 // claimOf returns the claim of an instance: its sync group, or the instance itself.
 func (w *writer) claimOf(instance string) string {
-	for _, g := range w.cfg.SyncGroups {
-		if slices.Contains(g.Instances, instance) {
-			return g.Name
-		}
-	}
-	return instance
+	return cmp.Or(groupOf(w.cfg.SyncGroups, instance), groupOf(w.groups, instance), instance)
 }
 
 // services returns the services that notify scripts both start and stop. It notes the commands that may stop others.
