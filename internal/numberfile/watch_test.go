@@ -22,6 +22,7 @@ type watched struct {
 }
 
 func watch(t *testing.T, files *Files, path string) *watched {
+	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	w, ended := &watched{T: t, reports: make(chan string, 1000)}, make(chan struct{})
 	go func() {
