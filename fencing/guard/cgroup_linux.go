@@ -39,7 +39,7 @@ func (c *commands) contain(rec *record, pid int) cgroup {
 	}
 	c.ungrouped.Do(func() {
 		c.cfg.Logger.Warn("guarded service gets no control group, so a process that detaches itself may outlive a stop",
-			"err", err, "remedy", cgroupRemedy)
+			"err", err, "remedy", ControlGroupRemedy)
 	})
 	return ""
 }

@@ -40,11 +40,22 @@ type family struct {
 	group  cgroup         // its processes are members too
 }
 
-// look returns the living members, and the processes that may be members.
+// look returns the living members, and the processes that may be members. After an error there may be more.
 func (f *family) look() (members, doubtful []process, err error) {
-	grouped, err := f.grouped()
-	if err != nil || f.leader <= 1 { // no session is known; kill(2) gives 0, 1 and negative numbers another meaning
-		return grouped, nil, err
+	members, groupErr := f.grouped()
+	session, doubtful, err := f.session()
+	for _, p := range session {
+		if !slices.ContainsFunc(members, func(o process) bool { return o.pid == p.pid }) {
+			members = append(members, p)
+		}
+	}
+	return members, doubtful, errors.Join(groupErr, err)
+}
+
+// session is look without the control group.
+func (f *family) session() (members, doubtful []process, err error) {
+	if f.leader <= 1 {
+		return nil, nil, nil // no session is known; kill(2) gives 0, 1 and negative numbers another meaning
 	}
 	all, err := processes()
 	if err != nil {
@@ -54,7 +65,7 @@ func (f *family) look() (members, doubtful []process, err error) {
 	certain := false
 	for _, p := range all {
 		if p.pid == f.leader && p.ticks != f.ticks {
-			return grouped, nil, nil // another process has this ID now, so the session has ended
+			return nil, nil, nil // another process has this ID now, so the session has ended
 		}
 		if p.session != f.leader && p.pid != f.leader {
 			continue
@@ -66,15 +77,10 @@ func (f *family) look() (members, doubtful []process, err error) {
 		certain = certain || p.pid == f.leader || f.known[p.pid] == p.ticks || hasMark(p.pid, f.mark)
 	}
 	if !certain && len(alive) > 0 {
-		return grouped, alive, nil
+		return nil, alive, nil
 	}
 	for _, p := range alive {
 		f.known[p.pid] = p.ticks
-	}
-	for _, p := range grouped {
-		if !slices.ContainsFunc(alive, func(o process) bool { return o.pid == p.pid }) {
-			alive = append(alive, p)
-		}
 	}
 	return alive, nil, nil
 }
@@ -102,8 +108,8 @@ func (f *family) grouped() ([]process, error) {
 	return nil, errors.New("look into the control group: its processes keep changing")
 }
 
-// kill sends SIGKILL repeatedly until no member is alive, but not longer than killLimit. If the members cannot be listed, it
-// goes on trying for that long.
+// kill sends SIGKILL repeatedly until no member is alive, but not longer than killLimit. If not all members can be listed, it
+// kills the others and goes on trying for that long.
 func (f *family) kill() error {
 	end := time.Now().Add(killLimit)
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {

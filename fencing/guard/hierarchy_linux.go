@@ -11,24 +11,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cgroupRemedy says what to do if a guard with commands gets no control group.
-const cgroupRemedy = "mount /sys/fs/cgroup writable and run solovip as root, or give the guard a pid_file or a status command"
+// ControlGroupRemedy tells an operator what to do if a guard with commands gets no control group.
+const ControlGroupRemedy = "run solovip as root with /sys/fs/cgroup mounted writable; without that the guard needs a pid_file or a status command"
 
 // errNoHierarchy means that there is no place for control groups.
 var errNoHierarchy = errors.New("neither control groups of version 2 nor systemd's of version 1 are mounted")
 
-// CheckControlGroups returns an error, with the remedy, if guards with commands get no control group on this host. It creates
+// CheckControlGroups returns why guards with commands get no control group on this host, or nil. It creates
 // nothing, and needs no privileges.
 func CheckControlGroups() error {
 	dirs, err := ownCgroups()
 	for _, dir := range dirs {
 		var fs unix.Statfs_t
-		if err = unix.Statfs(dir, &fs); err == nil && fs.Flags&unix.ST_RDONLY == 0 {
+		if unix.Statfs(dir, &fs) == nil && fs.Flags&unix.ST_RDONLY == 0 {
 			return nil
 		}
-		err = errors.Join(err, fmt.Errorf("%s is not writable", dir))
+		err = fmt.Errorf("%s is read-only", dir)
 	}
-	return fmt.Errorf("%w: %s", err, cgroupRemedy)
+	return err
 }
 
 // ownCgroups returns the directories of this process's control groups below which a service can get one, the best first. If there
