@@ -1,9 +1,9 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -64,20 +64,6 @@ type Gate struct {
 	gen    generation
 }
 
-// Missing returns why this kernel does not support the gate. It returns nil if it does, or if this process
-// lacks the permission to ask.
-func Missing() error {
-	s, err := dial()
-	if err == nil {
-		defer s.close()
-		_, err = s.ListTables()
-	}
-	if err == nil || errors.Is(err, fs.ErrPermission) {
-		return nil
-	}
-	return fmt.Errorf("ask for nf_tables: %w", err)
-}
-
 // Open creates the tables inet and arp with the given name in the network namespace of the calling thread. If
 // tables of this name exist, their guarded VIPs stay guarded and are shut, and their hushed VIPs stay hushed.
 // Only one process at a time may use a name. Changes that others make to the tables are logged to log.
@@ -96,7 +82,7 @@ func Open(table string, log *slog.Logger) (*Gate, error) {
 	}
 	if err := install(g); err != nil {
 		_ = g.gen.socket.Close() // report the first error
-		return nil, fmt.Errorf("open gate %s: %w", table, err)
+		return nil, fmt.Errorf("open gate %s: %w", table, cmp.Or(Missing(), err))
 	}
 	g.gen.own = 0 // so that the first look checks the tables
 	return g, nil

@@ -35,12 +35,16 @@ type RoutedConfig struct {
 
 // OpenRouted replaces the table that a previous run may have left by one with the VIPs of these claims.
 func OpenRouted(cfg RoutedConfig, claims map[string][]netip.Addr) (*Routed, error) {
+	r := newRouted(cfg, claims)
+	return r, r.transact(r.install)
+}
+
+func newRouted(cfg RoutedConfig, claims map[string][]netip.Addr) *Routed {
 	t := &nftables.Table{Name: cfg.Table, Family: nftables.TableFamilyINet}
-	r := &Routed{cfg: cfg, table: t, claims: claims, pairs: []pair{
+	return &Routed{cfg: cfg, table: t, claims: claims, pairs: []pair{
 		newPair(t, 1, setVIPs, setArmed, "", "", ip4), newPair(t, 3, setVIPs6, setArmed6, "", "", ip6),
 		newPair(t, 5, setVIPsLL, setArmedLL, "", "", linkLocal),
 	}}
-	return r, r.transact(r.install)
 }
 
 // Set replaces the VIPs of a claim that are only routed to. They have to be set before they are added to this

@@ -142,20 +142,22 @@ func newLayout(name string) *layout {
 }
 
 // newPair describes the sets. IDs must be unique within a transaction; the pair uses those from id on.
+//
+// No set has the flag for concatenations. Only sets of ranges need it, and Linux refuses it before 5.6.
 func newPair(t *nftables.Table, id uint32, vips, armed, shared, hushed string, k kind) pair {
 	typ := map[kind]nftables.SetDatatype{
 		ip4: nftables.TypeIPAddr, ip6: nftables.TypeIP6Addr,
 		linkLocal: nftables.MustConcatSetType(nftables.TypeIFName, nftables.TypeIP6Addr),
 	}[k]
 	p := pair{
-		vips:   &nftables.Set{Table: t, ID: id, Name: vips, KeyType: typ, Concatenation: k == linkLocal},
-		armed:  &nftables.Set{Table: t, ID: id + 1, Name: armed, KeyType: typ, Concatenation: k == linkLocal, HasTimeout: true},
-		shared: &nftables.Set{Table: t, ID: id + 3, Name: shared, KeyType: typ, Concatenation: k == linkLocal},
+		vips:   &nftables.Set{Table: t, ID: id, Name: vips, KeyType: typ},
+		armed:  &nftables.Set{Table: t, ID: id + 1, Name: armed, KeyType: typ, HasTimeout: true},
+		shared: &nftables.Set{Table: t, ID: id + 3, Name: shared, KeyType: typ},
 		kind:   k,
 	}
 	p.common = p.armed
 	if hushed != "" {
-		p.hushed = &nftables.Set{Table: t, ID: id + 2, Name: hushed, KeyType: typ, Concatenation: k == linkLocal}
+		p.hushed = &nftables.Set{Table: t, ID: id + 2, Name: hushed, KeyType: typ}
 	}
 	return p
 }
@@ -246,6 +248,14 @@ func (l *layout) install(c *nftables.Conn) error {
 		c.DelTable(t)
 		c.AddTable(t)
 	}
+	if err := l.addSets(c); err != nil {
+		return err
+	}
+	l.addChains(c)
+	return nil
+}
+
+func (l *layout) addSets(c *nftables.Conn) error {
 	for _, p := range l.pairs {
 		for _, s := range []*nftables.Set{p.vips, p.armed, p.shared, p.hushed} {
 			if s == nil {
@@ -256,13 +266,16 @@ func (l *layout) install(c *nftables.Conn) error {
 			}
 		}
 	}
+	return nil
+}
+
+func (l *layout) addChains(c *nftables.Conn) {
 	for _, ch := range l.chains {
 		c.AddChain(ch.chain)
 		for _, exprs := range ch.rules {
 			c.AddRule(&nftables.Rule{Table: ch.chain.Table, Chain: ch.chain, Exprs: exprs})
 		}
 	}
-	return nil
 }
 
 // elements returns elements for those addresses that are of the pair's kind, in portions that fit into one

@@ -12,6 +12,8 @@ import (
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/nftrial"
 )
 
 // answerLimit is the timeout for the kernel's answer. The kernel answers before the send returns, so a
@@ -51,7 +53,7 @@ func (s *socket) flush() error {
 	if err := s.raw.SetReadDeadline(time.Now().Add(answerLimit)); err != nil {
 		return err
 	}
-	return hint(s.Flush())
+	return hint(nftrial.First(s.Flush()))
 }
 
 func (s *socket) close() {

@@ -10,6 +10,8 @@ import (
 	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/nftrial"
 )
 
 // table is the name of the nftables table.
@@ -44,7 +46,7 @@ func (k *Keeper) hushLent(iface string, addrs []netlink.Addr) {
 		return
 	}
 	k.lent[iface] = now
-	if k.failed || len(before) > 0 || errors.Join(k.rules.SetAddElements(lentSet(), now), k.rules.Flush()) != nil {
+	if k.failed || len(before) > 0 || errors.Join(k.rules.SetAddElements(lentSet(table), now), k.rules.Flush()) != nil {
 		k.hush() // which takes longer with hundreds of interfaces
 	}
 }
@@ -57,7 +59,7 @@ func element(iface string, addr net.IP) nftables.SetElement {
 }
 
 // lentSet returns the set of interfaces with the addresses that they have got from their bases.
-func lentSet() *nftables.Set {
+func lentSet(table string) *nftables.Set {
 	return &nftables.Set{
 		Table: &nftables.Table{Name: table, Family: nftables.TableFamilyINet}, Name: "lent",
 		KeyType: nftables.MustConcatSetType(nftables.TypeIFName, nftables.TypeIP6Addr),
@@ -74,17 +76,32 @@ func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 			return err
 		}
 	}
-	c := k.rules
-	addresses := lentSet()
+	return errors.Join(queue(k.rules, table, names, lent), nftrial.First(k.rules.Flush()))
+}
+
+// Missing returns why this kernel refuses the nftables rules for interfaces with a virtual MAC. It returns nil if it accepts them,
+// or if this process lacks the permission to ask. It changes nothing.
+func Missing() error {
+	return nftrial.Run(nftrial.Step{
+		Needs: "nftables rules with sets in the family inet (CONFIG_NF_TABLES_INET; before Linux 5.7: the module nf_tables_set)",
+		Queue: func(c *nftables.Conn) error {
+			return queue(c, nftrial.Table, []nftables.SetElement{element("lo", nil)}, []nftables.SetElement{element("lo", net.IPv6loopback)})
+		},
+	})
+}
+
+// queue adds the commands of install for a table of this name.
+func queue(c *nftables.Conn, table string, names, lent []nftables.SetElement) error {
+	addresses := lentSet(table)
 	t := addresses.Table
 	c.AddTable(t) // so that DelTable does not fail
 	c.DelTable(t)
 	if len(names) == 0 {
-		return c.Flush()
+		return nil
 	}
 	c.AddTable(t)
 	set := &nftables.Set{Table: t, Name: "interfaces", KeyType: nftables.TypeIFName, KeyByteOrder: binaryutil.NativeEndian}
-	err = errors.Join(c.AddSet(set, nil), c.AddSet(addresses, nil))
+	err := errors.Join(c.AddSet(set, nil), c.AddSet(addresses, nil))
 	for some := range slices.Chunk(lent, namesPerMessage) {
 		err = errors.Join(err, c.SetAddElements(addresses, some))
 	}
@@ -98,7 +115,7 @@ func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 		c.AddRule(&nftables.Rule{Table: t, Chain: chain, Exprs: says(from, unix.IPPROTO_ICMPV6, kind)})
 	}
 	deafen(c, set, addresses)
-	return errors.Join(err, c.Flush())
+	return err
 }
 
 // deafen adds the rules for what must not reach these interfaces.

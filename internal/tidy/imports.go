@@ -31,6 +31,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/outlet", "internal/journal"}, // sends lines there
 	{"internal/latest", ""},
 	{"internal/fair", ""},
+	{"internal/nftrial", ""},
 	{"internal/bus", ""},
 	{"internal/fifo", "internal/script"}, // runs the reader
 	{"internal/tidy", ""},
@@ -78,14 +79,14 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime"},
-	{"holding/vmac", "holding"},
+	{"holding/vmac", "holding internal/nftrial"},
 	{"lvs/ipvs", "lvs"},
 	{"checks/probe", "config/virtual internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"witness/etcd", "internal/format witness"},
 	{"witness/server", "internal/format internal/repeats witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
-	{"fencing/gate", "internal/boottime internal/repeats"},
+	{"fencing/gate", "internal/boottime internal/nftrial internal/repeats"},
 	{"fencing/guard", "internal/durable internal/format internal/own internal/script"},
 	{"fencing/watchdog", "internal/boottime"},
 	{"fencing/ledger", "fencing internal/format internal/linelog"},
@@ -110,7 +111,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/nowait internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages lvs/daemon node/guardian"}, // not node/daemon: see its doc.go
-	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
+	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax config/virtual control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -146,6 +147,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 	"deploy":           "config",                                                      // loads all samples
 	"config/virtual":   "config",                                                      // loads whole files
 	"fencing/gate":     "lab/vm lab/vmtest",                                           // a kernel with IPVS
+	"fencing/guard":    "lab/vm lab/vmtest",                                           // the oldest kernel
 	"lab/sim":          "lab/planted",                                                 // proves that it finds bugs
 	"lab/explore":      "lab/planted",                                                 // as the line above
 	"lab/netns":        "lab/turns",                                                   // plays several at the same time

@@ -15,7 +15,6 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control/remote"
-	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/internal/fifo"
 	"github.com/solovip/solovip/internal/mail"
 	"github.com/solovip/solovip/mesh"
@@ -80,10 +79,7 @@ func Check(site *config.Site, self string) []config.Finding {
 			}
 		}
 		found = append(found, files...)
-		found = slices.Concat(found, checkOutlets(cfg.Global), checkGuards(s))
-		if missing := gate.Missing(); missing != nil && s.Gated() {
-			found = append(found, checked(cfg.Cluster.Pos, gateError(s.Node.Mode, missing), ""))
-		}
+		found = slices.Concat(found, checkOutlets(cfg.Global), checkGuards(s), checkKernel(s))
 	}
 	return found
 }

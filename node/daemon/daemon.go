@@ -433,8 +433,11 @@ func (d *daemon) openGate() error {
 
 // gateError adds the remedy to the error of a gate that cannot be opened.
 func gateError(mode arbiter.Mode, err error) error {
-	return fmt.Errorf("mode %v needs the gate, which makes the kernel silence a VIP in time: %w: load the module nf_tables, and give this process CAP_NET_ADMIN; "+
-		"where there is no nf_tables, write fencing { gate lifetime }", mode, err)
+	remedy := "load the module nf_tables, and give this process CAP_NET_ADMIN; where there is no nf_tables,"
+	if errors.Is(err, gate.ErrRefused) {
+		remedy = anotherKernel + ", or"
+	}
+	return fmt.Errorf("mode %v needs the gate, which makes the kernel silence a VIP in time: %w: %s write fencing { gate lifetime }", mode, err, remedy)
 }
 
 // hush stops this host from answering ARP and neighbour discovery for the addresses of claims that it does not
