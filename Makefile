@@ -96,6 +96,7 @@ test: test-tools ## install what the tests need, and run all but the longest: ea
 
 .PHONY: test-all
 test-all: test-tools ## the same with every test; half an hour
+	sh lab/vm/kernel.sh oldest
 	SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
 
 # What tests build is compiled before they start, so that the compiler does not take the processors from them.

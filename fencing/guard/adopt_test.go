@@ -23,6 +23,9 @@ import (
 func TestMain(m *testing.M) {
 	dir := os.Getenv("GUARD_TEST_DAEMON")
 	if dir == "" {
+		if err := filterCalls(os.Getenv(kernelEnv)); err != nil {
+			panic(err)
+		}
 		os.Exit(m.Run())
 	}
 	cfg := Config{Name: "web", RunDir: dir, StopTimeout: 500 * time.Millisecond}

@@ -23,6 +23,9 @@ func testCgroup(name string) (cgroup, error) {
 func hasCgroups(t *testing.T) bool {
 	t.Helper()
 	g, err := testCgroup("probe")
+	if err != nil && os.Getenv("CI") == "true" {
+		t.Fatal("needs control groups:", err)
+	}
 	if err != nil {
 		t.Log("no control groups here:", err)
 		return false

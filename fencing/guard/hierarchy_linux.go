@@ -84,7 +84,7 @@ func cgroupPath(groups, name string) (string, bool) {
 	for line := range strings.Lines(groups) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		if path, ok := strings.CutPrefix(rest, name+":"); ok {
-			return path, true
+			return path, !strings.HasPrefix(path+"/", "/../") // else the group is outside of this process's cgroup namespace
 		}
 	}
 	return "", false

@@ -19,7 +19,7 @@
 // loads further modules on demand if [Machine.Spare] names them.
 //
 // The kernel comes from the Debian package of the release that runs on this host. kernel.sh, which `make deps`
-// runs, downloads it into the user's cache directory.
+// runs, downloads it into the user's cache directory. `make test-all` also downloads the one for [Machine.Oldest].
 //
 // Start reading at [Machine].
 package vm

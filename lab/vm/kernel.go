@@ -24,15 +24,19 @@ type module struct {
 	needs []string // the paths of all modules that have to be loaded before it
 }
 
-// newestKernel returns the kernel that was downloaded last.
-func newestKernel() (*kernel, error) {
+// findKernel returns the kernel that kernel.sh has downloaded last, with the argument "oldest" or without one.
+func findKernel(oldest bool) (*kernel, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, fmt.Errorf("find the kernel for virtual machines: %w", err)
 	}
-	found, err := filepath.Glob(filepath.Join(cache, "solovip", "vm", "*", "vmlinux"))
+	dir, script := filepath.Join(cache, "solovip", "vm"), "lab/vm/kernel.sh"
+	if oldest {
+		dir, script = dir+"-oldest", "`"+script+" oldest`"
+	}
+	found, err := filepath.Glob(filepath.Join(dir, "*", "vmlinux"))
 	if err != nil || len(found) == 0 {
-		return nil, fmt.Errorf("no kernel for virtual machines in %s; lab/vm/kernel.sh in the source of solovip downloads it (%w)", filepath.Join(cache, "solovip", "vm"), ErrMissing)
+		return nil, fmt.Errorf("no kernel for virtual machines in %s; %s in the source of solovip downloads it (%w)", dir, script, ErrMissing)
 	}
 	newest, at := "", int64(0)
 	for _, path := range found {

@@ -3,7 +3,36 @@
 #   RELEASE/vmlinux              the kernel, unpacked: that halves the time of a boot
 #   RELEASE/lib/modules/RELEASE  its modules for networks and watchdogs, with their index
 # It installs nothing, needs no root, and does nothing when the newest one is there.
+#
+# With the argument "oldest" it takes that of Debian 11, Linux 5.10, and keeps it apart. It comes from the mirror that
+# this host uses, or from DEBIAN_MIRROR.
 set -eu
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/solovip/vm${1:+-$1}
+mkdir -p "$cache"
+work=$(mktemp -d "$cache/unpacking.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+case ${1:-} in
+'') ;;
+oldest)
+  if [ -n "$(find "$cache" -maxdepth 2 -name vmlinux)" ]; then # that release gets no new kernels
+    echo "deps: the oldest kernel is in $cache"
+    exit 0
+  fi
+  # shellcheck disable=SC2016 # apt expands it
+  mirror=${DEBIAN_MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)}
+  [ -n "$mirror" ] || { echo "kernel.sh: apt knows no mirror of Debian: run apt-get update, or set DEBIAN_MIRROR" >&2; exit 1; }
+  # Sources and lists of its own leave those of this host as they are.
+  mkdir -p apt/lists/partial apt/none
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror bullseye main" >apt/sources.list
+  printf '%s "%s";\n' Dir::Etc::SourceList "$work/apt/sources.list" Dir::Etc::SourceParts "$work/apt/none" \
+    Dir::State::Lists "$work/apt/lists" Dir::State::Status /dev/null Dir::Cache "$work/apt" >apt/apt.conf
+  export APT_CONFIG="$work/apt/apt.conf"
+  ;;
+*) echo "usage: kernel.sh [oldest]" >&2; exit 2 ;;
+esac
 
 newest() { apt-cache depends linux-image-amd64 2>/dev/null | sed -n 's/^ *Depends: \(linux-image-.*\)$/\1/p' | head -n 1; }
 package=$(newest)
@@ -14,16 +43,11 @@ fi
 [ -n "$package" ] || { echo "kernel.sh: apt knows no linux-image-amd64" >&2; exit 1; }
 release=${package#linux-image-}
 release=${release%-unsigned}
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/solovip/vm
 if [ -e "$cache/$release/lib/modules/$release/kernel/drivers/virtio" ]; then # it was unpacked last
   echo "deps: kernel $release is in $cache"
   exit 0
 fi
 
-mkdir -p "$cache"
-work=$(mktemp -d "$cache/unpacking.XXXXXX")
-trap 'rm -rf "$work"' EXIT
-cd "$work"
 # Lists that are too old name a package that is no longer there.
 apt-get download -q "$package" || { apt-get update -q && apt-get download -q "$package"; }
 dpkg --fsys-tarfile "$package"_*.deb | tar -x --wildcards --no-wildcards-match-slash \

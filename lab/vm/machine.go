@@ -45,6 +45,8 @@ type Machine struct {
 	// Out gets the command's output as soon as it is printed; nil: nobody does. If writing to Out fails, it gets no
 	// more, but the machine continues.
 	Out io.Writer
+	// Oldest boots the oldest kernel that Debian's packages give, Linux 5.10, instead of that of this host's release.
+	Oldest bool
 }
 
 // Tap is a network card of the machine.
@@ -122,7 +124,7 @@ func (m Machine) Start(ctx context.Context) (*Running, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the emulator: %w; install the package qemu-system-x86 (%w)", err, ErrMissing)
 	}
-	kernel, err := newestKernel()
+	kernel, err := findKernel(m.Oldest)
 	if err != nil {
 		return nil, err
 	}

@@ -111,18 +111,24 @@ func (s *Shared) run() (vm.Result, error) {
 	if err != nil {
 		return vm.Result{}, err
 	}
-	m := s.Machine
-	m.Files = map[string]string{guestTests + "/tests": self}
-	maps.Copy(m.Files, s.Files)
-	if _, err := os.Stat("testdata"); err == nil {
-		m.Files[guestTests+"/testdata"] = "testdata"
-	}
+	m := withTests(s.Machine, self)
 	m.Env = append(slices.Clone(m.Env), insideEnv+"="+s.Name, "CI="+os.Getenv("CI"), chosenEnv+"=^("+strings.Join(names, "|")+")$")
 	m.Command = []string{"sh", "-c", fmt.Sprintf(`cd %s && exec ./tests -test.v -test.timeout=%v -test.run="$%s"`,
 		guestTests, testsLimit, chosenEnv)}
 	ctx, cancel := context.WithTimeout(context.Background(), hostLimit)
 	defer cancel()
 	return m.Run(ctx)
+}
+
+// withTests returns the machine with the tests' binary and their testdata.
+func withTests(m vm.Machine, binary string) vm.Machine {
+	files := map[string]string{guestTests + "/tests": binary}
+	maps.Copy(files, m.Files)
+	if _, err := os.Stat("testdata"); err == nil {
+		files[guestTests+"/testdata"] = "testdata"
+	}
+	m.Files = files
+	return m
 }
 
 // chosen returns the names of the tests for machines that the command line selects.
