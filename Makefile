@@ -5,11 +5,13 @@ GO ?= go
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null)
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# What the tests run beside Go: a real VRRP peer, packet tools, a service to guard, servers to check,
+# What the tests run beside Go: a real VRRP peer, packet tools, services to guard, servers to check,
 # a browser, and a virtual machine, whose kernel is downloaded and not installed.
-PACKAGES := arping curl dbus-daemon etcd-server iproute2 keepalived nftables nginx-light openssl procps psmisc rpm systemd tshark util-linux \
+PACKAGES := arping curl dbus-daemon etcd-server iproute2 keepalived nftables nginx-light openssl postgresql procps psmisc rpm systemd tshark util-linux \
   ansible-core busybox-static chromium chromium-driver dnsmasq-base exim4-daemon-light ipvsadm kmod prometheus python3-apt python3-jsonschema \
   python3-yaml qemu-system-x86 tcpdump xz-utils
+# While this file is there, the package postgresql creates and starts no server. The tests make their own, on hosts of their own.
+NO_DATABASE := /etc/postgresql-common/createcluster.d/solovip-deps.conf
 
 # Knobs: make fuzz FUZZTIME=1m, make sim SEEDS=100000, make test TESTFLAGS=-v
 FUZZTIME ?= 5s
@@ -31,7 +33,8 @@ deps: ## install what the tests run (Debian packages, as root), download a kerne
 	install="apt-get install -y --no-install-recommends $$missing"; \
 	if [ -z "$$missing" ]; then echo "deps: all packages are installed"; \
 	elif [ "$$(id -u)" != 0 ]; then echo "deps: not root; run: sudo $$install" >&2; exit 1; \
-	else export DEBIAN_FRONTEND=noninteractive; apt-get update -q && $$install; fi
+	else export DEBIAN_FRONTEND=noninteractive; trap 'rm -f $(NO_DATABASE)' EXIT; \
+	  mkdir -p $(dir $(NO_DATABASE)) && echo 'create_main_cluster = false' >$(NO_DATABASE) && apt-get update -q && $$install; fi
 	sh lab/vm/kernel.sh
 	sh deploy/schemas.sh
 	$(GO) mod download
