@@ -36,7 +36,8 @@ func settingsOf(t *testing.T, more string, instances ...string) *settings.Settin
 }
 
 // TestClaimWaitsForItsThings moves instances and a guarded service to other claims by reloads. A claim begins only when those
-// have ended that use the same things. Otherwise the end of one closes the sockets, or stops the service, of the other.
+// have ended that use the same things. Otherwise the end of one closes the sockets, or stops the service, of the other. A claim that
+// only gains a guard goes on without it meanwhile. A + marks the claim that has the guard.
 func TestClaimWaitsForItsThings(t *testing.T) {
 	const group = "vrrp_sync_group G {\n group {\n VI_1\n VI_2\n }\n}\n"
 	guard := func(claim string) string { return "guard web {\n protects " + claim + "\n systemd nginx.service\n}\n" }
@@ -50,12 +51,13 @@ func TestClaimWaitsForItsThings(t *testing.T) {
 		what, ended string
 		next        *settings.Settings
 		want        string
+		waits       bool
 	}{
-		{what: "a new group", next: settingsOf(t, group+guard("VI_3"), "VI_1", "VI_2", "VI_3", "VI_4"), want: "VI_3 VI_4"},
-		{what: "one member has ended", ended: "VI_1", want: "VI_3 VI_4"},
-		{what: "so has the other", ended: "VI_2", want: "G VI_3 VI_4"},
-		{what: "the service moves", next: settingsOf(t, group+guard("VI_4"), "VI_1", "VI_2", "VI_3", "VI_4"), want: "G VI_3"},
-		{what: "and moves back", next: settingsOf(t, group+guard("VI_3"), "VI_1", "VI_2", "VI_3", "VI_4"), want: "G VI_3 VI_4"},
+		{what: "a new group", next: settingsOf(t, group+guard("VI_3"), "VI_1", "VI_2", "VI_3", "VI_4"), want: "VI_3+ VI_4", waits: true},
+		{what: "one member has ended", ended: "VI_1", want: "VI_3+ VI_4", waits: true},
+		{what: "so has the other", ended: "VI_2", want: "G VI_3+ VI_4"},
+		{what: "the service moves", next: settingsOf(t, group+guard("VI_4"), "VI_1", "VI_2", "VI_3", "VI_4"), want: "G VI_3 VI_4", waits: true},
+		{what: "and moves back", next: settingsOf(t, group+guard("VI_3"), "VI_1", "VI_2", "VI_3", "VI_4"), want: "G VI_3+ VI_4"},
 	} {
 		if step.next != nil {
 			d.retire(step.next)
@@ -69,13 +71,13 @@ func TestClaimWaitsForItsThings(t *testing.T) {
 			t.Fatalf("%s: the node does not hear again what the tracker has said, but %v", step.what, events)
 		}
 		for _, c := range d.complete(events[1]).(node.Reconfigure).Claims {
-			got = append(got, c.Name)
+			got = append(got, c.Name+strings.Repeat("+", len(c.Guards)))
 		}
 		slices.Sort(got)
 		if names := strings.Join(got, " "); names != step.want {
 			t.Errorf("%s: the node has %s, want %s", step.what, names, step.want)
 		}
-		if waits := len(got) < len(d.settings.Node.Claims); waits != d.reloads.waiting {
+		if step.waits != d.reloads.waiting {
 			t.Errorf("%s: waiting is %t", step.what, d.reloads.waiting)
 		}
 	}
