@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"syscall"
 	"bytes"
 	"context"
 	"errors"
@@ -132,6 +133,8 @@ func (c containers) running(ctx context.Context) ([]string, error) {
 func (c containers) ask(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, c.engine[0], slices.Concat(c.engine[1:], args)...) //nolint:gosec // the unit runs the same program
 	cmd.Dir, cmd.Env, cmd.WaitDelay = c.dir, append(os.Environ(), c.env...), killLimit
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // with its plug-in, which holds the output open
 	out, err := cmd.Output()
 	if failed := new(exec.ExitError); errors.As(err, &failed) {
 		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(failed.Stderr))

@@ -25,7 +25,6 @@ const forks = "sleep 1000 & echo $! >/run/forking.pid"
 
 // unitFiles are the units of the systemd started by the tests.
 var unitFiles = map[string]string{
-	"lab.target": "[Unit]\nDefaultDependencies=no\n",
 	"web.service": `[Unit]
 DefaultDependencies=no
 [Service]
@@ -86,7 +85,7 @@ exec env -i PATH="$PATH" container=lab SYSTEMD_UNIT_PATH="$1" SYSTEMD_LOG_TARGET
 
 // bootSystemd starts a real systemd as the first process in new namespaces, and returns its process ID.
 // Inside of them, dbus.NewWithContext, which the daemon uses, connects to this systemd.
-func bootSystemd(t *testing.T) int {
+func bootSystemd(t *testing.T, unitFiles map[string]string) int {
 	t.Helper()
 	unavailable := func(format string, args ...any) {
 		t.Helper()
@@ -114,6 +113,7 @@ func bootSystemd(t *testing.T) int {
 	for name, text := range unitFiles {
 		check(t, os.WriteFile(filepath.Join(units, name), []byte(text), 0o644))
 	}
+	check(t, os.WriteFile(filepath.Join(units, "lab.target"), []byte("[Unit]\nDefaultDependencies=no\n"), 0o600))
 	check(t, os.Symlink("web.service", filepath.Join(units, "alias.service")))
 	var said bytes.Buffer
 	cmd := exec.Command("/bin/sh", "-c", bootScript, "boot", units)
@@ -170,18 +170,19 @@ func dial(ctx context.Context) (Units, error) { return dbus.NewWithContext(ctx) 
 // processes whose ID it cannot see.
 const inside = "SOLOVIP_TEST_INSIDE"
 
-// A real systemd, used in the same way as by the daemon.
-func TestRealSystemd(t *testing.T) {
+// besideSystemd runs the test again beside a new systemd with these units. It returns true in that second run.
+func besideSystemd(t *testing.T, units map[string]string) bool {
+	t.Helper()
 	if os.Getenv(inside) == "" {
 		var out bytes.Buffer
-		cmd := exec.Command(os.Args[0], "-test.run", "^TestRealSystemd$", "-test.v")
+		cmd := exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$", "-test.v", "-test.timeout=90s")
 		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), inside+"=1"), &out, &out
-		check(t, startInside(bootSystemd(t), cmd))
-		if err := cmd.Wait(); err != nil || !bytes.Contains(out.Bytes(), []byte("--- PASS: TestRealSystemd")) {
+		check(t, startInside(bootSystemd(t, units), cmd))
+		if err := cmd.Wait(); err != nil || !bytes.Contains(out.Bytes(), []byte("--- PASS: "+t.Name())) {
 			t.Errorf("%v", err)
 		}
 		t.Logf("inside:\n%s", &out)
-		return
+		return false
 	}
 	await.That(t, "systemd answers", func() bool {
 		c, err := dial(t.Context())
@@ -192,6 +193,14 @@ func TestRealSystemd(t *testing.T) {
 		p, err := c.ListUnitsByNamesContext(t.Context(), []string{"lab.target"})
 		return err == nil && p[0].ActiveState == "active"
 	})
+	return true
+}
+
+// A real systemd, used in the same way as by the daemon.
+func TestRealSystemd(t *testing.T) {
+	if !besideSystemd(t, unitFiles) {
+		return
+	}
 	p := newPlace(t)
 	unit := func(name string) *Guard {
 		g, err := New(Config{

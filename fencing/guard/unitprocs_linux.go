@@ -45,6 +45,19 @@ func (s *service) grouped() ([]process, error) {
 	return all, nil
 }
 
+// sessionsSince returns the sessions of the commands that systemd has started for the service since an earlier survey. A process
+// may still be in one when it has left its control group, and its parent has ended.
+func (s *service) sessionsSince(earlier *service) []int {
+	main := func(m member) int { return int(property[uint32](m.properties, "ExecMainPID")) }
+	var sessions []int
+	for _, m := range s.members {
+		if main(m) > 1 && !slices.ContainsFunc(earlier.members, func(e member) bool { return e.name == m.name && main(e) == main(m) }) {
+			sessions = append(sessions, main(m))
+		}
+	}
+	return sessions
+}
+
 // offspring follows the processes of a unit wherever they go, for example into a scope by systemd-run, or into a session by su.
 // It knows them by the ID of the unit's run, which systemd puts into their environment, and by their parents.
 type offspring struct {
@@ -53,8 +66,8 @@ type offspring struct {
 	known map[int]uint64 // the start times of the processes seen so far, by process ID
 }
 
-// look returns all living processes of the service. It reads all of /proc.
-func (o *offspring) look(s *service) ([]process, error) {
+// look returns all living processes of the service, which include those in the given sessions. It reads all of /proc.
+func (o *offspring) look(s *service, sessions ...int) ([]process, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	found, err := s.grouped()
@@ -69,14 +82,18 @@ func (o *offspring) look(s *service) ([]process, error) {
 	for _, p := range found {
 		is[p.pid] = true
 	}
+	var mains []int // only of new runs: the ID of a process that has ended may be another's later
 	for _, m := range s.members {
 		id := property[[]byte](m.properties, "InvocationID")
 		if run := []byte("INVOCATION_ID=" + hex.EncodeToString(id)); len(id) > 0 && !containsBytes(o.runs, run) {
 			o.runs = append(o.runs, run)
+			mains = append(mains, int(property[uint32](m.properties, "MainPID")))
 		}
 	}
 	all = slices.DeleteFunc(all, func(p process) bool { return p.dead || p.pid == 1 || p.pid == os.Getpid() || is[p.pid] })
-	belongs := func(p process) bool { return o.known[p.pid] == p.ticks && p.ticks != 0 || o.inRun(p.pid) }
+	belongs := func(p process) bool {
+		return o.known[p.pid] == p.ticks && p.ticks != 0 || slices.Contains(mains, p.pid) || slices.Contains(sessions, p.session) || o.inRun(p.pid)
+	}
 	for more := true; more; belongs = func(p process) bool { return is[p.parent] } {
 		before := len(found)
 		for _, p := range all {

@@ -59,7 +59,7 @@ func (u *unit) bringUp(ctx context.Context, c Units) error {
 	if err != nil {
 		return err
 	}
-	return u.findSigns(ctx)
+	return u.findSigns(ctx, s)
 }
 
 // started returns nil if the guarded unit is up, and no member is starting any more. If the guarded unit only stands for its
@@ -82,7 +82,7 @@ func started(s *service, all states) error {
 }
 
 // findSigns notes what shows that the service runs. A unit that needs a process shows that by its state.
-func (u *unit) findSigns(ctx context.Context) error {
+func (u *unit) findSigns(ctx context.Context, before *service) error {
 	var s *service
 	err := u.with(ctx, func(c Units) (err error) {
 		s, _, err = u.survey(ctx, c, 0) // the start may have made instances
@@ -95,7 +95,7 @@ func (u *unit) findSigns(ctx context.Context) error {
 	defer cancel()
 	var found signs
 	err = u.poll(ctx, s, func(_ Units, all states) error {
-		processes, err := u.offspring.look(s)
+		processes, err := u.offspring.look(s, s.sessionsSince(before)...)
 		if err != nil || !s.root().hollow() {
 			return err
 		}
