@@ -3,15 +3,9 @@ package stories_test
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
-
-	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/health"
 )
 
 // databaseGuard names Debian's unit that only stands for those of the servers. It sets no timeout.
@@ -38,10 +32,9 @@ restore_command = 'if rm ../slow-recovery 2>/dev/null; then sleep $1; fi; false'
 E
 systemctl daemon-reload`
 
-// databaseSite is a site whose nodes have systemd, and guard a PostgreSQL each. Nobody takes the claim from a holder that is well.
+// databaseSite is a site whose nodes guard a PostgreSQL each.
 type databaseSite struct {
-	*mixedSite
-	disks   map[string]string
+	*bootedSite
 	servers *serverWatch
 }
 
@@ -49,26 +42,10 @@ type databaseSite struct {
 func newDatabaseSite(t *testing.T) *databaseSite {
 	t.Helper()
 	need(t, "pg_createcluster")
-	s := &databaseSite{
-		mixedSite: &mixedSite{t: t, b: newBench(t, siteNet), mode: arbiter.ModeLease, hosts: map[string]siteHost{}},
-		disks:     map[string]string{"n1": disk(t), "n2": disk(t)},
-	}
-	files := siteFiles(t, s.mode, "", "clear_after 1", databaseGuard)
-	w1 := &plainHost{s.b.machine("w1", siteOctets["w1"]), t}
-	for file, text := range files["w1"] {
-		w1.write(file, text, 0o600)
-	}
-	w1.install(underTest(t))
-	s.hosts["w1"] = w1
+	s := &databaseSite{newBootedSite(t, "", databaseGuard), watchServers(t)}
 	for name := range s.disks {
-		h := s.boot(name)
-		for file, text := range files[name] {
-			text = strings.NewReplacer("@DIR@", "/etc/solovip", " priority ", " nopreempt\n priority ").Replace(text)
-			h.must("sh", "-c", `mkdir -p /etc/solovip; umask 077; printf %s "$1" >/etc/solovip/$0`, file, text)
-		}
-		h.must("sh", "-ec", createDatabase, fmt.Sprint(slowStop.Seconds()), fmt.Sprint(slowRecovery.Seconds()))
+		s.node(name).must("sh", "-ec", createDatabase, fmt.Sprint(slowStop.Seconds()), fmt.Sprint(slowRecovery.Seconds()))
 	}
-	s.servers = watchServers(t)
 	t.Cleanup(s.judgeLogs)
 	for _, name := range []string{"n1", "n2"} {
 		s.servers.add(name, s.node(name).systemd)
@@ -77,15 +54,6 @@ func newDatabaseSite(t *testing.T) *databaseSite {
 	s.awaitServer("n1")
 	s.awaitReady()
 	return s
-}
-
-func (s *databaseSite) node(name string) packageHost { return s.hosts[name].(packageHost) }
-
-// boot boots a node from its disk. Nothing is started there.
-func (s *databaseSite) boot(name string) packageHost {
-	s.t.Helper()
-	s.hosts[name] = packageHost{s.b.host(s.t, name, fmt.Sprintf("%s.%d", siteNet, siteOctets[name]), s.disks[name]), "solovip"}
-	return s.node(name)
 }
 
 // bootAgain waits until a node is off, and brings it back into the cluster.
@@ -97,10 +65,10 @@ func (s *databaseSite) bootAgain(name string) {
 	h.must("systemctl", "start", "solovip")
 }
 
-// log returns what the servers of a node have logged. It reads the disk, so the node may be off.
+// log returns what the servers of a node have logged.
 func (s *databaseSite) log(name string) string {
 	s.t.Helper()
-	return textOf(s.t, filepath.Join(s.disks[name], "layer/changes/var/log/postgresql/server.log"))
+	return s.written(name, "/var/log/postgresql/server.log")
 }
 
 func (s *databaseSite) runs(name string) []serverRun { return serverRuns(name, s.log(name)) }
@@ -120,17 +88,6 @@ func (s *databaseSite) awaitServer(name string) {
 		}
 		_, err := s.node(name).in("setpriv", "--reuid=postgres", "psql", "-Xc", "create table if not exists t (i int); insert into t values (1)")
 		return err == nil
-	})
-}
-
-// awaitReady waits until both nodes say that all is well.
-func (s *databaseSite) awaitReady() {
-	s.t.Helper()
-	s.await("all is well", func() bool {
-		return !slices.ContainsFunc([]string{"n1", "n2"}, func(name string) bool {
-			snap := s.snapshot(name)
-			return snap.Node == "" || snap.Verdict != health.OK
-		})
 	})
 }
 
@@ -196,10 +153,7 @@ func (s *databaseSite) recoverSlowly() {
 }
 
 func (s *databaseSite) losePower() {
-	s.b.run("ip", "-n", s.b.ns("sw"), "link", "set", "pn1", "down")
-	if err := syscall.Kill(s.node("n1").pid, syscall.SIGKILL); err != nil {
-		s.t.Fatal(err)
-	}
+	s.pullPlug("n1")
 	s.awaitServer("n2")
 	s.bootAgain("n1")
 }
