@@ -26,7 +26,7 @@ services:
     command: [node]
     # Addresses and nftables; adverts and ARP. Scripts that run as other users also need SETUID, SETGID and KILL.
     cap_add: [NET_ADMIN, NET_RAW]
-    # Time to hand the addresses over: more than all stop_timeouts together.
+    # Time to hand the addresses over: more than the guarded services take to stop.
     stop_grace_period: 60s
 
   witness:

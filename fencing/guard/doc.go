@@ -15,6 +15,10 @@
 //   - If there is a stop command but no status command, the success of the stop command is the only proof
 //     for processes that can no longer be tracked.
 //
+// With a unit, its member units, its containers and the processes that outlive it belong to the service too: see members.go.
+//
+// A stop has two times. [Set.StopWhile] gives a service its Grace while the node has permission. Stop and Kill end within StopTimeout.
+//
 // The zero State is Unknown. Unknown is never treated as stopped. An error from Stop or Kill
 // means that the service may still run.
 //
