@@ -1,7 +1,6 @@
 package guard
 
 import (
-	"syscall"
 	"bytes"
 	"context"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // containers are what one command of a unit has an engine run. The engine keeps them outside of the unit's control group, and

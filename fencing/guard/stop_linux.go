@@ -9,14 +9,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// leftoverLimit is how long processes may outlast a stop command that has succeeded, if that command is all that the guard says about the
+// end of the service: there is no stop_timeout, no status command, no pid file, and no start command that stays in the foreground.
+const leftoverLimit = 10 * time.Second
+
 func (c *commands) stop(ctx context.Context, l limit) error {
 	c.setEnding(true)
+	_, _, at, _ := c.look() // an error shows again when the stop is verified
+	commandDecides := l.time == NoLimit && !c.cfg.Status.isSet() && c.cfg.PIDFile == "" && at != phaseForeground
+	if l.time == NoLimit {
+		l.time = Patience
+	}
 	ctx, cancel := l.within(ctx)
 	defer cancel()
 	if c.stoppedAlready(ctx) {
 		return c.finish()
 	}
 	stopErr := c.ask(ctx)
+	if commandDecides && stopErr == nil {
+		ctx, cancel = limit{"the time for what the stop command has left", leftoverLimit}.within(ctx)
+		defer cancel()
+	}
 	short, cancel := context.WithTimeout(ctx, c.cfg.times.Load().stop)
 	defer cancel()
 	if c.awaitStopped(short, stopErr) || ctx.Err() == nil && remind(c, stopErr) && c.awaitStopped(ctx, stopErr) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// NoLimit, as the StartTimeout or Grace of a unit, leaves the limit to the unit's own timeouts.
+// NoLimit is the StartTimeout or Grace of a unit that is limited only by its own timeouts. With commands such a Grace is Patience.
 const NoLimit = 100 * 365 * 24 * time.Hour
 
 // Patience is how long a service may take to start or stop if neither its guard nor its unit says. systemd has the same default.

@@ -99,7 +99,7 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/grace.go", "if c.is(Leaving) && g.cut.IsZero() {", "if false {"},
 	}, ""},
 	{"a slow stop goes on when the permission has ended", sim.OneGuard, []Edit{
-		{"node/grace.go", "end.add(later(until, g.began))", "end.add(later(until, g.began).Add(time.Minute))"},
+		{"node/grace.go", "if g.until = end.at; !c.early(now, g.until) {", "if g.until = end.at.Add(time.Minute); !c.early(now, g.until) {"},
 	}, ""},
 	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
 		{"node/guards.go", "g.state, g.retry, g.why = guardsFailed, now, ev.Err.Error()", "g.state, g.retry, g.why = guardsOff, now.Add(retryEvery), ev.Err.Error()"},

@@ -268,6 +268,11 @@ func (w *World) faultGuard(h *Host) {
 	switch w.Rand.IntN(3) {
 	case 0:
 		h.trouble.guardSlow = true
+		if h.file.Grace > 0 { // the permission may end in the middle of the stop
+			h.setStandby(true)
+			w.ends(func() { h.setStandby(false) })
+			w.during(w.upTo(2*time.Second), func() { w.faultPart(h) })
+		}
 	case 1:
 		h.trouble.guardFails = true
 	case 2:

@@ -123,16 +123,14 @@ func service(g config.Guard) guard.Config {
 	if g.KillTimeout == 0 {
 		return c // not read from a file: its maker knows one time only
 	}
-	own := guard.Patience
-	if g.Systemd != "" {
-		own = guard.NoLimit
-	}
 	if !g.Given.Start {
-		c.StartTimeout = own
+		if c.StartTimeout = guard.Patience; g.Systemd != "" {
+			c.StartTimeout = guard.NoLimit
+		}
 	}
 	switch { // a stop_timeout without a kill_timeout is both
 	case !g.Given.Stop:
-		c.Grace, c.StopTimeout = own, g.KillTimeout
+		c.Grace, c.StopTimeout = guard.NoLimit, g.KillTimeout
 	case g.Given.Kill:
 		c.Grace, c.StopTimeout = g.StopTimeout, g.KillTimeout
 	}
