@@ -14,12 +14,11 @@ import (
 // lastFound has the seeds at which the bugs were found that take long. They are tried first. One that is out of date only costs
 // time: `make mutants` prints the new one.
 var lastFound = map[string]string{
-	"the wait is below the inequality":                  "42",
-	"the hold is counted from the reply":                "95",
-	"a lost reply is taken for a failure":               "208",
-	"a promise is given while a swap is in flight":      "34",
-	"no wait after the start":                           "327",
-	"a token is used again after the witness was wiped": "67",
+	"the hold is counted from the reply":                               "49",
+	"a lost reply is taken for a failure":                              "76",
+	"a node record is renewed without noticing that a claim was taken": "88",
+	"a token is used again after the witness was wiped":                "63",
+	"a service whose main process has ended counts as stopped":         "37",
 }
 
 // TestPlantedBugs plants one bug after the other, and plays stories until one of the first 3,000 breaks the expected
