@@ -371,7 +371,11 @@ func TestRestartWithLostIncarnationIsHeard(t *testing.T) {
 	first := start(t, configOf(peers, 0))
 	publish(t, first, 9)
 	lb02.await(t, 0, "lb01", report("lb01", ""))
-	lb02.await(t, 0, "lb01 alive", alive("lb01", true))
+	await.That(t, "memberlist has joined lb01", func() bool { // a join that ends after the stop would list lb01 again
+		lb02.Mesh.mu.Lock()
+		defer lb02.Mesh.mu.Unlock()
+		return lb02.listed(lb02.peer("lb01"))
+	})
 	mark := lb02.mark()
 	first.end(t)
 	lb02.await(t, mark, "lb01 gone", alive("lb01", false)) // otherwise its return would not be reported
