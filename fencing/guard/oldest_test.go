@@ -99,7 +99,7 @@ func TestAllWithOlderCalls(t *testing.T) {
 // Linux 5.10 has no cgroup.kill. RHEL 8 also has the system calls of 4.18, and control groups only of version 1.
 func TestOnTheOldestKernel(t *testing.T) {
 	const lacking = "-test.skip=Nginx|^TestPIDFileDoesNotAnswer$" // the machine has neither nginx nor FUSE
-	oldest := vm.Machine{Oldest: true, Fast: true, Env: []string{"CI=true"}, Programs: []string{"setsid", "/bin/true", "/bin/false"}, Modules: []string{"tcp_diag"}}
+	oldest := vm.Machine{Oldest: true, Fast: true, Env: []string{"CI=true"}, Programs: []string{"setsid", "ss", "/bin/true", "/bin/false"}, Modules: []string{"tcp_diag"}}
 	t.Run("as it is", func(t *testing.T) { vmtest.Again(t, oldest, commandTests(t), lacking) })
 	t.Run("like RHEL 8", func(t *testing.T) {
 		m := oldest
