@@ -87,6 +87,9 @@ func (s service) lines() []string {
 
 // disable returns what keeps the service from starting with the host.
 func (s service) disable() string {
+	if s.manager == nil && strings.HasPrefix(s.name, "postgresql@") { // Debian starts its servers by this unit, whatever is disabled
+		return "systemctl disable postgresql " + s.name
+	}
 	if s.manager == nil {
 		return "systemctl disable " + s.name
 	}

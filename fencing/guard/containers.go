@@ -26,12 +26,7 @@ type containers struct {
 func (s *service) findContainers(m member) {
 	env := property[[]string](m.properties, "Environment")
 	for _, kind := range []string{"ExecStartPre", "ExecStart", "ExecStartPost"} {
-		for _, command := range property[[][]any](m.properties, kind) {
-			const argv = 1 // org.freedesktop.systemd1(5)
-			if len(command) <= argv {
-				continue
-			}
-			args, _ := command[argv].([]string)
+		for _, args := range m.commands(kind) {
 			found, is := containersOf(strings.Fields(expand(strings.Join(args, " "), env)))
 			switch {
 			case !is, kind != "ExecStart" && found.nameless(): // the latter has ended before the unit is up

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// Blindness is something of a service that its guard cannot see.
-type Blindness struct{ Text, Remedy string }
+// Doubt is something that may let a service run beside its guard's will, or unseen.
+type Doubt struct{ Text, Remedy string }
 
-// Inspect returns what the guard would not see of its service on this host. It starts and stops nothing. An error means that systemd
+// Inspect returns the doubts about a guard on this host. It starts and stops nothing. An error means that systemd
 // could not be asked.
-func Inspect(ctx context.Context, cfg Config) ([]Blindness, error) {
+func Inspect(ctx context.Context, cfg Config) ([]Doubt, error) {
 	if cfg.Systemd == "" {
 		return inspectCommands(cfg), nil
 	}
@@ -25,17 +25,22 @@ func Inspect(ctx context.Context, cfg Config) ([]Blindness, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []Blindness
+	var all []Doubt
+	if enabled := s.enabled(ctx, c); len(enabled) > 0 && !cfg.Always {
+		all = append(all, Doubt{cfg.Systemd + " starts at boot: it runs on a standby until solovip stops it", "systemctl disable " + strings.Join(enabled, " ")})
+	}
 	if len(s.loose) > 0 {
-		all = append(all, Blindness{cfg.Systemd + " starts " + strings.Join(s.loose, ", ") + ", but does not stop it", "if that is part of the service, give it PartOf=" + cfg.Systemd})
+		all = append(all, Doubt{cfg.Systemd + " starts " + strings.Join(s.loose, ", ") + ", but does not stop it", "if that is part of the service, give it PartOf=" + cfg.Systemd})
 	}
 	processes, _ := new(offspring).look(s) // without privileges they may be hidden
-	switch {
+	switch root := s.root(); {
+	case property[string](root.properties, "Type") == "oneshot" && !property[bool](root.properties, "RemainAfterExit"):
+		all = append(all, Doubt{cfg.Systemd + " is inactive again after its start, which counts as a failure", "give it RemainAfterExit=yes"})
 	case cfg.Status.isSet():
 	case s.nameless:
-		all = append(all, Blindness{cfg.Systemd + " runs a container without a fixed name: solovip cannot see or kill it", "give the container a --name in the unit"})
+		all = append(all, Doubt{cfg.Systemd + " runs a container without a fixed name: solovip cannot see or kill it", "give the container a --name in the unit"})
 	case s.hollow() && len(processes) == 0:
-		all = append(all, Blindness{
+		all = append(all, Doubt{
 			cfg.Systemd + " has no process and no member unit: solovip cannot see whether its service is up or has stopped",
 			`guard the unit that has the processes, or add status "COMMAND", which exits with 0 while the service is up`,
 		})
@@ -43,8 +48,23 @@ func Inspect(ctx context.Context, cfg Config) ([]Blindness, error) {
 	return all, nil
 }
 
+// enabled returns the enabled units that start the service at boot: its members, and an umbrella of which it is a part.
+func (s *service) enabled(ctx context.Context, c Units) []string {
+	var all []string
+	wanters := s.root().units("WantedBy", "RequiredBy")
+	umbrellas := slices.DeleteFunc(slices.Clone(s.root().units("PartOf")), func(name string) bool { return !slices.Contains(wanters, name) })
+	for _, name := range slices.Concat(umbrellas, s.names()) {
+		p, _ := c.GetAllPropertiesContext(ctx, name) // after an error there is nothing to warn of
+		byOthers := func(wanter string) bool { return !slices.Contains(s.names(), wanter) }
+		if property[string](p, "UnitFileState") == "enabled" && slices.ContainsFunc(properties(p).units("WantedBy", "RequiredBy"), byOthers) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
 // inspectCommands finds a start command that has another program run the service.
-func inspectCommands(cfg Config) []Blindness {
+func inspectCommands(cfg Config) []Doubt {
 	words := strings.Fields(strings.Join(cfg.Start.Args, " "))
 	_, container := containersOf(words)
 	manager := func(w string) bool {
@@ -53,7 +73,7 @@ func inspectCommands(cfg Config) []Blindness {
 	if cfg.Status.isSet() || cfg.PIDFile != "" || !container && !slices.ContainsFunc(words, manager) {
 		return nil
 	}
-	return []Blindness{{
+	return []Doubt{{
 		"another program starts the service: solovip cannot see whether it is up or has stopped",
 		`write systemd UNIT instead of the commands, or add status "COMMAND", which exits with 0 while the service is up`,
 	}}

@@ -47,6 +47,19 @@ func (p properties) units(kinds ...string) []string {
 	return all
 }
 
+// commands returns the command lines of a setting such as ExecStart.
+func (p properties) commands(setting string) [][]string {
+	const argv = 1 // org.freedesktop.systemd1(5)
+	var all [][]string
+	for _, command := range property[[][]any](p, setting) {
+		if len(command) > argv {
+			args, _ := command[argv].([]string)
+			all = append(all, args)
+		}
+	}
+	return all
+}
+
 // timeout returns one of the unit's own timeouts, or Patience if that is unlimited.
 func (p properties) timeout(name string) time.Duration {
 	if us := property[uint64](p, name); us > 0 && us < math.MaxInt64/1000 {
@@ -67,6 +80,12 @@ func (m member) passive() bool {
 func (m member) hollow() bool {
 	kind := path.Ext(m.name)
 	return kind == ".target" || kind == ".service" && m.passive()
+}
+
+// umbrella reports whether the unit does nothing but start others, as Debian's postgresql.service.
+func (m member) umbrella() bool {
+	commands := slices.Concat(m.commands("ExecStartPre"), m.commands("ExecStart"), m.commands("ExecStartPost"))
+	return len(commands) > 0 && !slices.ContainsFunc(commands, func(args []string) bool { return len(args) == 0 || path.Base(args[0]) != "true" })
 }
 
 // group returns the path of the unit's control group; empty: its kind has none. systemd 243 to 246 forget the path when the unit is

@@ -50,6 +50,9 @@ var serviceUnits = map[string]string{
 	"detached.service": oneshot + "ExecStart=/run/docker run -d --name box image\n",
 	"attached.service": plainUnit + "[Service]\nExecStart=/bin/sh -c '/run/docker run --name=box image && exec sleep 1000'\n",
 	"blind.service":    oneshot + "ExecStart=/bin/touch /run/up\nExecStop=/bin/sh -c '! test -e /run/stuck && rm /run/up'\n",
+	"empty.service":    oneshot + "ExecStart=/bin/true\n",
+	"forgets.service":  plainUnit + "[Service]\nType=oneshot\nKillMode=process\nExecStart=/bin/sh -c 'sleep 1000 &'\n",
+	"orphan.service":   plainUnit + "[Service]\nKillMode=none\nExecStart=/bin/sh -c 'setsid /bin/sh /run/serve orphan & exec sleep 1000'\n",
 	"loose.target":     plainUnit + "Wants=simple.service\n",
 	"nameless.service": plainUnit + "[Service]\nExecStart=/run/docker run image\n",
 	"recovers.service": oneshot + "ExecStart=/bin/sh -c 'touch /run/recovers; while [ -e /run/slow ]; do sleep 0.02; done'\n",
@@ -118,7 +121,7 @@ func TestWhatBelongsToAUnit(t *testing.T) {
 	}
 	for unit, name := range map[string]string{
 		"simple.service": "simple", "umbrella.service": "part", "app.target": "unneeded", "tunnel.service": "tunnel",
-		"scoped.service": "scoped", "detached.service": "box", "attached.service": "box",
+		"scoped.service": "scoped", "detached.service": "box", "attached.service": "box", "orphan.service": "orphan",
 	} {
 		t.Run(unit+" stops in order", func(t *testing.T) {
 			g := unitGuard(t, unit)
@@ -145,8 +148,8 @@ func TestWhatBelongsToAUnit(t *testing.T) {
 			}
 			wantState(t, g, Stopped)
 		})
-		if unit == "attached.service" {
-			continue // a real engine's command ends with its container
+		if unit == "attached.service" || unit == "orphan.service" {
+			continue // their main processes tell whether they run
 		}
 		t.Run(unit+" is missed", func(t *testing.T) {
 			g := unitGuard(t, unit)
@@ -169,6 +172,12 @@ func TestAMemberOnAStandbyIsStopped(t *testing.T) {
 	check(t, g.Stop(t.Context()))
 	if exec.CommandContext(t.Context(), "systemctl", "is-active", "part@b").Run() == nil {
 		t.Error("the member runs")
+	}
+}
+
+func TestAnUmbrellaThatStartsNothing(t *testing.T) {
+	if withServices(t) {
+		wantError(t, unitGuard(t, "empty.service").Start(t.Context(), nil), "has started none")
 	}
 }
 
@@ -249,6 +258,7 @@ func TestInspect(t *testing.T) {
 		{Config{Systemd: "detached.service"}, ""},
 		{Config{Systemd: "blind.service"}, "has no process and no member unit"},
 		{Config{Systemd: "blind.service", Status: sh("true")}, ""},
+		{Config{Systemd: "forgets.service"}, "is inactive again after its start"},
 		{Config{Systemd: "loose.target"}, "starts simple.service, but does not stop it"},
 		{Config{Systemd: "nameless.service"}, "without a fixed name"},
 		{Config{Start: sh("systemctl start simple")}, "another program starts the service"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -81,6 +82,8 @@ func started(s *service, all states) error {
 	return nil
 }
 
+func isService(unit string) bool { return strings.HasSuffix(unit, ".service") }
+
 // findSigns notes what shows that the service runs. A unit that needs a process shows that by its state.
 func (u *unit) findSigns(ctx context.Context, before *service) error {
 	var s *service
@@ -104,6 +107,9 @@ func (u *unit) findSigns(ctx context.Context, before *service) error {
 				return errors.Join(fmt.Errorf("%w for the status command, which says %v", errNotYet, state), err)
 			}
 			return nil
+		}
+		if s.root().umbrella() && len(all.up()) == 1 && !slices.ContainsFunc(s.root().units("Wants", "Requires"), isService) {
+			return errors.New("it only stands for other units, and has started none: enable them, or guard one of them")
 		}
 		for i, m := range s.members {
 			if !m.hollow() && isUp(all[i]) && !strings.HasSuffix(m.name, ".timer") {

@@ -41,7 +41,8 @@ type ending struct {
 	force  bool      // by SIGKILL
 	blind  bool      // only the result of ExecStop= tells whether the service has stopped
 	before states    // of the members, when it began; nil: unknown
-	asked  time.Time // when what has outlived the units was asked to end; zero: not yet
+	asked  time.Time // when what has outlived the units was first looked for; zero: not yet
+	warned []int     // the processes that have got SIGTERM
 }
 
 // end stops the service, and waits until that is verified.
@@ -156,9 +157,12 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 	case e.force, time.Since(e.asked) > e.s.root().timeout("TimeoutStopUSec"):
 		signalAll(left, unix.SIGKILL)
 		verb = "kill"
-	case first:
-		for _, p := range eldest(left) {
-			terminate(p)
+	default:
+		for _, p := range eldest(left) { // a child that its parent leaves behind has its turn then
+			if !slices.Contains(e.warned, p.pid) {
+				e.warned = append(e.warned, p.pid)
+				terminate(p)
+			}
 		}
 	}
 	running, err := e.s.inContainers(ctx, verb)

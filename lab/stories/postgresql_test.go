@@ -56,6 +56,14 @@ func newDatabaseSite(t *testing.T) *databaseSite {
 	return s
 }
 
+// enableAtBoot checks that config check names the unit to disable, also to the guard of one server.
+func (s *databaseSite) enableAtBoot() {
+	s.node("n1").must("sh", "-ec", `sed "s/systemd postgresql/&@$(ls /etc/postgresql)-main/" /etc/solovip/solovip.conf >/etc/solovip/server.conf
+systemctl enable postgresql
+for file in solovip server; do solovip config check /etc/solovip/$file.conf 2>&1 | grep 'systemctl disable postgresql.service'; done
+systemctl disable postgresql; ! solovip config check 2>&1 | grep 'at boot'`)
+}
+
 // bootAgain waits until a node is off, and brings it back into the cluster.
 func (s *databaseSite) bootAgain(name string) {
 	s.t.Helper()
@@ -179,6 +187,7 @@ func TestPostgreSQL(t *testing.T) {
 	}{
 		{"a handover with a slow stop", s.handOver},
 		{"a killed server", s.killServer},
+		{"a unit that starts at boot", s.enableAtBoot},
 		{"a reboot with a slow stop", s.reboot},
 		{"a slow recovery", s.recoverSlowly},
 		{"a power failure", s.losePower},

@@ -10,7 +10,7 @@ import (
 	"github.com/solovip/solovip/node/settings"
 )
 
-// checkGuards warns of what the guards would not see of their services on this host.
+// checkGuards warns of services that start at boot, or that their guards would not see on this host.
 func checkGuards(s *settings.Settings) []config.Finding {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -21,8 +21,9 @@ func checkGuards(s *settings.Settings) []config.Finding {
 			if cfg.Units = systemdUnits; cfg.Name != g.Name {
 				continue
 			}
-			blind, _ := guard.Inspect(ctx, cfg) // the file may be checked where no systemd runs, as in an image that is being built
-			for _, b := range blind {
+			cfg.Always = g.Always || g.MayOverlap // then it may start at boot
+			doubts, _ := guard.Inspect(ctx, cfg) // the file may be checked where no systemd runs, as in an image that is being built
+			for _, b := range doubts {
 				found = append(found, config.Finding{Pos: g.Pos, Severity: config.Warning, Text: "guard " + g.Name + ": " + b.Text, Remedy: b.Remedy})
 			}
 		}
