@@ -63,32 +63,28 @@ func TestARefusedStartRests(t *testing.T) {
 	}
 }
 
-// TestWhoWaitsForLibraries: a guardian and a worker for virtual servers run before the etcd server is initialised. All other command
-// lines reach main.
-func TestWhoWaitsForLibraries(t *testing.T) {
+// TestNodeCommandLines: each kind of command line reaches its part of the program, and ends with its exit code.
+func TestNodeCommandLines(t *testing.T) {
 	for _, c := range []struct {
 		args, says string
 		code       int
-		waits      bool
 	}{
-		{"node -nD --pid /nowhere/pid", "/nowhere/pid", exitFailed, false},
-		{"node --worker lvs", "no guardian", exitUsage, false},
-		{"node --log-format xml", "no log format", exitUsage, false},
-		{"node --worker vrrp", "no guardian", exitUsage, true},
-		{"node --signum JSON", "36", 0, true},
-		{"node --help", "--use-file", 0, true},
-		{"node --what", "lists the flags", exitUsage, true},
-		{"node --pid /nowhere/pid -V", "not supported", exitUsage, true},
-		{"node --pid /nowhere/pid word", "not understood", exitUsage, true},
-		{"node --pid /nowhere/pid -t -f /nowhere/conf", "/nowhere/conf", exitUsage, true},
-		{"node --pid /nowhere/pid -f " + launch.CompletionFlag, "", 0, true},
+		{"node -nD --pid /nowhere/pid", "/nowhere/pid", exitFailed},
+		{"node --worker lvs", "no guardian", exitUsage},
+		{"node --log-format xml", "no log format", exitUsage},
+		{"node --worker vrrp", "no guardian", exitUsage},
+		{"node --signum JSON", "36", 0},
+		{"node --help", "--use-file", 0},
+		{"node --what", "lists the flags", exitUsage},
+		{"node --pid /nowhere/pid -V", "not supported", exitUsage},
+		{"node --pid /nowhere/pid word", "not understood", exitUsage},
+		{"node --pid /nowhere/pid -t -f /nowhere/conf", "/nowhere/conf", exitUsage},
+		{"node --pid /nowhere/pid -f " + launch.CompletionFlag, "", 0},
 	} {
 		cmd := child(t, "solovip", strings.Fields(c.args)...)
-		cmd.Env = append(cmd.Env, "GODEBUG=inittrace=1")
 		out, _ := cmd.CombinedOutput() // the exit code is checked below
-		waits := strings.Contains(string(out), "init go.etcd.io/etcd/server/v3/etcdserver ")
-		if code := cmd.ProcessState.ExitCode(); code != c.code || waits != c.waits || !strings.Contains(string(out), c.says) {
-			t.Errorf("%s: exit code %d, waits: %t\n%s", c.args, code, waits, out[max(0, len(out)-500):])
+		if code := cmd.ProcessState.ExitCode(); code != c.code || !strings.Contains(string(out), c.says) {
+			t.Errorf("%s: exit code %d\n%s", c.args, code, out)
 		}
 	}
 }

@@ -70,8 +70,7 @@ func TestConfigTestIntoAFile(t *testing.T) {
 	}
 }
 
-// TestConfigTestIntoAFileNamedLikeABoolean: the name of the file does not switch the test off, which would start a node. That needs a
-// process, because package launch reads the command line before main.
+// TestConfigTestIntoAFileNamedLikeABoolean: the name of the file does not switch the test off, which would start a node.
 func TestConfigTestIntoAFileNamedLikeABoolean(t *testing.T) {
 	dir := t.TempDir()
 	cmd := child(t, "solovip", "node", "--config-test=f", "-f", "/nowhere/x.conf", "--pid", "/nowhere/pid") // a node could not write that
