@@ -34,13 +34,10 @@ func (p Process) Apply(f own.Favour) error {
 // Outline is what has to be known of a configuration before the workers are started.
 type Outline struct {
 	Network own.Network
-	// OnlyBalances means that there are virtual servers, and nothing that the worker for VRRP has to do at once. In doubt it is false.
+	// OnlyBalances is always false.
+	//
+	// Deprecated: the workers start at the same time, whatever the file has.
 	OnlyBalances bool
-}
-
-// urgent has the keywords for which the worker for VRRP must not wait. Either they are its own work, or virtual servers may depend on them.
-var urgent = []string{ //nolint:gochecknoglobals // a table
-	"vrrp_instance", "bfd_instance", "cluster", "guard", "static_ipaddress", "static_routes", "static_rules", "startup_script", "notify_fifo",
 }
 
 // ReadOutline returns the outline of a configuration. It is much faster than Load, and ignores errors.
@@ -57,8 +54,7 @@ func ReadOutline(path string, opt Options) Outline {
 		}
 	}
 	l.Each(nodes, "net_namespace", func(n *syntax.Node) { l.readOwn(n) })
-	has := func(keyword string) bool { return tree.MayHave(keyword, "global_defs") }
-	return Outline{Network: l.cfg.Process.Network, OnlyBalances: !slices.ContainsFunc(urgent, has) && has("virtual_server")}
+	return Outline{Network: l.cfg.Process.Network}
 }
 
 // readOwn reads a keyword about the daemon's own processes. It returns false for any other keyword.

@@ -98,6 +98,8 @@ type Tree struct {
 
 // MayHave reports whether the keyword may begin a statement at the top of the file, or in an outermost block with the keyword within.
 // In a file that was not parsed because of [Options.Only], any mention of the keyword counts.
+//
+// Deprecated: parse the file without [Options.Only], and search [Tree.Nodes].
 func (t *Tree) MayHave(keyword, within string) bool {
 	is := func(n *Node) bool { return n.Keyword() == keyword }
 	return strings.Contains(t.skipped, keyword) || slices.ContainsFunc(t.Nodes, func(n *Node) bool {

@@ -41,7 +41,7 @@ type Options struct {
 	// Beat is called at least every 400 ms while the loop runs. It tells the guardian that this process does not hang.
 	Beat func()
 	// Started is called when the first table is in the kernel, or when there will be none soon. It may be called
-	// again, and from any goroutine. nil: nobody waits for that.
+	// again, and from any goroutine. It may be nil.
 	Started func()
 	// Leave ends the worker at once and leaves everything in place for a successor.
 	Leave <-chan struct{}

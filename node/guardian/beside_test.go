@@ -3,7 +3,6 @@ package guardian
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -126,56 +125,5 @@ func TestAWorkerBesideLeaves(t *testing.T) {
 				t.Errorf("%s: it heard %q", kind, line)
 			}
 		}
-	}
-}
-
-// A worker that may start later waits for the one beside it, but not for long, and not when there is news.
-func TestAWorkerStartsLater(t *testing.T) {
-	for _, c := range []struct {
-		name, other string
-		signal      os.Signal
-		waits       bool
-	}{
-		{"the other has started", "starts", nil, false},
-		{"the other has nothing to do", "rests", nil, false},
-		{"the other dies", "stillborn", nil, false},
-		{"a reload", "steady", syscall.SIGHUP, false},
-		{"a stop", "steady", syscall.SIGTERM, false},
-		{"the other takes long", "steady", nil, true},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			second, begun := filepath.Join(t.TempDir(), "second"), time.Now()
-			r := guard(t, "steady", func(cfg *Config) {
-				cfg.Workers[0].Later = time.Hour
-				if c.waits {
-					cfg.Workers[0].Later = time.Second
-				}
-				cfg.Workers = append(cfg.Workers, Worker{Name: "second", Args: []string{c.other, second}, Beside: true})
-			})
-			awaitLine(t, second, 0)
-			if c.signal != nil {
-				r.signals <- c.signal
-			}
-			if r.line(0, "start "); c.waits && time.Since(begun) < time.Second {
-				t.Error("it has not waited")
-			}
-			if c.signal != syscall.SIGTERM {
-				await.That(t, "it is ready", func() bool {
-					r.mu.Lock()
-					defer r.mu.Unlock()
-					return slices.Contains(r.told, "READY=1")
-				})
-				r.signals <- syscall.SIGTERM
-			}
-			r.line(1, "terminated")
-			if c.other == "stillborn" {
-				<-r.code // it depends on whether that one dies during the stop
-			} else {
-				r.ends(0)
-			}
-			if n := starts(r.diary); n != 1 {
-				t.Errorf("it was started %d times", n)
-			}
-		})
 	}
 }

@@ -57,8 +57,9 @@ type Worker struct {
 	// anything else. It may rest, see [Link.Rest]. It is stopped after the others have ended. At a take-over it
 	// receives TakeOver after the others have left, and has leaveMax to end.
 	Beside bool
-	// Later is how long the first start may wait, to leave the processor to the other workers; 0, or 100 ms or more. The wait ends
-	// when one of them calls [Link.Started] or ends, and when a signal arrives.
+	// Later has no effect.
+	//
+	// Deprecated: all workers start at once.
 	Later time.Duration
 }
 
@@ -120,11 +121,7 @@ func Run(cfg Config) (code int) {
 		g.workers = append(g.workers, &worker{Worker: w})
 	}
 	for _, w := range g.workers {
-		if w.Later > 0 {
-			w.wait = ticks(w.Later)
-		} else {
-			g.start(w, 0)
-		}
+		g.start(w, 0)
 	}
 	pace := 1
 	after(pace)
@@ -183,7 +180,7 @@ func (g *guardian) over() bool {
 
 // start starts the next process of a worker. The previous one is dead and has been reaped.
 func (g *guardian) start(w *worker, pause time.Duration) {
-	w.wait, w.Later = 0, 0
+	w.wait = 0
 	done := make(chan error)
 	g.starts <- func() { done <- w.start(g.Program, pause, g.Output, g.into) }
 	if err := <-done; err != nil {
@@ -196,26 +193,14 @@ func (g *guardian) start(w *worker, pause time.Duration) {
 	}
 }
 
-// startLater starts the workers that still wait for their first start.
-func (g *guardian) startLater() {
-	for _, w := range g.workers {
-		if w.Later > 0 {
-			g.start(w, 0)
-		}
-	}
-}
-
 // hear handles a message from a worker.
 func (g *guardian) hear(h heard) {
 	w := h.from
 	w.missed = 0
 	switch h.word {
 	case "":
-		g.startLater()
 		g.ended(w)
 		return
-	case wordStarted:
-		g.startLater()
 	case wordHere:
 		w.here = true
 	case wordBeat:
@@ -253,7 +238,6 @@ func (g *guardian) allReady() bool {
 
 // signal passes a signal on, or begins the stop.
 func (g *guardian) signal(s os.Signal) {
-	g.startLater()
 	if s != syscall.SIGTERM && s != syscall.SIGINT {
 		for _, w := range g.workers {
 			g.pass(w, s)

@@ -68,9 +68,6 @@ func work(kind, diary string) int {
 	if !fit {
 		return 7
 	}
-	if kind == "starts" {
-		link.Started()
-	}
 	if kind == "leaves" {
 		link.Again()
 		return 0

@@ -28,12 +28,11 @@ const pauseName = "SOLOVIP_WORKER_PAUSE"
 
 // Messages from a worker on the link. A message that contains "=" is passed to the service manager, see sd_notify(3).
 const (
-	wordHere    = "here"    // it handles signals from now on
-	wordBeat    = "beat"    // its loop is running
-	wordStarted = "started" // it has done the urgent part of its start
-	wordFinal   = "final"   // it is ending, and a restart would not help
-	wordAgain   = "again"   // it is ending so that this program is executed again
-	wordRest    = "rest"    // it is ending, and has nothing to do until the configuration changes
+	wordHere  = "here"  // it handles signals from now on
+	wordBeat  = "beat"  // its loop is running
+	wordFinal = "final" // it is ending, and a restart would not help
+	wordAgain = "again" // it is ending so that this program is executed again
+	wordRest  = "rest"  // it is ending, and has nothing to do until the configuration changes
 )
 
 // Link is a worker's connection to the guardian. Its methods may be called at any time and never block: if the
@@ -103,8 +102,10 @@ func (l *Link) Here() { l.say(wordHere) }
 // Beat says that the loop is running. Call it at least every BeatEvery.
 func (l *Link) Beat() { l.say(wordBeat) }
 
-// Started says that this process has done the urgent part of its start. See [Worker.Later].
-func (l *Link) Started() { l.say(wordStarted) }
+// Started does nothing.
+//
+// Deprecated: no worker waits for the start of another.
+func (l *Link) Started() {}
 
 // Final says that this process is ending by its own decision and must not be restarted.
 func (l *Link) Final() { l.say(wordFinal) }

@@ -8,7 +8,6 @@ import (
 	"os/signal"
 	"runtime"
 	"syscall"
-	"time"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 	"github.com/urfave/cli/v2"
@@ -20,15 +19,11 @@ import (
 	"github.com/solovip/solovip/node/guardian"
 )
 
-// tableFirst is how long the worker for VRRP waits for the first table of IPVS at most, if it has nothing urgent to do. On a host with
-// one processor the table is filled a quarter sooner that way.
-const tableFirst = time.Second
-
 // runGuardian runs a node: this process becomes the guardian, and runs the same program again as its workers.
 func runGuardian(c *cli.Context, opt Options) error {
-	vrrpWaits, err := EnterNetwork(opt)
+	_, err := EnterNetwork(opt)
 	for err != nil && ServiceRests(opt.RunDir, opt.File) {
-		vrrpWaits, err = EnterNetwork(opt)
+		_, err = EnterNetwork(opt)
 	}
 	if err != nil {
 		return err
@@ -44,9 +39,6 @@ func runGuardian(c *cli.Context, opt Options) error {
 	workers := []guardian.Worker{worker(vrrpWorker)}
 	if !c.Bool(onlyVRRPFlag) {
 		workers = append(workers, worker(lvsWorker))
-		if vrrpWaits {
-			workers[0].Later = tableFirst
-		}
 	}
 	runtime.GOMAXPROCS(1) // it mostly waits, and does one thing at a time
 	own.SpareMemory()     // it no longer needs the memory that the configuration took
@@ -67,7 +59,6 @@ func runGuardian(c *cli.Context, opt Options) error {
 			Logger:   opt.Logger,
 			Output:   c.App.ErrWriter,
 		})
-		workers[0].Later = 0 // the file may have changed, and workers may have left something
 		switch code {
 		case 0:
 			return nil
@@ -89,15 +80,14 @@ func runGuardian(c *cli.Context, opt Options) error {
 // have to be executed again. If the previous run died, the copy of its configuration is used, because what that run
 // left is in its namespace.
 //
-// It also reports whether the worker for VRRP may start a moment later: the file has only virtual servers, and no run has left anything.
+// mayWait is always false. It remains for callers of earlier releases.
 func EnterNetwork(opt Options) (mayWait bool, err error) {
 	by := config.Options{ConfigID: opt.ConfigID}
 	if former := control.ConfigCopy(opt.RunDir); exists(former) {
 		by.FS = os.DirFS(former)
 	}
 	defer own.Hurry()()
-	outline := config.ReadOutline(opt.File, by)
-	return outline.OnlyBalances && by.FS == nil && !exists(control.RunStateFile(opt.RunDir)), outline.Network.Enter()
+	return false, config.ReadOutline(opt.File, by).Network.Enter()
 }
 
 func exists(path string) bool {

@@ -93,7 +93,7 @@ func runLVSWorker(c *cli.Context, opt Options) error {
 	return Work(c, opt.Logger, func(os.Signal) {}, func(ctx context.Context, link *guardian.Link, wants Wishes) error {
 		err := lvsdaemon.Run(ctx, lvsdaemon.Options{
 			File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, KeepTable: c.Bool(keepTableFlag),
-			Logger: opt.Logger, Reload: wants.Reload, Leave: wants.Leave, Beat: link.Beat, Started: link.Started, Pause: link.Pause,
+			Logger: opt.Logger, Reload: wants.Reload, Leave: wants.Leave, Beat: link.Beat, Pause: link.Pause,
 		})
 		switch {
 		case errors.Is(err, lvsdaemon.ErrRest):
