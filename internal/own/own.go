@@ -145,9 +145,6 @@ func Start(cmd *exec.Cmd) error {
 	if unix.SchedGetaffinity(parent, &all) == nil && unix.SchedGetaffinity(0, &some) == nil && all != some && unix.SchedSetaffinity(0, &all) == nil {
 		defer unix.SchedSetaffinity(0, &some) //nolint:errcheck // the same
 	}
-	if slack, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err == nil && slack != plainSlack && unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(plainSlack), 0, 0, 0) == nil {
-		defer unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0) //nolint:errcheck // the same
-	}
 	defer smallpages.Usual()()
 	return cmd.Start()
 }

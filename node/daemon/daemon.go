@@ -152,7 +152,6 @@ type daemon struct {
 	reported   bool                                 // the node has published a report in this turn of the loop
 	spare      spare
 	asleep     asleep
-	dozer      own.Dozer
 	succeeds   bool // another worker has run since the service was started
 	reloads    reloads
 	ledger     *ledger.Ledger

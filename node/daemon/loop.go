@@ -171,7 +171,6 @@ func (d *daemon) lookAround() {
 	d.tidy()
 	d.run.restore()
 	d.restoreRouted()
-	d.dozer.Look(now, d.settings.Leisurely)
 }
 
 // atOnce is how many waiting events the loop handles before it looks at anything else.

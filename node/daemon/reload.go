@@ -188,7 +188,6 @@ func (d *daemon) planReload(ctx context.Context) (configuration, error) {
 // askReload requests that the configuration is read again, beside the loop.
 func (d *daemon) askReload() {
 	d.opt.Notify(sd.SdNotifyReloading)
-	d.dozer.Wake(boottime.Now()) // the file is read beside the loop
 	d.reloads.asked, d.reloads.at = d.reloads.reader.Ask(), boottime.Now()
 }
 

@@ -33,7 +33,9 @@ type Settings struct {
 	// Turn is the shortest time between two rounds of timers in the daemon. Without it a thousand instances would
 	// wake the daemon a thousand times a second.
 	Turn time.Duration
-	// Leisurely says that no timer depends on some milliseconds, so that an idle daemon may save processor time.
+	// Leisurely is always false.
+	//
+	// Deprecated: the daemon has no idle mode.
 	Leisurely bool
 }
 
@@ -125,7 +127,6 @@ func New(cfg *config.Config, host []netip.Addr) (*Settings, error) {
 	s.Turn = turn(instances)
 	s.align()
 	err := s.timing()
-	s.Leisurely = s.leisurely()
 	return s, err
 }
 
@@ -150,14 +151,6 @@ func (s *Settings) LeftOut() map[string]Claim {
 		}
 	}
 	return all
-}
-
-// leisurely returns the value of Leisurely.
-func (s *Settings) leisurely() bool {
-	const slow = 500 * time.Millisecond
-	t := s.Node.Timing
-	return len(s.Config.BFDInstances) == 0 && s.Config.Process.VRRP.Realtime == 0 && (t.Renew == 0 || t.Renew >= slow && !t.Quickens()) &&
-		!slices.ContainsFunc(s.Config.Instances, func(in config.Instance) bool { return in.AdvertInt < slow })
 }
 
 // turn returns the value of Turn: it grows with the number of instances, and is at most a fiftieth of the shortest

@@ -509,21 +509,6 @@ func TestFasterInstanceMovesNoOther(t *testing.T) {
 	}
 }
 
-// TestLeisurely: a daemon with fast timers keeps all its processors when it is idle.
-func TestLeisurely(t *testing.T) {
-	const instance = "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 51\nversion 3\nadvert_int %s\nvirtual_ipaddress {\n10.0.0.100\n}\n}\n"
-	for text, want := range map[string]bool{
-		fmt.Sprintf(instance, "1"):   true,
-		fmt.Sprintf(instance, "0.1"): false,
-		fmt.Sprintf(instance, "1") + "global_defs {\nvrrp_rt_priority 10\n}\n":     false,
-		fmt.Sprintf(instance, "1") + "bfd_instance b {\nneighbor_ip 10.0.0.1\n}\n": false,
-	} {
-		if got := read(t, text).Leisurely; got != want {
-			t.Errorf("leisurely is %v, want %v:\n%s", got, want, text)
-		}
-	}
-}
-
 // TestLeftOut: the services of an instance that cannot run are kept stopped, except for those that a sound instance guards, too.
 func TestLeftOut(t *testing.T) {
 	text := "vrrp_instance Sound {\ninterface eth0\nvirtual_router_id 51\n}\nvrrp_instance Broken {\ninterface eth0\nvirtual_router_id 520\n}\n"
