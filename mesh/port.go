@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/nowait"
 	"github.com/solovip/solovip/internal/repeats"
 )
 
@@ -50,7 +49,7 @@ type Port struct {
 	often  *slog.Logger // for refusals: sums up repetitions
 
 	up  chan struct{} // closed when the sockets are open
-	udp *nowait.UDP
+	udp *net.UDPConn
 	tcp *net.TCPListener
 
 	mu      sync.RWMutex // guards the fields below
@@ -123,10 +122,11 @@ func (p *Port) open() error {
 	if err != nil {
 		return err
 	}
-	udp, err := nowait.ListenUDP(p.bind, readBuffer)
+	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(p.bind))
 	if err != nil {
 		return errors.Join(err, tcp.Close())
 	}
+	_ = udp.SetReadBuffer(readBuffer) // the default will do
 	p.tcp, p.udp = tcp, udp
 	return nil
 }
@@ -247,7 +247,7 @@ func (p *Port) refuse(from netip.Addr, cluster string, why error) {
 func (p *Port) readPackets(ctx context.Context) {
 	buf := make([]byte, 1<<16)
 	for {
-		n, from, err := p.udp.Read(buf)
+		n, from, err := p.udp.ReadFromUDPAddrPort(buf)
 		if ctx.Err() != nil {
 			return
 		}
@@ -256,6 +256,7 @@ func (p *Port) readPackets(ctx context.Context) {
 			wait(ctx, readBackoff)
 			continue
 		}
+		from = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port()) // as the members are listed
 		if m, sealed := p.find(buf[:n], from.Addr()); m != nil {
 			m.take(packet{from: from, sealed: bytes.Clone(sealed), at: time.Now()})
 		}
@@ -338,7 +339,8 @@ func (p *Port) send(b []byte, to netip.AddrPort) error {
 	default:
 		return net.ErrClosed
 	}
-	return p.udp.Write(b, to)
+	_, err := p.udp.WriteToUDPAddrPort(b, to)
+	return err
 }
 
 // dial opens a stream from this member's own address. The stream ends with ctx, and at the latest streamTimeout

@@ -7,12 +7,19 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/solovip/solovip/internal/nowait"
 )
 
 // Now returns the time since boot, including suspended time: clock_gettime(2) with CLOCK_BOOTTIME.
-func Now() time.Time { return At(nowait.Clock(unix.CLOCK_BOOTTIME)) }
+func Now() time.Time { return At(clock(unix.CLOCK_BOOTTIME)) }
+
+// clock reads a clock of the kernel. It panics if there is no clock with that ID.
+func clock(id int32) time.Duration {
+	var ts unix.Timespec
+	if err := unix.ClockGettime(id, &ts); err != nil {
+		panic("boottime: clock_gettime: " + err.Error())
+	}
+	return time.Duration(ts.Nano())
+}
 
 // started is one instant on the two clocks that stand still while the machine is suspended: the kernel's
 // CLOCK_MONOTONIC, which its own timeouts use, and the monotonic clock of package time. That is the same clock, but
@@ -20,7 +27,7 @@ func Now() time.Time { return At(nowait.Clock(unix.CLOCK_BOOTTIME)) }
 var started = struct { //nolint:gochecknoglobals // there is one such clock
 	kernel time.Duration
 	local  time.Time
-}{nowait.Clock(unix.CLOCK_MONOTONIC), time.Now()}
+}{clock(unix.CLOCK_MONOTONIC), time.Now()}
 
 // Read returns Now, and the total time that the machine has been suspended since boot, which is the lead of this clock
 // over CLOCK_MONOTONIC. The result is exact to about a millisecond, unless the calling thread gets no CPU time.

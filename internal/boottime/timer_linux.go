@@ -1,12 +1,12 @@
 package boottime
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"sync/atomic"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -44,7 +44,7 @@ func NewTimer() (*Timer, error) {
 func (t *Timer) run(c chan<- struct{}) {
 	var count [8]byte
 	_ = t.conn.Read(func(fd uintptr) (done bool) { // it is called at each expiration, and fails when the timer is closed
-		if _, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&count)), uintptr(len(count))); errno != 0 {
+		if _, err := unix.Read(int(fd), count[:]); err != nil {
 			return false
 		}
 		t.off.Store(true)
@@ -68,14 +68,9 @@ func (t *Timer) Set(at time.Time) error {
 		spec.Value = unix.NsecToTimespec(max(at.UnixNano(), 1))
 	}
 	t.off.Store(false)
-	var errno unix.Errno
-	err := t.conn.Control(func(fd uintptr) { // it never blocks: see package nowait
-		_, _, errno = unix.RawSyscall6(unix.SYS_TIMERFD_SETTIME, fd, unix.TFD_TIMER_ABSTIME, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
-	})
-	if err == nil && errno != 0 {
-		err = errno
-	}
-	if err != nil {
+	var set error
+	closed := t.conn.Control(func(fd uintptr) { set = unix.TimerfdSettime(int(fd), unix.TFD_TIMER_ABSTIME, &spec, nil) })
+	if err := errors.Join(closed, set); err != nil {
 		t.off.Store(true)
 		return fmt.Errorf("set boot-time timer: %w", err)
 	}

@@ -22,7 +22,6 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/internal/nowait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -177,7 +176,7 @@ func (r *runState) tidy() error {
 
 // restore writes the file again if somebody has removed it, for example with the whole run directory.
 func (r *runState) restore() {
-	if r.encoded.size > 0 && nowait.Missing(r.path) {
+	if _, err := os.Stat(r.path); r.encoded.size > 0 && errors.Is(err, fs.ErrNotExist) {
 		_ = r.write() // the control socket makes the directory anew, and logs it
 	}
 }

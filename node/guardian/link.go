@@ -11,8 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/nowait"
-
 	"github.com/solovip/solovip/internal/journal"
 	"github.com/solovip/solovip/internal/outlet"
 )
@@ -126,5 +124,5 @@ func (l *Link) Notify(state string) {
 
 func (l *Link) say(word string) {
 	// Errors are ignored: Gone reports a dead guardian, and a full queue already proves that this process is alive.
-	_ = nowait.Send(l.fd, []byte(word))
+	_ = unix.Send(l.fd, []byte(word), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
 }

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -91,7 +90,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 	go func() {
 		buf := make([]byte, 4096)
 		for {
-			n, err := read(ours, buf)
+			n, err := ours.Read(buf)
 			if err != nil {
 				break
 			}
@@ -106,31 +105,6 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 		into <- heard{w, ""}
 	}()
 	return nil
-}
-
-// read waits for a message on a link that does not block. The system call is a raw one: the usual way wakes another thread, which costs
-// more than all else that an idle guardian does.
-func read(link *os.File, buf []byte) (n int, err error) {
-	conn, err := link.SyscallConn()
-	if err != nil {
-		return 0, err
-	}
-	var errno unix.Errno
-	err = conn.Read(func(fd uintptr) bool {
-		var got uintptr
-		got, _, errno = unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&buf[0])), uintptr(len(buf)))
-		n = int(got)
-		return errno != unix.EAGAIN
-	})
-	switch {
-	case err != nil:
-		return 0, err
-	case errno != 0:
-		return 0, errno
-	case n == 0:
-		return 0, io.EOF
-	}
-	return n, nil
 }
 
 // relay connects the process's output to output through a pipe that is always read, so that no worker blocks when
