@@ -230,7 +230,7 @@ func FuzzReceive(f *testing.F) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			m.receive(m.peer("lb02"), envelope{body: b}, fresh.Verdict{Proven: true, Said: boottime.Now()}, parse)
+			m.receive(m.peer("lb02"), envelope{body: b}, fresh.Verdict{Proven: true, Said: boottime.Now()})
 		}()
 		select {
 		case <-done:

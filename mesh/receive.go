@@ -28,7 +28,6 @@ func (m *Mesh) take(p packet) {
 
 // readLoop opens the packets.
 func (m *Mesh) readLoop(ctx context.Context) {
-	readers := map[string]*rereader{} // by peer
 	for {
 		select {
 		case <-ctx.Done():
@@ -38,10 +37,7 @@ func (m *Mesh) readLoop(ctx context.Context) {
 			switch {
 			case !v.Proven:
 			case e.contents == word:
-				if readers[from.Name] == nil {
-					readers[from.Name] = &rereader{}
-				}
-				m.receive(from, e, v, readers[from.Name].parse)
+				m.receive(from, e, v)
 			case e.contents == gossip:
 				m.members.takePacket(e.body, p.from, p.at)
 			case e.contents == greeting:
@@ -59,7 +55,7 @@ func (m *Mesh) takeStream(conn net.Conn, sealed []byte, addr netip.Addr) bool {
 		return true
 	}
 	if v.Proven && e.contents == word {
-		m.receive(from, e, v, parse)
+		m.receive(from, e, v)
 	}
 	return false
 }
@@ -149,8 +145,8 @@ func (m *Mesh) greet(to *peer, proof fresh.Proof) {
 }
 
 // receive handles a peer's message that is proven to be new. It does not block.
-func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict, decode func([]byte) (message, error)) {
-	msg, err := decode(e.body)
+func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict) {
+	msg, err := parse(e.body)
 	if errors.Is(err, errNewer) {
 		m.counts.newer.Add(1)
 		m.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too")
