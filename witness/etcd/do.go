@@ -42,15 +42,11 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		defer cancel()
 	}
 	req := c.request(s)
-	c.mu.Lock()
-	last := c.last
-	c.mu.Unlock()
-	resp := &answer{prefix: []byte(c.prefix + witness.ClaimKey("")), before: last.encoded}
 	var why error // why it was not sent; a timeout does not replace an earlier reason
 	for tried := 1; ; tried++ {
 		e, index, _ := c.endpoint()
 		c.connect(ctx, e, tried)
-		sent, err := send(ctx, e, req, resp)
+		resp, sent, err := send(ctx, e, req)
 		if err == nil && !s.Writes() && c.migration.due(resp.Header.GetClusterId()) {
 			if err := c.migration.run(ctx, e.client); err != nil {
 				return witness.Outcome{}, fmt.Errorf("witness %s: migrate its records: %w (%w)", e.url, err, ErrRefused)
@@ -58,7 +54,7 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 			return c.Do(ctx, s)
 		}
 		if err == nil {
-			return c.outcome(resp, last)
+			return c.outcome(resp)
 		}
 		if tryNext(err) {
 			c.leave(index)
@@ -121,14 +117,14 @@ func (c *Client) connect(ctx context.Context, e endpoint, tried int) {
 }
 
 // send sends the transaction if the endpoint is connected. sent says that the witness may have received it.
-func send(ctx context.Context, e endpoint, req *pb.TxnRequest, resp *answer) (sent bool, err error) {
+func send(ctx context.Context, e endpoint, req *pb.TxnRequest) (resp *pb.TxnResponse, sent bool, err error) {
 	conn := e.client.ActiveConnection()
 	if conn.GetState() == connectivity.Connecting {
-		return false, status.Error(codes.Unavailable, "no answer to connecting")
+		return nil, false, status.Error(codes.Unavailable, "no answer to connecting")
 	}
 	var to peer.Peer // set only if there was a connection to send on
-	err = conn.Invoke(ctx, pb.KV_Txn_FullMethodName, req, resp, grpc.ForceCodecV2(newCodec()), grpc.Peer(&to), grpc.WaitForReady(false))
-	return to.Addr != nil, err
+	resp, err = pb.NewKVClient(conn).Txn(ctx, req, grpc.Peer(&to), grpc.WaitForReady(false))
+	return resp, to.Addr != nil, err
 }
 
 // request builds the transaction: conditions and writes, sorted by key, and in both branches a read of all
@@ -175,8 +171,8 @@ func (c *Client) request(s witness.Swap) *pb.TxnRequest {
 	return req
 }
 
-// outcome converts the answer. last is the reading with which its claims were compared.
-func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
+// outcome converts the answer.
+func (c *Client) outcome(resp *pb.TxnResponse) (witness.Outcome, error) {
 	if len(resp.Responses) == 0 || resp.Responses[len(resp.Responses)-1].GetResponseRange() == nil {
 		return witness.Outcome{}, fmt.Errorf("witness answered without the records (%d parts): this is not an etcd that solovip supports", len(resp.Responses))
 	}
@@ -184,16 +180,22 @@ func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
 		ClusterID: resp.Header.GetClusterId() ^ c.id, Revision: resp.Header.GetRevision(), Term: resp.Header.GetRaftTerm(), Complete: true,
 		FormerID: c.migration.formerID(resp.Header.GetClusterId()),
 	}}
-	kvs := resp.Responses[len(resp.Responses)-1].GetResponseRange().Kvs
-	unsorted := slices.ContainsFunc(kvs, func(kv *mvccpb.KeyValue) bool { return bytes.HasPrefix(kv.GetKey(), resp.prefix) }) // no etcd does that
-	if bytes.Equal(resp.claims, last.encoded) && !unsorted {
+	var claims, kvs []*mvccpb.KeyValue
+	prefix := []byte(c.prefix + witness.ClaimKey(""))
+	for _, kv := range resp.Responses[len(resp.Responses)-1].GetResponseRange().Kvs {
+		if bytes.HasPrefix(kv.GetKey(), prefix) {
+			claims = append(claims, kv)
+		} else {
+			kvs = append(kvs, kv)
+		}
+	}
+	c.mu.Lock()
+	last := c.last
+	c.mu.Unlock()
+	if slices.EqualFunc(claims, last.records, sameRecord) {
 		out.Claims = last.claims
 	} else {
-		var claims pb.RangeResponse
-		if err := newCodec().decode(resp.claims, &claims); err != nil {
-			return witness.Outcome{}, fmt.Errorf("witness answered with damaged records: %w", err)
-		}
-		kvs = append(claims.Kvs, kvs...)
+		kvs = slices.Concat(claims, kvs)
 	}
 	bad := map[string]bool{}
 	var newer error
@@ -206,7 +208,7 @@ func (c *Client) outcome(resp *answer, last reading) (witness.Outcome, error) {
 			c.complain(string(kv.Key), err, bad)
 		}
 	}
-	if last = (reading{resp.claims, out.Claims}); len(bad) > 0 || unsorted {
+	if last = (reading{claims, out.Claims}); len(bad) > 0 {
 		last = reading{}
 	}
 	c.mu.Lock()
@@ -223,10 +225,16 @@ func (c *Client) Newer() error {
 	return c.newer
 }
 
-// reading has the records of the claims in an answer, as they came and as they were read.
+// reading has the records of the claims in an answer, as they came and as they were parsed. Each renewal is answered with all
+// records, and those of claims rarely change, so they are parsed only when they have.
 type reading struct {
-	encoded []byte
+	records []*mvccpb.KeyValue
 	claims  map[string]witness.Versioned[witness.ClaimRecord]
+}
+
+// sameRecord compares the values, too: a store that was restored from a backup uses its revisions again.
+func sameRecord(a, b *mvccpb.KeyValue) bool {
+	return a.ModRevision == b.ModRevision && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
 }
 
 func (c *Client) add(o *witness.Observation, kv *mvccpb.KeyValue) error {

@@ -262,3 +262,18 @@ func BenchmarkRenewal(b *testing.B) {
 		version = do(b, c, renew("lb01", version, uint64(i))).Nodes["lb01"].Version
 	}
 }
+
+// TestUnchangedClaimsAreShared: answers share the map of claims until one of them changes. A Lease then skips them.
+func TestUnchangedClaimsAreShared(t *testing.T) {
+	u, _ := serveNew(t)
+	c := client(t, etcd.Config{Endpoints: []string{u}, Timeout: patience})
+	first := do(t, c, witness.Swap{Claims: []witness.ClaimRecord{claim("VI_1", "lb01")}})
+	renewed := do(t, c, renew("lb01", 0, 1))
+	if reflect.ValueOf(renewed.Claims).Pointer() != reflect.ValueOf(first.Claims).Pointer() {
+		t.Error("the claims were parsed again after a renewal")
+	}
+	moved := do(t, c, witness.Swap{Claims: []witness.ClaimRecord{claim("VI_1", "lb02")}})
+	if moved.Claims["VI_1"].Record != claim("VI_1", "lb02") || first.Claims["VI_1"].Record != claim("VI_1", "lb01") {
+		t.Errorf("the claims are %v after %v", moved.Claims, first.Claims)
+	}
+}
