@@ -22,7 +22,6 @@ func SpareMemory() {
 	go func() {
 		for wait := startTakes; ; wait = spareEvery {
 			time.Sleep(wait)
-			awaitCalm()
 			if releaseMemory() != nil {
 				return // not essential: the process only uses more memory
 			}

@@ -459,7 +459,6 @@ const Partly = "the configuration has errors: this node goes on without the brok
 
 // loadConfig reads the configuration and logs its findings.
 func loadConfig(opt Options, by config.Options) (*config.Config, error) {
-	defer own.Hurry()()
 	cfg, report := config.Load(opt.File, by)
 	logFindings(opt.Logger, report)
 	if err := cfg.Start(); err != nil {

@@ -86,7 +86,6 @@ func EnterNetwork(opt Options) (mayWait bool, err error) {
 	if former := control.ConfigCopy(opt.RunDir); exists(former) {
 		by.FS = os.DirFS(former)
 	}
-	defer own.Hurry()()
 	return false, config.ReadOutline(opt.File, by).Network.Enter()
 }
 
