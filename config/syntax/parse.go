@@ -204,9 +204,6 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 		}
 	}
 	for {
-		if p.plain() {
-			continue
-		}
 		p.inside = len(p.blocks) > 0
 		it, ok := p.next()
 		if !ok {
@@ -237,7 +234,6 @@ func mayBring(text, keyword string) bool {
 // parser builds the tree from the lines.
 type parser struct {
 	lexer
-	stock  stock
 	tree   *Tree
 	blocks []*Node // the open blocks, the outermost first
 	shut   *Node   // the block that was closed last
