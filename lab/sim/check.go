@@ -42,6 +42,9 @@ type checked struct {
 	gone   arbiter.Token // the highest token that the witness has forgotten
 	beside time.Duration // since when two guards have been running, one of them excused
 	both   bool
+
+	guarded      bool          // a guard ran at the last sighting
+	guardStopped time.Duration // when the last guard was seen to have stopped; 0: never
 }
 
 // NewChecker returns a checker. permits says that the mode gives permission. Without permission two nodes may hold, and
@@ -104,7 +107,18 @@ func (c *Checker) See(now time.Duration, claim string, seen []Sighting) {
 	if exposed && answer != "" {
 		c.Exposures++
 	}
-	c.measure(now, c.claim(claim), running > 1)
+	k := c.claim(claim)
+	if k.guarded && running == 0 {
+		k.guardStopped = now
+	}
+	k.guarded = running > 0
+	c.measure(now, k, running > 1)
+}
+
+// guardStoppedWithin reports whether the last guard of the claim has stopped no longer than limit ago.
+func (c *Checker) guardStoppedWithin(now time.Duration, claim string, limit time.Duration) bool {
+	at := c.claim(claim).guardStopped
+	return at > 0 && now-at <= limit
 }
 
 // measure adds up how long two guards run.

@@ -111,6 +111,9 @@ func (w *World) judge(want string, after time.Duration) {
 		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.runsGuard(i) }) {
 			continue // the claim is being handed over, and its guard is stopping
 		}
+		if len(holders) == 0 && w.Check.guardStoppedWithin(w.Now, c.Name, handoverLimit) {
+			continue // the rest of that handover: the release and the successor's take
+		}
 		if len(holders) == 0 && w.newDisk() {
 			continue
 		}
@@ -118,6 +121,11 @@ func (w *World) judge(want string, after time.Duration) {
 	}
 	w.report()
 }
+
+// handoverLimit is how long a handover may take after the guard has stopped. Even without faults a swap can be delayed:
+// one of the holder, behind which its release waits, and one of the successor. It is shorter than Bound, so it does not
+// excuse a claim that has been vacant since the last fault.
+const handoverLimit = 2 * longDelay
 
 // newDisk reports whether a member refuses its promise because its disk is new.
 func (w *World) newDisk() bool {
