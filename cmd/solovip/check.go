@@ -12,6 +12,8 @@ import (
 
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/internal/provision"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
@@ -224,6 +226,13 @@ func checkConfig(c *cli.Context, file string, strict bool) error {
 		return cli.Exit("", exitFailed)
 	}
 	return nil
+}
+
+// checkScripts adds the warnings about what the tracked scripts do.
+func checkScripts(file string, opt config.Options, report *config.Report) {
+	cfg, _ := provision.LoadForAnyHost(file, opt) // the report has its findings already
+	// Not by Add, which would quote the line: the arguments of a script may be passwords.
+	report.Findings = append(report.Findings, upgrade.CheckScripts(cfg, provision.ReadScript)...)
 }
 
 func count(n int, what string) string {

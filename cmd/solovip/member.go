@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/provision"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
@@ -107,7 +107,7 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		if err != nil {
 			return err
 		}
-		before := memberNamed(s, gone)
+		before := provision.MemberNamed(s, gone)
 		witness = witness || before.Witness
 		last.Add.Witness = last.Add.Witness || len(wanted) > 1 && before.Witness // a replacement has the role of the old member
 		if s.Members != nil && s.Members.Has(last.Add) {
@@ -124,7 +124,7 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 	err = operate(c, func(ctx context.Context, client *control.Client) (string, error) {
 		return client.Members(ctx, control.MembersRequest{Steps: wanted})
 	}, func(s status.Snapshot) (string, bool) {
-		if s.Members == nil || last.Remove == "" && !s.Members.Has(last.Add) || last.Remove != "" && memberNamed(s, last.Remove).Address != "" {
+		if s.Members == nil || last.Remove == "" && !s.Members.Has(last.Add) || last.Remove != "" && provision.MemberNamed(s, last.Remove).Address != "" {
 			return "", false
 		}
 		also = alsoWrite(s)
@@ -154,21 +154,19 @@ func awaited(c *cli.Context, next arbiter.Member) error {
 	if err != nil || s.Members == nil || s.Mode != arbiter.ModeQuorum.String() || len(s.Members.List) != 1 {
 		return err
 	}
-	cfg, _ := config.Load(here.conf(), config.Options{})
+	cfg, _ := config.Load(launch.DefaultFile, config.Options{})
 	if cfg.Cluster == nil { // another file was given to solovip
 		return nil
 	}
-	dial := net.Dialer{Timeout: 2 * time.Second}
-	conn, err := dial.DialContext(c.Context, "tcp", netip.AddrPortFrom(next.Address, cfg.Cluster.MeshPort).String())
-	if err != nil {
+	if err := provision.Probe(c.Context, netip.AddrPortFrom(next.Address, cfg.Cluster.MeshPort).String(), 2*time.Second); err != nil {
 		return fmt.Errorf("nothing was changed: of two voters both are needed, and %s does not answer. Start solovip there first, with all members in its cluster block: %w", next.Name, err)
 	}
-	return conn.Close()
+	return nil
 }
 
 // keepsBlock reports whether solovip keeps the cluster block of this host up to date.
 func keepsBlock() bool {
-	cfg, _ := config.Load(here.conf(), config.Options{})
+	cfg, _ := config.Load(launch.DefaultFile, config.Options{})
 	return cfg.Cluster != nil && cfg.Cluster.Kept
 }
 
@@ -197,18 +195,6 @@ func leaves(s status.Snapshot, gone status.Member, next arbiter.Member) string {
 		text += " After that both remaining members are needed: if one of them fails, nobody holds anything. To replace the member instead, use `solovip member replace`."
 	}
 	return text
-}
-
-// memberNamed returns the member with that name. Without an address, there is none.
-func memberNamed(s status.Snapshot, name string) status.Member {
-	if s.Members != nil {
-		for _, m := range s.Members.List {
-			if m.Name == name {
-				return m
-			}
-		}
-	}
-	return status.Member{Name: name}
 }
 
 func resetMembers(c *cli.Context) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"slices"
 	"strings"
@@ -87,6 +88,18 @@ func standbyCommand() *cli.Command {
 	}
 }
 
+// standby begins or ends standby, and waits until this node holds nothing.
+func standby(c *cli.Context, on bool) error {
+	return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
+		return client.Standby(ctx, on)
+	}, func(s status.Snapshot) (string, bool) {
+		if !on {
+			return "", true
+		}
+		return holdsNothing(s)
+	})
+}
+
 func takeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "take",
@@ -128,11 +141,7 @@ func takeCommand() *cli.Command {
 
 // snapshot returns the status of the node on this host.
 func snapshot(c *cli.Context) (status.Snapshot, error) {
-	client, err := control.Dial(c.String("run-dir"))
-	if err != nil {
-		return status.Snapshot{}, err
-	}
-	return client.Snapshot(c.Context)
+	return snapshotAt(c.Context, c.String("run-dir"))
 }
 
 // unheard returns the members that the node does not hear, and the address of a holder that is known only by its
@@ -199,14 +208,16 @@ func confirm(c *cli.Context, effect string) error {
 	if _, err := fmt.Fprintf(c.App.Writer, "%s Go on? [y/N] ", effect); err != nil {
 		return err
 	}
-	answer := bufio.NewScanner(c.App.Reader)
-	if answer.Scan() {
-		switch strings.ToLower(strings.TrimSpace(answer.Text())) {
-		case "y", "yes":
-			return nil
-		}
+	if !readYes(c.App.Reader) {
+		return cli.Exit("nothing was done", exitFailed)
 	}
-	return cli.Exit("nothing was done", exitFailed)
+	return nil
+}
+
+// readYes reports whether the next line is y or yes.
+func readYes(in io.Reader) bool {
+	line, _ := bufio.NewReader(in).ReadString('\n') // no answer means no
+	return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line)))
 }
 
 // operate sends a command to the node and prints its answer. Then it follows the node's status until done returns

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/provision"
 )
 
 // putFile writes an executable file and returns its path.
@@ -44,7 +45,7 @@ func upgraded(t *testing.T, old string) (*config.Config, string) {
 	if code, out, _ := solovip(t, "config", "check", "--strict", "--node", "lb01", file); code != 0 {
 		t.Fatalf("exit code %d:\n%s%s%s", code, out, text, errOut)
 	}
-	joined, err := propose(old)
+	joined, err := provision.ProposeConfig(old)
 	if _, guards, _ := strings.Cut(joined, "include cluster.conf\n"); err != nil || !strings.HasSuffix(text, guards) {
 		t.Errorf("join writes other guards: %v\n%s", err, joined)
 	}

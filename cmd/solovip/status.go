@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/provision"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
@@ -68,7 +69,7 @@ func answersProbe(c *cli.Context) error {
 		return err
 	}
 	s, err := snapshot(c)
-	if why := barred(s); err == nil && c.Bool("ready") && why != "" {
+	if why := provision.Ineligible(s); err == nil && c.Bool("ready") && why != "" {
 		return errors.New("this node could not take " + why)
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/internal/provision"
 	"github.com/solovip/solovip/node/launch"
 )
 
@@ -43,11 +43,11 @@ func upgradeConfig(c *cli.Context) error {
 		return err
 	}
 	// The result is for all hosts, so it does not matter which programs this host has.
-	cfg, report := config.Load(file, forAnyHost(config.Options{ConfigID: c.String("config-id")}))
-	if report.HasErrors() {
-		return cli.Exit(fmt.Errorf("%s has errors: 'solovip config check %s' shows them", file, file), exitUsage)
+	cfg, err := provision.LoadForAnyHost(file, config.Options{ConfigID: c.String("config-id")})
+	if err != nil {
+		return cli.Exit(err, exitUsage)
 	}
-	opt := upgrade.Options{File: file, Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), ReadFile: readScript}
+	opt := upgrade.Options{File: file, Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), ReadFile: provision.ReadScript}
 	if opt.Quorum && c.String("witness") == "" {
 		return cli.Exit("--quorum needs a third voter: name it by --witness NAME=ADDRESS", exitUsage)
 	}
@@ -114,13 +114,10 @@ func balancers(ctx context.Context, cfg *config.Config, named []string) ([]confi
 }
 
 // thisHost returns this host's name and the source address of its adverts.
-func thisHost(cfg *config.Config) (config.Member, error) {
-	host, err := os.Hostname()
-	if err != nil {
-		return config.Member{}, err
+func thisHost(cfg *config.Config) (self config.Member, err error) {
+	if self.Name, err = provision.Hostname(); err != nil {
+		return self, err
 	}
-	self := config.Member{}
-	self.Name, _, _ = strings.Cut(host, ".")
 	for _, in := range cfg.Instances {
 		if self.Addr = in.UnicastSrc; !self.Addr.IsValid() {
 			self.Addr = addressOn(in)

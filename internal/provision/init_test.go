@@ -1,4 +1,4 @@
-package main
+package provision
 
 import (
 	"net/netip"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/status"
@@ -31,66 +30,62 @@ const witnessBlock = `witness {
 }
 `
 
-// install makes a directory with these files the place of solovip's configuration. DIR in them stands for it.
-func install(t *testing.T, files map[string]string) {
+// install returns a configuration directory with these files. DIR in them stands for it.
+func install(t *testing.T, files map[string]string) Dir {
 	t.Helper()
-	former := here
-	t.Cleanup(func() { here = former })
-	here = place{t.TempDir()}
+	here := Dir(t.TempDir())
 	for name, text := range files {
-		path := filepath.Join(here.dir, name)
+		path := filepath.Join(string(here), name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "DIR", here.dir)), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "DIR", string(here))), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+	return here
 }
 
 // installWitness does that on a witness that `solovip init` has made.
-func installWitness(t *testing.T, files map[string]string) *config.Site {
+func installWitness(t *testing.T, files map[string]string) (Dir, *config.Site) {
 	t.Helper()
-	install(t, files)
+	here := install(t, files)
 	if _, err := enrol.NewAuthority(here.enrolment(), "main", time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	if err := newMeshKey(here.meshKey()); err != nil {
+	if err := ensureMeshKey(here.meshKey()); err != nil {
 		t.Fatal(err)
 	}
-	site, err := enrolling()
+	site, err := here.witnessSite()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return site
+	return here, site
 }
 
 func balancer(t *testing.T, text string) config.Member {
 	t.Helper()
-	m, err := member(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return m
+	name, addr, _ := strings.Cut(text, "=")
+	return config.Member{Name: name, Addr: netip.MustParseAddr(addr)}
 }
 
 // TestSecondCluster: a witness gets a cluster beside the first one. The balancers of each get their own, wherever its block is.
 func TestSecondCluster(t *testing.T) {
 	for mode, witness := range map[string]string{"lease": witnessBlock, "quorum": ""} {
 		t.Run(mode, func(t *testing.T) {
-			site := installWitness(t, map[string]string{"solovip.conf": mainCluster + witness})
-			files, err := withCluster(site, upgrade.Options{Cluster: "edge", Nodes: []config.Member{balancer(t, "lb01=192.0.2.21"), balancer(t, "lb02=192.0.2.22")}})
+			here, site := installWitness(t, map[string]string{"solovip.conf": mainCluster + witness})
+			files, err := here.withCluster(site, InitOptions{Cluster: "edge", Nodes: []config.Member{balancer(t, "lb01=192.0.2.21"), balancer(t, "lb02=192.0.2.22")}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			conf, key := filesOf("edge")
-			if err := newMeshKey(key); err != nil {
+			conf, key := here.clusterFiles("edge")
+			if err := ensureMeshKey(key); err != nil {
 				t.Fatal(err)
 			}
 			if err := files.write(conf, here.conf()); err != nil {
 				t.Fatal(err)
 			}
-			all, err := clustersToJoin()
+			all, err := here.enrolClusters(control.WitnessSnapshot{})
 			if err != nil || len(all) != 2 {
 				t.Fatalf("%d clusters, %v", len(all), err)
 			}
@@ -104,10 +99,10 @@ func TestSecondCluster(t *testing.T) {
 					t.Errorf("the balancers of %s get\n%s\n%v", want.name, all[i].Conf, report.Errors())
 				}
 			}
-			if site, err = enrolling(); err != nil {
+			if site, err = here.witnessSite(); err != nil {
 				t.Fatal(err)
 			}
-			files, err = withCluster(site, upgrade.Options{Cluster: "third", Nodes: []config.Member{balancer(t, "a=192.0.2.31"), balancer(t, "b=192.0.2.32")}})
+			files, err = here.withCluster(site, InitOptions{Cluster: "third", Nodes: []config.Member{balancer(t, "a=192.0.2.31"), balancer(t, "b=192.0.2.32")}})
 			if err != nil || files[here.conf()] != nil {
 				t.Errorf("a third cluster: %v; the main file changes again:\n%s", err, files[here.conf()])
 			}
@@ -115,44 +110,22 @@ func TestSecondCluster(t *testing.T) {
 	}
 }
 
-// TestInitWithAMistake: a mistake in a name or address leaves nothing behind that would be in the way of the next attempt.
-func TestInitWithAMistake(t *testing.T) {
-	for _, args := range [][]string{
-		{"lb#1=192.0.2.11", "lb02=192.0.2.12"},
-		{"lb 1=192.0.2.11", "lb02=192.0.2.12"},
-		{"lb01=192.0.2.11", "lb02=224.0.0.1"},
-		{"--cluster", "my cluster", "lb01=192.0.2.11", "lb02=192.0.2.12"},
-		{"--name", "w}", "lb01=192.0.2.11", "lb02=192.0.2.12"},
-		{"--address", "192.0.2.13", "lb01=192.0.2.11", "lb02=192.0.2.12"},
-	} {
-		install(t, nil)
-		if args[0] != "--address" {
-			args = append([]string{"--address", "127.0.0.1"}, args...)
-		}
-		code, out, errOut := solovip(t, append([]string{"init"}, args...)...)
-		left, err := os.ReadDir(here.dir)
-		if code != exitUsage || out != "" || errOut == "" || len(left) > 0 || err != nil {
-			t.Errorf("%q: exit code %d, %s%s, left: %v, %v", args, code, out, errOut, left, err)
-		}
-	}
-}
-
 func TestWhichClusterIsRefused(t *testing.T) {
-	site := installWitness(t, map[string]string{"solovip.conf": mainCluster + witnessBlock, "clusters/broken.conf": "cluster broken {\n}\n"})
+	here, site := installWitness(t, map[string]string{"solovip.conf": mainCluster + witnessBlock, "clusters/broken.conf": "cluster broken {\n}\n"})
 	free := []config.Member{balancer(t, "a=192.0.2.21"), balancer(t, "b=192.0.2.22")}
 	for _, c := range []struct {
 		name string
-		opt  upgrade.Options
+		opt  InitOptions
 		want string
 	}{
-		{"there already", upgrade.Options{Cluster: "main", Nodes: free}, "the witness of the cluster main already"},
-		{"a file is there", upgrade.Options{Cluster: "broken", Nodes: free}, "is there already, and its cluster is not served"},
-		{"another mode", upgrade.Options{Cluster: "edge", Nodes: free, Quorum: true}, "leave out --quorum"},
-		{"a name that is a path", upgrade.Options{Cluster: "../edge", Nodes: free}, "is no name of a cluster"},
-		{"a bad name", upgrade.Options{Cluster: "ed ge", Nodes: free}, "nothing was changed"},
-		{"a balancer of another cluster", upgrade.Options{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}}, "192.0.2.12 is lb02 of the cluster main already"},
+		{"there already", InitOptions{Cluster: "main", Nodes: free}, "the witness of the cluster main already"},
+		{"a file is there", InitOptions{Cluster: "broken", Nodes: free}, "is there already, and its cluster is not served"},
+		{"another mode", InitOptions{Cluster: "edge", Nodes: free, Quorum: true}, "leave out --quorum"},
+		{"a name that is a path", InitOptions{Cluster: "../edge", Nodes: free}, "is no name of a cluster"},
+		{"a bad name", InitOptions{Cluster: "ed ge", Nodes: free}, "nothing was changed"},
+		{"a balancer of another cluster", InitOptions{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}}, "192.0.2.12 is lb02 of the cluster main already"},
 	} {
-		if _, err := withCluster(site, c.opt); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := here.withCluster(site, c.opt); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}
 	}
@@ -160,12 +133,12 @@ func TestWhichClusterIsRefused(t *testing.T) {
 
 // TestInviteOneMore adds a balancer to the cluster block, and leaves the rest of the file as it is.
 func TestInviteOneMore(t *testing.T) {
-	site := installWitness(t, map[string]string{"solovip.conf": mainCluster + witnessBlock})
-	file, files, err := withNode(site, site.Clusters[0], balancer(t, "lb03=192.0.2.14"))
+	here, site := installWitness(t, map[string]string{"solovip.conf": mainCluster + witnessBlock})
+	file, files, err := here.withNode(site, site.Clusters[0], balancer(t, "lb03=192.0.2.14"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := strings.ReplaceAll(strings.Replace(mainCluster, "    witness", "    node lb03 192.0.2.14\n    witness", 1)+witnessBlock, "DIR", here.dir)
+	want := strings.ReplaceAll(strings.Replace(mainCluster, "    witness", "    node lb03 192.0.2.14\n    witness", 1)+witnessBlock, "DIR", string(here))
 	if file != here.conf() || string(files[file]) != want {
 		t.Errorf("%s:\n%s\nwant\n%s", file, files[file], want)
 	}
@@ -175,7 +148,7 @@ func TestInviteOneMore(t *testing.T) {
 		"lb04=192.0.2.13": "192.0.2.13 is w1 of the cluster main already",
 		"l b=192.0.2.16":  "nothing was changed",
 	} {
-		_, files, err := withNode(site, site.Clusters[0], balancer(t, text))
+		_, files, err := here.withNode(site, site.Clusters[0], balancer(t, text))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || err == nil && files != nil {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
@@ -184,7 +157,7 @@ func TestInviteOneMore(t *testing.T) {
 
 // TestWhoRenews: what the members have agreed on decides who gets a certificate and the mesh key, also if the block was written by hand.
 func TestWhoRenews(t *testing.T) {
-	installWitness(t, map[string]string{"solovip.conf": mainCluster + witnessBlock})
+	here, _ := installWitness(t, map[string]string{"solovip.conf": mainCluster + witnessBlock})
 	a, err := enrol.OpenAuthority(here.enrolment())
 	if err != nil {
 		t.Fatal(err)
@@ -209,7 +182,7 @@ func TestWhoRenews(t *testing.T) {
 		if _, err := a.Invite(netip.AddrPort{}, time.Now(), time.Hour, c.guests...); err != nil {
 			t.Fatal(err)
 		}
-		all, err := clustersOf(control.WitnessSnapshot{Clusters: c.served})
+		all, err := here.enrolClusters(control.WitnessSnapshot{Clusters: c.served})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -229,8 +202,8 @@ func TestWhoRenews(t *testing.T) {
 func TestBalancersGetOnlyTheCluster(t *testing.T) {
 	for metrics, sent := range map[string]bool{"metrics 9650": true, "metrics 192.0.2.13:9650": false} {
 		block := strings.Replace(mainCluster, "}", "    "+metrics+"\n}", 1)
-		installWitness(t, map[string]string{"solovip.conf": block + witnessBlock + "api {\n    read_token_file DIR/read.token\n}\n"})
-		all, err := clustersOf(control.WitnessSnapshot{})
+		here, _ := installWitness(t, map[string]string{"solovip.conf": block + witnessBlock + "api {\n    read_token_file DIR/read.token\n}\n"})
+		all, err := here.enrolClusters(control.WitnessSnapshot{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,9 +215,9 @@ func TestBalancersGetOnlyTheCluster(t *testing.T) {
 
 // TestBalancersGetTheAgreedMembers: a dead balancer was replaced by one at another address, and the witness's file does not say so yet.
 func TestBalancersGetTheAgreedMembers(t *testing.T) {
-	installWitness(t, map[string]string{"solovip.conf": string(config.Keep([]byte(mainCluster + witnessBlock)))})
+	here, _ := installWitness(t, map[string]string{"solovip.conf": string(config.Keep([]byte(mainCluster + witnessBlock)))})
 	agreed := []status.Member{{Name: "lb01", Address: "192.0.2.11"}, {Name: "lb02", Address: "192.0.2.15"}}
-	all, err := clustersOf(control.WitnessSnapshot{Clusters: []control.WitnessCluster{{Name: "main", Agreed: agreed}}})
+	all, err := here.enrolClusters(control.WitnessSnapshot{Clusters: []control.WitnessCluster{{Name: "main", Agreed: agreed}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package provision
 
 import (
 	"net/netip"
@@ -10,9 +10,9 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// TestCatchUp: the cluster block that `solovip join` or `solovip init` has written has the balancers that the members have agreed on. What somebody has edited
+// TestSyncCluster: the cluster block that `solovip join` or `solovip init` has written has the balancers that the members have agreed on. What somebody has edited
 // stays.
-func TestCatchUp(t *testing.T) {
+func TestSyncCluster(t *testing.T) {
 	lb01, lb02, lb03 := status.Member{Name: "lb01", Address: "192.0.2.11"}, status.Member{Name: "lb02", Address: "192.0.2.12"}, status.Member{Name: "lb03", Address: "192.0.2.14"}
 	w1 := status.Member{Name: "w1", Address: "192.0.2.13", Witness: true}
 	moved := status.Member{Name: "lb02", Address: "192.0.2.22"}
@@ -36,8 +36,8 @@ func TestCatchUp(t *testing.T) {
 		{"edited", true, nil, witnessBlock, []status.Member{lb01, lb02, lb03, w1}, was, "Write into its cluster block: node lb01 192.0.2.11, node lb02 192.0.2.12, node lb03 192.0.2.14"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			install(t, nil)
-			text := []byte(strings.ReplaceAll(mainCluster+c.mode, "DIR", here.dir))
+			here := install(t, nil)
+			text := []byte(strings.ReplaceAll(mainCluster+c.mode, "DIR", string(here)))
 			want := strings.Replace(string(text), was, c.want, 1)
 			if !c.edited {
 				text, want = config.Keep(text), string(config.Keep([]byte(want)))
@@ -45,7 +45,9 @@ func TestCatchUp(t *testing.T) {
 			if err := os.WriteFile(here.conf(), text, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			said, changed, err := catchUpWith("main", c.agreed, c.guests)
+			var out strings.Builder
+			changed, err := Host{Dir: here, Out: &out}.syncCluster("main", c.agreed, c.guests)
+			said := out.String()
 			if err != nil || changed != (c.want != was) || !strings.Contains(said, c.says) || c.says == "" && said != "" {
 				t.Errorf("it says %q, changed %v, %v", said, changed, err)
 			}
@@ -53,19 +55,5 @@ func TestCatchUp(t *testing.T) {
 				t.Errorf("%v; the file is now\n%s\nwant\n%s", err, got, want)
 			}
 		})
-	}
-}
-
-// TestResetNamesTheDifference: a reset with an old file would drop members that came later.
-func TestResetNamesTheDifference(t *testing.T) {
-	t.Parallel()
-	lb01, lb02, lb03 := status.Member{Name: "lb01", Address: "192.0.2.11"}, status.Member{Name: "lb02", Address: "192.0.2.12"}, status.Member{Name: "lb03", Address: "192.0.2.14"}
-	s := status.Snapshot{Members: &status.Members{List: []status.Member{lb01, lb02}}}
-	if got := resets(s); got != "" {
-		t.Errorf("nothing changes, and it says %q", got)
-	}
-	s.Members.File = []status.Member{lb01, lb03}
-	if got := resets(s); !strings.Contains(got, "No longer in it: lb02 (192.0.2.12). New in it: lb03 (192.0.2.14).") {
-		t.Errorf("it says %q", got)
 	}
 }

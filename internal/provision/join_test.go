@@ -1,9 +1,8 @@
-package main
+package provision
 
 import (
 	"bytes"
 	"crypto/rand"
-	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -12,13 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
-
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/port"
 	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/status"
 )
 
@@ -30,6 +28,19 @@ const oldConf = `vrrp_instance VI_1 {
     }
 }
 `
+
+// joining returns lb01 with the configuration directory here, after it has fetched the cluster.conf sent.
+func joining(here Dir, sent []byte) joiner {
+	check := func(site *config.Site, report *config.Report, node string) {
+		for _, f := range daemon.Check(site, node) {
+			report.Add(f)
+		}
+	}
+	return joiner{
+		Host: Host{Dir: here}, got: enrol.Host{Name: "lb01", Conf: sent},
+		opt: JoinOptions{KeepalivedConf: filepath.Join(string(here), "keepalived.conf"), Check: check},
+	}
+}
 
 // TestConfigure: whatever a host has when it joins, its configuration has the virtual address and the cluster afterwards, and
 // what an operator has written stays.
@@ -43,13 +54,14 @@ func TestConfigure(t *testing.T) {
 		{"joined before", "# mine\ninclude DIR/keepalived.conf\ninclude cluster.conf\n", "# mine"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			install(t, map[string]string{"solovip.conf": c.present, "keepalived.conf": oldConf})
-			sent := []byte(strings.ReplaceAll(mainCluster+witnessBlock, "DIR", here.dir))
-			files, _, err := configure(enrol.Host{Name: "lb01", Conf: sent}, filepath.Join(here.dir, "keepalived.conf"))
+			here := install(t, map[string]string{"solovip.conf": c.present, "keepalived.conf": oldConf})
+			sent := []byte(strings.ReplaceAll(mainCluster+witnessBlock, "DIR", string(here)))
+			j := joining(here, sent)
+			files, _, err := j.draftConfig()
 			if err != nil {
 				t.Fatal(err)
 			}
-			cfg, err := files.check("lb01")
+			cfg, err := j.validate(files)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,20 +91,21 @@ func TestJoinChecksWhatItGets(t *testing.T) {
 		{"a cluster block of the host's own", strings.Replace(mainCluster, "main", "other", 1), mainCluster, "has a block of the cluster other"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			install(t, map[string]string{"solovip.conf": c.present})
-			files, _, err := configure(enrol.Host{Name: "lb01", Conf: []byte(strings.ReplaceAll(c.sent, "DIR", here.dir))}, filepath.Join(here.dir, "keepalived.conf"))
+			here := install(t, map[string]string{"solovip.conf": c.present})
+			j := joining(here, []byte(strings.ReplaceAll(c.sent, "DIR", string(here))))
+			files, _, err := j.draftConfig()
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := files.check("lb01"); err == nil || !strings.Contains(err.Error(), "nothing was changed") || !strings.Contains(err.Error(), c.want) {
+			if _, err := j.validate(files); err == nil || !strings.Contains(err.Error(), "nothing was changed") || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})
 	}
 }
 
-// TestElsewhere: a balancer that runs solovip, but is not heard by this witness, belongs to another cluster.
-func TestElsewhere(t *testing.T) {
+// TestInOtherCluster: a balancer that runs solovip, but is not heard by this witness, belongs to another cluster.
+func TestInOtherCluster(t *testing.T) {
 	t.Parallel()
 	at := port.Hold(t, "127.0.0.2")
 	l, err := net.Listen("tcp", at.String())
@@ -105,7 +118,7 @@ func TestElsewhere(t *testing.T) {
 		self, {Name: "lb02", Addr: at.Addr()}, {Name: "lb03", Addr: netip.MustParseAddr("127.0.0.3")}, // nothing runs on lb03
 	}}}
 	for _, c := range []struct{ present, want []string }{{nil, nil}, {[]string{}, []string{"lb02"}}, {[]string{"lb02"}, nil}} {
-		if got := elsewhere(t.Context(), cfg, self, c.present); !slices.Equal(got, c.want) {
+		if got := (joiner{cfg: cfg, self: self, got: enrol.Host{Present: c.present}}).inOtherCluster(t.Context()); !slices.Equal(got, c.want) {
 			t.Errorf("%q are present: got %q, want %q", c.present, got, c.want)
 		}
 	}
@@ -145,8 +158,8 @@ func TestLeftBehind(t *testing.T) {
 	}
 }
 
-// TestBarred: "it could" after a join makes people convert the other balancer, which then has no spare.
-func TestBarred(t *testing.T) {
+// TestIneligible: "it could" after a join makes people convert the other balancer, which then has no spare.
+func TestIneligible(t *testing.T) {
 	next := func(name, why string) status.Claim {
 		return status.Claim{Name: "VI_1", Next: []status.Candidate{{Name: name, Barred: why}}}
 	}
@@ -158,7 +171,7 @@ func TestBarred(t *testing.T) {
 		{next("lb02", "eth0 is down"), ""},
 		{next("lb01", "eth0 is down"), "VI_1 over: eth0 is down"},
 	} {
-		if got := barred(status.Snapshot{Node: "lb01", Claims: []status.Claim{c.claim}}); got != c.want {
+		if got := Ineligible(status.Snapshot{Node: "lb01", Claims: []status.Claim{c.claim}}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.claim.Next, got, c.want)
 		}
 	}
@@ -166,7 +179,7 @@ func TestBarred(t *testing.T) {
 
 // TestSameCluster: a step of a change of the mesh key makes no other cluster, and joining again does not take back a newer step.
 func TestSameCluster(t *testing.T) {
-	install(t, nil)
+	here := install(t, nil)
 	first, err := mesh.NewKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -176,27 +189,28 @@ func TestSameCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := keep(map[string][]byte{here.meshKey(): next.Text()}); err != nil {
+	if err := writeSecrets(map[string][]byte{here.meshKey(): next.Text()}); err != nil {
 		t.Fatal(err)
 	}
-	if text, same := keyOf(enrol.Host{MeshKey: keys.Text()}); !same || !bytes.Equal(text, next.Text()) {
+	if text, same := here.chooseMeshKey(keys.Text()); !same || !bytes.Equal(text, next.Text()) {
 		t.Error("an older step of the key replaces a newer one, or seems to be another cluster")
 	}
-	if _, same := keyOf(enrol.Host{MeshKey: mesh.OneKey(make([]byte, len(first))).Text()}); same {
+	if _, same := here.chooseMeshKey(mesh.OneKey(make([]byte, len(first))).Text()); same {
 		t.Error("another key seems to be of the same cluster")
 	}
 }
 
-// TestHowToCopy: the configuration comes from a balancer that takes part, to this host.
-func TestHowToCopy(t *testing.T) {
+// TestCopyAdvice: the configuration comes from a balancer that takes part, to this host.
+func TestCopyAdvice(t *testing.T) {
 	t.Parallel()
 	lb01, lb02, lb03 := balancer(t, "lb01=192.0.2.11"), balancer(t, "lb02=192.0.2.12"), balancer(t, "lb03=192.0.2.14")
-	n := newcomer{Config: &config.Config{Cluster: &config.Cluster{Nodes: []config.Member{lb01, lb02, lb03}}}, self: lb03}
+	j := joiner{cfg: &config.Config{Cluster: &config.Cluster{Nodes: []config.Member{lb01, lb02, lb03}}}, self: lb03}
 	for _, c := range []struct {
 		present []string
 		from    string
 	}{{nil, "lb01"}, {[]string{"lb02", "w1"}, "lb02"}, {[]string{"lb01", "lb02"}, "lb01"}} {
-		got := n.howToCopy(c.present, "/etc/keepalived/keepalived.conf")
+		j.got.Present, j.opt.KeepalivedConf = c.present, "/etc/keepalived/keepalived.conf"
+		got := j.copyAdvice()
 		if !strings.Contains(got, "On "+c.from+" run\n\n  scp -p /etc/keepalived/keepalived.conf root@192.0.2.14:/etc/keepalived/keepalived.conf\n") ||
 			!strings.Contains(got, "solovip.conf too, if it has guards") {
 			t.Errorf("%q take part: %s", c.present, got)
@@ -208,17 +222,18 @@ func TestHowToCopy(t *testing.T) {
 func TestJoinAgainKeepsWhatIsOwn(t *testing.T) {
 	const api = "# for the dashboard\napi {\n    ca_file /etc/solovip/tls/ca.pem\n}\n"
 	edited := strings.Replace(mainCluster, "}", "    metrics 9651\n    alert \"/bin/echo a b\"\n}", 1) + witnessBlock + api
-	install(t, map[string]string{"solovip.conf": "include cluster.conf\n", "cluster.conf": string(config.Keep([]byte(edited)))})
+	here := install(t, map[string]string{"solovip.conf": "include cluster.conf\n", "cluster.conf": string(config.Keep([]byte(edited)))})
 	before, _ := os.ReadFile(here.cluster())
-	sent := strings.NewReplacer("DIR", here.dir, "192.0.2.13", "192.0.2.23", "    key_file", "    metrics 9650\n    key_file").Replace(mainCluster + witnessBlock)
-	h := enrol.Host{Name: "lb01", Conf: config.Keep([]byte(sent))}
+	sent := strings.NewReplacer("DIR", string(here), "192.0.2.13", "192.0.2.23", "    key_file", "    metrics 9650\n    key_file").Replace(mainCluster + witnessBlock)
+	j := joining(here, config.Keep([]byte(sent)))
 	for round := range 2 { // the second time nothing changes
-		files, why, err := configure(h, filepath.Join(here.dir, "keepalived.conf"))
+		files, change, err := j.draftConfig()
 		if err != nil {
 			t.Fatal(err)
 		}
 		var said strings.Builder
-		if err := settle(&said, h, nil, files, why); err != nil {
+		j.Out = &said
+		if err := j.install(nil, files, change); err != nil {
 			t.Fatal(err)
 		}
 		got, _ := os.ReadFile(here.cluster())
@@ -237,26 +252,8 @@ func TestJoinAgainKeepsWhatIsOwn(t *testing.T) {
 	}
 }
 
-// TestTokenFromStandardInput: the token need not stand in the list of processes, and the next line is still the answer to a question.
-func TestTokenFromStandardInput(t *testing.T) {
-	t.Parallel()
-	want := enrol.Token{Server: netip.MustParseAddrPort("192.0.2.13:7947"), Secret: [16]byte{7}}
-	app := newApp(io.Discard, io.Discard)
-	app.Reader = strings.NewReader(want.String() + "\nyes\n")
-	find(app.Commands, "join").Action = func(c *cli.Context) error {
-		got, err := tokenOf(c)
-		if got != want || !agreed(c.App.Reader, io.Discard, "") {
-			t.Errorf("the token is %v, or the answer is lost", got)
-		}
-		return err
-	}
-	if err := app.RunContext(t.Context(), flagsFirst(app.Commands, []string{"solovip", "join", "-", "--yes"})); err != nil {
-		t.Error(err)
-	}
-}
-
-// TestWhatIsLeft: nobody is told to join a balancer that was replaced, or is about to be.
-func TestWhatIsLeft(t *testing.T) {
+// TestNextSteps: nobody is told to join a balancer that was replaced, or is about to be.
+func TestNextSteps(t *testing.T) {
 	t.Parallel()
 	lb01, lb02, lb03 := status.Member{Name: "lb01", Address: "192.0.2.11"}, status.Member{Name: "lb02", Address: "192.0.2.12"}, status.Member{Name: "lb03", Address: "192.0.2.14"}
 	for _, c := range []struct {
@@ -267,19 +264,19 @@ func TestWhatIsLeft(t *testing.T) {
 		{[]status.Member{lb01, lb03}, "It could.", "lb02"},
 		{[]status.Member{lb01, lb02}, "solovip member replace lb02 lb03 192.0.2.14", "now, too"},
 	} {
-		n := newcomer{Config: &config.Config{Cluster: &config.Cluster{}}, self: balancer(t, "lb03=192.0.2.14")}
+		j := joiner{cfg: &config.Config{Cluster: &config.Cluster{}}, self: balancer(t, "lb03=192.0.2.14")}
 		now := status.Snapshot{Node: "lb03", Members: &status.Members{Epoch: 3, List: c.list}, Peers: []status.Peer{{Name: "lb01", Heard: true}}}
-		if got := n.whatIsLeft(now, []string{"lb02"}); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+		if got := j.nextSteps(now, []string{"lb02"}); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
 			t.Errorf("the members are %v: %s", c.list, got)
 		}
 	}
 }
 
 func TestJoinSaysThatFilesDiffer(t *testing.T) {
-	n := newcomer{Config: &config.Config{Cluster: &config.Cluster{}}, self: balancer(t, "lb03=192.0.2.14")}
+	j := joiner{cfg: &config.Config{Cluster: &config.Cluster{}}, self: balancer(t, "lb03=192.0.2.14")}
 	now := status.Snapshot{Node: "lb03", Peers: []status.Peer{{Name: "lb01", Heard: true}}}
 	now.Problems = []health.Problem{{Kind: health.FilesDiffer, Member: "lb03", Text: "its configuration lacks nginx.service"}}
-	if got := n.whatIsLeft(now, nil); !strings.Contains(got, "lb03: its configuration lacks nginx.service") {
+	if got := j.nextSteps(now, nil); !strings.Contains(got, "lb03: its configuration lacks nginx.service") {
 		t.Error(got)
 	}
 }
@@ -298,12 +295,12 @@ func TestJoinSeesTheOptionsOfKeepalived(t *testing.T) {
 		"-f " + file:                    "",
 		"--use-file /etc/other.conf -D": "--config /etc/other.conf",
 	} {
-		err := readsAlike(strings.Fields(args), file, false)
+		err := checkKeepalivedArgs(strings.Fields(args), file, false)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("keepalived %s: %v, want %q", args, err, want)
 		}
 	}
-	if err := readsAlike([]string{"-i", "second"}, file+".gone", false); err != nil {
+	if err := checkKeepalivedArgs([]string{"-i", "second"}, file+".gone", false); err != nil {
 		t.Errorf("without a file: %v", err)
 	}
 }
@@ -320,7 +317,7 @@ func TestCopiedCommandsAreNotForEverybody(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	text, err := propose(old)
+	text, err := ProposeConfig(old)
 	if err == nil {
 		err = drafts{conf: []byte(text)}.write(conf)
 	}

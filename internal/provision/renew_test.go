@@ -1,4 +1,4 @@
-package main
+package provision
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 // before each balancer has the keys of the last one.
 func TestMeshKeyTurns(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "mesh.key")
-	if err := newMeshKey(file); err != nil {
+	if err := ensureMeshKey(file); err != nil {
 		t.Fatal(err)
 	}
 	cluster := &config.Cluster{Name: "edge", KeyFile: file, Nodes: []config.Member{{Name: "lb01"}, {Name: "lb02"}}}
@@ -32,7 +32,7 @@ func TestMeshKeyTurns(t *testing.T) {
 		return k
 	}
 	has, agreed := map[string]string{}, []status.Member(nil)
-	witness := func() (control.WitnessSnapshot, error) { //nolint:unparam // as turnKey wants it
+	witness := func() (control.WitnessSnapshot, error) { //nolint:unparam // as rotateKey wants it
 		c := control.WitnessCluster{Name: "edge", Agreed: agreed}
 		for name, fingerprint := range has {
 			c.Members = append(c.Members, control.WitnessMember{Name: name, Alive: true, MeshKey: fingerprint})
@@ -40,7 +40,7 @@ func TestMeshKeyTurns(t *testing.T) {
 		return control.WitnessSnapshot{Clusters: []control.WitnessCluster{c}}, nil
 	}
 	turn := func(after time.Duration, begin bool) (string, error) {
-		return turnKey(cluster, time.Now().Add(after), begin, 0, witness)
+		return rotateKey(cluster, time.Now().Add(after), begin, 0, witness)
 	}
 	first := keys()
 	has["lb01"], has["lb02"] = first.Fingerprint(), first.Fingerprint()
@@ -49,7 +49,7 @@ func TestMeshKeyTurns(t *testing.T) {
 	}
 	cluster.Nodes = append(cluster.Nodes, config.Member{Name: "lb03"}) // the file is older than what the members have agreed on
 	agreed = []status.Member{{Name: "lb01"}, {Name: "lb02"}}
-	if _, err := turn(meshKeyLasts, false); err != nil || !keys().Turning() {
+	if _, err := turn(meshKeyLifetime, false); err != nil || !keys().Turning() {
 		t.Fatalf("an old key is not changed: %v", err)
 	}
 	for step := 1; keys().Turning(); step++ {
@@ -58,7 +58,7 @@ func TestMeshKeyTurns(t *testing.T) {
 		if said, err := turn(time.Hour, true); !strings.Contains(said, "fetched by lb02:") || err != nil || keys().Fingerprint() != before.Fingerprint() {
 			t.Errorf("step %d does not wait for lb02: %q, %v", step, said, err)
 		}
-		if _, err := turn(2*stepLasts, false); err == nil || !strings.Contains(err.Error(), "lb02") {
+		if _, err := turn(2*stepTimeout, false); err == nil || !strings.Contains(err.Error(), "lb02") {
 			t.Errorf("step %d waits for ever: %v", step, err)
 		}
 		has["lb02"] = before.Fingerprint()
@@ -69,7 +69,7 @@ func TestMeshKeyTurns(t *testing.T) {
 	if last := keys(); bytes.Equal(last.Seal, first.Seal) || !bytes.Equal(last.First, first.First) {
 		t.Error("the key is the same, or the cluster is another one")
 	}
-	if _, err := turnKey(cluster, time.Now(), true, 0, func() (s control.WitnessSnapshot, err error) { return s, errors.New("it does not run") }); err == nil || keys().Turning() {
+	if _, err := rotateKey(cluster, time.Now(), true, 0, func() (s control.WitnessSnapshot, err error) { return s, errors.New("it does not run") }); err == nil || keys().Turning() {
 		t.Errorf("changed without knowing who has the key: %v", err)
 	}
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
@@ -82,18 +82,19 @@ func TestClustersTurnTheirKeysTogether(t *testing.T) {
 	var clusters []*config.Cluster
 	for _, name := range []string{"one", "two", "three"} {
 		c := &config.Cluster{Name: name, KeyFile: filepath.Join(t.TempDir(), "mesh.key"), Nodes: []config.Member{{Name: "lb01"}}}
-		if err := newMeshKey(c.KeyFile); err != nil {
+		if err := ensureMeshKey(c.KeyFile); err != nil {
 			t.Fatal(err)
 		}
 		clusters = append(clusters, c)
 	}
 	asked := 0
-	said, err := turnAll(clusters, true, 150*time.Millisecond, func() (s control.WitnessSnapshot, err error) {
+	var said strings.Builder
+	err := Host{Out: &said}.rotateKeys(clusters, true, 150*time.Millisecond, func() (s control.WitnessSnapshot, err error) {
 		asked++
 		return s, nil
 	})
-	if err != nil || len(said) != len(clusters) {
-		t.Errorf("%q, %v", said, err)
+	if err != nil || strings.Count(said.String(), "\n") != len(clusters) {
+		t.Errorf("%q, %v", &said, err)
 	}
 	if most := 3 + 2; asked > most { // three times within the patience for the first, then once for each
 		t.Errorf("the witness was asked %d times, want at most %d", asked, most)
@@ -103,7 +104,7 @@ func TestClustersTurnTheirKeysTogether(t *testing.T) {
 // TestWishForAMeshKeyIsKept: a change that cannot begin yet, because a balancer lacks the last key, begins later, and only once.
 func TestWishForAMeshKeyIsKept(t *testing.T) {
 	cluster := &config.Cluster{Name: "edge", KeyFile: filepath.Join(t.TempDir(), "mesh.key"), Nodes: []config.Member{{Name: "lb01"}}}
-	if err := newMeshKey(cluster.KeyFile); err != nil {
+	if err := ensureMeshKey(cluster.KeyFile); err != nil {
 		t.Fatal(err)
 	}
 	for i, step := range []struct {
@@ -119,7 +120,7 @@ func TestWishForAMeshKeyIsKept(t *testing.T) {
 		{false, true, "is changed"},
 		{false, true, ""},
 	} {
-		said, err := turnKey(cluster, time.Now(), step.begin, 0, func() (control.WitnessSnapshot, error) {
+		said, err := rotateKey(cluster, time.Now(), step.begin, 0, func() (control.WitnessSnapshot, error) {
 			keys, err := mesh.LoadKeys(cluster.KeyFile)
 			lb01 := control.WitnessMember{Name: "lb01", Alive: step.fetched, MeshKey: keys.Fingerprint()}
 			return control.WitnessSnapshot{Clusters: []control.WitnessCluster{{Name: "edge", Members: []control.WitnessMember{lb01}}}}, err

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/status"
+)
+
+// configDir is the directory of an installed solovip. Tests replace it.
+var configDir = filepath.Dir(launch.DefaultFile) //nolint:gochecknoglobals // a constant outside tests
+
+// provisioning returns an action that runs on this host, and that exits with exitUsage after a provision.UsageError.
+func provisioning(action func(*cli.Context, provision.Host) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		err := action(c, provision.Host{Dir: provision.Dir(configDir), RunDir: launch.DefaultRunDir, Out: c.App.Writer, ErrOut: c.App.ErrWriter})
+		if errors.As(err, new(provision.UsageError)) {
+			return cli.Exit(err, exitUsage)
+		}
+		return err
+	}
+}
+
+func initCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "init",
+		Usage:     "make a new cluster, on its third host: keys, certificates and configuration; and print how the balancers join",
+		ArgsUsage: "NAME=ADDRESS NAME=ADDRESS...",
+		Description: "Name the balancers. This host becomes the witness, which holds nothing:\n\n" +
+			"  solovip init lb01=10.0.0.11 lb02=10.0.0.12\n\n" +
+			"Then run the line that it prints on each balancer, first on the one that does not hold the addresses.\n\n" +
+			"On a host that is a witness already, it adds another cluster beside the first one:\n\n" +
+			"  solovip init --cluster edge lb11=10.0.0.21 lb12=10.0.0.22",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
+			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
+			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the balancers reach this host (default: the one from which it reaches them)"},
+			&cli.BoolFlag{Name: "quorum", Usage: "a majority of all hosts decides who holds (mode quorum), instead of a lease of this host"},
+		},
+		Action: provisioning(initCluster),
+	}
+}
+
+func initCluster(c *cli.Context, h provision.Host) error {
+	opt := provision.InitOptions{Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), Name: c.String("name"), Address: c.String("address")}
+	for _, text := range c.Args().Slice() {
+		m, err := member(text)
+		if err != nil {
+			return cli.Exit(err, exitUsage)
+		}
+		if slices.ContainsFunc(opt.Nodes, func(n config.Member) bool { return n.Name == m.Name || n.Addr == m.Addr }) {
+			return cli.Exit(fmt.Sprintf("%s: another balancer has this name or address already", text), exitUsage)
+		}
+		opt.Nodes = append(opt.Nodes, m)
+	}
+	return h.Init(c.Context, opt)
+}
+
+func inviteCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "invite",
+		Usage:     "on the witness's host: print another token with which balancers can join, for an hour; with NAME=ADDRESS, one more balancer",
+		ArgsUsage: "[NAME=ADDRESS]",
+		Description: "Without an argument, the balancers that the configuration names can join, for instance a new machine with the name and\n" +
+			"address of a dead one. With NAME=ADDRESS it first adds that balancer to the configuration:\n\n" +
+			"  solovip invite lb03=10.0.0.14",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster that gets the balancer, if this witness serves several"}},
+		Action: provisioning(func(c *cli.Context, h provision.Host) error {
+			if !c.Args().Present() {
+				return h.Invite(c.Context, "")
+			}
+			m, err := member(c.Args().First())
+			if err != nil {
+				return cli.Exit(err, exitUsage)
+			}
+			if err := h.AddNode(c.Context, c.String("cluster"), m); err != nil {
+				return err
+			}
+			return h.Invite(c.Context, m.Name, m.Addr)
+		}),
+	}
+}
+
+func enrolmentCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "enrolment",
+		Usage: "run the service that lets hosts join and renews their certificates, in the foreground, on the witness's host",
+		Action: provisioning(func(c *cli.Context, h provision.Host) error {
+			ctx, stop := signal.NotifyContext(c.Context, syscall.SIGTERM, syscall.SIGINT)
+			defer stop()
+			return h.ServeEnrolment(ctx, launch.NewLogger(c.App.ErrWriter, launch.LogText, false, os.Getenv("JOURNAL_STREAM")))
+		}),
+	}
+}
+
+func joinCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "join",
+		Usage:     "make this host a balancer of a cluster, with the token from its witness; and let solovip take the place of keepalived here",
+		ArgsUsage: "TOKEN",
+		Description: "It fetches this host's keys and certificate. From the keepalived.conf that is here it writes /etc/solovip/solovip.conf,\n" +
+			"unless that file configures something already. It shows the file, and asks whether to start.\n\n" +
+			"With - for TOKEN it reads the token from standard input, where other users of this host do not see it.",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "the keepalived.conf `FILE` to go on with"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "start without asking"},
+		},
+		Action: provisioning(func(c *cli.Context, h provision.Host) error {
+			token, err := tokenOf(c)
+			if err != nil {
+				return cli.Exit(err, exitUsage)
+			}
+			return h.Join(c.Context, provision.JoinOptions{
+				Token: token, KeepalivedConf: c.String("config"), ConfChosen: c.IsSet("config"), Check: checkStart,
+				Status:  func(ctx context.Context) (status.Snapshot, error) { return snapshotAt(ctx, h.RunDir) },
+				Confirm: func(question string) bool { return c.Bool("yes") || agreed(c, question) },
+			})
+		}),
+	}
+}
+
+// tokenOf returns the token from the command line, or for - from the first line of standard input.
+func tokenOf(c *cli.Context) (enrol.Token, error) {
+	text := c.Args().First()
+	if text == "-" {
+		if isTerminal(c.App.Reader) {
+			_, _ = fmt.Fprint(c.App.Writer, "Token: ")
+		}
+		in := bufio.NewReader(c.App.Reader)
+		c.App.Reader = in             // the answer to a question may follow
+		text, _ = in.ReadString('\n') // what is missing makes it no token
+	}
+	return enrol.ParseToken(text)
+}
+
+// agreed asks a question, also without a terminal. No answer means no.
+func agreed(c *cli.Context, question string) bool {
+	_, _ = fmt.Fprint(c.App.Writer, question+" [y/N] ")
+	yes := readYes(c.App.Reader)
+	_, _ = fmt.Fprintln(c.App.Writer)
+	return yes
+}
+
+func leaveCommand() *cli.Command {
+	return &cli.Command{
+		Name:   "leave",
+		Usage:  "take this balancer out of its cluster: it hands over what it holds, stops, and forgets its keys",
+		Flags:  []cli.Flag{launch.RunDirFlag(), yesFlag()},
+		Action: provisioning(leave),
+	}
+}
+
+func leave(c *cli.Context, h provision.Host) error {
+	h.RunDir = c.String("run-dir")
+	s, err := snapshot(c)
+	if err != nil {
+		return err
+	}
+	if err := h.CheckLeave(s); err != nil {
+		return err
+	}
+	if err := confirm(c, leaves(s, provision.MemberNamed(s, s.Node), arbiter.Member{})+" solovip stops here, and the keys in "+configDir+" are removed."); err != nil {
+		return err
+	}
+	return h.Leave(c.Context, s.Node, func() error {
+		if err := standby(c, true); err != nil {
+			return err
+		}
+		return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
+			return client.Members(ctx, control.MembersRequest{Steps: []arbiter.Change{{Remove: s.Node}}})
+		}, func(now status.Snapshot) (string, bool) {
+			return "this node is no longer a member", now.Members != nil && provision.MemberNamed(now, s.Node).Address == ""
+		})
+	})
+}
+
+func renewCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "renew",
+		Usage: "renew this host's certificate if it is old, and change the mesh key once a year; solovip-renew.timer does this every hour",
+		Description: "On the witness's host it changes the mesh key in three steps. Each step waits until all balancers have fetched the keys of\n" +
+			"the one before, which they do by the same command. So the addresses stay where they are.",
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "force", Usage: "renew the certificate in any case"},
+			&cli.BoolFlag{Name: "mesh-key", Usage: "on the witness's host: begin to change the mesh key now"},
+		},
+		Action: provisioning(func(c *cli.Context, h provision.Host) error {
+			return h.Renew(c.Context, provision.RenewOptions{Certificate: c.Bool("force"), MeshKey: c.Bool("mesh-key")})
+		}),
+	}
+}

@@ -1,0 +1,310 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/status"
+)
+
+// tokenLifetime is how long a token lets hosts join.
+const tokenLifetime = time.Hour
+
+// Invite prints a token with which balancers can join. guest is the name of a cluster, or of a balancer with the address
+// in addrs; empty: all configured balancers. It also starts the witness's services, as is needed after a restore.
+func (h Host) Invite(ctx context.Context, guest string, addrs ...netip.Addr) error {
+	site, err := h.witnessSite()
+	if err != nil {
+		return err
+	}
+	a, err := enrol.OpenAuthority(h.enrolment())
+	if err != nil {
+		return err
+	}
+	if err := h.enable(ctx, "solovip-witness.service", "solovip-enrolment.service", "solovip-renew.timer"); err != nil {
+		return err
+	}
+	if err := awaitEnrolment(ctx, enrolmentAddr(site)); err != nil {
+		return err
+	}
+	token, err := a.Invite(enrolmentAddr(site), time.Now(), tokenLifetime, addrs...)
+	if err != nil {
+		return err
+	}
+	if site, err = h.syncMembers(ctx, site); err != nil { // after the invitation, so that the guests stay in the block
+		return err
+	}
+	whom := "each balancer, first on the one that does not hold the addresses"
+	for _, cluster := range site.Clusters {
+		switch {
+		case slices.ContainsFunc(cluster.Nodes, func(m config.Member) bool { return m.Name == guest }):
+			whom = guest
+		case cluster.Name == guest && len(site.Clusters) > 1:
+			whom = "each balancer of " + guest + ", first on the one that does not hold the addresses"
+		}
+	}
+	return h.report("Within an hour, run this on %s:\n\n  solovip join %s", whom, token)
+}
+
+// awaitEnrolment waits until the enrolment service listens. Without systemd nothing has started it.
+func awaitEnrolment(ctx context.Context, at netip.AddrPort) error {
+	if !hasSystemd() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		err := Probe(ctx, at.String(), 0)
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("no host can join: `journalctl -u solovip-enrolment` says why: %w", err)
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// AddNode adds a balancer to the witness's block of the named cluster, unless it is there. The name may be empty if the
+// witness has one cluster.
+func (h Host) AddNode(ctx context.Context, name string, m config.Member) error {
+	site, err := h.witnessSite()
+	if err != nil {
+		return err
+	}
+	if site, err = h.syncMembers(ctx, site); err != nil { // the name or the address may have become free
+		return err
+	}
+	var names []string
+	for _, cluster := range site.Clusters {
+		names = append(names, cluster.Name)
+	}
+	if name == "" && len(names) == 1 {
+		name = names[0]
+	}
+	cluster := clusterNamed(site, name)
+	if cluster == nil {
+		return UsageError{errors.New("say by --cluster which cluster gets the balancer: " + strings.Join(names, " or "))}
+	}
+	file, files, err := h.withNode(site, cluster, m)
+	if err != nil || files == nil {
+		return err
+	}
+	if err := files.write(file); err != nil {
+		return err
+	}
+	h.progress("%s is in the cluster block in %s now.", m.Name, file)
+	if site.Witness == nil {
+		return nil // in mode quorum a reload would make it a member at once, which counts as missing until it runs
+	}
+	return h.reloadWitness(ctx) // so that etcd admits the new node
+}
+
+// withNode returns the file that changes when the cluster gets the node, and its draft; nil: the node is there already.
+func (d Dir) withNode(site *config.Site, cluster *config.Cluster, m config.Member) (file string, files drafts, err error) {
+	for _, o := range cluster.Nodes {
+		switch {
+		case o.Name == m.Name && o.Addr == m.Addr:
+			return "", nil, nil
+		case o.Name == m.Name:
+			return "", nil, fmt.Errorf("%s has the address %v in the cluster %s: first run `solovip member replace %[1]s %[1]s %[4]v` on a balancer", m.Name, o.Addr, cluster.Name, m.Addr)
+		}
+	}
+	if err := checkAddressesFree(site, m); err != nil {
+		return "", nil, err
+	}
+	at := cluster.Nodes[len(cluster.Nodes)-1].Pos
+	text, err := os.ReadFile(at.File)
+	if err != nil {
+		return "", nil, err
+	}
+	lines := strings.SplitAfter(string(text), "\n")
+	last := lines[at.Line-1]
+	indent := last[:len(last)-len(strings.TrimLeft(last, " \t"))]
+	lines[at.Line-1] = strings.TrimRight(last, "\n") + fmt.Sprintf("\n%snode %s %v\n", indent, m.Name, m.Addr)
+	files = drafts{at.File: []byte(strings.Join(lines, ""))}
+	if cluster.Kept {
+		files[at.File] = config.Keep(files[at.File])
+	}
+	return at.File, files, d.checkServed(files, cluster.Name)
+}
+
+// joinedLine is the comment in a balancer's cluster.conf that gives its origin.
+const joinedLine = "# The members of the cluster, as the witness's host had them when this one joined."
+
+// ServeEnrolment runs the service that lets hosts join and renews their certificates, until the context ends.
+func (h Host) ServeEnrolment(ctx context.Context, logger *slog.Logger) error {
+	site, err := h.witnessSite()
+	if err != nil {
+		return UsageError{err}
+	}
+	s := enrol.Service{Dir: h.enrolment(), Addr: enrolmentAddr(site), Logger: logger, Clusters: func() ([]enrol.Cluster, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		defer cancel()
+		now, _ := h.witnessStatus(ctx) // a witness that does not answer serves no cluster
+		return h.enrolClusters(now)
+	}}
+	return s.Run(ctx)
+}
+
+// witnessSite returns the configuration of a witness that `solovip init` has set up.
+func (d Dir) witnessSite() (*config.Site, error) {
+	if !enrol.Exists(d.enrolment()) {
+		return nil, fmt.Errorf("this host has no certificate authority in %s: `solovip init` makes it, on the witness's host", d.enrolment())
+	}
+	site, _ := d.site(nil)
+	switch {
+	case !site.Sound:
+		return nil, fmt.Errorf("%s has errors: 'solovip config check' shows them", d.conf())
+	case len(site.Clusters) == 0 || len(site.Clusters[0].Witnesses) == 0:
+		return nil, fmt.Errorf("%s has no cluster block with a witness", d.conf())
+	}
+	return site, nil
+}
+
+// enrolmentAddr returns where hosts join and renew their certificates.
+func enrolmentAddr(site *config.Site) netip.AddrPort {
+	return netip.AddrPortFrom(site.Clusters[0].Witnesses[0].Addr, enrol.Port)
+}
+
+// enrolClusters returns what the hosts of each cluster get, from the current files and the witness's status.
+func (d Dir) enrolClusters(now control.WitnessSnapshot) ([]enrol.Cluster, error) {
+	site, err := d.witnessSite()
+	if err != nil {
+		return nil, err
+	}
+	a, err := enrol.OpenAuthority(d.enrolment())
+	if err != nil {
+		return nil, err
+	}
+	tree, _ := syntax.Parse(d.conf(), syntax.Options{})
+	var all []enrol.Cluster
+	for _, cluster := range site.Clusters {
+		var c enrol.Cluster
+		state := clusterStatus(now, cluster)
+		if c.Members, err = eligibleNodes(cluster, state, a.Guests(time.Now(), now.Left())); err != nil {
+			return nil, err
+		}
+		c.Conf = d.balancerConf(tree, cluster, c.Members)
+		c.Present = presentMembers(state, c.Members)
+		for _, m := range cluster.Witnesses {
+			c.Members = append(c.Members, enrol.Member{Name: m.Name, Addr: m.Addr, Witness: true})
+		}
+		if !cluster.Insecure {
+			c.MeshKey, c.Flaw = os.ReadFile(cluster.KeyFile)
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// clusterStatus returns the witness's status of a cluster, or nil. Clusters of the same name are told apart by their nodes.
+func clusterStatus(now control.WitnessSnapshot, cluster *config.Cluster) *control.WitnessCluster {
+	all := slices.DeleteFunc(slices.Clone(now.Clusters), func(c control.WitnessCluster) bool { return c.Name != cluster.Name })
+	if len(all) > 1 {
+		all = slices.DeleteFunc(all, func(c control.WitnessCluster) bool {
+			return !slices.ContainsFunc(cluster.Nodes, func(n config.Member) bool {
+				return hasMember(c.Agreed, n) || slices.ContainsFunc(c.Members, func(m control.WitnessMember) bool { return m.Address == n.Addr })
+			})
+		})
+	}
+	if len(all) != 1 {
+		return nil
+	}
+	return &all[0]
+}
+
+// hasMember reports whether the list has a member with that name and address.
+func hasMember(list []status.Member, m config.Member) bool {
+	return slices.ContainsFunc(list, func(o status.Member) bool { return o.Name == m.Name && o.Address == m.Addr.String() })
+}
+
+// eligibleNodes returns the nodes that can join a cluster. Once the members have agreed on a list, only they and the
+// guests are served without a token: the cluster block may still name a removed node.
+func eligibleNodes(cluster *config.Cluster, state *control.WitnessCluster, guests []netip.Addr) (all []enrol.Member, err error) {
+	nodes, agreed := cluster.Nodes, state != nil && len(state.Agreed) > 0
+	if agreed {
+		if nodes, err = mergeNodes(cluster, state.Agreed, guests); err != nil {
+			return nil, err
+		}
+		if !cluster.Kept { // an operator may have written a new node into it
+			nodes = slices.Concat(cluster.Nodes, slices.DeleteFunc(nodes, func(n config.Member) bool {
+				return slices.ContainsFunc(cluster.Nodes, func(o config.Member) bool { return sameMember(n, o) })
+			}))
+		}
+	}
+	for _, n := range nodes {
+		m := enrol.Member{Name: n.Name, Addr: n.Addr, Guest: agreed && !hasMember(state.Agreed, n)}
+		switch {
+		case state == nil:
+			m.Doubt = fmt.Errorf("the witness does not say who belongs to the cluster %s: `solovip status` on its host says why", cluster.Name)
+		case m.Guest && !slices.Contains(guests, n.Addr):
+			m.Doubt = fmt.Errorf("%s is no member of the cluster: it was removed, or `solovip member add` has not let it in yet", n.Name)
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+// presentMembers returns the members that the witness can reach, and the guests; nil: the witness does not answer.
+func presentMembers(state *control.WitnessCluster, nodes []enrol.Member) []string {
+	if state == nil {
+		return nil
+	}
+	names := []string{}
+	for _, m := range state.Members {
+		if m.Alive {
+			names = append(names, m.Name)
+		}
+	}
+	for _, m := range nodes {
+		if m.Guest {
+			names = append(names, m.Name) // it may wait for the members, who do not talk to it yet
+		}
+	}
+	return names
+}
+
+// balancerConf returns the cluster.conf for the balancers of a cluster: its block, with a balancer's path of the mesh
+// key, and the witness block. A block that solovip maintains gets the given nodes, because the file may lag behind them.
+func (d Dir) balancerConf(tree *syntax.Tree, cluster *config.Cluster, nodes []enrol.Member) []byte {
+	var text strings.Builder
+	text.WriteString(joinedLine + "\n")
+	for _, n := range tree.Nodes {
+		switch {
+		case n.Keyword() == "witness":
+			text.WriteString("\n" + n.String())
+		case n.Keyword() == "cluster" && len(n.Args()) > 0 && n.Args()[0].Pos == cluster.Pos:
+			block := *n
+			if at := cluster.Metrics.Addr(); at.IsValid() && !at.IsLoopback() && !at.IsUnspecified() { // an address of this host
+				block.Children = slices.DeleteFunc(slices.Clone(n.Children), func(n *syntax.Node) bool { return n.Keyword() == "metrics" })
+			}
+			lines := block.String()
+			if cluster.Kept {
+				block.Children = slices.DeleteFunc(slices.Clone(block.Children), func(n *syntax.Node) bool { return n.Keyword() == "node" })
+				first, rest, _ := strings.Cut(block.String(), "\n")
+				for _, m := range nodes {
+					first += fmt.Sprintf("\n    node %s %v", m.Name, m.Addr)
+				}
+				lines = first + "\n" + rest
+			}
+			if !cluster.Insecure {
+				lines = strings.ReplaceAll(lines, cluster.KeyFile, d.meshKey())
+			}
+			text.WriteString("\n" + lines)
+		}
+	}
+	return config.Keep([]byte(text.String()))
+}

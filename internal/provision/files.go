@@ -1,0 +1,137 @@
+package provision
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing/fstest"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/mesh"
+)
+
+// Dir is the configuration directory, usually /etc/solovip.
+type Dir string
+
+func (d Dir) conf() string      { return filepath.Join(string(d), "solovip.conf") }
+func (d Dir) cluster() string   { return filepath.Join(string(d), "cluster.conf") }
+func (d Dir) meshKey() string   { return filepath.Join(string(d), "mesh.key") }
+func (d Dir) tls() string       { return filepath.Join(string(d), "tls") }
+func (d Dir) ca() string        { return filepath.Join(d.tls(), "ca.pem") }
+func (d Dir) cert() string      { return filepath.Join(d.tls(), "host.pem") }
+func (d Dir) key() string       { return filepath.Join(d.tls(), "host-key.pem") }
+func (d Dir) enrolment() string { return filepath.Join(string(d), "enrolment") }
+func (d Dir) clusters() string  { return filepath.Join(string(d), "clusters") } // a witness's further clusters
+
+// site loads the configuration from a file system with drafts; nil: from the real one.
+func (d Dir) site(files fs.FS) (*config.Site, *config.Report) {
+	return config.LoadSite(d.conf(), config.Options{FS: files})
+}
+
+// readConf returns solovip.conf, and whether it has more than comments. The file from the package has not.
+func (d Dir) readConf() (text []byte, configured bool, err error) {
+	text, err = os.ReadFile(d.conf())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, false, nil
+	}
+	return text, slices.ContainsFunc(strings.Split(string(text), "\n"), func(line string) bool {
+		line = strings.TrimSpace(line)
+		return line != "" && line[0] != '#' && line[0] != '!'
+	}), err
+}
+
+// writeSecrets writes files that only root may read, and creates their directories.
+func writeSecrets(files map[string][]byte) error {
+	for path, text := range files {
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return err
+		}
+		if err := durable.WriteFile(path, text, 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ensureMeshKey creates a mesh key, unless an interrupted attempt has done so.
+func ensureMeshKey(path string) error {
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	key, err := mesh.NewKey(rand.Reader)
+	if err != nil {
+		return err
+	}
+	return mesh.WriteKey(path, key)
+}
+
+// drafts maps full paths to configuration files that are validated before they are written. As an fs.FS it overlays
+// them on the real file system.
+type drafts map[string][]byte
+
+// inMemory returns a file system with only the drafts.
+func (d drafts) inMemory() fstest.MapFS {
+	m := fstest.MapFS{}
+	for path, text := range d {
+		m[strings.TrimPrefix(path, "/")] = &fstest.MapFile{Data: text, Mode: 0o644}
+	}
+	return m
+}
+
+// Open implements fs.FS.
+func (d drafts) Open(name string) (fs.File, error) {
+	if _, drafted := d["/"+name]; !drafted {
+		if f, err := os.DirFS("/").Open(name); !errors.Is(err, fs.ErrNotExist) {
+			return f, err
+		}
+	}
+	return d.inMemory().Open(name) // also a directory that has only drafts
+}
+
+// ReadDir implements fs.ReadDirFS, so that include patterns match drafts.
+func (d drafts) ReadDir(name string) ([]fs.DirEntry, error) {
+	all, err := fs.ReadDir(os.DirFS("/"), name)
+	if drafted, draftErr := d.inMemory().ReadDir(name); draftErr == nil {
+		all, err = append(all, drafted...), nil
+	}
+	byName := func(a, b fs.DirEntry) int { return cmp.Compare(a.Name(), b.Name()) }
+	slices.SortStableFunc(all, byName)
+	return slices.CompactFunc(all, func(a, b fs.DirEntry) bool { return byName(a, b) == 0 }), err
+}
+
+// commandGuard matches the command of a guard, also in a comment. It was copied from a script and may contain a password.
+var commandGuard = regexp.MustCompile(`(?m)^[#\s]*(start|stop|status) +"`)
+
+// write writes those of the paths that have a draft, in order. List a file after the files that it includes.
+func (d drafts) write(paths ...string) error {
+	for _, path := range paths {
+		text, ok := d[path]
+		if !ok {
+			continue
+		}
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		mode := fs.FileMode(0o644)
+		if info, err := os.Stat(path); err == nil {
+			mode = info.Mode().Perm() // an operator may have written secrets into it
+		}
+		if commandGuard.Match(text) {
+			mode &^= 0o007
+		}
+		if err := durable.WriteFile(path, text, mode); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/control"
+)
+
+// Host is the machine on which a command runs.
+type Host struct {
+	Dir
+	RunDir      string    // has the control sockets of the local daemons
+	Out, ErrOut io.Writer // get the messages and the warnings for the operator
+}
+
+// UsageError is an error in a command's options, or a command on the wrong host.
+type UsageError struct{ error }
+
+// Unwrap returns the cause.
+func (e UsageError) Unwrap() error { return e.error }
+
+// progress prints an intermediate message. A write error must not interrupt a half-finished change.
+func (h Host) progress(format string, args ...any) { _ = h.report(format, args...) }
+
+// report prints the result of a command.
+func (h Host) report(format string, args ...any) error {
+	_, err := fmt.Fprintf(h.Out, format+"\n", args...)
+	return err
+}
+
+func (h Host) witnessStatus(ctx context.Context) (control.WitnessSnapshot, error) {
+	client, err := control.DialWitness(h.RunDir)
+	if err != nil {
+		return control.WitnessSnapshot{}, err
+	}
+	return client.Witness(ctx)
+}
+
+// enable starts units now and at each boot. Without systemd, as in a container, it prints what to run.
+func (h Host) enable(ctx context.Context, units ...string) error {
+	if !hasSystemd() {
+		return h.report("There is no systemd here. Run what these units run: %s.", strings.Join(units, ", "))
+	}
+	return systemctl(ctx, append([]string{"enable", "--now"}, units...)...)
+}
+
+// reloadWitness makes the local witness, if it runs, read its configuration.
+func (h Host) reloadWitness(ctx context.Context) error {
+	if !hasSystemd() {
+		return h.report("There is no systemd here. Send SIGHUP to `solovip witness`.")
+	}
+	return systemctl(ctx, "try-reload-or-restart", "solovip-witness.service")
+}
+
+func hasSystemd() bool {
+	_, err := os.Stat("/run/systemd/system")
+	return err == nil
+}
+
+func systemctl(ctx context.Context, args ...string) error {
+	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// Probe returns an error unless the TCP address accepts a connection in time.
+func Probe(ctx context.Context, addr string, timeout time.Duration) error {
+	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// isLocal reports whether this host has the address.
+func isLocal(addr netip.Addr) bool {
+	addrs, _ := net.InterfaceAddrs() // without a list none is found
+	return slices.ContainsFunc(addrs, func(a net.Addr) bool {
+		p, err := netip.ParsePrefix(a.String())
+		return err == nil && p.Addr() == addr
+	})
+}
+
+// Hostname returns the name of this host without its domain.
+func Hostname() (string, error) {
+	name, err := os.Hostname()
+	name, _, _ = strings.Cut(name, ".")
+	return name, err
+}

@@ -1,0 +1,208 @@
+package provision
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/durable"
+)
+
+// InitOptions describes a new cluster.
+type InitOptions struct {
+	Cluster       string
+	Nodes         []config.Member // the balancers, at least one
+	Quorum        bool            // mode quorum instead of lease
+	Name, Address string          // of this host; empty: its host name, and its source address towards the first node
+}
+
+// Init creates a cluster with this host as its witness, and prints a token for the balancers. On a host that is a
+// witness already it adds the cluster to the others.
+func (h Host) Init(ctx context.Context, opt InitOptions) error {
+	_, configured, err := h.readConf()
+	if err == nil && configured {
+		err = h.addCluster(ctx, opt)
+	} else if err == nil {
+		err = h.createWitness(ctx, opt)
+	}
+	if err != nil {
+		return err
+	}
+	return h.Invite(ctx, opt.Cluster)
+}
+
+// createWitness makes this host the witness of its first cluster.
+func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
+	self, err := localWitness(opt.Name, opt.Address, opt.Nodes)
+	if err != nil {
+		return UsageError{err}
+	}
+	blocks := upgrade.Cluster(upgrade.Options{Cluster: opt.Cluster, Nodes: opt.Nodes, Quorum: opt.Quorum, Witness: &self})
+	conf := config.Keep([]byte("# The members of the cluster. The balancers have these blocks as cluster.conf.\n\n" + blocks))
+	if err := h.checkServed(drafts{h.conf(): conf}, opt.Cluster); err != nil {
+		return UsageError{err}
+	}
+	a, err := enrol.NewAuthority(h.enrolment(), opt.Cluster, time.Now())
+	if errors.Is(err, fs.ErrExist) {
+		a, err = enrol.OpenAuthority(h.enrolment()) // an earlier attempt was interrupted
+	}
+	if err != nil {
+		return err
+	}
+	cert, key, err := a.Issue(self.Name, self.Addr, time.Now())
+	if err != nil {
+		return err
+	}
+	if err := writeSecrets(map[string][]byte{h.ca(): a.Certificate(), h.cert(): cert, h.key(): key}); err != nil {
+		return err
+	}
+	if err := ensureMeshKey(h.meshKey()); err != nil {
+		return err
+	}
+	if err := durable.WriteFile(h.conf(), conf, 0o644); err != nil { // last: it marks the other files as complete
+		return err
+	}
+	if hasSystemd() { // the services may still run with the keys of a former cluster
+		if err := systemctl(ctx, "try-restart", "solovip-witness.service", "solovip-enrolment.service"); err != nil {
+			return err
+		}
+	}
+	h.progress("%s is the witness of the cluster %s. Its configuration is %s.\n"+
+		"These ports have to be open: TCP and UDP 7946 between all hosts, TCP 2379 and %d from the balancers to this host.", self.Name, opt.Cluster, h.conf(), enrol.Port)
+	return nil
+}
+
+// localWitness returns this host as the witness of the nodes.
+func localWitness(name, address string, nodes []config.Member) (self config.Member, err error) {
+	if self.Name = name; name == "" {
+		if self.Name, err = Hostname(); err != nil {
+			return self, err
+		}
+	}
+	if address != "" {
+		if self.Addr, err = netip.ParseAddr(address); err == nil && !isLocal(self.Addr) {
+			err = fmt.Errorf("this host does not have the address %v: name one of its own, by which the balancers reach it", self.Addr)
+		}
+	} else {
+		self.Addr, err = sourceAddress(nodes[0].Addr)
+	}
+	for _, n := range nodes {
+		if err == nil && (n.Addr == self.Addr || n.Name == self.Name) {
+			err = fmt.Errorf("%s is this host: run `solovip init` on a third host, which holds no virtual address", n.Name)
+		}
+	}
+	return self, err
+}
+
+// sourceAddress returns the address from which this host reaches another one. It sends nothing.
+func sourceAddress(to netip.Addr) (netip.Addr, error) {
+	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, enrol.Port)))
+	if err != nil {
+		return netip.Addr{}, fmt.Errorf("this host has no route to %v: %w", to, err)
+	}
+	defer c.Close()
+	at, err := netip.ParseAddrPort(c.LocalAddr().String())
+	return at.Addr().Unmap(), err
+}
+
+// addCluster adds a cluster to an existing witness, and leaves its other clusters as they are.
+func (h Host) addCluster(ctx context.Context, opt InitOptions) error {
+	site, err := h.witnessSite()
+	if err != nil {
+		return fmt.Errorf("%s configures something already, and not what `solovip init` has written: to add a cluster by hand, see \"One witness for many clusters\" in deploy/README.md: %w", h.conf(), err)
+	}
+	self := site.Clusters[0].Witnesses[0]
+	if cmp.Or(opt.Name, self.Name) != self.Name || cmp.Or(opt.Address, self.Addr.String()) != self.Addr.String() {
+		return UsageError{fmt.Errorf("this host is the witness %s at %v for its other clusters: leave out --name and --address", self.Name, self.Addr)}
+	}
+	if site, err = h.syncMembers(ctx, site); err != nil { // an address may have become free
+		return err
+	}
+	files, err := h.withCluster(site, opt)
+	if err != nil {
+		return err
+	}
+	conf, key := h.clusterFiles(opt.Cluster)
+	if err := ensureMeshKey(key); err != nil {
+		return err
+	}
+	if err := files.write(conf, h.conf()); err != nil {
+		return err
+	}
+	h.progress("%s is the witness of the cluster %s, too. Its members are in %s.", self.Name, opt.Cluster, conf)
+	return h.reloadWitness(ctx)
+}
+
+// clusterFiles returns the paths of the block and the mesh key of a witness's further cluster.
+func (d Dir) clusterFiles(cluster string) (conf, key string) {
+	return filepath.Join(d.clusters(), cluster+".conf"), filepath.Join(d.clusters(), cluster+".key")
+}
+
+// withCluster returns the files that change when the site gets another cluster.
+func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
+	conf, key := d.clusterFiles(opt.Cluster)
+	_, err := os.Stat(conf)
+	switch {
+	case filepath.Dir(conf) != d.clusters():
+		return nil, fmt.Errorf("%q is no name of a cluster: use letters, digits, - and _", opt.Cluster)
+	case slices.ContainsFunc(site.Clusters, func(other *config.Cluster) bool { return other.Name == opt.Cluster }):
+		return nil, fmt.Errorf("this host is the witness of the cluster %s already. For another token run `solovip invite`, for one more balancer `solovip invite NAME=ADDRESS`, and for another cluster `solovip init --cluster NAME ...`. "+
+			"If a name or an address was wrong, and no balancer has joined yet, remove %s and run this again", opt.Cluster, d.conf())
+	case err == nil:
+		return nil, fmt.Errorf("%s is there already, and its cluster is not served: `solovip config check` says why", conf)
+	case opt.Quorum && site.Witness != nil:
+		return nil, errors.New("the clusters of a witness are in the same mode, and here that is lease: leave out --quorum")
+	}
+	if err := checkAddressesFree(site, opt.Nodes...); err != nil {
+		return nil, err
+	}
+	// Quorum omits the witness block: the site has one already if its mode needs it.
+	block := upgrade.Cluster(upgrade.Options{Cluster: opt.Cluster, Nodes: opt.Nodes, Quorum: true, Witness: &site.Clusters[0].Witnesses[0]})
+	files := drafts{conf: config.Keep([]byte(strings.ReplaceAll(block, "/etc/solovip/mesh.key", key)))}
+	if d.checkServed(files, opt.Cluster) == nil {
+		return files, nil // its directory is included already
+	}
+	main, err := os.ReadFile(d.conf())
+	if err != nil {
+		return nil, err
+	}
+	files[d.conf()] = fmt.Appendf(bytes.TrimRight(main, "\n"), "\n\n# Further clusters of this witness.\ninclude %s/*.conf\n", d.clusters())
+	return files, d.checkServed(files, opt.Cluster)
+}
+
+// checkServed returns an error unless a witness with these files would serve the cluster.
+func (d Dir) checkServed(files drafts, cluster string) error {
+	site, report := d.site(files)
+	if site.Sound && clusterNamed(site, cluster) != nil {
+		return nil
+	}
+	var text strings.Builder
+	_ = report.Render(&text) // a builder takes everything
+	return fmt.Errorf("the witness would not serve the cluster %s, so nothing was changed:\n%s", cluster, text.String())
+}
+
+// checkAddressesFree returns an error if a member has the address of a new node: a joining host is identified by it.
+func checkAddressesFree(site *config.Site, nodes ...config.Member) error {
+	for _, m := range nodes {
+		for _, c := range site.Clusters {
+			all := slices.Concat(c.Nodes, c.Witnesses)
+			if i := slices.IndexFunc(all, func(o config.Member) bool { return o.Addr == m.Addr }); i >= 0 {
+				return fmt.Errorf("%v is %s of the cluster %s already: `solovip invite` without a name prints a token for it", m.Addr, all[i].Name, c.Name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,239 @@
+package provision
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/config/upgrade"
+)
+
+// noAddress is the configuration of a host that had no keepalived.conf when it joined.
+const noAddress = "# The members of the cluster are in cluster.conf, which `solovip join` has written.\n\ninclude cluster.conf\n\n" +
+	"# Add the virtual addresses, with the same blocks on each balancer, for instance:\n#\n" +
+	"# vrrp_instance VI_1 {\n#     interface eth0\n#     virtual_router_id 51\n#     priority 150          # lower on the others\n" +
+	"#     virtual_ipaddress {\n#         10.0.0.100/24\n#     }\n# }\n"
+
+// draftConfig returns the configuration files after the join. They keep what an operator has written. If solovip.conf is
+// among them, change describes for the operator what happens to it.
+func (j joiner) draftConfig() (files drafts, change string, err error) {
+	files = drafts{j.cluster(): j.mergeClusterConf(j.got.Conf)}
+	present, configured, err := j.readConf()
+	if err != nil {
+		return nil, "", err
+	}
+	if text := strings.TrimSpace(string(present)); configured && text != "include "+j.opt.KeepalivedConf && text != strings.TrimSpace(noAddress) {
+		if cfg, _ := config.Load(j.conf(), config.Options{FS: files}); cfg.Cluster != nil {
+			return files, "", nil
+		}
+		files[j.conf()] = fmt.Appendf(bytes.TrimRight(present, "\n"), "\n\n# The members of the cluster.\ninclude cluster.conf\n")
+		return files, "includes the cluster now", nil
+	}
+	next, err := ProposeConfig(j.opt.KeepalivedConf)
+	if next != string(present) {
+		files[j.conf()] = []byte(next)
+	}
+	return files, "is now", err
+}
+
+// mergeClusterConf returns the cluster.conf that was sent, plus the local settings of the current one: metrics, alert,
+// and everything outside the cluster and witness blocks.
+func (d Dir) mergeClusterConf(sent []byte) []byte {
+	present, err := os.ReadFile(d.cluster())
+	if err != nil {
+		return sent
+	}
+	old, report := syntax.Parse(d.cluster(), syntax.Options{})
+	next, _ := syntax.Parse(d.cluster(), syntax.Options{FS: drafts{d.cluster(): sent}})
+	if report.HasErrors() || old.Uneven {
+		return sent // only the backup has them
+	}
+	var own []*syntax.Node
+	rest := strings.SplitAfter(string(present)+"\n", "\n") // the lines outside the blocks
+	for _, n := range old.Nodes {
+		if n.Pos().File != d.cluster() || n.Keyword() != "cluster" && n.Keyword() != "witness" {
+			continue
+		}
+		for line := n.Pos().Line; line <= min(n.Close.Line, len(rest)); line++ {
+			rest[line-1] = ""
+		}
+		for _, setting := range n.Children {
+			if setting.Keyword() == "metrics" || setting.Keyword() == "alert" {
+				own = append(own, setting)
+			}
+		}
+	}
+	outside := strings.Join(slices.DeleteFunc(rest, func(line string) bool { return line == joinedLine+"\n" }), "")
+	var text strings.Builder
+	text.WriteString(joinedLine + "\n")
+	for _, n := range next.Nodes {
+		if n.Keyword() == "cluster" {
+			n.Children = append(slices.DeleteFunc(n.Children, func(theirs *syntax.Node) bool {
+				return slices.ContainsFunc(own, func(o *syntax.Node) bool { return o.Keyword() == theirs.Keyword() })
+			}), own...)
+		}
+		text.WriteString("\n" + n.String())
+	}
+	_, more, _ := bytes.Cut(config.Keep([]byte(outside)), []byte("\n")) // without the line of the former checksum
+	if more = bytes.TrimSpace(more); len(more) > 0 {
+		fmt.Fprintf(&text, "\n%s\n", more)
+	}
+	return config.Keep([]byte(text.String()))
+}
+
+// validate returns the configuration with the drafts, or an error if the node could not start with it.
+func (j joiner) validate(files drafts) (*config.Config, error) {
+	sent, _ := config.Load(j.cluster(), config.Options{FS: files})
+	site, report := j.site(files)
+	switch {
+	case sent.Cluster == nil:
+		return nil, errors.New("nothing was changed: the witness's host has sent no cluster block. Upgrade solovip there, and run this again")
+	case site.Cluster != nil && site.Cluster.Name != sent.Cluster.Name:
+		return nil, fmt.Errorf("nothing was changed: %s has a block of the cluster %s, and this token is for %s: write `include cluster.conf` in its place, and run this again", site.Cluster.Pos.File, site.Cluster.Name, sent.Cluster.Name)
+	}
+	if !report.HasErrors() {
+		j.opt.Check(site, report, j.got.Name)
+	}
+	if !report.HasErrors() {
+		return site.Config, nil
+	}
+	var text strings.Builder
+	for _, f := range report.Errors() {
+		fmt.Fprintln(&text, f)
+	}
+	return nil, fmt.Errorf("nothing was changed: solovip could not start with %s and the blocks from the witness's host:\n%s", j.conf(), text.String())
+}
+
+// install writes the keys and the configuration. change is from draftConfig.
+func (j joiner) install(meshKey []byte, files drafts, change string) error {
+	if err := j.backUpClusterConf(files[j.cluster()]); err != nil {
+		return err
+	}
+	if err := writeSecrets(map[string][]byte{j.ca(): j.got.CA, j.cert(): j.got.Cert, j.key(): j.got.Key, j.meshKey(): meshKey}); err != nil {
+		return err
+	}
+	if err := files.write(j.cluster(), j.conf()); err != nil {
+		return err
+	}
+	j.progress("This host has joined as %s.", j.got.Name)
+	if text, ok := files[j.conf()]; ok {
+		j.progress("\n%s %s:\n\n    %s\n", j.conf(), change, strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", "\n    "))
+	}
+	return nil
+}
+
+// backUpClusterConf keeps a copy of cluster.conf if next differs from it.
+func (j joiner) backUpClusterConf(next []byte) error {
+	present, err := os.ReadFile(j.cluster())
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && bytes.Equal(present, next):
+		return nil
+	case err != nil:
+		return err
+	}
+	backup := j.cluster() + time.Now().Format(".20060102-150405.bak")
+	if err := writeSecrets(map[string][]byte{backup: present}); err != nil {
+		return err
+	}
+	j.progress("%s gets the cluster and witness blocks of the witness's host. This host's metrics, alert and other blocks stay. The former file is kept as %s.", j.cluster(), backup)
+	return nil
+}
+
+// ProposeConfig returns the solovip.conf of a joining host that goes on with the keepalived.conf old, if that exists.
+func ProposeConfig(old string) (string, error) {
+	if _, err := os.Stat(old); errors.Is(err, fs.ErrNotExist) {
+		return noAddress, nil
+	}
+	cfg, err := LoadForAnyHost(old, config.Options{})
+	if err != nil {
+		return "", err
+	}
+	text, err := upgrade.Write(cfg, upgrade.Options{File: old, Include: "cluster.conf", ReadFile: ReadScript})
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", old, err)
+	}
+	return text, nil
+}
+
+// ReadScript returns the beginning of a file that a command names, which may also be a device, a pipe or a large log.
+func ReadScript(path string) ([]byte, error) {
+	const most = 1 << 20
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is no regular file", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	return io.ReadAll(io.LimitReader(file, most))
+}
+
+// LoadForAnyHost loads a file so that a script is tracked even if this host lacks its program. It returns the
+// configuration even if the file has errors.
+func LoadForAnyHost(file string, opt config.Options) (*config.Config, error) {
+	opt.Program = func(string, string) error { return nil }
+	cfg, report := config.Load(file, opt)
+	if report.HasErrors() {
+		return cfg, fmt.Errorf("%s has errors: 'solovip config check %[1]s' shows them", file)
+	}
+	return cfg, nil
+}
+
+// keepalivedArgs returns the command line of the keepalived that systemd runs; nil: there is none.
+func keepalivedArgs(ctx context.Context) []string {
+	pid, err := exec.CommandContext(ctx, "systemctl", "show", "--value", "-p", "MainPID", "keepalived.service").Output()
+	if err != nil {
+		return nil
+	}
+	line, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/cmdline")
+	if err != nil {
+		return nil // the PID is 0
+	}
+	return strings.Split(string(line), "\x00")
+}
+
+// optionValue returns the value of one of keepalived's options; empty: it is not given.
+func optionValue(args []string, short, long string) string {
+	for i, arg := range args {
+		if (arg == short || arg == long) && i+1 < len(args) {
+			return args[i+1]
+		}
+		for _, prefix := range []string{long + "=", short} {
+			if value, ok := strings.CutPrefix(arg, prefix); ok {
+				return value
+			}
+		}
+	}
+	return ""
+}
+
+// checkKeepalivedArgs returns an error if the command line gives keepalived another configuration than solovip would
+// read from the file. chosen says that the operator has named the file.
+func checkKeepalivedArgs(args []string, file string, chosen bool) error {
+	if other := optionValue(args, "-f", "--use-file"); other != "" && other != file && !chosen {
+		return fmt.Errorf("nothing was changed: keepalived runs with %s here: run this again with --config %[1]s", other)
+	}
+	id := optionValue(args, "-i", "--config-id")
+	host, _ := Hostname() // without a name no line is for this host
+	if id == "" || id == host {
+		return nil
+	}
+	theirs, _ := syntax.Parse(file, syntax.Options{ID: id})
+	nobodys, _ := syntax.Parse(file, syntax.Options{ID: id + "-"})
+	if slices.EqualFunc(theirs.Nodes, nobodys.Nodes, func(a, b *syntax.Node) bool { return a.String() == b.String() }) {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: keepalived runs with -i %s here, and %s depends on that. solovip goes by the host's name: "+
+		"write @%s for @%[1]s in the file, on all balancers, and run this again", id, file, host)
+}

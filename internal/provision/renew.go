@@ -1,0 +1,220 @@
+package provision
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/status"
+)
+
+// RenewOptions says what to renew before it is due.
+type RenewOptions struct {
+	Certificate bool
+	MeshKey     bool // begin a rotation; only on the witness's host
+}
+
+// Renew renews this host's certificate if it is due. On the witness's host it also updates the cluster blocks and takes
+// the next step in rotating the mesh keys. On a balancer it fetches the current mesh key.
+func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
+	cert, certErr := os.ReadFile(h.cert())
+	ca, caErr := os.ReadFile(h.ca())
+	key, keyErr := os.ReadFile(h.key())
+	if err := cmp.Or(certErr, caErr, keyErr); err != nil {
+		return fmt.Errorf("this host has not joined by `solovip join`: %w", err)
+	}
+	id := enrol.Identity{Cert: cert, CA: ca, Key: key}
+	site, _ := h.site(nil)
+	if len(site.Clusters) == 0 || len(site.Clusters[0].Witnesses) == 0 {
+		return fmt.Errorf("%s does not name the witness that renews the certificate: 'solovip config check' shows why", h.conf())
+	}
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if err := h.renewCertificate(limited, site, id, opt.Certificate); err != nil {
+		return err
+	}
+	switch onWitness := enrol.Exists(h.enrolment()); {
+	case !onWitness && opt.MeshKey:
+		return UsageError{errors.New("the mesh key is changed on the witness's host: run `solovip renew --mesh-key` there")}
+	case !onWitness:
+		return h.fetchMeshKey(limited, site, id)
+	case opt.MeshKey:
+		if err := h.revokeToken(); err != nil {
+			return err
+		}
+	}
+	if site, err = h.syncMembers(ctx, site); err != nil {
+		return err
+	}
+	return h.rotateKeys(site.Clusters, opt.MeshKey, keyReportDelay, func() (control.WitnessSnapshot, error) { return h.witnessStatus(limited) })
+}
+
+// revokeToken ends the current token. Otherwise its holder would get the new mesh key, as would a guest that was removed.
+func (h Host) revokeToken() error {
+	a, err := enrol.OpenAuthority(h.enrolment())
+	if err != nil {
+		return err
+	}
+	ended, err := a.Withdraw(time.Now())
+	if ended {
+		h.progress("The last token has ended. If a host still has to join, `solovip invite` makes another.")
+	}
+	return err
+}
+
+func (d Dir) renewCertificate(ctx context.Context, site *config.Site, id enrol.Identity, force bool) error {
+	due, err := enrol.Due(id.Cert, time.Now())
+	if err != nil || !due && !force {
+		return err
+	}
+	next, err := enrol.Renew(ctx, enrolmentAddr(site), id)
+	if err != nil {
+		return fmt.Errorf("the certificate %s cannot be renewed: %w", d.cert(), err)
+	}
+	return writeSecrets(map[string][]byte{d.cert(): next})
+}
+
+// fetchMeshKey gets the current mesh key from the witness's host. No answer is no error: the key does not rotate meanwhile.
+func (h Host) fetchMeshKey(ctx context.Context, site *config.Site, id enrol.Identity) error {
+	cluster := site.Clusters[0]
+	if cluster.Insecure || cluster.KeyFile != h.meshKey() {
+		return nil // it is not from `solovip join`
+	}
+	text, err := enrol.MeshKey(ctx, enrolmentAddr(site), id)
+	if err != nil {
+		_, err = fmt.Fprintln(h.ErrOut, "the mesh key was not looked up:", err)
+		return err
+	}
+	present, err := mesh.LoadKeys(cluster.KeyFile)
+	if err != nil {
+		return err
+	}
+	next, err := mesh.ParseKeys(text)
+	switch {
+	case err != nil:
+		return fmt.Errorf("the mesh key from %v cannot be used: %w", enrolmentAddr(site), err)
+	case !bytes.Equal(next.First, present.First):
+		return errors.New("the witness's host has the mesh key of another cluster: run `solovip join` here, with a token from `solovip invite` there")
+	case next.Step < present.Step: // it might be the key that got lost
+		return fmt.Errorf("the witness's host has an older mesh key than this one, as after a restore: copy %s from here to %v, and run `solovip renew` on all hosts", cluster.KeyFile, enrolmentAddr(site).Addr())
+	case next.Fingerprint() == present.Fingerprint():
+		return nil
+	}
+	return writeSecrets(map[string][]byte{cluster.KeyFile: text})
+}
+
+const (
+	meshKeyLifetime = 365 * 24 * time.Hour // the age at which a mesh key is rotated
+	stepTimeout     = 7 * 24 * time.Hour   // a step that waits longer for a balancer is an error
+	keyReportDelay  = 4 * time.Second      // how soon the witness learns that a balancer has fetched a key
+)
+
+// witnessQuery returns the current status of the local witness.
+type witnessQuery func() (control.WitnessSnapshot, error)
+
+// rotateKeys calls rotateKey for each cluster with a key. The clusters share the wait, so that one missing balancer does
+// not delay them all.
+func (h Host) rotateKeys(clusters []*config.Cluster, begin bool, wait time.Duration, witness witnessQuery) (err error) {
+	until := time.Now().Add(wait)
+	for _, cluster := range clusters {
+		if cluster.Insecure {
+			continue
+		}
+		message, failed := rotateKey(cluster, time.Now(), begin, time.Until(until), witness)
+		if message != "" {
+			h.progress("%s: %s", cluster.Name, message)
+		}
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// rotateKey begins a rotation if the mesh key is old or begin is set, or takes the next step of one. It waits that long
+// for balancers that may have just fetched the current key.
+func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Duration, witness witnessQuery) (message string, err error) {
+	keys, err := mesh.LoadKeys(cluster.KeyFile)
+	if err != nil {
+		return "", err
+	}
+	info, err := os.Stat(cluster.KeyFile)
+	if err != nil {
+		return "", err
+	}
+	// A marker file keeps the request until a new rotation begins: one that is under way may have a compromised key.
+	marker := cluster.KeyFile + ".change"
+	if begin {
+		if err := writeSecrets(map[string][]byte{marker: []byte("`solovip renew` changes the mesh key as soon as it can, and removes this file.\n")}); err != nil {
+			return "", err
+		}
+	}
+	age := now.Sub(info.ModTime())
+	requested, err := os.Stat(marker)
+	wanted := err == nil
+	if !keys.Turning() && !wanted && age < meshKeyLifetime {
+		return "", nil
+	}
+	missing, err := awaitKey(witness, wait, cluster, keys.Fingerprint())
+	if err != nil {
+		return "", fmt.Errorf("the mesh key of %s is not changed yet: who has it is not known: %w", cluster.Name, err)
+	}
+	again := ""
+	if wanted && keys.Turning() {
+		again = ". Another change follows this one, because --mesh-key was given meanwhile"
+	}
+	if len(missing) > 0 {
+		message = "the mesh key is not changed yet. That goes on by itself once the present key has been fetched by " + strings.Join(missing, " and ") + ": run `solovip renew` there, and then here" + again
+		if keys.Turning() && age > stepTimeout || wanted && now.Sub(requested.ModTime()) > stepTimeout {
+			return "", errors.New(cluster.Name + ": " + message)
+		}
+		return message, nil
+	}
+	next, err := keys.Turn(rand.Reader)
+	if err != nil {
+		return "", err
+	}
+	if err := writeSecrets(map[string][]byte{cluster.KeyFile: next.Text()}); err != nil {
+		return "", err
+	}
+	if !next.Turning() {
+		return "the mesh key is changed" + again, nil
+	}
+	if wanted && !keys.Turning() {
+		err = os.Remove(marker)
+	}
+	return "the mesh key is being changed: `solovip renew` on the balancers and then here takes the next step, and does so by itself within two hours" + again, err
+}
+
+// awaitKey waits until all balancers use the mesh key with the fingerprint, and returns those that still do not.
+func awaitKey(witness witnessQuery, wait time.Duration, cluster *config.Cluster, fingerprint string) ([]string, error) {
+	for until := time.Now().Add(wait); ; time.Sleep(100 * time.Millisecond) {
+		now, err := witness()
+		var missing []string
+		for _, n := range cluster.Nodes {
+			if !slices.ContainsFunc(now.Clusters, func(c control.WitnessCluster) bool {
+				return c.Name == cluster.Name && !needsKey(c, n.Name, fingerprint)
+			}) {
+				missing = append(missing, n.Name)
+			}
+		}
+		if err != nil || len(missing) == 0 || time.Now().After(until) {
+			return missing, err
+		}
+	}
+}
+
+// needsKey reports whether the node has yet to fetch the key. The block may still name a removed node, which has not.
+func needsKey(c control.WitnessCluster, node, fingerprint string) bool {
+	removed := len(c.Agreed) > 0 && !slices.ContainsFunc(c.Agreed, func(m status.Member) bool { return m.Name == node })
+	return !removed && !slices.ContainsFunc(c.Members, func(m control.WitnessMember) bool { return m.Name == node && m.Alive && m.MeshKey == fingerprint })
+}
