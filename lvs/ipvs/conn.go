@@ -42,7 +42,6 @@ type Conn struct {
 	// Both are nil after a request without an answer. The next request opens them again.
 	handle *moby.Handle
 	own    *nl.SocketHandle
-	buffer message // of addQuickly
 }
 
 // Config contains the options of Open.
@@ -203,13 +202,7 @@ func (c *Conn) Apply(steps []lvs.Step) error {
 		if of && broken[key] {
 			continue
 		}
-		var err error
-		if add, is := s.(lvs.AddDestination); is && len(steps) > manySteps {
-			err = c.addQuickly(add)
-		} else {
-			err = c.carryOut(s)
-		}
-		if err != nil {
+		if err := c.carryOut(s); err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", s, err))
 			broken[key] = of
 		}

@@ -261,6 +261,7 @@ func TestVMManySteps(t *testing.T) {
 		dest := func(port int) lvs.Destination {
 			return lvs.Destination{Addr: netip.AddrPortFrom(netip.MustParseAddr("10.9.0.1"), uint16(port)), Weight: 1}
 		}
+		const manySteps = 32
 		for i := range manySteps {
 			steps = append(steps, lvs.AddDestination{Key: bad, Destination: dest(1 + i/2)}, lvs.AddDestination{Key: good, Destination: dest(1 + i)})
 		}
