@@ -117,9 +117,6 @@ func (l *Listener) Want(vrids VRIDs) error {
 // Wait waits until an advert has arrived, which Next then returns, or until the limit; a negative limit is none. It returns
 // net.ErrClosed after Close. Only the goroutine that calls Next may call it.
 func (l *Listener) Wait(limit time.Duration) (arrived bool, err error) {
-	if l.Buffered() {
-		return true, nil
-	}
 	milliseconds := -1
 	if limit >= 0 {
 		milliseconds = int(limit.Milliseconds())
@@ -145,22 +142,18 @@ func (l *Listener) Wait(limit time.Duration) (arrived bool, err error) {
 // goroutine may call it at a time.
 func (l *Listener) Next() (d Datagram, ok bool, err error) {
 	for {
-		if !l.Buffered() {
-			if closed := l.raw.Control(l.inbox.fill); closed != nil {
-				return Datagram{}, false, fmt.Errorf("receive adverts: %w", net.ErrClosed)
-			}
-			if l.inbox.err != nil {
-				return Datagram{}, false, fmt.Errorf("receive adverts: %w", l.inbox.err)
-			}
-		}
-		b, extra, from := l.inbox.take()
-		switch {
-		case len(b) == 0 && !l.Buffered(): // there is none, or the socket was shut down
+		in := l.inbox
+		switch closed := l.raw.Control(in.fill); {
+		case closed != nil:
+			return Datagram{}, false, fmt.Errorf("receive adverts: %w", net.ErrClosed)
+		case in.err != nil:
+			return Datagram{}, false, fmt.Errorf("receive adverts: %w", in.err)
+		case len(in.packet) == 0: // there is none, or the socket was shut down
 			return Datagram{}, false, nil
 		case l.place.local.Is6():
-			d, ok = parse6(b, extra, from)
+			d, ok = parse6(in.packet, in.extra, in.from)
 		default:
-			d, ok = l.parse4(b)
+			d, ok = l.parse4(in.packet)
 		}
 		if ok && len(d.Payload) > 1 {
 			return d, true, nil
@@ -168,8 +161,10 @@ func (l *Listener) Next() (d Datagram, ok bool, err error) {
 	}
 }
 
-// Buffered reports whether Next has taken packets from the kernel that it has not returned yet. A Queue does not know of them.
-func (l *Listener) Buffered() bool { return l.inbox.next < l.inbox.count }
+// Buffered returns false.
+//
+// Deprecated: Next takes one packet at a time from the kernel.
+func (l *Listener) Buffered() bool { return false }
 
 // parse4 returns an IPv4 packet, which begins with its header.
 func (l *Listener) parse4(b []byte) (d Datagram, ok bool) {

@@ -1,84 +1,49 @@
 package rawip
 
 import (
+	"errors"
 	"net/netip"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// The system calls for adverts are made here, and not by package unix or net. Those allocate memory for each packet, and tell the
-// Go runtime that the call may block, which wakes another thread. These calls never block.
-
-// together is how many packets one system call receives.
-const together = 16
-
-// inbox has packets that were taken from the kernel together: recvmmsg(2).
+// inbox is the packet that was received last: recvmsg(2).
+//
+// Package x/net/ipv4 would need a socket that the Go runtime polls: see Listener.
 type inbox struct {
-	fill        func(fd uintptr) // replaces them by those that have arrived at a socket, if any, and sets err
-	err         error
-	next, count int
+	fill func(fd uintptr) // sets the fields below from the next packet at a socket
+	err  error
 
-	headers [together]mmsghdr
-	vectors [together]unix.Iovec
-	senders [together]unix.RawSockaddrInet6 // only over IPv6
-	extras  [together][128]byte             // control messages; only over IPv6
-	memory  []byte
-	longest int
-}
-
-// mmsghdr is the kernel's struct of that name.
-type mmsghdr struct {
-	unix.Msghdr
-	length uint32
+	packet []byte     // empty: there was none
+	extra  []byte     // control messages; only over IPv6
+	from   netip.Addr // only over IPv6
 }
 
 func newInbox(six bool) *inbox {
-	in := &inbox{longest: longest4}
+	longest := longest4
 	if six {
-		in.longest = longest6
+		longest = longest6
 	}
-	in.memory, in.fill = make([]byte, together*in.longest), in.receive
-	for i := range in.headers {
-		h := &in.headers[i]
-		in.vectors[i].Base = &in.memory[i*in.longest]
-		in.vectors[i].SetLen(in.longest)
-		h.Iov, h.Iovlen = &in.vectors[i], 1
-		if six {
-			h.Name, h.Control = (*byte)(unsafe.Pointer(&in.senders[i])), &in.extras[i][0]
+	in, packet, extra := &inbox{}, make([]byte, longest), make([]byte, 128)
+	in.fill = func(fd uintptr) {
+		n, extras, _, from, err := unix.Recvmsg(int(fd), packet, extra, unix.MSG_DONTWAIT)
+		if err != nil {
+			n, extras = 0, 0
+		}
+		if errors.Is(err, unix.EAGAIN) {
+			err = nil
+		}
+		in.packet, in.extra, in.err = packet[:n], extra[:extras], err
+		if from, is := from.(*unix.SockaddrInet6); is {
+			in.from = netip.AddrFrom16(from.Addr)
 		}
 	}
 	return in
 }
 
-func (in *inbox) receive(fd uintptr) {
-	for i := range in.headers {
-		if h := &in.headers[i]; h.Name != nil { // the kernel has written how much it used
-			h.Namelen = unix.SizeofSockaddrInet6
-			h.SetControllen(len(in.extras[i]))
-		}
-	}
-	in.next, in.count, in.err = 0, 0, nil
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&in.headers)), together, unix.MSG_DONTWAIT, 0, 0)
-	if errno == 0 {
-		in.count = int(n)
-	} else if errno != unix.EAGAIN {
-		in.err = errno
-	}
-}
-
-// take returns the next packet; empty: there is none. Its control messages and its sender are known only over IPv6.
-func (in *inbox) take() (packet, extra []byte, from netip.Addr) {
-	if in.next == in.count {
-		return nil, nil, netip.Addr{}
-	}
-	i := in.next
-	in.next++
-	h := &in.headers[i]
-	return in.memory[i*in.longest:][:h.length], in.extras[i][:h.Controllen], netip.AddrFrom16(in.senders[i].Addr)
-}
-
-// outbox is a packet that is about to be sent: sendmsg(2).
+// outbox is a packet that is about to be sent: sendmsg(2). The system call is a raw one, because it never blocks, and the usual way
+// would wake another thread.
 type outbox struct {
 	send func(fd uintptr) // sends it by a socket, and sets err
 	err  error

@@ -234,7 +234,7 @@ func (e *Ears) read(at *ear) {
 		defer e.mu.Unlock()
 		e.readers--
 	}()
-	for n := 0; n < most || at.listener.Buffered(); n++ { // nothing would wake this process for what has left the kernel
+	for range most {
 		a, ok, _ := at.listener.Next() // after an error the next advert comes, or the socket is closed
 		if !ok {
 			return
