@@ -2,16 +2,12 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"net"
+	"errors"
 	"net/netip"
-	"os"
 	"time"
 
-	"golang.org/x/net/icmp"
-	"golang.org/x/net/ipv4"
-	"golang.org/x/net/ipv6"
-
+	"github.com/solovip/solovip/checks/probe"
+	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/node"
 )
 
@@ -32,47 +28,16 @@ func (d *daemon) askReference() {
 	})
 }
 
-// ping sends one ICMP echo request (RFC 792, or RFC 4443 section 4.1) and waits for its answer.
+// ping sends one ICMP echo request, as PING_CHECK does, and waits for its answer.
 func ping(ctx context.Context, addr netip.Addr, limit time.Duration) error {
-	network, here := "ip4:icmp", "0.0.0.0"
-	var ask, answer icmp.Type = ipv4.ICMPTypeEcho, ipv4.ICMPTypeEchoReply
-	if addr.Is6() {
-		network, here = "ip6:ipv6-icmp", "::"
-		ask, answer = ipv6.ICMPTypeEchoRequest, ipv6.ICMPTypeEchoReply // the kernel computes their checksum
-	}
-	conn, err := icmp.ListenPacket(network, here)
+	prober, err := probe.New(virtual.Checker{Check: virtual.PingCheck{}, Target: netip.AddrPortFrom(addr, 0)})
 	if err != nil {
-		return fmt.Errorf("open a socket for ICMP: %w", err)
+		return err
 	}
-	defer conn.Close()
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-	id := os.Getpid() & 0xffff
-	request := icmp.Message{Type: ask, Body: &icmp.Echo{ID: id, Seq: 1, Data: []byte("solovip")}}
-	b, err := request.Marshal(nil)
-	if err != nil {
-		return fmt.Errorf("encode an echo request: %w", err)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if outcome := prober.Probe(ctx); !outcome.OK {
+		return errors.New(outcome.Why)
 	}
-	if err := conn.SetDeadline(time.Now().Add(limit)); err != nil {
-		return fmt.Errorf("ping %v: %w", addr, err)
-	}
-	if _, err := conn.WriteTo(b, &net.IPAddr{IP: addr.AsSlice(), Zone: addr.Zone()}); err != nil {
-		return fmt.Errorf("ping %v: %w", addr, err)
-	}
-	buf := make([]byte, 1500)
-	for {
-		n, from, err := conn.ReadFrom(buf)
-		if err != nil {
-			return fmt.Errorf("ping %v: no answer within %v: %w", addr, limit, err)
-		}
-		m, err := icmp.ParseMessage(ask.Protocol(), buf[:n])
-		if err != nil || m.Type != answer {
-			continue // someone else's, or our own request
-		}
-		echo, ok := m.Body.(*icmp.Echo)
-		source, isIP := from.(*net.IPAddr)
-		if ok && isIP && echo.ID == id && source.IP.Equal(addr.AsSlice()) {
-			return nil
-		}
-	}
+	return nil
 }
