@@ -2,7 +2,6 @@ package routing
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -13,22 +12,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/netwatch"
 )
 
 // Watch restores what disappears, until ctx ends (nil) or netlink fails (an error). When an interface appears, its
 // routes and addresses are added again.
 func (k *Keeper) Watch(ctx context.Context) error {
-	for {
-		k.idle(ctx)
-		err := k.follow(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil //nolint:nilerr // ctx has ended
-		case errors.Is(err, unix.ENOBUFS): // messages were lost: follow begins with a full check
-		default:
-			return fmt.Errorf("watch routes: %w", err)
-		}
+	groups := []uint{
+		unix.RTNLGRP_LINK, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR,
+		unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE, unix.RTNLGRP_IPV4_RULE, unix.RTNLGRP_IPV6_RULE,
 	}
+	if err := (netwatch.Subscription{Groups: groups, Wait: k.idle}).Follow(ctx, k.follow); err != nil {
+		return fmt.Errorf("watch routes: %w", err)
+	}
+	return nil
 }
 
 // idle waits until this program has added something, or ctx ends. Without routes of its own it does not have to
@@ -49,17 +46,10 @@ func (k *Keeper) idle(ctx context.Context) {
 	}
 }
 
-// follow restores what is missing, now and whenever something may have been removed, until the socket fails.
-func (k *Keeper) follow(ctx context.Context) error {
-	socket, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_LINK, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR,
-		unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE, unix.RTNLGRP_IPV4_RULE, unix.RTNLGRP_IPV6_RULE)
-	if err != nil {
-		return err
-	}
-	defer socket.Close()
-	defer context.AfterFunc(ctx, socket.Close)()
+// follow restores what is missing, now and whenever something may have been removed, until the stream fails.
+func (k *Keeper) follow(stream *netwatch.Stream) error {
 	look, failed := make(chan struct{}, 1), make(chan error, 1)
-	go func() { failed <- k.listen(socket, look) }()
+	go func() { failed <- k.listen(stream, look) }()
 	for {
 		begin := time.Now()
 		k.restore()
@@ -80,10 +70,10 @@ func (k *Keeper) follow(ctx context.Context) error {
 // messages.
 const restFor = 4
 
-// listen puts a value into look after each message that matters, unless there is one. It returns when the socket fails.
-func (k *Keeper) listen(socket *nl.NetlinkSocket, look chan<- struct{}) error {
+// listen puts a value into look after each message that matters, unless there is one. It returns when the stream fails.
+func (k *Keeper) listen(stream *netwatch.Stream, look chan<- struct{}) error {
 	for {
-		messages, _, err := socket.Receive()
+		messages, err := stream.Receive()
 		if err != nil {
 			return err
 		}

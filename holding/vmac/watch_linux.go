@@ -2,7 +2,6 @@ package vmac
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"syscall"
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/netwatch"
 )
 
 const (
@@ -29,36 +29,24 @@ func (k *Keeper) Watch(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for {
-		err := k.follow(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil //nolint:nilerr // ctx has ended
-		case errors.Is(err, unix.ENOBUFS): // messages were lost: follow begins with a full check
-		default:
-			return fmt.Errorf("watch interfaces: %w", err)
-		}
+	if err := (netwatch.Subscription{Groups: []uint{unix.RTNLGRP_LINK, unix.RTNLGRP_IPV6_IFADDR}}).Follow(ctx, k.follow); err != nil {
+		return fmt.Errorf("watch interfaces: %w", err)
 	}
+	return nil
 }
 
-// follow checks all interfaces, and then those that a change concerns, until the socket fails.
-func (k *Keeper) follow(ctx context.Context) error {
-	socket, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_LINK, unix.RTNLGRP_IPV6_IFADDR)
-	if err != nil {
-		return err
-	}
-	defer socket.Close()
-	defer context.AfterFunc(ctx, socket.Close)()
+// follow checks all interfaces, and then those that a change concerns, until the stream fails.
+func (k *Keeper) follow(stream *netwatch.Stream) error {
 	k.locked(func() { k.restore(k.state.Links) })
 	var news []change
 	for due := time.Now().Add(auditEvery); ; {
-		messages, err := receive(socket, due)
+		messages, err := stream.ReceiveUntil(due)
 		if err != nil {
 			return err
 		}
 		if news = changes(news[:0], messages); len(news) > 0 {
 			for end := time.Now().Add(gatherFor); time.Now().Before(end); news = changes(news, messages) {
-				if messages, err = receive(socket, end); err != nil {
+				if messages, err = stream.ReceiveUntil(end); err != nil {
 					return err
 				}
 			}
@@ -75,19 +63,6 @@ func (k *Keeper) locked(do func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	do()
-}
-
-// receive returns the next messages, or none if the deadline comes first.
-func receive(socket *nl.NetlinkSocket, deadline time.Time) ([]syscall.NetlinkMessage, error) {
-	wait := unix.NsecToTimeval(max(time.Until(deadline), time.Millisecond).Nanoseconds())
-	if err := socket.SetReceiveTimeout(&wait); err != nil {
-		return nil, err
-	}
-	messages, _, err := socket.Receive()
-	if errors.Is(err, unix.EAGAIN) {
-		return nil, nil
-	}
-	return messages, err
 }
 
 // change names an interface that has changed, or whose link-local address has.

@@ -181,7 +181,7 @@ func (k *Kernel) extendAll(all []Extension, indexes map[string]int) error {
 
 // othersOnly is a socket filter that drops notifications of addresses that Extend has changed. This program extends lifetimes
 // each second, possibly a thousand of them.
-func (k *Kernel) othersOnly() ([]bpf.RawInstruction, error) {
+func (k *Kernel) othersOnly() ([]bpf.Instruction, error) {
 	own, err := k.extend.Socket.GetPid()
 	if err != nil {
 		return nil, err
@@ -190,25 +190,12 @@ func (k *Kernel) othersOnly() ([]bpf.RawInstruction, error) {
 	kind, port := make([]byte, 2), make([]byte, 4)
 	binary.NativeEndian.PutUint16(kind, unix.RTM_NEWADDR)
 	binary.NativeEndian.PutUint32(port, own)
-	return bpf.Assemble([]bpf.Instruction{
+	return []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 4, Size: 2},
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(binary.BigEndian.Uint16(kind)), SkipTrue: 3},
 		bpf.LoadAbsolute{Off: 12, Size: 4},
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: binary.BigEndian.Uint32(port), SkipTrue: 1},
 		bpf.RetConstant{Val: 0},
 		bpf.RetConstant{Val: math.MaxUint32}, // all of it
-	})
-}
-
-// hearOthers attaches othersOnly to a socket that receives notifications.
-func (k *Kernel) hearOthers(fd int) error {
-	program, err := k.othersOnly()
-	if err != nil {
-		return err
-	}
-	filters := make([]unix.SockFilter, len(program))
-	for i, p := range program {
-		filters[i] = unix.SockFilter{Code: p.Op, Jt: p.Jt, Jf: p.Jf, K: p.K}
-	}
-	return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filters)), Filter: &filters[0]})
+	}, nil
 }

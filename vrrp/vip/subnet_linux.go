@@ -5,12 +5,16 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/netwatch"
 )
 
 // flushTakes is how long KeepSubnets leaves a route away. `ip route flush` repeats until it finds none.
@@ -20,22 +24,21 @@ const flushTakes = 50 * time.Millisecond
 // lifetime does that only for IPv6. claimOf returns the claim for which an address is held; empty: its route is left alone. done
 // gets the result of each attempt. KeepSubnets returns nil when ctx ends, or an error if netlink fails.
 func (k *Kernel) KeepSubnets(ctx context.Context, claimOf func(Address) string, done func(claim string, a Address, err error)) error {
-	socket, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_IPV4_ROUTE)
-	if err != nil {
+	removals := netwatch.Subscription{Groups: []uint{unix.RTNLGRP_IPV4_ROUTE}, Filter: lostSubnetsOnly()}
+	if err := removals.Follow(ctx, func(s *netwatch.Stream) error { return k.keepSubnets(s, claimOf, done) }); err != nil {
 		return fmt.Errorf("watch the routes of subnets: %w", err)
 	}
-	defer socket.Close()
-	defer context.AfterFunc(ctx, socket.Close)()
-	_ = socket.SetReceiveBufferSize(watchBuffer, true) // the default is enough for some hundred subnets
-	_ = hearLostSubnets(socket.GetFd())                // it only saves work
+	return nil
+}
+
+// keepSubnets is KeepSubnets until the stream fails.
+func (k *Kernel) keepSubnets(stream *netwatch.Stream, claimOf func(Address) string, done func(claim string, a Address, err error)) error {
 	var paused time.Time
 	for {
-		messages, _, err := socket.Receive()
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil && !errors.Is(err, unix.ENOBUFS): // routes whose messages were lost stay away
-			return fmt.Errorf("watch the routes of subnets: %w", err)
+		messages, err := stream.Receive()
+		// Only its message describes a removed route. So those that were lost stay away, and the queued ones are still needed.
+		if err != nil && !errors.Is(err, netwatch.ErrLost) {
+			return err
 		}
 		for _, m := range messages {
 			on, ok := parseLostSubnet(m.Header.Type, m.Data)
@@ -62,23 +65,18 @@ func (k *Kernel) KeepSubnets(ctx context.Context, claimOf func(Address) string, 
 	}
 }
 
-// hearLostSubnets makes a socket receive only removals of the kernel's own unicast routes. A router has very many others.
-func hearLostSubnets(fd int) error {
-	const (
-		load  = unix.BPF_LD | unix.BPF_ABS
-		equal = unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K
-	)
-	filters := []unix.SockFilter{
-		{Code: load | unix.BPF_H, K: 4}, // nlmsg_type, which the filter reads as big-endian
-		{Code: equal, K: uint32(binary.BigEndian.Uint16(nl.Uint16Attr(unix.RTM_DELROUTE))), Jf: 5},
-		{Code: load | unix.BPF_B, K: unix.SizeofNlMsghdr + 5}, // rtm_protocol
-		{Code: equal, K: unix.RTPROT_KERNEL, Jf: 3},
-		{Code: load | unix.BPF_B, K: unix.SizeofNlMsghdr + 7}, // rtm_type
-		{Code: equal, K: unix.RTN_UNICAST, Jf: 1},
-		{Code: unix.BPF_RET, K: watchBuffer},
-		{Code: unix.BPF_RET},
+// lostSubnetsOnly is a socket filter that passes only removals of the kernel's own unicast routes. A router has very many others.
+func lostSubnetsOnly() []bpf.Instruction {
+	return []bpf.Instruction{
+		bpf.LoadAbsolute{Off: 4, Size: 2}, // nlmsg_type, which the filter reads as big-endian
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(binary.BigEndian.Uint16(nl.Uint16Attr(unix.RTM_DELROUTE))), SkipTrue: 5},
+		bpf.LoadAbsolute{Off: unix.SizeofNlMsghdr + 5, Size: 1}, // rtm_protocol
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.RTPROT_KERNEL, SkipTrue: 3},
+		bpf.LoadAbsolute{Off: unix.SizeofNlMsghdr + 7, Size: 1}, // rtm_type
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.RTN_UNICAST, SkipTrue: 1},
+		bpf.RetConstant{Val: math.MaxUint32}, // all of it
+		bpf.RetConstant{Val: 0},
 	}
-	return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filters)), Filter: &filters[0]})
 }
 
 // parseLostSubnet returns the address whose subnet has lost its route. ok is false for any other message.

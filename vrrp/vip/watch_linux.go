@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -12,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/netwatch"
 )
 
 // Watch reports links and addresses to emit: first all that exist, then each change, in the kernel's order. It
@@ -25,43 +26,26 @@ func (k *Kernel) Watch(ctx context.Context, emit func(Event)) error {
 		}
 		emit(ev)
 	}}
-	for {
-		err := w.follow(ctx, k)
-		switch {
-		case ctx.Err() != nil:
-			return nil //nolint:nilerr // the caller has ended it
-		case errors.Is(err, unix.ENOBUFS):
-			// Notifications were lost. Use a new socket: those that are still queued on the old one are older
-			// than the next dump and would undo parts of it.
-		default:
-			return fmt.Errorf("watch links and addresses: %w", err)
-		}
+	filter, err := k.othersOnly()
+	if err == nil {
+		groups := []uint{unix.RTNLGRP_LINK, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR}
+		err = netwatch.Subscription{Groups: groups, Filter: filter}.Follow(ctx, func(s *netwatch.Stream) error { return w.follow(s, k) })
 	}
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("watch links and addresses: %w", err)
+	}
+	return nil
 }
 
-// watchBuffer is the size of the queue for notifications, in bytes. About 3000 of them fit.
-const watchBuffer = 2 << 20
-
-// follow reports the difference to a full dump, then each change, until the socket fails.
-func (w *watcher) follow(ctx context.Context, k *Kernel) error {
-	socket, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_LINK, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR)
-	if err != nil {
-		return err
-	}
-	defer socket.Close()
-	defer context.AfterFunc(ctx, socket.Close)()
-	_ = socket.SetReceiveBufferSize(watchBuffer, true) // a smaller queue only means more dumps
-	if err := k.hearOthers(socket.GetFd()); err != nil {
-		return err
-	}
-	// Subscribe before the dump. A change in between is in both, and applying it twice does no harm.
+// follow reports the difference to a full dump, then each change, until the stream fails. Applying a change twice does no harm.
+func (w *watcher) follow(stream *netwatch.Stream, k *Kernel) error {
 	now, err := k.dump()
 	if err != nil {
 		return err
 	}
 	w.moveTo(now)
 	for {
-		messages, _, err := socket.Receive()
+		messages, err := stream.Receive()
 		if err != nil {
 			return err
 		}
