@@ -291,8 +291,6 @@ func (k *Keeper) Heard(now time.Time, r arbiter.Report, by arbiter.Path) {
 		if o != nil && whole {
 			o.claims = r.Claims
 		}
-	} else {
-		o.claims = r.Claims // the next reports share this list, and are compared quickly
 	}
 	if k.Needed() { // also from a witness: it may be the only one that knows a newer list
 		k.roll.Hears(now, r, by.Via)
