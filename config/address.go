@@ -110,7 +110,7 @@ func (l *loader) readPrefix(w syntax.Word) (netip.Prefix, bool) {
 		l.Warn(w, "remove it, or write an address", "%s is not an address: it is ignored", quote(w.Text))
 		return netip.Prefix{}, false
 	}
-	if i := slices.IndexFunc(l.Report.Findings, func(f Finding) bool { return f.Pos == w.Pos && strings.Contains(f.Text, "is not replaced") }); err != nil && i >= 0 {
+	if i := slices.IndexFunc(l.Report.Findings, func(f Finding) bool { return f.Pos == w.Pos && f.Unexpanded }); err != nil && i >= 0 {
 		told := &l.Report.Findings[i]
 		told.Severity, told.Text = Error, told.Text+": keepalived drops the address"
 		return netip.Prefix{}, false

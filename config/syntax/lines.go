@@ -322,7 +322,7 @@ func (l *lexer) lookup(src *source, t text, i int) (value []text, end int, ok bo
 		if _, defined := l.defs[s[:n]]; defined {
 			pos, via := t.at(i)
 			l.report.Add(Finding{
-				Pos: pos, Via: via, Severity: Warning, Width: n + 1,
+				Pos: pos, Via: via, Severity: Warning, Width: n + 1, Unexpanded: true,
 				Text:   fmt.Sprintf("$%s is not replaced, because %q follows it", s[:n], s[n:n+1]),
 				Remedy: fmt.Sprintf("write ${%s}", s[:n]),
 			})

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // oddity is a character that only looks like the right one, with its count in one file. It is reported once,
@@ -80,29 +79,29 @@ func (l *lexer) reportOddities(minor func(*oddity) bool) {
 			times = fmt.Sprintf("%d times in this file, first here", o.count)
 		}
 		_, as := lookalike(o.r, "", false)
-		f := Finding{Pos: o.first, Text: fmt.Sprintf("a %s (U+%04X), %s: keepalived does not treat it as a ", o.name, o.r, times)}
+		f := Finding{Pos: o.first, Text: fmt.Sprintf("a %s (U+%04X), %s: ", o.name, o.r, times)}
 		if o.name[0] == 'i' {
 			f.Text = "an" + f.Text[1:]
 		}
 		if o.mild || minor(o) { // it is read as intended, and keepalived usually drops no more than the word before it
 			f.Severity = Warning
 		}
+		const notAs = "keepalived does not treat it as a "
 		switch as {
 		case " ":
-			f.Text += "blank, so words run together"
+			f.Text += notAs + "blank, so words run together"
 			f.Remedy = "pasted from a web page: replace it by a plain space"
 		case "":
-			f.Text, _, _ = strings.Cut(f.Text, ":")
-			f.Text += ": it becomes part of the word beside it"
+			f.Text += "it becomes part of the word beside it"
 			f.Remedy = "delete it"
 			if o.r == '\ufeff' {
 				f.Remedy += ": save the file as UTF-8 without a byte order mark"
 			}
 		case `"`, "'":
-			f.Text += "quote, so the text is split at its blanks"
+			f.Text += notAs + "quote, so the text is split at its blanks"
 			f.Remedy = "typographic quotes, pasted from a web page or a word processor: write " + as + " instead"
 		default:
-			f.Text += fmt.Sprintf("%q", as)
+			f.Text += notAs + fmt.Sprintf("%q", as)
 			f.Remedy = fmt.Sprintf("written with an input method for Chinese or Japanese: write %s instead", as)
 		}
 		l.report.Add(f)

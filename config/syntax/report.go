@@ -27,14 +27,15 @@ func (s Severity) String() string {
 
 // Finding is one mistake or warning about a configuration.
 type Finding struct {
-	Pos      Pos
-	Via      Pos // where the definition that contains Pos is used; zero: not from a definition
-	Of       Pos // where the faulty statement begins, if it is not the one at Pos
-	Severity Severity
-	Text     string // what is wrong, in one line
-	Remedy   string // what to do about it; may be empty
-	Line     string // the source line at Pos, if there is one
-	Width    int    // number of characters to underline, starting at Pos.Col
+	Pos        Pos
+	Via        Pos // where the definition that contains Pos is used; zero: not from a definition
+	Of         Pos // where the faulty statement begins, if it is not the one at Pos
+	Severity   Severity
+	Text       string // what is wrong, in one line
+	Remedy     string // what to do about it; may be empty
+	Line       string // the source line at Pos, if there is one
+	Width      int    // number of characters to underline, starting at Pos.Col
+	Unexpanded bool   `json:"-"` // it is about a parameter at Pos that is defined, but not replaced
 	// Cause means that all other findings about the same line follow from this one. Merge drops them.
 	Cause bool
 }

@@ -54,7 +54,7 @@ type Keeper struct {
 // kept is what is on this host for a claim.
 type kept struct {
 	holding.Extras
-	lost map[string]string // by text: items that are missing, and why
+	lost map[string]error // by text: items that are missing, and why
 	// undo removes an item as it was added, by text. Its interface may have another name by then.
 	undo   map[string]func() error
 	coming []holding.Address // see Hold
@@ -75,7 +75,7 @@ func (h *kept) needsComing(r holding.Route) bool {
 }
 
 func newKept(e holding.Extras) *kept {
-	return &kept{Extras: e, lost: map[string]string{}, undo: map[string]func() error{}, sourceless: map[string]bool{}}
+	return &kept{Extras: e, lost: map[string]error{}, undo: map[string]func() error{}, sourceless: map[string]bool{}}
 }
 
 // New returns a Keeper that takes over what the previous run has recorded. It needs CAP_NET_ADMIN.
@@ -223,7 +223,7 @@ func (k *Keeper) Follow(ctx context.Context, group string, tell func(whole bool)
 		k.mu.Lock()
 		next, now := k.changed, true
 		if h := k.on[Host]; h != nil {
-			now = !slices.ContainsFunc(h.Groups[group], func(text string) bool { return h.lost[text] != "" })
+			now = !slices.ContainsFunc(h.Groups[group], func(text string) bool { return h.lost[text] != nil })
 		}
 		k.mu.Unlock()
 		if !known || now != whole {
@@ -274,7 +274,7 @@ func (k *Keeper) Missing() []Missing {
 	for _, claim := range slices.Sorted(maps.Keys(k.on)) {
 		lost := k.on[claim].lost
 		for _, what := range slices.Sorted(maps.Keys(lost)) {
-			all = append(all, Missing{claim, what, lost[what]})
+			all = append(all, Missing{claim, what, lost[what].Error()})
 		}
 	}
 	return all
@@ -354,14 +354,14 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 			}
 			delete(h.lost, text)
 		case err != nil:
-			if why != err.Error() && !errors.Is(err, errComing) {
+			if (!missing || why.Error() != err.Error()) && !errors.Is(err, errComing) {
 				k.Log.Warn("a route or rule of a claim cannot be added; retrying when something changes on this host", "claim", claim, "what", text, "err", err)
 			}
-			h.lost[text] = err.Error()
+			h.lost[text] = err
 		default:
 			delete(k.host, text)
 			delete(h.lost, text)
-			if missing && why != errComing.Error() {
+			if missing && !errors.Is(why, errComing) {
 				k.Log.Info("a route or rule of a claim has been added after all", "claim", claim, "what", text)
 			} else if !missing && !first {
 				k.Mended(claim, text+": it was gone")
