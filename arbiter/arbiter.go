@@ -103,6 +103,8 @@ type ClaimReport struct {
 	Priority uint8  `json:"priority"`
 	Address  string `json:"address,omitempty"` // breaks ties of priorities
 	Barred   string `json:"barred,omitempty"`  // why the node would not take it; empty: it would
+	// BarredCode classifies Barred. Older members send none, so read both with Reason.
+	BarredCode ReasonCode `json:"barred_code,omitempty"`
 	// GuardLimit is the longest time that the guarded services take to stop on this node.
 	GuardLimit time.Duration `json:"guard_limit,omitempty"`
 	// Addresses are the addresses that the node holds with the claim, and the guarded services that may run,

@@ -134,10 +134,19 @@ const (
 
 // Verdict is the decision about one claim.
 type Verdict struct {
-	Do    Do
-	Until time.Time // Hold: end of the permission; zero: none is needed
-	Peer  string    // Handover: whom to ask; Shoot: whom to switch off; Refuse: the holder, if one is known
-	Why   string    // the rule and the evidence, in words
+	Do     Do
+	Until  time.Time // Hold: end of the permission; zero: none is needed
+	Peer   string    // Handover: whom to ask; Shoot: whom to switch off; Refuse: the holder, if one is known
+	Why    string    // the rule and the evidence, in words
+	Manual bool      // Refuse: Why names a command for an operator
+}
+
+// Reason returns Why with its code.
+func (v Verdict) Reason() Reason {
+	if v.Manual {
+		return Because(ReasonManual, v.Why)
+	}
+	return Because(ReasonOther, v.Why)
 }
 
 // Decide returns whether the node may hold the claim. The result depends only on in.
@@ -246,7 +255,7 @@ func decidePermission(in Input) Verdict {
 			return Verdict{Why: "the permission has ended"}
 		}
 		if in.Outside != "" && in.ARP == Yes && in.By != ByWord {
-			return Verdict{Why: in.outside()}
+			return Verdict{Why: in.outside(), Manual: true}
 		}
 		return Verdict{Do: Hold, Until: in.Until, Why: in.By.String()}
 	}
@@ -263,7 +272,7 @@ func decidePermission(in Input) Verdict {
 		return Verdict{Peer: p.Name, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
 	case in.Outside == "", in.Vouched:
 	case in.ARP == Yes:
-		return Verdict{Why: in.outside()}
+		return Verdict{Why: in.outside(), Manual: true}
 	case in.ARP == Unknown:
 		return Verdict{Do: Consult, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold it"}
 	}

@@ -52,6 +52,30 @@ type Problem struct {
 	About  string `json:"about,omitempty"` // what is broken, by its name in the configuration: a script, a service
 	Text   string `json:"text"`            // what is wrong, as a sentence
 	Next   string `json:"next,omitempty"`  // the command to type on Member, or what to do
+	// Cause identifies another problem that Text quotes as the cause of this one.
+	Cause Cause `json:"cause,omitzero"`
+	// NoSpare is set once Text says that nobody would take over because of this problem.
+	NoSpare bool `json:"-"`
+}
+
+// Cause identifies a problem by its kind and member.
+type Cause struct {
+	Kind   Kind   `json:"kind"`
+	Member string `json:"member"`
+}
+
+// Because returns p with another member's problem as its cause.
+func (p Problem) Because(cause Problem) Problem {
+	p.Text += ": " + cause.Member + ": " + cause.Text
+	p.Cause = Cause{cause.Kind, cause.Member}
+	return p
+}
+
+// CauseIn returns the index of p's cause among the problems, or -1.
+func (p Problem) CauseIn(all []Problem) int {
+	return slices.IndexFunc(all, func(o Problem) bool {
+		return p.Cause.Member != "" && p.Cause == Cause{o.Kind, o.Member} && (o.Claim == "" || o.Claim == p.Claim || o.More > 0)
+	})
 }
 
 // String returns the problem for people, without Next.

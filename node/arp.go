@@ -36,7 +36,7 @@ func (l *link) probe(now time.Time) {
 func (l *link) ask(now time.Time) {
 	wants := l.c.want != arbiter.WantNone || slices.ContainsFunc(l.c.instances, func(in *instance) bool { return in.machine.Wants() })
 	unheard := slices.ContainsFunc(l.c.instances, l.c.at(now).unheard) // the link may not have been ready at the first probe
-	if !wants && !unheard || l.c.at(now).barred() != "" {
+	if !wants && !unheard || l.c.at(now).barred().Code != "" {
 		return
 	}
 	if l.c.verdict.Peer != "" && (!l.c.n.cfg.Mode.ByEvidence() || now.Sub(l.Word()) < l.c.n.keeper.Fresh()/2) {
@@ -149,7 +149,7 @@ func (l *link) giveWay(now time.Time) {
 			place++
 		}
 	}
-	l.c.failed.backoff = backoff{l.c.verdict.Why, now.Add(time.Duration(place) * outsideApart)}
+	l.c.failed.backoff = backoff{l.c.verdict.Reason(), now.Add(time.Duration(place) * outsideApart)}
 }
 
 // settle logs stations that use the addresses of a claim held here, and announces the addresses against them from
@@ -201,4 +201,28 @@ func (l *link) status(now time.Time) []status.Conflict {
 		}
 	}
 	return all
+}
+
+// ContestedFor is how long a conflict about an address counts after the other station was last seen. The daemon asks about the address
+// each second meanwhile.
+const ContestedFor = 4 * time.Second
+
+// stations returns the other stations that were seen just now with an address of the claim, which is held here.
+func stations(s sight) []status.Conflict {
+	if !s.is(Held) {
+		return nil
+	}
+	return slices.DeleteFunc(s.link.status(s.now), func(met status.Conflict) bool {
+		// What was seen before the holding, or in its first moments, was the former holder.
+		last := s.now.Add(-time.Duration(met.LastMS) * time.Millisecond)
+		return met.LastMS >= ContestedFor.Milliseconds() || !last.After(s.since.Add(time.Second))
+	})
+}
+
+// outsider returns the member that sends adverts of a higher priority although the claim is held here; empty: none does.
+func outsider(s sight) string {
+	if name, known := stationed(s, s.rival.from); known && s.rival.dares(s.now) {
+		return name
+	}
+	return ""
 }

@@ -101,7 +101,7 @@ func (c *claim) askHandover(now time.Time) {
 	switch r := &c.request; {
 	case r.given: // and yet another node holds it: the others have refused it to this node
 		r.given = false
-		c.failed.why = "the last holder let go, but this node got no permission"
+		c.failed.why = arbiter.Because(arbiter.ReasonOther, "the last holder let go, but this node got no permission")
 		c.failed.respect.extend(now)
 	case now.Sub(r.at) < retryEvery, !r.inTurn(now, c):
 	case now.Sub(r.proven) < BrokenFor:

@@ -56,7 +56,7 @@ type moves struct {
 
 // backoff is the reason why this node leaves a claim to others for a while.
 type backoff struct {
-	why   string
+	why   arbiter.Reason
 	until time.Time
 }
 
@@ -258,7 +258,7 @@ func (c *claim) drive(now time.Time, in vrrp.State, ev vrrp.Event) {
 // fails leaves the claim to others for a while, because an action that is needed for taking or holding it has failed
 // here. Otherwise a node that cannot serve would take it again and again.
 func (c *claim) fails(now time.Time, what string, err error) {
-	c.failed.backoff = backoff{fmt.Sprintf("%s: %v", what, err), now.Add(BrokenFor)}
+	c.failed.backoff = backoff{arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s: %v", what, err)), now.Add(BrokenFor)}
 	c.failed.respect.extend(now)
 }
 
@@ -268,7 +268,7 @@ func (c *claim) applyFaults(now time.Time) {
 	why := ""
 	for _, in := range c.instances {
 		if why == "" {
-			why = in.fault
+			why = in.fault.Text
 		}
 	}
 	for _, in := range c.instances {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -47,7 +48,7 @@ func TestEffectivePriority(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			n := trackers{{Interface, "eth0"}: Up(c.up), {Script, "check"}: Up(c.up)}
 			priority, fault := n.effective(InstanceConfig{VRRP: vrrp.Config{Priority: c.base}, Tracks: slices.Concat(c.links, c.scripts)})
-			if priority != c.priority || fault != c.fault {
+			if priority != c.priority || fault.Text != c.fault {
 				t.Errorf("priority %d, fault %q; want %d, %q", priority, fault, c.priority, c.fault)
 			}
 		})
@@ -57,7 +58,7 @@ func TestEffectivePriority(t *testing.T) {
 // TestUnknownCountsAsDown checks trackers that have no value yet.
 func TestUnknownCountsAsDown(t *testing.T) {
 	n := trackers{}
-	if _, fault := n.effective(InstanceConfig{Tracks: []Track{{Tracker: Tracker{Interface, "eth9"}}}}); fault != "interface eth9 does not exist, or that is only an altname" {
+	if _, fault := n.effective(InstanceConfig{Tracks: []Track{{Tracker: Tracker{Interface, "eth9"}}}}); fault.Text != "interface eth9 does not exist, or that is only an altname" {
 		t.Errorf("an interface of which nothing is known has the fault %q", fault)
 	}
 }
@@ -72,7 +73,7 @@ func TestDeletedInterfaceIsNotDown(t *testing.T) {
 	}
 	for _, gone := range []bool{false, true, false} {
 		n.Step(testStart, Link{Interface: "eth1", Gone: gone})
-		if fault := n.instance("VI_1").fault; fault == "" || (downLink(fault) == "") != gone {
+		if fault := n.instance("VI_1").fault; fault.Code == "" || (fault.Code != arbiter.ReasonLinkDown) != gone {
 			t.Errorf("gone is %t, and the fault is %q", gone, fault)
 		}
 	}
@@ -141,7 +142,7 @@ func TestFileWeight(t *testing.T) {
 			file := Tracker{File, "drain"}
 			n := trackers{file: number}
 			got, why := n.effective(InstanceConfig{VRRP: vrrp.Config{Priority: 100}, Tracks: []Track{{file, c.weight, c.reverse}}})
-			if why != "" {
+			if why.Code != "" {
 				got = fault
 			}
 			if got != want {

@@ -87,6 +87,7 @@ type (
 		Instance string
 		Source   netip.Addr // invalid: not changed
 		Why      string     // why it cannot, which is a fault; empty: it can
+		Blocked  bool       // with Why: the cause is a route or a firewall, not the interface
 	}
 	// Link is the state of a network interface.
 	Link struct {

@@ -49,7 +49,7 @@ func (s sight) complete(peers []arbiter.Peer) arbiter.Input {
 		Now:       s.now,
 		Mode:      s.n.cfg.Mode,
 		Holding:   s.is(Adding, Held),
-		Barred:    s.barred(),
+		Barred:    s.barred().Text,
 		Token:     s.token,
 		Priority:  s.priority(),
 		Address:   s.address,
@@ -88,55 +88,52 @@ func (s sight) unheard(in *instance) bool {
 		m.MasterHeard().Before(m.Since()) && s.early(m.Since().Add(lateFor))
 }
 
-// barred says why this node may not hold the claim, whatever the others say; empty: it may.
-func (s sight) barred() string {
-	if why := s.unable(); why != "" {
+// barred says why this node may not hold the claim, whatever the others say; zero: it may.
+func (s sight) barred() arbiter.Reason {
+	if why := s.unable(); why.Code != "" {
 		return why
 	}
 	if why := s.elsewhereNamed(); why != "" {
-		return why
+		return arbiter.Because(arbiter.ReasonOther, why)
 	}
 	// Who is heard says what it holds, and the operator says that the others are off. So a claim for which there is an
 	// operator's word does not wait for promises that a disk has lost.
-	return s.n.keeper.Bars(s.now, s.is(Held) || s.permission.Vouched(s.now))
+	return s.n.keeper.Bar(s.now, s.is(Held) || s.permission.Vouched(s.now))
 }
 
-// stops is why a node holds nothing any more that is being stopped in order.
-const stops = "the daemon is stopping"
-
-// unable says why this node itself cannot hold the claim; empty: it can.
-func (s sight) unable() string {
+// unable says why this node itself cannot hold the claim; zero: it can.
+func (s sight) unable() arbiter.Reason {
 	switch {
 	case s.n.stopping:
-		return stops
+		return arbiter.Because(arbiter.ReasonStopping, "the daemon is stopping")
 	case s.n.kept.Standby:
-		return "this node is in standby: `solovip standby off` ends that"
+		return arbiter.Because(arbiter.ReasonManual, "this node is in standby: `solovip standby off` ends that")
 	case s.replaced && !lends(s.claim) && spent(s.claim):
-		return "a reload has moved its instances to other claims"
+		return arbiter.Because(arbiter.ReasonOther, "a reload has moved its instances to other claims")
 	case s.replaced && !lends(s.claim):
-		return "a reload has removed or changed it"
+		return arbiter.Because(arbiter.ReasonOther, "a reload has removed or changed it")
 	case s.n.disk != "" && s.is(Idle): // a held claim needs no new token
-		return "this node's state cannot be stored: " + s.n.disk
+		return arbiter.Because(arbiter.ReasonOther, "this node's state cannot be stored: "+s.n.disk)
 	}
 	if why := s.n.watchdog.bars(); why != "" {
-		return why
+		return arbiter.Because(arbiter.ReasonOther, why)
 	}
 	for _, in := range s.instances {
-		if in.fault != "" && in.role != departed {
+		if in.fault.Code != "" && in.role != departed {
 			return in.fault
 		}
 		if in.role == standIn && moving(in) == nil && s.is(Idle) {
-			return "another claim is still releasing " + in.name()
+			return arbiter.Because(arbiter.ReasonOther, "another claim is still releasing "+in.name())
 		}
 	}
 	if s.early(s.failed.until) {
 		return s.failed.why
 	}
 	if name := s.untried(); name != "" {
-		return name + " has no result yet"
+		return arbiter.Because(arbiter.ReasonOther, name+" has no result yet")
 	}
 	if why := s.n.fencings.bans(s.cfg.Name); why != "" {
-		return why
+		return arbiter.Because(arbiter.ReasonFenced, why)
 	}
 	return s.unfit()
 }

@@ -29,7 +29,7 @@ func lookAhead(s sight) outlook {
 func (s outlook) candidates() []status.Candidate {
 	var all []status.Candidate
 	if name := s.n.cfg.Name; name != s.holder {
-		c := status.Candidate{Name: name, Priority: s.priority(), Barred: s.barred()}
+		c := status.Candidate{Name: name, Priority: s.priority(), Barred: s.barred().Text}
 		if c.Barred == "" && !s.agreed(vrrp.StateBackup) {
 			c.Barred = "it is " + s.state().String()
 		}
@@ -147,4 +147,14 @@ func (s outlook) majorityWithout(lost string) bool {
 		}
 	}
 	return heard >= (len(s.n.peers.by)+1)/2+1
+}
+
+// unlisted reports whether the members have agreed on a list without this node.
+func (v view) unlisted() bool {
+	if !v.n.keeper.Needed() {
+		return false
+	}
+	members, _ := v.n.keeper.Members()
+	_, listed := members.Member(v.n.cfg.Name)
+	return members.Epoch > 0 && !listed
 }

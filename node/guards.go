@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/status"
 )
 
 // guardState is how far guarded services are on their way up or down.
@@ -20,7 +23,7 @@ const (
 
 // String returns the state as the status shows it.
 func (s guardState) String() string {
-	names := [...]string{"stopped", "starting", "running", "stopping", "failed", "cannot be shown to be stopped"}
+	names := [...]string{"stopped", "starting", status.GuardsRunning, status.GuardsStopping, "failed", "cannot be shown to be stopped"}
 	if int(s) < len(names) {
 		return names[s]
 	}
@@ -237,7 +240,7 @@ func (s *services) giveUp(now time.Time, g *guards) {
 	if !s.c.n.cfg.Mode.Consults() {
 		s.illFor = illAtLeast // whether there is another node is not known
 	}
-	s.ill = backoff{g.why, now.Add(s.illFor)}
+	s.ill = backoff{arbiter.Because(arbiter.ReasonOther, g.why), now.Add(s.illFor)}
 	s.held.failed = 0
 }
 
@@ -250,23 +253,23 @@ const (
 	illAtMost  = time.Hour
 )
 
-// unfit says why this node should not have the claim because its guarded services do not run here. Empty: they run,
+// unfit says why this node should not have the claim because its guarded services do not run here. Zero: they run,
 // or no other node could have the claim; an address without its service is better than none.
-func (s sight) unfit() string {
-	why, until := "", ""
+func (s sight) unfit() arbiter.Reason {
+	code, why := arbiter.ReasonOther, ""
 	switch a := &s.services.always; {
 	case s.early(s.services.ill.until):
-		why = s.services.ill.why
+		why = s.services.ill.why.Text
 	case s.cfg.GuardTries == 0 || a.failed < s.cfg.GuardTries:
 	case a.state != guardsOn:
 		why = a.why
 	case s.early(a.on.Add(steadyAfter)):
-		why, until = a.why, "; "+again
+		code, why = arbiter.ReasonRecovering, a.why+"; "+again
 	}
 	if why == "" || !s.elsewhere() {
-		return ""
+		return arbiter.Reason{}
 	}
-	return "its guarded services failed here: " + why + until
+	return arbiter.Because(code, "its guarded services failed here: "+why)
 }
 
 // again is when a node takes a claim whose guarded services run on every node, and failed here.

@@ -28,7 +28,7 @@ func shownSince(c *claim) time.Time {
 func (h *held) settle(now time.Time, c *claim) {
 	switch {
 	case c.verdict.Do == arbiter.Hold:
-	case c.at(now).barred() != "" || c.n.cfg.Mode.ByEvidence() && c.verdict.Peer == "" && c.rival.dares(now):
+	case c.at(now).barred().Code != "" || c.n.cfg.Mode.ByEvidence() && c.verdict.Peer == "" && c.rival.dares(now):
 		planned := c.n.stopping || c.n.kept.Standby || c.replaced
 		c.letGo(now, farewell{to: c.at(now).successor(), why: c.verdict.Why, planned: planned}, "")
 		return

@@ -110,7 +110,7 @@ func (h *history) add(at time.Time, e status.Event) {
 	}
 	if h.allow > 0 {
 		h.allow--
-		e.At, e.Why = at, strings.ReplaceAll(e.Why, "this node", h.n.cfg.Name) // it is read on other nodes, too
+		e.At, e.Why = at, status.Named(e.Why, h.n.cfg.Name) // it is read on other nodes, too
 		h.events = append(h.events, e)
 	}
 }
@@ -248,10 +248,10 @@ func (h *history) end(now time.Time, c *claim, former string) (let bool, why str
 	case !p.heard(now, h.n.keeper.Fresh()), c.at(now).peer(p).Holds == arbiter.Unknown: // its last report says that it holds
 		return false, former + " was not heard any more"
 	}
-	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Barred == stops {
+	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Reason().Code == arbiter.ReasonStopping {
 		return true, "solovip was stopped on " + former
 	} else if ok && r.Barred != "" {
-		return true, strings.ReplaceAll(r.Barred, "this node", former)
+		return true, status.Named(r.Barred, former)
 	}
 	return true, former + " let go in order"
 }
@@ -299,7 +299,7 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	if t.vague || why == "" {
 		why = "no holder was heard since the start"
 	}
-	if barred := c.at(now).barred(); barred != "" && barred != t.why {
+	if barred := c.at(now).barred().Text; barred != "" && barred != t.why {
 		why += "; " + h.n.cfg.Name + " does not take it: " + barred
 	}
 	h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: now.Sub(t.gone).Milliseconds(), Why: why})

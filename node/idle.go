@@ -32,7 +32,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 	switch c.verdict.Do {
 	case arbiter.Refuse:
 		c.asking.since = time.Time{}
-		if _, by := c.permission.Until(now); by == arbiter.ByLease && c.permission.Permitted(now) && (c.at(now).barred() != "" || c.permission.Bound(now).Node != "") {
+		if _, by := c.permission.Until(now); by == arbiter.ByLease && c.permission.Permitted(now) && (c.at(now).barred().Code != "" || c.permission.Bound(now).Node != "") {
 			c.permission.GiveBack(now, "") // granted too late: this node has not used it, and may have promised the claim since
 		}
 	case arbiter.Consult:
@@ -107,11 +107,11 @@ func (i *idle) explain(now time.Time, c *claim) {
 		i.told = ""
 	case c.at(now).orphaned():
 		if i.news(now, "nobody") {
-			c.n.tell(Warning, c.cfg.Name, "no holder is known, and nobody can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs())
+			c.n.tell(Warning, c.cfg.Name, "no holder is known, and nobody can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs().Text)
 		}
 	case c.verdict.Do == arbiter.Handover && now.Before(c.failed.respect.until):
 		if i.news(now, "respect") {
-			c.n.tell(Info, c.cfg.Name, "leaving the claim to its holder for now, although this node has the higher priority", c.failed.why)
+			c.n.tell(Info, c.cfg.Name, "leaving the claim to its holder for now, although this node has the higher priority", c.failed.why.Text)
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, "asking for a handover")

@@ -16,12 +16,12 @@ type instance struct {
 	claim    *claim
 	cfg      InstanceConfig
 	machine  *vrrp.Machine
-	former   time.Time // when the master before the present one was last heard
-	preempts bool      // it wants to be master although a live master of lower priority was heard
-	mute     string    // why its adverts cannot be sent or heard; empty: they can
-	fault    string    // why it may not be master; empty: it may
-	left     time.Time // when it last said goodbye
-	apart    bool      // the present Step adds it to its group or takes it out: its changes of state are not those of the group
+	former   time.Time      // when the master before the present one was last heard
+	preempts bool           // it wants to be master although a live master of lower priority was heard
+	mute     arbiter.Reason // why its adverts cannot be sent or heard; zero: they can
+	fault    arbiter.Reason // why it may not be master; zero: it may
+	left     time.Time      // when it last said goodbye
+	apart    bool           // the present Step adds it to its group or takes it out: its changes of state are not those of the group
 	role     role
 	advert   Action // the last SendAdvert: the next one is usually the same, and then needs no memory
 }
@@ -30,7 +30,7 @@ type instance struct {
 func newInstance(c *claim, cfg InstanceConfig) (*instance, error) {
 	cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
 	m, err := vrrp.New(cfg.VRRP)
-	in := &instance{claim: c, cfg: cfg, machine: m, mute: cfg.Mute}
+	in := &instance{claim: c, cfg: cfg, machine: m, mute: cfg.muted(Speaks{Why: cfg.Mute})}
 	if err == nil {
 		c.n.pending.expect(in)
 	}
@@ -46,8 +46,8 @@ func (in *instance) begin(now time.Time, start vrrp.Start) {
 		return
 	}
 	for _, o := range in.claim.instances {
-		if o.fault != "" {
-			in.drive(now, vrrp.SetFault{Fault: true, Why: o.fault})
+		if o.fault.Code != "" {
+			in.drive(now, vrrp.SetFault{Fault: true, Why: o.fault.Text})
 			break
 		}
 	}
@@ -196,7 +196,7 @@ func (in *instance) challenged(now time.Time, a vrrp.Challenged) {
 
 // speaks notes whether the instance can send and hear adverts, and its source address.
 func (in *instance) speaks(now time.Time, ev Speaks) {
-	in.mute = ev.Why
+	in.mute = in.cfg.muted(ev)
 	if ev.Source.IsValid() && ev.Source != in.cfg.Address {
 		in.cfg.Address, in.cfg.VRRP.Source = ev.Source, ev.Source
 		in.machine.Tune(now, in.cfg.VRRP)
@@ -206,10 +206,18 @@ func (in *instance) speaks(now time.Time, ev Speaks) {
 	}
 }
 
+// muted returns the fault of an instance that cannot send or hear adverts, or the zero Reason.
+func (in InstanceConfig) muted(ev Speaks) arbiter.Reason {
+	if ev.Why == "" || ev.Blocked || in.Interface == "" {
+		return arbiter.Because(arbiter.ReasonOther, ev.Why)
+	}
+	return arbiter.Reason{Code: arbiter.ReasonInterface, Subject: in.Interface, Text: ev.Why}
+}
+
 // adjust applies the result of the trackers: a priority, and perhaps a fault.
-func (in *instance) adjust(now time.Time, priority uint8, fault string) {
+func (in *instance) adjust(now time.Time, priority uint8, fault arbiter.Reason) {
 	in.fault = cmp.Or(in.mute, fault)
-	if priority == in.machine.Priority() || fault != "" { // at fault the priority stays, as in keepalived
+	if priority == in.machine.Priority() || fault.Code != "" { // at fault the priority stays, as in keepalived
 		return
 	}
 	in.drive(now, vrrp.SetPriority{Priority: priority})

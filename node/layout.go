@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/diagnose"
 )
 
 // Permission is for a claim by its name. If the files of two nodes differ, the same address can be in claims of
@@ -95,16 +96,13 @@ func (in InstanceConfig) named(a netip.Addr) string {
 func (c ClaimConfig) services() []string {
 	var all []string
 	for _, name := range c.Services {
-		all = append(all, servicePrefix+strings.Join(strings.Fields(name), "_"))
+		all = append(all, diagnose.ServicePrefix+strings.Join(strings.Fields(name), "_"))
 	}
 	return all
 }
 
 // things returns everything that identifies the claim: addresses and services.
 func (c ClaimConfig) things() []string { return slices.Concat(c.addresses(), c.services()) }
-
-// servicePrefix marks a service in a list of addresses.
-const servicePrefix = "service:"
 
 // has returns the addresses and services of the claim that may be on this host: addresses until the claim is
 // released, because its permission covers them for as long, and services while they may run.
@@ -137,7 +135,7 @@ func (s sight) servedElsewhere() (may bool, why string) {
 			o, has := p.has(service, s.cfg.Name)
 			theirs := arbiter.Peer{Token: o.Token, Priority: o.Priority, Address: o.Address}
 			if has && (!runs || theirs.Outranks(s.token, s.priority(), s.address)) {
-				return true, fmt.Sprintf("%s runs %s for claim %s: use the same guards in both configurations", name, strings.TrimPrefix(service, servicePrefix), o.Claim)
+				return true, fmt.Sprintf("%s runs %s for claim %s: use the same guards in both configurations", name, strings.TrimPrefix(service, diagnose.ServicePrefix), o.Claim)
 			}
 		}
 	}

@@ -1,11 +1,14 @@
 package node
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/diagnose"
 	"github.com/solovip/solovip/status"
 )
 
@@ -88,7 +91,7 @@ func TestHeldUnderAnotherName(t *testing.T) {
 				t.Errorf("%s: %+v", what, e)
 			}
 		}
-		problems := view{s.w.node, s.w.now}.filesDiffer()
+		problems := slices.DeleteFunc(diagnose.Observed(view{s.w.node, s.w.now}.clusterFacts()), func(p health.Problem) bool { return p.Kind != health.FilesDiffer })
 		if len(problems) != 1 || !strings.Contains(problems[0].Text, "n2 holds 10.0.0.10") {
 			t.Errorf("%s: %+v", what, problems)
 		}

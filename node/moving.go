@@ -180,7 +180,7 @@ func (m *move) obstacle(now time.Time) string {
 	switch to := m.to.claim; {
 	case to.is(Leaving, Releasing):
 		return to.cfg.Name + " is not held any more"
-	case to.is(Idle) && to.verdict.Do == arbiter.Refuse && to.at(now).untried() == "" && (to.verdict.Peer != "" || to.at(now).unable() != ""):
+	case to.is(Idle) && to.verdict.Do == arbiter.Refuse && to.at(now).untried() == "" && (to.verdict.Peer != "" || to.at(now).unable().Code != ""):
 		return to.verdict.Why
 	}
 	return ""
@@ -207,7 +207,7 @@ func (m *move) complete(now time.Time) {
 	n := to.n
 	in.machine, old.machine = old.machine, in.machine
 	in.role, old.role, in.apart = regular, departed, false
-	in.speaks(now, Speaks{Source: old.cfg.Address, Why: old.mute})
+	in.speaks(now, Speaks{Source: old.cfg.Address, Why: old.mute.Text, Blocked: old.mute.Code != arbiter.ReasonInterface})
 	in.machine.Tune(now, in.cfg.VRRP)
 	delete(n.pending.moves, in.name())
 	n.agenda.changed()

@@ -75,8 +75,8 @@ func (o order) handover(ev Handover) (text string, err error) {
 	to := ev.To
 	if to == "" {
 		to = c.at(o.now).successor()
-	} else if err := c.at(o.now).canTake(to); err != nil {
-		return "", err
+	} else if why := c.at(o.now).cannotTake(to); why.Code != "" {
+		return "", errors.New(why.Text)
 	}
 	if to == "" && len(o.n.peers.nodes) > 0 {
 		return "", fmt.Errorf("no other node is ready to take %s: `solovip status` shows what each one says", ev.Claim)
@@ -93,24 +93,23 @@ func (o order) noClaim(name string) error {
 	return fmt.Errorf("there is no claim %q; the claims are: %s", name, strings.Join(o.n.claimNames(), ", "))
 }
 
-// canTake says why a node cannot take the claim; nil: it can.
-func (s sight) canTake(name string) error {
+// cannotTake says why another node cannot take the claim; zero: it can.
+func (s sight) cannotTake(name string) arbiter.Reason {
+	p, code, text := s.n.peers.by[name], arbiter.ReasonOther, ""
 	if !s.n.peers.isNode(name) {
-		return fmt.Errorf("there is no node %q in the cluster; the nodes are: %s", name, strings.Join(s.n.peers.nodes, ", "))
+		return arbiter.Because(code, fmt.Sprintf("there is no node %q in the cluster; the nodes are: %s", name, strings.Join(s.n.peers.nodes, ", ")))
 	}
-	p := s.n.peers.by[name]
-	cr, ok := p.report.Claim(s.cfg.Name)
-	switch {
+	switch cr, ok := p.report.Claim(s.cfg.Name); {
 	case !p.heard(s.now, s.n.keeper.Fresh()):
-		return fmt.Errorf("%s is not heard: see `solovip status`", name)
+		text = name + " is not heard: see `solovip status`"
 	case !ok:
-		return fmt.Errorf("%s does not know the claim %s: do the configurations differ?", name, s.cfg.Name)
+		text = fmt.Sprintf("%s does not know the claim %s: do the configurations differ?", name, s.cfg.Name)
 	case cr.Barred != "":
-		return fmt.Errorf("%s would not take %s: %s", name, s.cfg.Name, cr.Barred)
+		code, text = cr.Reason().Code, fmt.Sprintf("%s would not take %s: %s", name, s.cfg.Name, cr.Barred)
 	case cr.State != vrrp.StateBackup.String():
-		return fmt.Errorf("%s is not ready for %s: its state is %s", name, s.cfg.Name, cr.State)
+		text = fmt.Sprintf("%s is not ready for %s: its state is %s", name, s.cfg.Name, cr.State)
 	}
-	return nil
+	return arbiter.Because(code, text)
 }
 
 // notOff is what to do when another station has the addresses, although the operator says that all others are off.
@@ -198,7 +197,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	if f := n.fencings.open[ev.Claim]; f != nil && f.record.Result == fencing.Done {
 		n.fencings.clear(o.now, ev.Claim, "operator", "an operator has this node take the claim")
 	}
-	if why := cmp.Or(n.keeper.Excluded(), c.at(o.now).unable(), c.at(o.now).elsewhereNamed()); why != "" {
+	if why := cmp.Or(n.keeper.Excluded(), c.at(o.now).unable().Text, c.at(o.now).elsewhereNamed()); why != "" {
 		return "", fmt.Errorf("this node cannot take %s: %s", ev.Claim, why)
 	}
 	why := "an operator says that these are off: " + strings.Join(off, ", ")

@@ -64,7 +64,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return "", fmt.Errorf("%s has no guarded services", c.cfg.Name)
 	case ev.For == 0 && c.services.illFor > 0 && !c.is(Held):
 		c.services.ill.until, c.services.illFor = o.now, 0
-		if why := c.at(o.now).unfit(); why != "" {
+		if why := c.at(o.now).unfit().Text; why != "" {
 			return fmt.Sprintf("this node takes %s %s", c.cfg.Name, again), nil
 		}
 		return fmt.Sprintf("this node takes %s again as if its guarded services had not failed", c.cfg.Name), nil

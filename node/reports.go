@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/diagnose"
 )
 
 // reports sends this node's reports to the mesh.
@@ -124,7 +125,7 @@ func (r *reports) report(now time.Time) arbiter.Report {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)
 		next.Apart, next.StartWait = n.keeper.Apart(), n.keeper.StartWait()
 	}
-	next.Clock, next.Problems = now.UnixMilli(), r.own.problems(now, n, func() []health.Problem { return health.Told(view{n, now}.own()) })
+	next.Clock, next.Problems = now.UnixMilli(), r.own.problems(now, n, func() []health.Problem { return health.Told(diagnose.Local(view{n, now}.localFacts())) })
 	if next.Claims = r.last.Claims; r.unsure {
 		for _, c := range n.inOrder() {
 			r.note(now, c)
@@ -157,9 +158,10 @@ func (r *reviewed) problems(now time.Time, n *Node, find func() []health.Problem
 
 // report returns the claim's part of the report.
 func (s sight) report() arbiter.ClaimReport {
+	why := s.barred()
 	r := arbiter.ClaimReport{
 		Claim: s.cfg.Name, State: s.state().String(), Holds: s.holds(), Guards: s.services.held.state != guardsOff,
-		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: s.barred(), GuardLimit: s.cfg.guardLimit(),
+		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
 		Always: s.cfg.GuardedAlways,
 	}
 	if s.is(Held) {
@@ -168,7 +170,7 @@ func (s sight) report() arbiter.ClaimReport {
 	if r.Holds {
 		r.Token = s.token
 	} else if bond := s.permission.Bound(s.now); r.Barred == "" && bond.Node == "" && bond.Forgotten {
-		r.Barred = bond.String() // so the others do not wait for this node to take it
+		r.Barred, r.BarredCode = bond.String(), arbiter.ReasonOther // so the others do not wait for this node to take it
 	}
 	if s.n.reports.differs() && (r.Holds || r.Guards) {
 		r.Addresses = cmp.Or(strings.Join(s.has(), " "), "-")

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/diagnose"
 	"github.com/solovip/solovip/status"
 )
 
@@ -17,7 +18,7 @@ func servicesOf(s sight) status.Services {
 		is.Guards, is.Strays = only.state.String(), only.strays
 		switch {
 		case only.state == guardsOn && only.unseen != "":
-			is.Guards = status.GuardsUnseen + ": " + unseenWhy(only.unseen)
+			is.Guards, is.Unseen = status.GuardsUnseen+": "+unseenWhy(only.unseen), true
 		case s.is(Held) && only.state == guardsOff && s.services.told != "":
 			is.Guards += ": " + s.services.told
 		case servicesWait(s):
@@ -29,7 +30,7 @@ func servicesOf(s sight) status.Services {
 	if s.early(s.services.pause.until) {
 		is.PausedMS = s.services.pause.until.Sub(s.now).Milliseconds()
 		if len(s.services.pause.failed) > 0 {
-			is.Guards = "ended while paused"
+			is.Guards, is.Unseen = "ended while paused", false
 		}
 	}
 	return is
@@ -56,75 +57,42 @@ func called(c ClaimConfig) string {
 	return strings.Join(c.Guards, " ")
 }
 
-// ofServices returns what is wrong with the guarded services.
-func ofServices(s sight) []health.Problem {
-	if !s.cfg.Guarded && !s.cfg.GuardedAlways {
-		return nil
-	}
-	name, about := s.cfg.Name, strings.Join(s.cfg.Services, " ")
-	problem := func(kind health.Kind, level health.Verdict, text string) []health.Problem {
-		next := "journalctl -u solovip"
-		if strings.HasSuffix(about, ".service") {
-			next = "systemctl status " + about
-		} else if unit := unitIn(text); unit != "" {
-			next = "systemctl status " + unit
-		}
-		return []health.Problem{{Kind: kind, Level: level, Claim: name, About: about, Text: text, Next: next}}
-	}
-	if s.early(s.services.pause.until) {
-		p := health.Problem{
-			Kind: health.Paused, Level: health.Degraded, Claim: name, About: about, Text: "its guarded services are paused by an operator: nobody looks after them",
-			Next: "solovip guard resume " + name,
-		}
-		if s.is(Held) && (len(s.services.pause.failed) > 0 || s.cfg.Guarded && s.services.held.state != guardsOn) {
-			p.Level, p.Text = health.Down, "its guarded services are paused by an operator, and do not run"
-		}
-		return []health.Problem{p}
-	}
+// serviceFacts returns what is wrong with the guarded services.
+func serviceFacts(s sight) diagnose.Services {
 	only, always := &s.services.held, &s.services.always
-	if s.cfg.Guarded && s.is(Held) && only.state != guardsOn {
-		text := "does not run: " + cmp.Or(only.why, only.state.String())
-		switch {
-		case only.state == guardsStarting && only.why == "":
-			text = "is being started"
-		case only.state == guardsOff && s.services.told != "":
-			text = "does not run: " + s.services.told
-		case servicesWait(s):
-			text = "starts " + startsWhen(s)
-		}
-		p := problem(health.Service, health.Down, called(s.cfg)+" "+text)
-		if silent := unheardInDoubt(s); servicesWait(s) && len(silent) > 0 {
-			p[0].Next = fmt.Sprintf("if %s off: solovip take %s", together(silent), name)
-		}
-		return p
+	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
+		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
-	if s.is(Leaving) && only.state != guardsOff && !s.early(s.since.Add(slowAfter)) {
-		return problem(health.Service, health.Down, "nobody has the address: "+cmp.Or(s.goesTo(), "another node")+" takes it when "+called(s.cfg)+" has stopped here")
-	}
+	down := s.cfg.Guarded && s.is(Held) && only.state != guardsOn
 	fails := s.cfg.GuardedAlways && (always.state == guardsFailed || always.state == guardsStuck)
-	switch {
-	case fails && s.is(Held):
-		return problem(health.Service, health.Down, "a guarded service does not run: "+always.why)
-	case fails:
-		return problem(health.SpareService, health.Degraded, "a guarded service does not run here: "+always.why)
-	case always.why != "" && !s.is(Held) && strings.HasSuffix(s.unfit(), again):
-		p := problem(health.SpareService, health.Degraded, "its guarded services have failed here: it takes the claim "+again)
-		p[0].Next = watch
-		return p
-	case s.services.illFor > 0 && !s.is(Held) && (s.cfg.Guarded || !always.steady(s.now)): // until they have run well here, or an operator says that they would
-		p := problem(health.SpareService, health.Degraded, "its guarded services failed when it last had the claim: "+s.services.ill.why)
-		p[0].Next += "; when it is repaired: solovip guard resume " + name
-		return p
-	}
-	return nil
-}
-
-// unitIn returns the first systemd service that the text names; empty: it names none.
-func unitIn(text string) string {
-	for word := range strings.FieldsSeq(text) {
-		if word = strings.TrimRight(word, ":"); strings.HasSuffix(word, ".service") {
-			return word
+	switch paused := s.early(s.services.pause.until); {
+	case !s.cfg.Guarded && !s.cfg.GuardedAlways:
+	case paused && (down || s.is(Held) && len(s.services.pause.failed) > 0):
+		return is(diagnose.ServicePausedDown, "", "")
+	case paused:
+		return is(diagnose.ServicePaused, "", "")
+	case down && only.state == guardsStarting && only.why == "":
+		return is(diagnose.ServiceStarting, called(s.cfg), "")
+	case servicesWait(s):
+		f := is(diagnose.ServiceWaiting, called(s.cfg), cmp.Or(s.services.told, startsWhen(s)))
+		if f.Unheard = unheardInDoubt(s); s.services.told != "" {
+			f.Problem = diagnose.ServiceDown
 		}
+		return f
+	case down && only.state == guardsOff && s.services.told != "":
+		return is(diagnose.ServiceDown, called(s.cfg), s.services.told)
+	case down:
+		return is(diagnose.ServiceDown, called(s.cfg), cmp.Or(only.why, only.state.String()))
+	case s.is(Leaving) && only.state != guardsOff && !s.early(s.since.Add(slowAfter)):
+		return is(diagnose.ServiceStopping, called(s.cfg), cmp.Or(s.goesTo(), "another node"))
+	case fails && s.is(Held):
+		return is(diagnose.ServiceAlwaysDown, "", always.why)
+	case fails:
+		return is(diagnose.ServiceDownOnBackup, "", always.why)
+	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:
+		return is(diagnose.ServiceRecovering, "", again)
+	case s.services.illFor > 0 && !s.is(Held) && (s.cfg.Guarded || !always.steady(s.now)): // until they have run well here, or an operator says that they would
+		return is(diagnose.ServiceFailedBefore, "", s.services.ill.why.Text)
 	}
-	return ""
+	return diagnose.Services{}
 }

@@ -60,7 +60,7 @@ func (v view) snapshot() status.Snapshot {
 	if len(s.Peers) > 0 {
 		s.Formats = Formats(v.n)
 	}
-	s.Judge(v.problems(s.Claims), v.allWell())
+	s.Judgement = v.judgement()
 	return s
 }
 
@@ -73,7 +73,7 @@ func age(now, at time.Time) int64 {
 
 func (v view) peer(p *peer) status.Peer {
 	s := status.Peer{
-		Name: p.name, Witness: p.witness, Alive: p.alive.String(), Path: p.path.String(),
+		Name: p.name, Witness: p.witness, Alive: p.alive.String(), Path: p.path.String(), Relayed: p.path.Via != "",
 		AgeMS: age(v.now, p.seen), DirectMS: age(v.now, p.direct), BeatMS: -1, Claims: p.report.Claims,
 	}
 	if !p.seen.IsZero() {
@@ -93,7 +93,7 @@ func (v view) claim(c *claim) status.Claim {
 	s := status.Claim{
 		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: age(v.now, shownSince(c)),
 		Token: c.permission.Known(), Priority: c.priority(), Why: at.why(), RemainingMS: -1,
-		Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: at.needs(),
+		Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: at.needs().Text,
 		WitnessLost: at.ifWitnessLost(), PeersLost: ifPeersLost(at),
 	}
 	s.Holder, s.HolderBy = at.holder()
@@ -115,7 +115,7 @@ func (v view) claim(c *claim) status.Claim {
 		s.Instances = append(s.Instances, status.Instance{
 			Name: in.name(), State: in.machine.State().String(), VRID: uint8(in.cfg.VRRP.VRID),
 			Priority: in.machine.Priority(), Configured: in.cfg.VRRP.Priority, Weights: v.n.tracked.inWords(in.cfg),
-			SinceMS: age(v.now, in.machine.Since()), Fault: in.fault, Adverts: adverts(in.machine.Counters()),
+			SinceMS: age(v.now, in.machine.Since()), Fault: in.fault.Text, Adverts: adverts(in.machine.Counters()),
 		})
 	}
 	return s

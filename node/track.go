@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -73,28 +75,36 @@ type Track struct {
 const mostWeight = 253
 
 // effect returns what the value adds to the priority, and the reason if it is a fault.
-func (t Track) effect(value int) (add int, fault string) {
+func (t Track) effect(value int) (add int, fault arbiter.Reason) {
 	if t.Kind == File {
 		if add = value * t.Weight; t.Reverse { // no overflow: both have 32 bits
 			add = -add
 		}
 		if t.Weight == 0 && (value == 0) == t.Reverse || add < -mostWeight {
-			return 0, fmt.Sprintf("%v says %d", t.Tracker, value)
+			return 0, arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%v says %d", t.Tracker, value))
 		}
-		return min(add, mostWeight), ""
+		return min(add, mostWeight), fault
 	}
 	up := value != 0
 	switch {
 	case t.Weight == 0 && up == t.Reverse && up:
-		return 0, t.String() + " is up"
+		return 0, arbiter.Because(arbiter.ReasonOther, t.String()+" is up")
+	case t.Weight == 0 && up == t.Reverse && t.Kind == Interface:
+		return 0, arbiter.Reason{Code: arbiter.ReasonLinkDown, Subject: t.Name, Text: t.String() + " is down"}
 	case t.Weight == 0 && up == t.Reverse:
-		return 0, t.String() + " is down"
+		return 0, arbiter.Because(arbiter.ReasonOther, t.String()+" is down")
 	case up == (t.Weight > 0) && t.Reverse:
-		return -t.Weight, ""
+		return -t.Weight, fault
 	case up == (t.Weight > 0):
-		return t.Weight, ""
+		return t.Weight, fault
 	}
-	return 0, ""
+	return 0, fault
+}
+
+// lowers reports whether the value makes the priority lower than it could be, without being a fault.
+func (t Track) lowers(value int) bool {
+	add, fault := t.effect(value)
+	return fault.Code == "" && (add < 0 || t.Kind != File && t.Weight > 0 && !t.Reverse && value == 0)
 }
 
 // inWords returns what the value does to the priority, as in "script check is down (-2)"; empty: nothing.
@@ -123,7 +133,7 @@ type trackers map[Tracker]int
 
 // effective returns the priority of an instance after its trackers, between 1 and 254, and why it is at fault.
 // Weights do not apply to an address owner, whose priority is 255 (RFC 9568 section 5.2.4).
-func (t trackers) effective(cfg InstanceConfig) (priority uint8, fault string) {
+func (t trackers) effective(cfg InstanceConfig) (priority uint8, fault arbiter.Reason) {
 	sum := int(cfg.VRRP.Priority)
 	for _, one := range cfg.Tracks {
 		value, known := t[one.Tracker]
@@ -131,12 +141,13 @@ func (t trackers) effective(cfg InstanceConfig) (priority uint8, fault string) {
 			continue // untried and doubtful handle it
 		}
 		add, wrong := one.effect(value)
-		if !known && wrong != "" {
-			wrong = one.String() + " does not exist, or that is only an altname"
+		if !known && wrong.Code != "" {
+			wrong = arbiter.Because(arbiter.ReasonOther, one.String()+" does not exist, or that is only an altname")
 		}
-		if sum += add; fault == "" {
-			fault = wrong
+		if wrong.Code == arbiter.ReasonOther && one.Tracker == (Tracker{Interface, cfg.Interface}) {
+			wrong.Code, wrong.Subject = arbiter.ReasonInterface, cfg.Interface
 		}
+		sum, fault = sum+add, cmp.Or(fault, wrong)
 	}
 	if cfg.VRRP.Priority == 255 {
 		return 255, fault
@@ -240,9 +251,9 @@ func (n *Node) trackClaim(now time.Time, c *claim) {
 			best, _ := values.hoped(in.cfg).effective(in.cfg)
 			priority = min(before, best)
 		}
-		if fault == "" && in.machine.State() == vrrp.StateFault { // a missing result does not end a fault
+		if fault.Code == "" && in.machine.State() == vrrp.StateFault { // a missing result does not end a fault
 			if name := values.untried(in.cfg); name != "" {
-				fault = name + " has no result yet"
+				fault = arbiter.Because(arbiter.ReasonOther, name+" has no result yet")
 			}
 		}
 		in.adjust(now, priority, fault)

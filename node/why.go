@@ -3,10 +3,10 @@ package node
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/diagnose"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -102,7 +102,7 @@ func peerSays(p arbiter.Peer) string {
 
 // why returns the reason for the verdict, or why this node leaves the claim to a holder of lower priority.
 func (s sight) why() string {
-	if keeps := keepsAway(s); s.verdict.Do == arbiter.Refuse && s.barred() == "" && keeps != "" {
+	if keeps := keepsAway(s); s.verdict.Do == arbiter.Refuse && s.barred().Code == "" && keeps != "" {
 		return keeps
 	}
 	return s.verdict.Why
@@ -122,23 +122,23 @@ func keepsAway(s sight) string {
 }
 
 // needs says what has to happen before the verdict changes, and which command does it.
-func (s sight) needs() string {
-	faulty := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.fault != "" })
+func (s sight) needs() arbiter.Reason {
+	faulty := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.fault.Code != "" })
 	if !s.is(Idle) || faulty || s.n.keeper.Excluded() != "" || s.n.outOfReach(s.now) == "" {
 		return s.change()
 	}
 	if state, station := s.link.Stands(s.now); state == arbiter.Yes {
-		return station + ": " + notOff
+		return arbiter.Because(arbiter.ReasonManual, station+": "+notOff)
 	}
 	silent := s.n.peers.unheard(s.now, s.n.keeper.Fresh())
 	switch name := s.n.keeper.Stranger(s.now); {
 	case slices.Contains(s.n.peers.witnesses, name): // it holds nothing, and was installed anew
-		return name + " runs, with another mesh key than this node: `solovip join` here"
+		return arbiter.Because(arbiter.ReasonManual, name+" runs, with another mesh key than this node: `solovip join` here")
 	case slices.Contains(silent, name):
-		return name + " runs, with another mesh key than this node: `solovip join` there or here, so that both have the same"
+		return arbiter.Because(arbiter.ReasonManual, name+" runs, with another mesh key than this node: `solovip join` there or here, so that both have the same")
 	}
 	fenced := s.n.fencings.open[s.cfg.Name]
-	text := "if " + together(silent) + " off: `solovip take " + s.cfg.Name + "`"
+	text := diagnose.IfOff(silent) + ": `solovip take " + s.cfg.Name + "`"
 	if fenced != nil {
 		text += ", which ends the ban too"
 	}
@@ -149,65 +149,55 @@ func (s sight) needs() string {
 		text += "; if others run, and this node was off for a while, see with `solovip member list` there whether it is still a member"
 	}
 	if fenced != nil {
-		return text + "; else this node waits for " + fenced.ban.Waits()
+		return arbiter.Because(arbiter.ReasonManual, text+"; else this node waits for "+fenced.ban.Waits())
 	}
-	return text + "; else: " + s.change()
+	return arbiter.Because(arbiter.ReasonManual, text+"; else: "+s.change().Text)
 }
 
-// together returns the names with the verb that follows them.
-func together(names []string) string {
-	switch len(names) {
-	case 0:
-		return "all others are"
-	case 1:
-		return names[0] + " is"
-	}
-	return strings.Join(names, " and ") + " are"
-}
-
-func (s sight) change() string {
+func (s sight) change() arbiter.Reason {
 	if s.is(Adding, Held) {
 		switch s.n.cfg.Mode {
 		case arbiter.ModeQuorum, arbiter.ModeLease:
-			return "this node lets go when its permission is not renewed in time, when a node with a higher token is met, or when an operator says so"
+			return arbiter.Because(arbiter.ReasonOther, "this node lets go when its permission is not renewed in time, when a node with a higher token is met, or when an operator says so")
 		case arbiter.ModeVeto:
-			return "this node lets go when it meets a node that holds it too, with a higher token or rank, or when an operator says so"
+			return arbiter.Because(arbiter.ReasonOther, "this node lets go when it meets a node that holds it too, with a higher token or rank, or when an operator says so")
 		case arbiter.ModeVRRP, arbiter.ModeNone:
 		}
-		return "this node lets go when an advert of a higher priority is heard, or when an operator says so"
+		return arbiter.Because(arbiter.ReasonOther, "this node lets go when an advert of a higher priority is heard, or when an operator says so")
 	}
 	if !s.is(Idle) {
-		return "letting go has to be shown to be complete: " + s.phase.is().String()
+		return arbiter.Because(arbiter.ReasonOther, "letting go has to be shown to be complete: "+s.phase.is().String())
 	}
 	if f := s.n.fencings.open[s.cfg.Name]; f != nil {
-		return f.ban.Waits() + "; `solovip fence clear " + s.cfg.Name + "` ends the ban at once"
+		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+s.cfg.Name+"` ends the ban at once")
 	}
-	if why := s.barred(); why != "" {
-		return "this has to end first: " + why
+	if why := s.barred(); why.Code != "" {
+		why.Text = "this has to end first: " + why.Text
+		return why
 	}
 	switch v := s.verdict; v.Do {
 	case arbiter.Hold:
-		return "nothing: it is being taken"
+		return arbiter.Because(arbiter.ReasonOther, "nothing: it is being taken")
 	case arbiter.Obtain:
-		return "the witness or enough nodes have to give permission"
+		return arbiter.Because(arbiter.ReasonOther, "the witness or enough nodes have to give permission")
 	case arbiter.Handover:
-		return v.Peer + " has to hand it over, and is being asked"
+		return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, and is being asked")
 	case arbiter.Consult:
-		return "those that have not answered yet have to answer, or to be gone for long enough"
+		return arbiter.Because(arbiter.ReasonOther, "those that have not answered yet have to answer, or to be gone for long enough")
 	case arbiter.Shoot:
-		return "a fence agent has to verify that " + v.Peer + " is switched off, or it has to be heard"
+		return arbiter.Because(arbiter.ReasonOther, "a fence agent has to verify that "+v.Peer+" is switched off, or it has to be heard")
 	case arbiter.Refuse:
 		if !s.agreed(vrrp.StateBackup) {
-			return "the instances have to be BACKUP: " + s.state().String()
+			return arbiter.Because(arbiter.ReasonOther, "the instances have to be BACKUP: "+s.state().String())
 		}
 		if v.Peer != "" {
-			return v.Peer + " has to hand it over, or to be gone for as long as its permission lasts"
+			return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, or to be gone for as long as its permission lasts")
 		}
 	}
 	if in := s.evidence(); in.Outside != "" && in.ARP == arbiter.Yes {
-		return s.verdict.Why // it names the command
+		return s.verdict.Reason()
 	}
-	return "the holder's adverts have to be missing for " + s.patience().String() + ", or it has to hand over: " + s.verdict.Why
+	return arbiter.Because(arbiter.ReasonOther, "the holder's adverts have to be missing for "+s.patience().String()+", or it has to hand over: "+s.verdict.Why)
 }
 
 // onWord says what happens to a claim that this node has taken on an operator's word.
@@ -257,8 +247,8 @@ func keptOut(s sight) string {
 		return "its state cannot be stored"
 	}
 	for _, in := range s.instances {
-		if in.fault != "" {
-			return in.fault
+		if in.fault.Code != "" {
+			return in.fault.Text
 		}
 	}
 	return ""

@@ -415,26 +415,29 @@ func (k *Keeper) Deadline(now time.Time) time.Time {
 // Bars says why this node may take nothing now or, if it holds the claim, why it may not go on; empty: it may.
 // A promise of a previous run does not end a holding that this run has continued: that run held the claim, so
 // it cannot have promised it.
-func (k *Keeper) Bars(now time.Time, held bool) string {
-	if why := k.Excluded(); why != "" {
+func (k *Keeper) Bars(now time.Time, held bool) string { return k.Bar(now, held).Text }
+
+// Bar is Bars with a code.
+func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
+	if why := k.Exclusion(); why.Code != "" {
 		return why
 	}
 	if name := k.owing(); name != "" {
-		return "this node left while the witness was silent, and " + name + " may still rely on its absence: waiting to hear from it; if it is off, run `solovip trust-witness`, or `solovip take` while the witness is silent"
+		return arbiter.Because(arbiter.ReasonManual, "this node left while the witness was silent, and "+name+" may still rely on its absence: waiting to hear from it; if it is off, run `solovip trust-witness`, or `solovip take` while the witness is silent")
 	}
 	if now.Before(k.quietUntil) && !held {
-		return fmt.Sprintf("the previous run of this node made a promise by which another node may hold: wait another %v", k.quietUntil.Sub(now).Round(time.Second))
+		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("the previous run of this node made a promise by which another node may hold: wait another %v", k.quietUntil.Sub(now).Round(time.Second)))
 	}
-	if why := k.membersBar(now, held); why != "" {
+	if why := k.membersBar(now, held); why.Code != "" {
 		return why
 	}
 	if why := k.separate(); why != "" && !held {
-		return why
+		return arbiter.Because(arbiter.ReasonManual, why)
 	}
 	if p := k.promises; !held && p != nil && !p.lost.IsZero() && !p.found && now.Before(p.freeAt()) {
-		return fmt.Sprintf("the disk of this node is new, and it has not heard all nodes yet: one of them may hold by a promise that the disk has lost: wait another %v", p.freeAt().Sub(now).Round(time.Second))
+		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("the disk of this node is new, and it has not heard all nodes yet: one of them may hold by a promise that the disk has lost: wait another %v", p.freeAt().Sub(now).Round(time.Second)))
 	}
-	return ""
+	return arbiter.Reason{}
 }
 
 // Stopping says that this node takes nothing any more. A swap that is in flight is waited for, one renewal

@@ -89,7 +89,7 @@ func (k *Keeper) settleRecord(now time.Time) {
 		case wanted && k.counts(now):
 			k.lease.Agree(now, next)
 		case wanted:
-			k.roll.waits = k.uncounted()
+			k.roll.waits = k.uncounted().Text
 		}
 	}
 }
@@ -197,13 +197,13 @@ func (k *Keeper) counts(now time.Time) bool {
 }
 
 // uncounted says what the present list waits for before it is in force.
-func (k *Keeper) uncounted() string {
+func (k *Keeper) uncounted() arbiter.Reason {
 	mine, _ := k.roll.Members()
 	if _, ok := k.lease.Acknowledged(mine.Former, mine.Epoch); ok || slices.Contains(mine.Former, k.set.Name) {
-		return "until the previous list has expired"
+		return arbiter.Because(arbiter.ReasonOther, "until the previous list has expired")
 	}
-	return fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does: start one of them (%s) with the address that it has there; if that cannot be, "+
-		"stop solovip on all others and run `solovip member reset` here", mine, strings.Join(mine.Former, ", "))
+	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does: start one of them (%s) with the address that it has there; if that cannot be, "+
+		"stop solovip on all others and run `solovip member reset` here", mine, strings.Join(mine.Former, ", ")))
 }
 
 // Founding reports whether this member started with the list in its file and has not heard all members on it yet.
@@ -221,31 +221,33 @@ func (k *Keeper) founding(now time.Time) string {
 }
 
 // membersBar says why the list of members keeps this node from holding anything; empty: it does not.
-func (k *Keeper) membersBar(now time.Time, held bool) string {
+func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
 	if !k.Needed() {
-		return ""
+		return arbiter.Reason{}
 	}
 	mine, _ := k.roll.Members()
-	switch why := k.roll.Bars(); {
-	case why != "":
+	switch why := k.roll.bar; {
+	case why.Code != "":
 		return why
 	case k.vouches(now, held):
 	case k.lease != nil && mine.Epoch == 0 && k.Stranger(now) != "":
-		return k.Stranger(now) + otherKey + "copy the key file from there, make the name the same, and restart solovip here"
+		return arbiter.Because(arbiter.ReasonOther, k.Stranger(now)+otherKey+"copy the key file from there, make the name the same, and restart solovip here")
 	case k.lease != nil && mine.Epoch == 0:
-		return "the witness has never answered this node, which needs the list of members from it"
+		return arbiter.Because(arbiter.ReasonOther, "the witness has never answered this node, which needs the list of members from it")
 	case k.roll.kept.Founding:
-		return k.founding(now)
+		return arbiter.Because(arbiter.ReasonManual, k.founding(now))
 	case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):
 		if k.lease != nil && k.Silent(now) {
-			return "this node is a new member, and the witness has to answer it before it takes anything"
+			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and the witness has to answer it before it takes anything")
 		}
 		if k.lease == nil {
-			return "this node is a new member: it waits until the previous list has expired"
+			return arbiter.Because(arbiter.ReasonOther, "this node is a new member: it waits until the previous list has expired")
 		}
-		return "this node is a new member: it waits " + k.uncounted()
+		why := k.uncounted()
+		why.Text = "this node is a new member: it waits " + why.Text
+		return why
 	}
-	return ""
+	return arbiter.Reason{}
 }
 
 // membersDue returns when the list of members needs attention next; zero: no timer is needed.
@@ -351,14 +353,17 @@ func (k *Keeper) MembersTrouble() (trouble string, refused bool) {
 }
 
 // Excluded says why the list of members forbids this node to hold anything; empty: it does not.
-func (k *Keeper) Excluded() string {
+func (k *Keeper) Excluded() string { return k.Exclusion().Text }
+
+// Exclusion is Excluded with a code.
+func (k *Keeper) Exclusion() arbiter.Reason {
 	switch {
 	case k.Needed():
-		return k.roll.Bars()
+		return k.roll.bar
 	case len(k.agreedBefore.List) > 0:
-		return modesDiffer(k.agreedBefore, k.set.Mode)
+		return arbiter.Because(arbiter.ReasonManual, modesDiffer(k.agreedBefore, k.set.Mode))
 	}
-	return ""
+	return arbiter.Reason{}
 }
 
 // AgreedBefore returns the list by which the others may hold while this node's file sets a mode without permission; empty: there is none.
@@ -412,7 +417,7 @@ func (k *Keeper) Change(now time.Time, steps ...arbiter.Change) (string, error) 
 	k.roll.Want(now.Add(ChangeWithin), steps...)
 	text := "asked for: " + to.String()
 	if k.lease != nil && !k.counts(now) {
-		text += "; it waits " + k.uncounted()
+		text += "; it waits " + k.uncounted().Text
 	}
 	return text, nil
 }

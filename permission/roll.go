@@ -46,15 +46,15 @@ type Roll struct {
 	emit  func(Action)
 	id    func() uint64 // returns a new request ID
 	mode  arbiter.Mode
-	kept  Enrolled      // what is on disk
-	draft Enrolled      // what is to be written
-	sent  uint64        // the revision that was last given to the disk
-	retry time.Time     // after a failed write: when to try again
-	since time.Time     // when this member began to use the list
-	left  time.Time     // when a node was last seen to have been removed; zero: never
-	wait  time.Duration // after a change: how long others may still act by the previous list at most
-	sum   string        // Digest of the list
-	bar   string        // what Bars returns. It is asked at each event, and changes only with the lists
+	kept  Enrolled       // what is on disk
+	draft Enrolled       // what is to be written
+	sent  uint64         // the revision that was last given to the disk
+	retry time.Time      // after a failed write: when to try again
+	since time.Time      // when this member began to use the list
+	left  time.Time      // when a node was last seen to have been removed; zero: never
+	wait  time.Duration  // after a change: how long others may still act by the previous list at most
+	sum   string         // Digest of the list
+	bar   arbiter.Reason // what Bars returns. It is asked at each event, and changes only with the lists
 
 	edits       []edit           // changes that an operator wants
 	proposed    arbiter.Members  // the last list that the others were asked for
@@ -515,27 +515,27 @@ func (r *Roll) Replaced() bool {
 }
 
 // Bars says why the list forbids this member to hold anything; empty: it does not.
-func (r *Roll) Bars() string { return r.bar }
+func (r *Roll) Bars() string { return r.bar.Text }
 
-func (r *Roll) bars() string {
+func (r *Roll) bars() arbiter.Reason {
 	mine := r.kept.Members
 	self, there := mine.Member(r.name)
 	said, _ := r.file.Member(r.name)
 	switch {
 	case r.mode != mine.Mode:
-		return modesDiffer(mine, r.mode)
+		return arbiter.Because(arbiter.ReasonManual, modesDiffer(mine, r.mode))
 	case !there && r.other != "" && mine.Epoch > 0:
-		return r.anew()
+		return arbiter.Because(arbiter.ReasonOther, r.anew())
 	case !there && mine.At(said.Address) != "":
-		return fmt.Sprintf("the members know this node by another name (%s): run `solovip member replace %[1]s %s %v` on another node", mine.At(said.Address), r.name, said.Address)
+		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("the members know this node by another name (%s): run `solovip member replace %[1]s %s %v` on another node", mine.At(said.Address), r.name, said.Address))
 	case !there || self.Witness:
-		return fmt.Sprintf("this node is not a member of the cluster (%v): run `solovip member add %s %v` on a node that is, or stop solovip here; if all of them are off for good: `solovip member reset` here", mine, r.name, said.Address)
+		return arbiter.Reason{Code: arbiter.ReasonNotMember, Subject: said.Address.String(), Text: fmt.Sprintf("this node is not a member of the cluster (%v): run `solovip member add %s %v` on a node that is, or stop solovip here; if all of them are off for good: `solovip member reset` here", mine, r.name, said.Address)}
 	case r.Replaced():
-		return fmt.Sprintf("the members know this node by another address (%v): if it has that one now, write it into the cluster block here and restart solovip; else run `solovip member replace %s %s %v` on another node; if that one says the same, or is not heard, stop solovip on all others and run `solovip member reset` here", self.Address, r.name, r.name, said.Address)
+		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("the members know this node by another address (%v): if it has that one now, write it into the cluster block here and restart solovip; else run `solovip member replace %s %s %v` on another node; if that one says the same, or is not heard, stop solovip on all others and run `solovip member reset` here", self.Address, r.name, r.name, said.Address))
 	case r.other != "" && mine.Epoch == 0 && (!r.fresh || r.kept.Founding):
-		return fmt.Sprintf("%s has other members than this node (%v): make the cluster blocks the same, and reload", r.other, mine)
+		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s has other members than this node (%v): make the cluster blocks the same, and reload", r.other, mine))
 	}
-	return ""
+	return arbiter.Reason{}
 }
 
 // anew says what to do about two lists of the same epoch. Members agree on one list for each epoch, so the

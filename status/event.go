@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -50,3 +51,6 @@ const (
 	WasShot      What = "switched off"    // Member was to be switched off by a fence agent
 	TookOnWord   What = "taken on word"   // an operator had Member take Claim without permission; from the ledger
 )
+
+// Named replaces "this node" in a node's own words by its name, for readers on other nodes.
+func Named(words, node string) string { return strings.ReplaceAll(words, "this node", node) }

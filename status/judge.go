@@ -181,7 +181,6 @@ func Hinders(problems []health.Problem, member, claim string) (p health.Problem,
 // WithoutSpare adds to the problems that explain it that nobody would take a claim over from its holder, as one cause should be told
 // once. It returns false if there is none. spares are the other nodes.
 func WithoutSpare(problems []health.Problem, claim, holder string, spares []string) (told bool) {
-	const so = ": nobody would take over from "
 	for i, p := range problems {
 		if p.Kind == health.Station && slices.Contains(spares, p.Member) {
 			told = true
@@ -189,8 +188,14 @@ func WithoutSpare(problems []health.Problem, claim, holder string, spares []stri
 		if p.Level != health.Degraded || !slices.Contains(spares, p.Member) || p.Claim != "" && p.Claim != claim && p.About != OtherName || p.Kind == health.Check {
 			continue
 		}
-		if told = true; !strings.Contains(p.Text, so) {
-			problems[i].Text += so + holder
+		if told = true; p.NoSpare {
+			continue
+		}
+		problems[i].Text, problems[i].NoSpare = p.Text+": nobody would take over from "+holder, true
+		for j, o := range problems {
+			if o.CauseIn(problems) == i {
+				problems[j].Cause = health.Cause{} // the quote lacks the addition, so both have to be shown
+			}
 		}
 	}
 	return told
@@ -268,7 +273,8 @@ func Survey(all []Heard) Judgement {
 		case holders[claim] == "":
 			p := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: claim, Text: "nobody is known to hold it", Next: "solovip status, on a balancer"}
 			if why, found := reason(problems, nodes, claim, spares[claim]); found {
-				p.Text, p.Next = p.Text+": "+why.Member+": "+why.Text, "on "+why.Member+": "+why.Next
+				p = p.Because(why)
+				p.Next = "on " + why.Member + ": " + why.Next
 			}
 			problems = append(problems, p)
 		case !spares[claim] && !WithoutSpare(problems, claim, holders[claim], others):

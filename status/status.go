@@ -188,6 +188,7 @@ type Peer struct {
 	Alive    string                `json:"alive"` // yes, no or unknown
 	Heard    bool                  `json:"heard"` // it was heard lately
 	Path     string                `json:"path"`  // of its latest message: direct, or via NAME
+	Relayed  bool                  `json:"-"`     // Path is through another member
 	AgeMS    int64                 `json:"age_ms"`
 	DirectMS int64                 `json:"direct_ms"` // since it was last heard directly, not through a relay
 	BeatMS   int64                 `json:"beat_ms"`   // since its record at the witness last changed
@@ -261,6 +262,7 @@ type Loss struct {
 // Services is the state of a claim's guarded services.
 type Services struct {
 	Guards   string `json:"guards,omitempty"`    // empty: there are none
+	Unseen   bool   `json:"-"`                   // Guards is GuardsUnseen and a reason
 	Strays   int    `json:"strays,omitempty"`    // how often they had to be stopped because somebody else had started them here
 	PausedMS int64  `json:"paused_ms,omitempty"` // for how long an operator's pause still lasts
 	// StartsInMS is how long this holder may still wait for the services of the former one before it starts its own.
@@ -269,6 +271,7 @@ type Services struct {
 
 // Values of Services.Guards that other packages use.
 const (
+	GuardsRunning  = "running"
 	GuardsStopping = "stopping"
 	GuardsUnseen   = "started, but not seen" // a reason follows: nothing shows whether the service of some guard runs
 )

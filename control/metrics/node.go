@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -51,7 +50,7 @@ func (s scrape) claims(n status.Snapshot) {
 		fenced(one(c.Fenced != nil), c.Name)
 		conflicts(float64(len(c.Conflicts)), c.Name)
 		if c.Guards != "" {
-			guards(one(strings.HasPrefix(c.Guards, "running") || strings.HasPrefix(c.Guards, status.GuardsUnseen)), c.Name)
+			guards(one(c.Guards == status.GuardsRunning || c.Unseen), c.Name)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package page
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/solovip/solovip/status"
 )
@@ -46,7 +45,7 @@ func draw(s status.Snapshot) *picture {
 		switch {
 		case !m.Heard:
 			to.Text, to.Class = "not heard", "down"
-		case strings.HasPrefix(m.Path, "via "):
+		case m.Relayed:
 			to.Class = "relayed"
 		}
 		n := 0

@@ -3,7 +3,6 @@ package text
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
@@ -17,7 +16,7 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 	if lost != "" {
 		for _, l := range c.IfLost {
 			if l.Member == lost {
-				p.line("", fmt.Sprintf("If %s is lost now: %s.", lost, named(l.Follows, s.Node)))
+				p.line("", fmt.Sprintf("If %s is lost now: %s.", lost, status.Named(l.Follows, s.Node)))
 			}
 		}
 		return p.out.String()
@@ -33,13 +32,13 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 		p.line("", fmt.Sprintf("%s holds %s, as %s knows from: %s.", c.Holder, c.Name, s.Node, c.HolderBy))
 	default:
 		p.line("", fmt.Sprintf("NOBODY holds %s, as far as %s knows.", c.Name, s.Node))
-		p.line("", "What has to change: "+named(c.Needs, s.Node)+".")
+		p.line("", "What has to change: "+status.Named(c.Needs, s.Node)+".")
 	}
 	takes := false
 	for _, n := range c.Next {
 		switch {
 		case n.Barred != "":
-			p.line("", fmt.Sprintf("%s does not take it: %s.", n.Name, named(n.Barred, n.Name)))
+			p.line("", fmt.Sprintf("%s does not take it: %s.", n.Name, status.Named(n.Barred, n.Name)))
 		case takes:
 			p.line("", fmt.Sprintf("%s comes after that, with priority %d.", n.Name, n.Priority))
 		default:
@@ -54,10 +53,7 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 		p.gap()
 	}
 	for _, l := range c.IfLost {
-		p.line("", fmt.Sprintf("If %s is lost now: %s.", l.Member, named(l.Follows, s.Node)))
+		p.line("", fmt.Sprintf("If %s is lost now: %s.", l.Member, status.Named(l.Follows, s.Node)))
 	}
 	return p.out.String()
 }
-
-// named puts a node's name where its own words say "this node".
-func named(words, node string) string { return strings.ReplaceAll(words, "this node", node) }

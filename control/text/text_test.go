@@ -220,7 +220,7 @@ func TestEqualPriorities(t *testing.T) {
 // TestReasonIsToldOnce: the line that says that nobody holds a claim has the reason and the next command.
 func TestReasonIsToldOnce(t *testing.T) {
 	standby := health.Problem{Kind: health.Standby, Level: health.Degraded, Member: "lb01", Text: "it is in standby", Next: "solovip standby off"}
-	down := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "nobody is known to hold it: lb01: it is in standby", Next: "solovip standby off"}
+	down := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "nobody is known to hold it", Next: "solovip standby off"}.Because(standby)
 	other := standby
 	other.Member = "lb02"
 	const want = "DOWN: VI_1: nobody is known to hold it: lb01: it is in standby\n  next  solovip standby off\n" +

@@ -2,7 +2,6 @@ package text
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/solovip/solovip/health"
@@ -35,7 +34,7 @@ func Verdict(j status.Judgement, here string, width int) string {
 
 // problems writes the problems. here is the member on which the reader is.
 func (p *page) problems(all []health.Problem, here string) {
-	all = slices.DeleteFunc(slices.Clone(all), func(one health.Problem) bool { return isReason(all, one) })
+	all = withoutCauses(all)
 	for i, one := range all {
 		if i == mostProblems {
 			p.line("", fmt.Sprintf("%d more problems: 'solovip status --json' has all", len(all)-i))
@@ -52,9 +51,16 @@ func (p *page) problems(all []health.Problem, here string) {
 	}
 }
 
-// isReason reports whether a line about a claim that nobody holds tells this problem as the reason.
-func isReason(all []health.Problem, one health.Problem) bool {
-	return one.Member != "" && slices.ContainsFunc(all, func(p health.Problem) bool {
-		return p.Kind == health.NoHolder && strings.Contains(p.Text, ": "+one.Member+": "+one.Text)
-	})
+// withoutCauses leaves out the problems that another one quotes as its cause.
+func withoutCauses(all []health.Problem) (shown []health.Problem) {
+	quoted := map[int]bool{}
+	for _, one := range all {
+		quoted[one.CauseIn(all)] = true
+	}
+	for i, one := range all {
+		if !quoted[i] {
+			shown = append(shown, one)
+		}
+	}
+	return shown
 }

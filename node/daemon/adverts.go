@@ -93,7 +93,9 @@ func (d *daemon) openAdverts(name string) {
 	d.adverts[name] = speaker.Open(speaker.Config{
 		Socket: socket, Ears: d.ears, Known: set.Speaks, Log: log, Near: set.Near, Yields: d.settings.Node.Mode == arbiter.ModeVRRP,
 		Conflict: func() string { return d.placer.Conflict(name) },
-		Tell:     func(s speaker.State) { d.post(node.Speaks{Instance: name, Source: s.Source, Why: s.Why}) },
+		Tell: func(s speaker.State) {
+			d.post(node.Speaks{Instance: name, Source: s.Source, Why: s.Why, Blocked: s.Blocked})
+		},
 		Heard: func(p vrrp.Packet, source netip.Addr) {
 			if knocks {
 				d.mesh.Knock(source, func() string { return advertised(p) })

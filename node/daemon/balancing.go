@@ -2,13 +2,10 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/lvs"
 )
 
@@ -46,32 +43,10 @@ func (b *balancing) watch(ctx context.Context, runDir string) {
 	}
 }
 
-// problems returns what is wrong. holds says that clients come to this node.
-func (b *balancing) problems(holds bool) []health.Problem {
-	outages := b.outages.Load()
-	if outages == nil {
-		return nil
+// current returns the outages that were reported last.
+func (b *balancing) current() []lvs.Outage {
+	if all := b.outages.Load(); all != nil {
+		return *all
 	}
-	var all []health.Problem
-	for _, o := range *outages {
-		p := health.Problem{Kind: health.Balancing, Level: health.Degraded, Text: "the kernel does not balance as configured: " + o.Why, Next: "solovip lvs list"}
-		if len(o.Servers) > 0 {
-			p.About, p.Text = o.Servers[0], "nobody serves virtual server "+some(o.Servers)+": "+o.Why
-			if holds {
-				p.Level = health.Down
-			}
-		}
-		all = append(all, p)
-	}
-	return all
-}
-
-// some returns the first names, and how many more there are.
-func some(names []string) string {
-	const most = 3
-	text := strings.Join(names[:min(len(names), most)], ", ")
-	if more := len(names) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/diagnose"
 	"github.com/solovip/solovip/lvs"
 )
 
@@ -29,10 +30,11 @@ func TestUnservedVirtualServers(t *testing.T) {
 	go func() { ended <- server.Serve(ctx, socket) }()
 	var b balancing
 	go b.watch(ctx, dir)
+	problems := func(holds bool) []health.Problem { return diagnose.Host{Outages: b.current(), Holds: holds}.Problems() }
 	says := func(holds bool, level health.Verdict, text string) {
 		t.Helper()
 		var all []health.Problem
-		await.That(t, text, func() bool { all = b.problems(holds); return len(all) == 1 && all[0].Text == text })
+		await.That(t, text, func() bool { all = problems(holds); return len(all) == 1 && all[0].Text == text })
 		if all[0].Level != level {
 			t.Errorf("%s: %v, want %v", text, all[0].Level, level)
 		}
@@ -45,7 +47,7 @@ func TestUnservedVirtualServers(t *testing.T) {
 	tell(lvs.Outage{Why: "no such interface"}) // of the sync daemon
 	says(true, health.Degraded, "the kernel does not balance as configured: no such interface")
 	tell()
-	await.That(t, "the end of the problem", func() bool { return len(b.problems(true)) == 0 })
+	await.That(t, "the end of the problem", func() bool { return len(problems(true)) == 0 })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)

@@ -174,11 +174,11 @@ func TestOwnAddressIsNamed(t *testing.T) {
 	d := &daemon{settings: &settings.Settings{Self: config.Member{Name: "n1", Addr: own.Addr()}}}
 	for _, step := range []struct {
 		command string
-		want    int
-	}{{"delete", 1}, {"add", 0}} {
+		want    bool
+	}{{"delete", true}, {"add", false}} {
 		cable.Run(t, "ip", "address", step.command, own.String(), "dev", "veth0")
 		d.noteOwnAddress(vip.AddressEvent{Interface: "veth0", Prefix: own, Added: step.command == "add"})
-		if got := d.lostAddress(); len(got) != step.want {
+		if got := d.homeless; got != step.want {
 			t.Errorf("after %s: %v", step.command, got)
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/node"
@@ -279,16 +278,9 @@ func (d *daemon) snapshotNow() status.Snapshot {
 	now := boottime.Now()
 	s := d.node.Snapshot(now)
 	s.Version = d.opt.Version
-	own := d.problems()
-	for i := range own {
-		own[i].Member = s.Node
-	}
-	noRoute := d.noRoute(s)
-	if own = append(noRoute, own...); d.homeless || noRoute != nil { // the first of own is the cause of what this node does not hear, so it comes before that
-		own[0].Level = min(max(own[0].Level, s.Verdict), health.Down)
-		s.Problems, own = slices.Insert(s.Problems, 0, own[0]), own[1:]
-	}
-	s.Judge(own, s.Why)
+	host := d.hostFacts()
+	host.Unroutable = unroutable(d.settings, s.Peers)
+	s.Judgement, s.Missing, s.FIFOs = host.Judge(s.Node, s.Judgement), host.Missing, host.FIFOs
 	if file := status.MembersOf(d.settings.Node.Members); s.Members != nil && !slices.Equal(file, s.Members.List) {
 		s.Members.File = file
 	}
@@ -307,13 +299,7 @@ func (d *daemon) snapshotNow() status.Snapshot {
 	if d.gate != nil && d.gate.Mended() > 0 {
 		s.Mended = append(s.Mended, status.Mended{What: "gate", Count: d.gate.Mended()})
 	}
-	for _, m := range d.routing.Missing() {
-		s.Missing = append(s.Missing, status.Missing{Claim: m.Claim, What: m.What, Why: m.Why})
-	}
 	s.BFD = d.sessions()
-	for _, f := range d.fifos.Status() {
-		s.FIFOs = append(s.FIFOs, status.FIFO{Path: f.Path, Waiting: f.Waiting, Lost: f.Lost, Error: f.Trouble})
-	}
 	if s.Witness != nil {
 		s.Witness.Requests = d.requests.snapshot()
 	}

@@ -161,7 +161,7 @@ func read(stateDir string, newest int) (events []status.Event, damaged []string,
 
 // fromLedger returns a fencing as events: its beginning and, if it is over, its end.
 func fromLedger(r fencing.Record) []status.Event {
-	began := status.Event{Time: r.Time, What: status.WasFenced, Claim: r.Claim, Member: r.Node, Token: r.Token, GapMS: -1, Why: strings.ReplaceAll(r.Why, "this node", r.Node)}
+	began := status.Event{Time: r.Time, What: status.WasFenced, Claim: r.Claim, Member: r.Node, Token: r.Token, GapMS: -1, Why: status.Named(r.Why, r.Node)}
 	if r.Cause == fencing.Word {
 		began.What = status.TookOnWord
 		return []status.Event{began}

@@ -19,8 +19,9 @@ import (
 
 // State says whether the adverts of an instance can be sent and received.
 type State struct {
-	Source netip.Addr // source address of the adverts; invalid: they cannot be sent
-	Why    string     // why they cannot be sent; empty: they can
+	Source  netip.Addr // source address of the adverts; invalid: they cannot be sent
+	Why     string     // why they cannot be sent; empty: they can
+	Blocked bool       // with Why: the cause is a route or a firewall, not the interface
 }
 
 // Near lists the peers whose adverts are accepted, and the TTL with which they may arrive. Nil accepts all adverts.
@@ -206,7 +207,7 @@ func (s *Speaker) tend(voices checked) {
 func (s *Speaker) tellStanding(conn *conn) {
 	if p := s.stuck.Load(); p != nil && s.hasRival() {
 		if err := cmp.Or(conn.Routed(), conn.refused(*p)); err != nil {
-			s.tell(State{Why: err.Error()})
+			s.tell(State{Why: err.Error(), Blocked: true})
 			s.lookAfter(reopenAfter)
 			return
 		}

@@ -1,0 +1,57 @@
+package arbiter
+
+import "strings"
+
+// Reason says why a node may not hold a claim. Programs decide by Code and Subject; Text is for people. The zero Reason is none.
+type Reason struct {
+	Code    ReasonCode
+	Subject string
+	Text    string
+}
+
+// ReasonCode classifies a Reason. Reports carry it, so a code never changes its meaning. Treat an unknown one as ReasonOther.
+type ReasonCode string
+
+// The codes.
+const (
+	ReasonOther      ReasonCode = "other"      // none of those below
+	ReasonStopping   ReasonCode = "stopping"   // the daemon is being stopped in order
+	ReasonWaiting    ReasonCode = "waiting"    // it ends by itself when a former promise expires
+	ReasonManual     ReasonCode = "manual"     // the text names a command that ends it
+	ReasonNotMember  ReasonCode = "not-member" // as ReasonManual; Subject is the address with which to add the node
+	ReasonFenced     ReasonCode = "fenced"     // the node is fenced from the claim
+	ReasonRecovering ReasonCode = "recovering" // guarded services have failed, and have not run for long enough since
+	ReasonLinkDown   ReasonCode = "link-down"  // the interface in Subject is down
+	ReasonInterface  ReasonCode = "interface"  // the instance's own interface, in Subject, is missing or lacks an address
+)
+
+// Because returns a Reason without a subject, or the zero Reason if text is empty.
+func Because(code ReasonCode, text string) Reason {
+	if text == "" {
+		return Reason{}
+	}
+	return Reason{Code: code, Text: text}
+}
+
+// Manual reports whether the text names a command for an operator.
+func (r Reason) Manual() bool { return r.Code == ReasonManual || r.Code == ReasonNotMember }
+
+// Reason returns why the node would not take the claim.
+func (c ClaimReport) Reason() Reason {
+	if c.BarredCode == "" {
+		return Because(legacyCode(c.Barred), c.Barred)
+	}
+	return Because(c.BarredCode, c.Barred)
+}
+
+// legacyCode reads the text in the report of an older member, which sends no code. The sentences are those of release 18dbe309:
+// they must stay when this release's are reworded.
+func legacyCode(text string) ReasonCode {
+	switch {
+	case text == "the daemon is stopping":
+		return ReasonStopping
+	case strings.Contains(text, "wait another"):
+		return ReasonWaiting
+	}
+	return ReasonOther
+}

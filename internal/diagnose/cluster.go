@@ -1,0 +1,44 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/status"
+)
+
+// Observed returns the problems between this node and others that only this node may see, so that it has to report them.
+func Observed(n *Node) []health.Problem {
+	return slices.Concat(n.vacancies(true, nil), n.otherModes(), n.lostQuorum(), n.ignoredBlock(), n.outsiders(), n.lostPaths(),
+		n.differentClaims(), n.differentTimings(), n.warmUp())
+}
+
+// Cluster returns how the cluster stands, by the reports of all members and what this node sees. own is this node's report,
+// without problems. Later rules look at what earlier ones have found, so that one cause is told once.
+func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
+	own.Problems = slices.Concat(Local(n), Observed(n))
+	heard := []status.Heard{{Report: own.Sorted(), Fresh: true}}
+	for _, p := range n.Peers {
+		heard = append(heard, p.Heard)
+	}
+	all := slices.Concat(status.Meet(heard), n.unsafeModes(), n.forcedHolds(), n.membership(), n.witnessFailures())
+	all = append(all, n.vacancies(false, all)...)
+	switch {
+	case n.alone() && slices.ContainsFunc(n.Claims, hasLinkDown): // that explains the silence of all others
+		all = slices.DeleteFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness })
+	case n.Unlisted: // the members do not talk to this node, so it cannot tell who is missing
+	default:
+		all = n.withSpares(n.mergeWitness(append(all, n.absentees(all)...)))
+	}
+	well := "never two holders; every voter is heard"
+	if n.Mode == arbiter.ModeLease {
+		well = "never two holders; the witness answers and every node is heard"
+	}
+	j.Judge(all, well)
+	return j
+}
+
+func hasLinkDown(c Claim) bool {
+	return slices.ContainsFunc(c.Instances, func(in Instance) bool { return in.Fault.Code == arbiter.ReasonLinkDown })
+}

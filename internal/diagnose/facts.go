@@ -1,0 +1,135 @@
+package diagnose
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// Node is what a node knows at one instant. An empty string or a nil pointer means that there is no such thing.
+type Node struct {
+	Name, ModeInWords string
+	Mode              arbiter.Mode
+	Uptime            time.Duration
+	Wait              time.Duration // how long others wait for this node after a failure, by its configuration
+	Layout            string        // as in its reports
+	Standby           bool
+	LedgerError       string
+	Watchdog          *status.Watchdog
+	Agreed            arbiter.Members // the list of members in use
+	AgreedBefore      arbiter.Members // the stored list, if the file now sets a mode that needs none
+	Excluded          arbiter.Reason  // why the list forbids this node to hold anything
+	Unlisted          bool            // the members have agreed on a list without it
+	MembersError      string          // what has to be corrected in the cluster block
+	Witness           Witness
+	Peers             []Peer    // the nodes, then the witnesses
+	Claims            []Claim   // those that are not Healthy, sorted by name
+	Holdings          []Holding // all claims, sorted by name; Local does not need them
+}
+
+// Witness is the state of the witness's store, in mode lease.
+type Witness struct {
+	Silent       bool
+	WarmingUp    bool   // it has not been watched for long enough to take a claim over
+	OtherUser    string // a node that uses another witness
+	FormerHolder string // a node whose records of format 1 delay the migration
+}
+
+// Peer is another member.
+type Peer struct {
+	status.Heard
+	Name     string
+	Witness  bool
+	Stranger bool           // its packets have another mesh key or cluster name
+	Outside  bool           // it takes no part in this cluster, and may hold in another one
+	Renews   bool           // it renews at the witness, although the mesh does not hear it
+	Relayed  bool           // it has not been heard directly for a while
+	ClaimOf  map[string]int // address or service -> index in Report.Claims
+}
+
+// Claim is the state of a claim on this host.
+type Claim struct {
+	Name      string
+	Conflicts []status.Conflict // other stations that use its addresses while it is held here
+	Rival     string            // with Conflicts: the member that sends adverts of a higher priority
+	Services  Services
+	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
+	Fencing   *fencing.Record
+	Rescuable bool       // with Fencing: only `solovip take` would help
+	CutOff    bool       // with Fencing: nobody could give this node permission
+	Instances []Instance // those with a fault or a failing check
+}
+
+// Healthy reports whether no rule would find a problem in c.
+func (c Claim) Healthy() bool {
+	return len(c.Conflicts)+len(c.Instances) == 0 && c.Services.Problem == Row{} && c.Discarded == nil && c.Fencing == nil
+}
+
+// Services is what is wrong with the guarded services of a claim. The zero value is nothing.
+type Services struct {
+	Problem       Row
+	Names, Detail string   // {1} and {2} of the row
+	IDs           []string // units, or names of guards
+	Unheard       []string // the silent nodes that their start waits for
+}
+
+// Instance is a VRRP instance.
+type Instance struct {
+	Name   string
+	Fault  arbiter.Reason
+	Checks []Check
+}
+
+// Check is a tracker that lowers the priority of an instance.
+type Check struct {
+	ID, Name, Effect string // "script chk", "chk", "script chk is down (-2)"
+	Bonus            bool   // its weight is positive
+}
+
+// Holding is the state of a claim in the cluster.
+type Holding struct {
+	Name, Holder        string
+	Guarded             bool
+	Forced              bool           // held by `solovip take`
+	Advertiser          string         // the member or address that holds it, by adverts alone
+	AdvertsOnly         bool           // this node leaves it to a holder that may run keepalived
+	AdvertsLost         string         // the holder, if its adverts do not arrive
+	OtherName           string         // says which node holds the addresses in a claim of another name
+	Addresses, Services []string       // as in reports; only while the layouts differ
+	NoSpare             arbiter.Reason // why nobody would take it over; only Cluster needs it
+	Vacancy             *Vacancy
+}
+
+// Vacancy is what this node knows about a claim that has no holder.
+type Vacancy struct {
+	Barred    arbiter.Reason // why this node may not take it
+	Needs     arbiter.Reason // what has to happen first
+	Able      bool           // this node or another one would take it
+	Rescuable bool           // only `solovip take` would help
+}
+
+// active reports whether the peer is heard and has not said goodbye.
+func (p Peer) active() bool { return p.Fresh && !p.Report.Leaving }
+
+// nodes returns the peers that are not witnesses.
+func (n *Node) nodes() []Peer {
+	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness }); i >= 0 {
+		return n.Peers[:i]
+	}
+	return n.Peers
+}
+
+// peer returns the named member, or the zero Peer.
+func (n *Node) peer(name string) Peer {
+	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Name == name }); i >= 0 {
+		return n.Peers[i]
+	}
+	return Peer{}
+}
+
+// alone reports whether this node has peers and hears none.
+func (n *Node) alone() bool { return len(n.Peers) > 0 && !slices.ContainsFunc(n.Peers, Peer.active) }

@@ -1,0 +1,109 @@
+package diagnose
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// ServicePrefix marks a guarded service in a report's list of addresses.
+const ServicePrefix = "service:"
+
+// differentClaims finds the first node that has other addresses or services in its claims than this one.
+func (n *Node) differentClaims() problems {
+	for _, h := range n.Holdings {
+		if h.OtherName != "" {
+			return problems{otherName.of(subject{"", h.Name, status.OtherName}, h.OtherName)}
+		}
+	}
+	for _, p := range n.nodes() {
+		for _, h := range n.Holdings {
+			if theirs, _ := p.Report.Claim(h.Name); theirs.Always && !h.Guarded {
+				return problems{guardMissing.of(subject{"", h.Name, p.Name})}
+			}
+		}
+		if found := n.differentLayout(p); found != nil {
+			return found
+		}
+	}
+	return nil
+}
+
+// differentLayout compares the claims with those of a peer. Different sets of claims may be intended, and link-local addresses
+// include the name of an interface, which may differ between hosts, so neither counts.
+func (n *Node) differentLayout(p Peer) problems {
+	if p.Report.Layout == "" || p.Report.Layout == n.Layout {
+		return nil
+	}
+	sameClaims := len(p.Report.Claims) == len(n.Holdings)
+	for _, h := range n.Holdings {
+		theirs, there := p.Report.Claim(h.Name)
+		if slices.ContainsFunc(h.Addresses, func(a string) bool { return strings.Contains(a, "%") }) {
+			sameClaims = false
+		} else if found := n.differentClaim(h, p, theirs); found != nil {
+			return found
+		}
+		sameClaims = sameClaims && there
+	}
+	if !sameClaims {
+		return nil
+	}
+	return problems{layoutDiffers.of(subject{about: p.Name})}
+}
+
+// differentClaim names an address or service that only one of the two nodes has in the claim. Only a holder reports what it has.
+func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) problems {
+	about, has := subject{"", h.Name, p.Name}, strings.Fields(theirs.Addresses)
+	for _, a := range h.Addresses {
+		if i, there := p.ClaimOf[a]; there && theirs.Holds && p.Report.Claims[i].Claim != h.Name {
+			return problems{groupedThere.of(about, a, p.Report.Claims[i].Claim)}
+		}
+	}
+	extra := except(has, slices.Concat(h.Addresses, h.Services, []string{"-"}))
+	for _, a := range extra {
+		if i := slices.IndexFunc(n.Holdings, func(o Holding) bool { return slices.Contains(o.Addresses, a) }); i >= 0 {
+			return problems{groupedHere.of(about, a, n.Holdings[i].Name)}
+		}
+	}
+	if len(extra) > 0 {
+		return problems{missingHere.of(about, listed(extra))}
+	}
+	var lacks []string
+	if theirs.Holds {
+		lacks = except(h.Addresses, has)
+	}
+	// A holder whose guarded services do not run says so. If it does not, it has none.
+	off := func(told health.Problem) bool {
+		return told.Claim == h.Name && (told.Kind == health.Service || told.Kind == health.Paused)
+	}
+	if theirs.Guards || theirs.Holds && theirs.State == vrrp.StateMaster.String() && !slices.ContainsFunc(p.Report.Problems, off) {
+		lacks = append(lacks, except(h.Services, has)...)
+	}
+	if len(has) == 0 || len(lacks) == 0 {
+		return nil
+	}
+	return problems{missingThere.of(subject{p.Name, h.Name, n.Name}, listed(lacks))}
+}
+
+func except(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(x string) bool { return slices.Contains(b, x) })
+}
+
+func listed(resources []string) string {
+	return strings.ReplaceAll(strings.Join(resources, " and "), ServicePrefix, "")
+}
+
+// differentTimings finds the first node that is configured to wait for another time than this one before it takes over.
+func (n *Node) differentTimings() problems {
+	for _, p := range n.nodes() {
+		if theirs := cmp.Or(p.Report.StartWait, p.Report.Wait); p.active() && theirs != 0 && theirs != n.Wait {
+			return problems{timingDiffers.of(subject{about: p.Name}, n.Wait.String(), theirs.String())}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package diagnose
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/status"
+)
+
+// startupGrace is how long after its start a node may not have heard yet who holds what.
+const startupGrace = 2 * time.Second
+
+// forcedHolds finds the claims that this node could not hold without `solovip take`.
+func (n *Node) forcedHolds() (all problems) {
+	for _, h := range n.Holdings {
+		if h.Forced {
+			all.add(forcedHold, subject{member: n.Name, claim: h.Name})
+		}
+	}
+	return all
+}
+
+// vacancies finds the claims that nobody holds: those that only this node has, or all the others. A problem in told may be the cause.
+func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
+	if n.Excluded.Code != "" && n.Mode.Permits() && n.otherModes() == nil {
+		return nil // the others do not tell this node who holds
+	}
+	var vacant []Holding
+	for _, h := range n.Holdings {
+		if h.Vacancy != nil && n.onlyHere(h.Name) == onlyHere {
+			vacant = append(vacant, h)
+		}
+	}
+	for _, h := range vacant {
+		name := h.Name
+		if len(vacant) > 1 {
+			name = "CLAIM" // the same for all, so that they are told as one
+		}
+		p := n.vacancy(h, name, told)
+		if n.alone() {
+			p.Text, p.Next = p.Text+", but this node hears no other member", "solovip status, on another member; "+p.Next
+		}
+		all = append(all, p)
+	}
+	if len(health.Rank(all)) > 1 { // a thousand claims with a reason each would be a thousand lines
+		for i := range all {
+			all[i].Text, all[i].Next, all[i].Cause = nobody, "solovip fence why "+all[0].Claim, health.Cause{}
+		}
+	}
+	return all
+}
+
+// onlyHere reports whether other nodes are active, and none of them has the claim.
+func (n *Node) onlyHere(claim string) bool {
+	has := func(p Peer) bool { _, known := p.Report.Claim(claim); return known && p.active() }
+	return slices.ContainsFunc(n.nodes(), Peer.active) && !slices.ContainsFunc(n.nodes(), has)
+}
+
+// vacancy says why nobody takes the claim. The remedy calls the claim by name.
+func (n *Node) vacancy(h Holding, name string, told problems) health.Problem {
+	v, claim := h.Vacancy, subject{claim: h.Name}
+	release, mixed := status.OtherRelease(told)
+	hindrance, hindered := status.Hinders(told, n.Name, h.Name)
+	refusing := slices.DeleteFunc(n.otherModes(), func(p health.Problem) bool { return p.Member == n.Name })
+	switch {
+	case n.Uptime < startupGrace:
+		return justStarted.of(claim)
+	case v.Rescuable && !mixed:
+		var unheard []string
+		for _, p := range n.Peers {
+			if !p.active() {
+				unheard = append(unheard, p.Name)
+			}
+		}
+		return noHolder.of(claim, IfOff(unheard)+": solovip take "+name)
+	case hindered && !v.Able:
+		return noHolder.of(claim, hindrance.Next).Because(hindrance)
+	case mixed:
+		return noHolder.of(claim, "on "+release.Member+": "+release.Next).Because(release)
+	case len(refusing) > 0:
+		return noHolder.of(claim, "on "+refusing[0].Member+": "+refusing[0].Next).Because(refusing[0])
+	case v.Needs.Manual():
+		return noHolder.of(claim, strings.ReplaceAll(v.Needs.Text, "`", "")) // remedies have no quotes around commands
+	case v.Barred.Code == arbiter.ReasonWaiting:
+		return noHolderYet.of(claim, v.Barred.Text)
+	case v.Able:
+		return noHolder.of(claim, watch)
+	}
+	return noHolder.of(claim, "solovip fence why "+name)
+}
+
+// withSpares adds the claims that nobody would take over if their holder failed. If a problem of a backup explains that, it is
+// said there instead.
+func (n *Node) withSpares(all problems) problems {
+	nodes := []string{n.Name}
+	for _, p := range n.nodes() {
+		nodes = append(nodes, p.Name)
+	}
+	for _, h := range n.Holdings {
+		if h.NoSpare.Code == "" || status.WithoutSpare(all, h.Name, h.Holder, except(nodes, []string{h.Holder})) {
+			continue
+		}
+		r := noSpare
+		if h.NoSpare.Code == arbiter.ReasonWaiting {
+			r = r.remedy(watch)
+		}
+		all.add(r, subject{claim: h.Name}, h.Holder, h.NoSpare.Text)
+	}
+	return all
+}

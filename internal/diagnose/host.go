@@ -1,0 +1,119 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/lvs"
+	"github.com/solovip/solovip/status"
+)
+
+// Host is what only the daemon knows. The zero Host has no problems.
+type Host struct {
+	LostAddress               netip.Addr // its address in the cluster block, if the host does not have it
+	Unroutable                []string   // the unheard members to which it has no route; only Judge needs them
+	CertificateFile           string
+	CertificateWarning        string // says that it ends soon
+	AuthorityEnds             bool   // the authority's certificate ends before the host's own
+	ReloadError, ReloadRemedy string
+	LeftOut, Yielding         []ConfigError // the blocks that are not used; the instances that yield to all other nodes
+	TakeOverError             string        // why the former program still runs
+	NewerRecord               error         // about a record of a newer release at the witness
+	Missing                   []status.Missing
+	ARPFilter                 bool // arp_filter hides addresses with use_vmac
+	FIFOs                     []status.FIFO
+	Ports                     []status.Port
+	Other                     []health.Problem // from parts that describe their own: alerts, unsent adverts
+	Outages                   []lvs.Outage
+	Holds                     bool // it holds a claim, so clients come to it
+}
+
+// ConfigError names a block of the configuration, and the place of the error that affects it.
+type ConfigError struct{ Name, At string }
+
+// Problems returns the problems of the host, for its reports. They do not change with the time alone.
+func (h Host) Problems() []health.Problem {
+	var all problems
+	if h.LostAddress.IsValid() {
+		all.add(addressLost, subject{about: h.LostAddress.String()})
+	}
+	if r := certificateEnds; h.CertificateWarning != "" {
+		if h.AuthorityEnds {
+			r = r.remedy(status.AnotherAuthority)
+		}
+		all.add(r, subject{about: h.CertificateFile}, h.CertificateWarning)
+	}
+	if h.ReloadError != "" {
+		all.add(reloadRefused, subject{}, h.ReloadError, cmp.Or(h.ReloadRemedy, checkFile))
+	}
+	for _, e := range h.LeftOut {
+		all.add(leftOut, subject{about: e.Name}, e.At)
+	}
+	for _, e := range h.Yielding {
+		all.add(yields, subject{about: e.Name}, e.At)
+	}
+	if h.TakeOverError != "" {
+		all.add(formerProgram, subject{}, h.TakeOverError)
+	}
+	if h.NewerRecord != nil {
+		all.add(newerRecord, subject{about: "witness"}, h.NewerRecord.Error())
+	}
+	for _, m := range h.Missing {
+		all.add(routeMissing, subject{"", m.Claim, m.What}, m.Why)
+	}
+	if h.ARPFilter {
+		all.add(arpFilter, subject{about: "arp_filter"})
+	}
+	for _, f := range h.FIFOs {
+		all.add(fifoFails, subject{about: f.Path}, cmp.Or(f.Error, "nobody reads it"))
+	}
+	for _, p := range h.Ports {
+		if p.Error != "" {
+			all.add(portFails, subject{about: p.Address}, p.Error)
+		}
+	}
+	all = append(all, h.Other...)
+	for _, o := range h.Outages {
+		switch {
+		case len(o.Servers) == 0:
+			all.add(misbalanced, subject{}, o.Why)
+		case h.Holds:
+			all.add(unserved.at(health.Down), subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
+		default:
+			all.add(unserved, subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
+		}
+	}
+	return all
+}
+
+// Judge returns the node's judgement of the cluster with the problems of the node's host. A lost address or route is the cause of
+// what the node does not hear, so it comes before that.
+func (h Host) Judge(node string, j status.Judgement) status.Judgement {
+	own, cutOff := h.Problems(), h.LostAddress.IsValid()
+	faulty := slices.ContainsFunc(j.Problems, func(p health.Problem) bool { return p.Kind == health.Fault && p.Member == node })
+	if len(h.Unroutable) > 0 && !cutOff && !faulty { // else the address or the interface is the cause
+		own, cutOff = slices.Insert(own, 0, noRoute.of(subject{about: "route"}, firstFew(h.Unroutable))), true
+	}
+	for i := range own {
+		own[i].Member = node
+	}
+	if cutOff {
+		own[0].Level = min(max(own[0].Level, j.Verdict), health.Down)
+		j.Problems, own = slices.Concat(own[:1], j.Problems), own[1:]
+	}
+	j.Judge(own, j.Why)
+	return j
+}
+
+// firstFew returns the first names, and how many more there are.
+func firstFew(names []string) string {
+	const most = 3
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

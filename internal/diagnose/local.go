@@ -1,0 +1,95 @@
+package diagnose
+
+import (
+	"strings"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/health"
+)
+
+// maxLocal is the number of problems at which Local stops. With a thousand claims there may be thousands.
+const maxLocal = 64
+
+// Local returns the problems of the node itself. Each change of them causes a report, so they must not change with the time alone.
+func Local(n *Node) []health.Problem {
+	all := n.blockedWitness()
+	if n.Standby {
+		all.add(standby, subject{})
+	}
+	if n.LedgerError != "" {
+		all.add(ledgerFails, subject{}, n.LedgerError)
+	}
+	if w := n.Watchdog; w != nil && w.Trouble != "" {
+		all.add(watchdogFails, subject{}, w.Mode, w.Trouble)
+	}
+	for i := 0; i < len(n.Claims) && len(all) < maxLocal; i++ {
+		all.addClaim(n.Name, &n.Claims[i])
+	}
+	return all
+}
+
+func (all *problems) addClaim(node string, c *Claim) {
+	for _, met := range c.Conflicts {
+		if c.Rival != "" {
+			all.add(rivalMember, subject{c.Rival, c.Name, met.Address}, node)
+		} else {
+			all.add(addressConflict, subject{"", c.Name, met.Address}, met.Station)
+		}
+	}
+	if s := c.Services; s.Problem != (Row{}) {
+		all.add(s.Problem, subject{"", c.Name, strings.Join(s.IDs, " ")}, s.Names, s.Detail, s.command(c.Name))
+	}
+	if d := c.Discarded; d != nil {
+		all.add(advertsDiscarded, subject{claim: c.Name}, d.Source.String(), d.Why)
+	}
+	if f := c.Fencing; f != nil {
+		r := fenced
+		if c.Rescuable {
+			r = r.remedy("if all members that are not heard are off: solovip take {claim}")
+		} else if f.Result != fencing.Done || c.CutOff {
+			r = r.remedy("solovip fence why {claim}") // clearing it would not help
+		}
+		all.add(r, subject{claim: c.Name}, string(f.Cause), f.Why)
+	}
+	for _, in := range c.Instances {
+		if f := in.Fault; f.Code != "" {
+			all.add(faultRow(f.Code), subject{claim: c.Name}, in.Name, f.Text, f.Subject)
+		}
+		for _, check := range in.Checks {
+			r := checkDown
+			if check.Bonus {
+				r = r.at(health.OK) // it may be up on one node by design; status.Meet notices if it is up nowhere
+			}
+			all.add(r, subject{"", c.Name, check.ID}, check.Effect, check.Name)
+		}
+	}
+}
+
+func faultRow(code arbiter.ReasonCode) Row {
+	switch code {
+	case arbiter.ReasonLinkDown:
+		return linkDown
+	case arbiter.ReasonInterface:
+		return interfaceFault
+	default:
+		return fault
+	}
+}
+
+// command returns the command that shows the state of the services, or that ends their wait. If the configuration names no
+// service unit, an error may: it quotes systemd or the service's own commands, whose output has no codes.
+func (s Services) command(claim string) string {
+	if len(s.Unheard) > 0 {
+		return IfOff(s.Unheard) + ": solovip take " + claim
+	}
+	if units := strings.Join(s.IDs, " "); strings.HasSuffix(units, ".service") {
+		return "systemctl status " + units
+	}
+	for word := range strings.FieldsSeq(s.Names + " " + s.Detail) {
+		if word = strings.TrimRight(word, ":"); strings.HasSuffix(word, ".service") {
+			return "systemctl status " + word
+		}
+	}
+	return "journalctl -u solovip"
+}

@@ -1,0 +1,82 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/status"
+)
+
+// outsiders finds the members that take no part in this cluster, but may run.
+func (n *Node) outsiders() problems {
+	all := n.outsideHolders()
+	for _, p := range n.Peers {
+		switch {
+		case p.active() || status.Apart(all, p.Name) || p.Mismatch != status.NoMismatch:
+		case p.Stranger && n.alone(): // the others may hear each other, so this node's key is the suspect
+			if !status.Apart(all, n.Name) {
+				all.add(otherKey, subject{member: n.Name}, p.Name)
+			}
+		case p.Stranger && p.Witness:
+			all.add(otherKey.remedy("solovip invite; then on each balancer what it prints"), subject{member: p.Name}, n.Name)
+		case p.Stranger:
+			all.add(otherKey, subject{member: p.Name}, n.Name)
+		case p.Outside && p.AgeMS < 0:
+			all.add(neverJoined, subject{member: p.Name})
+		}
+	}
+	return all
+}
+
+// outsideHolders finds who holds a claim by adverts alone while a member is outside: it runs keepalived, or is in another cluster.
+func (n *Node) outsideHolders() (all problems) {
+	if !slices.ContainsFunc(n.Peers, func(p Peer) bool { return p.Outside }) {
+		return nil
+	}
+	next := status.Join
+	if n.mixedReleases() {
+		next = status.UpgradeAll
+	}
+	for _, h := range n.Holdings {
+		if n.peer(h.Advertiser).Name != "" {
+			all.add(outsideHolder, subject{member: h.Advertiser, claim: h.Name}, next)
+		} else if h.Advertiser != "" {
+			all.add(foreignHolder, subject{claim: h.Name}, h.Advertiser)
+		}
+	}
+	return all
+}
+
+// lostPaths finds the active nodes whose direct messages or adverts do not arrive here.
+func (n *Node) lostPaths() (all problems) {
+	for _, p := range n.nodes() {
+		if p.active() && p.Relayed {
+			all.add(relayedOnly, subject{about: p.Name}, n.Name)
+		}
+	}
+	var told []string
+	for _, h := range n.Holdings {
+		if name := h.AdvertsLost; n.peer(name).active() && !slices.Contains(told, name) {
+			told = append(told, name)
+			all.add(advertsLost, subject{about: name}, n.Name)
+		}
+	}
+	return all
+}
+
+// absentees finds the members that are not heard, unless a problem in told says why.
+func (n *Node) absentees(told problems) (all problems) {
+	advertised := slices.IndexFunc(n.Holdings, func(h Holding) bool { return h.AdvertsOnly })
+	for _, p := range n.Peers {
+		switch {
+		case p.active() || p.Stranger || status.Apart(told, p.Name):
+		case p.Renews:
+			all.add(meshBlocked, subject{member: p.Name})
+		case !p.Witness && p.AgeMS < 0 && advertised >= 0:
+			all.add(advertsOnly, subject{member: p.Name}, n.Holdings[advertised].Name, n.Name)
+		default:
+			all = append(all, status.Absent(p.Name, p.Witness, p.Report.Leaving, n.Mode == arbiter.ModeQuorum))
+		}
+	}
+	return all
+}

@@ -1,0 +1,52 @@
+package diagnose
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/solovip/solovip/health"
+)
+
+// Row describes one problem. In text and next, {member}, {claim} and {about} stand for the subject, and {1}, {2}, ... for details.
+type Row struct {
+	kind       health.Kind
+	level      health.Verdict
+	text, next string
+}
+
+// subject is what a problem concerns: the Member, Claim and About of a health.Problem.
+type subject struct{ member, claim, about string }
+
+// of returns the row's problem, with its sentences filled in.
+func (r Row) of(s subject, details ...string) health.Problem {
+	pairs := []string{"{member}", s.member, "{claim}", s.claim, "{about}", s.about}
+	for i, d := range details {
+		pairs = append(pairs, "{"+strconv.Itoa(i+1)+"}", d)
+	}
+	fill := strings.NewReplacer(pairs...).Replace
+	return health.Problem{Kind: r.kind, Level: r.level, Member: s.member, Claim: s.claim, About: s.about, Text: fill(r.text), Next: fill(r.next)}
+}
+
+// remedy returns the row with another remedy.
+func (r Row) remedy(next string) Row { return Row{r.kind, r.level, r.text, next} }
+
+// at returns the row with another level.
+func (r Row) at(level health.Verdict) Row { return Row{r.kind, level, r.text, r.next} }
+
+// problems is a list of problems in the order in which rules have found them.
+type problems []health.Problem
+
+func (all *problems) add(r Row, s subject, details ...string) {
+	*all = append(*all, r.of(s, details...))
+}
+
+// IfOff returns the condition that the named members are switched off, as in "if lb01 is off".
+func IfOff(names []string) string {
+	switch len(names) {
+	case 0:
+		return "if all others are off"
+	case 1:
+		return "if " + names[0] + " is off"
+	}
+	return "if " + strings.Join(names, " and ") + " are off"
+}

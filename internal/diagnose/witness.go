@@ -1,0 +1,64 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/status"
+)
+
+// blockedWitness finds that the witness's store is unreachable although the mesh hears the witness. The other members would take
+// this node for a healthy backup.
+func (n *Node) blockedWitness() problems {
+	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness && p.active() })
+	if i < 0 || n.Mode != arbiter.ModeLease || !n.Witness.Silent || n.Witness.FormerHolder != "" {
+		return nil
+	}
+	return problems{witnessBlocked.of(subject{}, n.Peers[i].Name)}
+}
+
+// witnessFailures finds why the witness gives no leases.
+func (n *Node) witnessFailures() (all problems) {
+	switch w := n.Witness; {
+	case n.Mode != arbiter.ModeLease || n.blockedWitness() != nil:
+	case w.FormerHolder != "":
+		if !n.mixedReleases() { // else that is the cause
+			all.add(migrationWaits, subject{member: w.FormerHolder})
+		}
+	case w.Silent:
+		all.add(witnessSilent, subject{})
+	case w.OtherUser != "":
+		all.add(otherWitness, subject{}, w.OtherUser)
+	}
+	return all
+}
+
+// mixedReleases reports whether a node runs a release that cannot talk to this one.
+func (n *Node) mixedReleases() bool {
+	return slices.ContainsFunc(n.nodes(), func(p Peer) bool { return p.Mismatch != status.NoMismatch })
+}
+
+// mergeWitness makes one problem of a silent store and the unheard witness that runs it.
+func (n *Node) mergeWitness(all problems) problems {
+	silent := slices.IndexFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness && p.Member == "" })
+	gone := slices.IndexFunc(all, func(p health.Problem) bool {
+		return p.Kind == health.Unheard && p.About == "" && n.peer(p.Member).Witness
+	})
+	if silent < 0 || gone < 0 || !n.Witness.Silent {
+		return all
+	}
+	all[gone].Text += ": " + noLeases
+	return slices.Delete(all, silent, silent+1)
+}
+
+// warmUp finds that this node could not take over yet. A rolling restart has to wait for that.
+func (n *Node) warmUp() (all problems) {
+	holds := func(p Peer) bool {
+		return p.active() && slices.ContainsFunc(p.Report.Claims, func(c arbiter.ClaimReport) bool { return c.Holds })
+	}
+	if !n.Witness.Silent && n.Witness.WarmingUp && slices.ContainsFunc(n.nodes(), holds) {
+		all.add(warmingUp, subject{})
+	}
+	return all
+}
