@@ -88,6 +88,7 @@ linters:
             - "**/lvs/*.go"
             - "**/checks/*.go"
             - "**/node/*.go"
+            - "**/internal/diagnose/*.go"
             - "!$test"
           allow:
             - bytes
@@ -113,6 +114,7 @@ linters:
             - time
             - github.com/solovip/solovip/arbiter
             - github.com/solovip/solovip/health$
+            - github.com/solovip/solovip/internal/diagnose$
             - github.com/solovip/solovip/internal/format$
             - github.com/solovip/solovip/vrrp$
             - github.com/solovip/solovip/witness$

@@ -478,7 +478,7 @@ func TestEveryFieldIsDocumented(t *testing.T) {
 	}
 	seen := map[reflect.Type]bool{reflect.TypeFor[netip.AddrPort](): true} // a string in JSON
 	for _, name := range append(fields(reflect.TypeFor[status.Snapshot](), seen), fields(reflect.TypeFor[lvs.Snapshot](), seen)...) {
-		if name != "" && !strings.Contains(string(doc), "`"+name+"`") { // a field without a tag has no name here
+		if name != "" && name != "-" && !strings.Contains(string(doc), "`"+name+"`") { // a field without a tag has no name here
 			t.Errorf("field %s of the JSON is not in docs/reference/json.md: add it to the contract there", name)
 		}
 	}

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/solovip/solovip/arbiter"
@@ -54,7 +55,8 @@ func (all *problems) addClaim(node string, c *Claim) {
 	}
 	for _, in := range c.Instances {
 		if f := in.Fault; f.Code != "" {
-			all.add(faultRow(f.Code), subject{claim: c.Name}, in.Name, f.Text, f.Subject)
+			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault}
+			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject)
 		}
 		for _, check := range in.Checks {
 			r := checkDown
@@ -63,17 +65,6 @@ func (all *problems) addClaim(node string, c *Claim) {
 			}
 			all.add(r, subject{"", c.Name, check.ID}, check.Effect, check.Name)
 		}
-	}
-}
-
-func faultRow(code arbiter.ReasonCode) Row {
-	switch code {
-	case arbiter.ReasonLinkDown:
-		return linkDown
-	case arbiter.ReasonInterface:
-		return interfaceFault
-	default:
-		return fault
 	}
 }
 

@@ -17,7 +17,9 @@ const (
 )
 
 // The problems of guarded services. {1} is Services.Names, {2} Services.Detail, and {3} the command that shows their state.
-var ( //nolint:gochecknoglobals // a table
+//
+//nolint:gochecknoglobals // a table
+var (
 	ServicePaused       = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator: nobody looks after them", "solovip guard resume {claim}"}
 	ServicePausedDown   = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and do not run", "solovip guard resume {claim}"}
 	ServiceDown         = Row{health.Service, health.Down, "{1} does not run: {2}", "{3}"}
@@ -31,8 +33,10 @@ var ( //nolint:gochecknoglobals // a table
 )
 
 // All other problems, by the file that has their rules.
-var ( //nolint:gochecknoglobals // a table
-	// local.go
+//
+//nolint:gochecknoglobals // a table
+var (
+	// For local.go.
 	standby          = Row{health.Standby, health.Degraded, "it is in standby, and takes nothing", "solovip standby off"}
 	ledgerFails      = Row{health.Ledger, health.Degraded, "fencings cannot be recorded: {1}", "df -h; then free the disk, or repair the state directory"}
 	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog ({1}) would not reset this machine in time: {2}", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
@@ -45,14 +49,14 @@ var ( //nolint:gochecknoglobals // a table
 	linkDown         = fault.remedy("ip link set {3} up; if it stays down, see to the cable and the switch")
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {2}"}
 
-	// witness.go
+	// For witness.go.
 	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}: it could not take over from a node that dies", "nft list ruleset, and the same on {1}: something drops TCP to port 2379 of {1}; if nothing does: systemctl status solovip-witness, on {1}"}
 	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is silent: " + noLeases, "systemctl status solovip-witness, on the witness"}
 	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node: nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
 	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over yet, because it or the witness has just started", watch}
 
-	// members.go
+	// For members.go.
 	unsafeMode     = Row{health.Mode, health.Unsafe, "{1}", "configure a cluster with a third member: `solovip init` on it, `solovip join` here"}
 	unsafePeer     = Row{health.Mode, health.Unsafe, "it runs in mode {1} and needs no permission: two nodes can hold a VIP at once", status.Join}
 	otherMode      = Row{health.Members, health.Degraded, modeText, "{3}, then: systemctl restart {4}"}
@@ -65,7 +69,7 @@ var ( //nolint:gochecknoglobals // a table
 	wrongRole      = Row{health.Members, health.Degraded, "{1} is a witness, and the members know it as a balancer", "solovip member replace --witness {1} {1} {2}"}
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
-	// peers.go
+	// For peers.go.
 	outsideHolder = Row{health.Mode, health.Unsafe, "it has the addresses, and takes no part in this cluster: two nodes can hold them at once", "{1}"}
 	foreignHolder = Row{health.Mode, health.Unsafe, "{1} has the addresses, and is no member of this cluster: two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
 	otherKey      = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
@@ -75,7 +79,7 @@ var ( //nolint:gochecknoglobals // a table
 	meshBlocked   = Row{health.Unheard, health.Degraded, "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
 	advertsOnly   = Row{health.Unheard, health.Degraded, "it is not heard, and only adverts show a holder of {1}: it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {1}"}
 
-	// files.go
+	// For files.go.
 	otherName     = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
 	guardMissing  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks the guard that {about} has: nobody looks after that service here", sameFiles}
 	groupedThere  = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in claim {2}" + sameNames, sameFiles}
@@ -85,14 +89,14 @@ var ( //nolint:gochecknoglobals // a table
 	layoutDiffers = Row{health.FilesDiffer, health.Degraded, "its configuration and that of {about} have different addresses or guarded services: not all would be served after a take-over", sameFiles}
 	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}: after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever is behind, and there: systemctl reload solovip"}
 
-	// holders.go
+	// For holders.go.
 	forcedHold  = Row{health.Word, health.Unsafe, "it is held because an operator says that the members that are not heard are off: if one of them runs, two nodes hold it", "systemctl start solovip, on each member that is not heard; or make sure that it is off"}
 	noHolder    = Row{health.NoHolder, health.Down, nobody, "{1}"}
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ": {1}", watch}
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
 	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}: {2}", "solovip fence why {claim}"}
 
-	// host.go
+	// For host.go.
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block: the mesh does not work without it", "add it again; to give the node another address, see Members in docs/cluster.md"}
 	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}: it cannot tell who runs", "ip route; then restore the host's routes"}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}

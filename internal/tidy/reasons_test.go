@@ -11,7 +11,7 @@ import (
 )
 
 // maySearch has the files that may search a sentence, each with its reason.
-var maySearch = map[string]string{ //nolint:gochecknoglobals // a table
+var maySearch = map[string]string{
 	"arbiter/reason.go":             "older members send no code",
 	"checks/probe/tls.go":           "types of PEM blocks",
 	"fencing/selftest/run_linux.go": "the output of a child process",
