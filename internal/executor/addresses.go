@@ -1,0 +1,74 @@
+package executor
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/placer"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// Placer keeps addresses in the kernel: see [placer.Placer].
+type Placer interface {
+	Hold(claim string, want []holding.Address, lifetime func() time.Duration) error
+	Extend(claims []placer.Extension) map[string]bool
+	Drop(claim string, all []holding.Address) (off []holding.Address, err error)
+	Answers(claim string, all []holding.Address) []holding.Address
+	Moved(claim string, a holding.Address) bool
+}
+
+// PlacerClaims returns the claims of the settings for [placer.Placer.Configure].
+func PlacerClaims(s *settings.Settings) []placer.Claim {
+	var all []placer.Claim
+	for _, name := range slices.Sorted(maps.Keys(s.Claims)) {
+		c := placer.Claim{Name: name}
+		for _, in := range s.Claims[name].Instances {
+			set := s.Instances[in]
+			c.Instances = append(c.Instances, placer.Instance{Name: in, Addresses: set.Addresses, Owner: set.Owner})
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// addresses is the Resource that every claim has: its virtual addresses.
+type addresses struct {
+	placer Placer
+	gate   Gate
+	clock  Clock
+}
+
+func (r addresses) Acquire(c *Claim) error {
+	// The placer keeps this function. A process that was frozen must not restore addresses that have expired meanwhile.
+	return r.placer.Hold(c.Name, c.Addresses(), func() time.Duration {
+		if now := r.clock.Now(); c.Permitted(now) {
+			return c.Lifetime(now)
+		}
+		return 0
+	})
+}
+
+func (r addresses) Extend(all []*Claim) []*Claim {
+	now := r.clock.Now()
+	due := make([]placer.Extension, 0, len(all))
+	for _, c := range all {
+		due = append(due, placer.Extension{Claim: c.Name, Want: c.Addresses(), For: c.Lifetime(now)})
+	}
+	extended := r.placer.Extend(due)
+	return slices.DeleteFunc(all, func(c *Claim) bool { return !extended[c.Name] })
+}
+
+func (r addresses) Release(c *Claim) error {
+	off, err := r.placer.Drop(c.Name, c.Settings.Addresses)
+	if err != nil {
+		return err
+	}
+	return Unguard(r.gate, off)
+}
+
+// Verify has nothing to add: the placer reads the interface back when it drops a claim.
+func (addresses) Verify(*Claim) error { return nil }
+
+func (addresses) KernelEnds() bool { return true }

@@ -1,0 +1,94 @@
+package executor_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/internal/conftest"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// reconfigured returns the claims of the last Reconfigure among the events, with a + for each guard; empty: there is none.
+func reconfigured(events []node.Event) (names string) {
+	for _, ev := range events {
+		if r, is := ev.(node.Reconfigure); is {
+			var all []string
+			for _, c := range r.Claims {
+				all = append(all, c.Name+strings.Repeat("+", len(c.Guards)))
+			}
+			slices.Sort(all)
+			names = strings.Join(all, " ")
+		}
+	}
+	return names
+}
+
+// TestClaimWaitsForItsParts moves instances and a guarded service to other claims by reloads. A claim begins only when those have
+// ended that use the same parts. Otherwise the end of one closes the sockets, or stops the service, of the other. A claim that only
+// gains a guard goes on without it meanwhile.
+func TestClaimWaitsForItsParts(t *testing.T) {
+	const group = "vrrp_sync_group G {\n group {\n VI_1\n VI_2\n }\n}\n"
+	ready := node.Tracked{Tracker: node.Tracker{Kind: node.Script, Name: "ready"}, Value: 1}
+	with := func(text, guarded string) *settings.Settings {
+		s := conftest.Settings(t, text+"guard web {\n protects "+guarded+"\n systemd nginx.service\n}\n", "VI_1", "VI_2", "VI_3", "VI_4")
+		s.Trackers = append(s.Trackers, settings.Tracker{Tracker: ready.Tracker})
+		return s
+	}
+	h := newHost(with("", "VI_3"))
+	h.Post(ready)
+	for _, step := range []struct {
+		what, ended string
+		next        *settings.Settings
+		want        string
+	}{
+		{what: "a new group", next: with(group, "VI_3"), want: "VI_3+ VI_4"},
+		{what: "one member has ended", ended: "VI_1", want: "VI_3+ VI_4"},
+		{what: "so has the other", ended: "VI_2", want: "G VI_3+ VI_4"},
+		{what: "the service moves", next: with(group, "VI_4"), want: "G VI_3 VI_4"},
+		{what: "and moves back", next: with(group, "VI_3"), want: "G VI_3+ VI_4"},
+	} {
+		var got []node.Event
+		if step.next != nil {
+			h.Reload(step.next, nil)
+			got = h.do()
+		} else if got = h.do(node.End{Claim: step.ended}); !slices.Contains(got[:len(got)-1], node.Event(ready)) {
+			t.Errorf("%s: the node does not hear again what the tracker has said, but %v", step.what, got)
+		}
+		if names := reconfigured(got); names != step.want {
+			t.Errorf("%s: the node has %s, want %s", step.what, names, step.want)
+		}
+	}
+	if h.Claims.Reloading() {
+		t.Error("a claim still has old settings")
+	}
+}
+
+// TestGroupWaitsForItsNewMember moves an instance into a running group. The group goes on with its old addresses until the node gets
+// the new ones: only the node knows which of them another host has.
+func TestGroupWaitsForItsNewMember(t *testing.T) {
+	of := func(members string) *settings.Settings {
+		return conftest.Settings(t, "vrrp_sync_group G {\n group {\n"+members+"\n }\n}\n", "VI_1", "VI_2")
+	}
+	h := newHost(of("VI_1"))
+	has := func(when string, got []node.Event, want int) {
+		t.Helper()
+		i := slices.IndexFunc(got, func(ev node.Event) bool { _, is := ev.(node.Reconfigure); return is })
+		if r, _ := got[max(i, 0)].(node.Reconfigure); len(r.Claims) != 1 || len(r.Claims[0].Instances) != want {
+			t.Errorf("%s the node gets %+v, want the group with %d instances", when, got, want)
+		}
+		if n := len(h.Claims.Claim("G").Settings.Addresses); n != want {
+			t.Errorf("%s the group has %d addresses, want %d", when, n, want)
+		}
+	}
+	h.Reload(of("VI_1\nVI_2"), nil)
+	has("while VI_2 is released", h.do(), 1)
+	h.node.Then(node.End{Claim: "VI_2"})
+	h.Post(node.Tick{})
+	h.Advance()
+	if h.Advance(); len(h.Claims.Claim("G").Settings.Addresses) != 1 {
+		t.Error("the group has its new address before the node knows of it")
+	}
+	has("afterwards", h.do(), 2)
+}
