@@ -6,10 +6,10 @@
 // addresses, announce them, start the guarded services. Letting go: shut the gate, remove the addresses, stop
 // the guarded services, verify all of that, and only then release the claim.
 //
-// The package opens nothing, starts nothing, reads no clock and logs nothing. Package node/daemon turns what
-// happens on the host into events and carries out the actions; lab/sim does the same under virtual time.
+// The package opens nothing, starts nothing, reads no clock and logs nothing. Package internal/executor passes it
+// the events and carries out the actions, in the daemon and under virtual time in lab/sim.
 //
 // To read the code, follow an event: node.go dispatches it and then settles every claim that is due.
 // evidence.go collects what is known about the claim, claim.go gets the verdict, and the phase that the claim
-// is in acts on it: idle.go, taking.go, held.go, leaving.go. docs/architecture.md has a drawing.
+// is in acts on it: idle.go, taking.go, held.go, leaving.go.
 package node

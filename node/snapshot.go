@@ -204,6 +204,19 @@ func modeInWords(mode arbiter.Mode) string {
 	return mode.String()
 }
 
+// MasterPriorities returns, by instance, the priority in the last advert of a master that it has heard.
+func MasterPriorities(n *Node) map[string]uint8 {
+	all := map[string]uint8{}
+	for _, c := range n.claims {
+		for _, in := range c.instances {
+			if !in.machine.MasterHeard().IsZero() {
+				all[in.name()] = in.machine.MasterPriority()
+			}
+		}
+	}
+	return all
+}
+
 // Counters returns the counters of each instance since its start, by instance name.
 func (n *Node) Counters() map[string]vrrp.Counters {
 	all := map[string]vrrp.Counters{}

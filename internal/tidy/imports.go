@@ -14,13 +14,12 @@ import (
 var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
 	{"internal/format", ""},
-	{"internal/nowait", ""},
-	{"internal/boottime", "internal/nowait"},
+	{"internal/boottime", ""},
 	{"internal/nearest", ""},
 	{"internal/filewatch", ""},
 	{"internal/numberfile", "internal/filewatch"}, // reads the changed file
 	{"internal/smallpages", ""},
-	{"internal/own", "internal/nowait internal/smallpages"},
+	{"internal/own", "internal/smallpages"},
 	{"internal/script", "internal/own"}, // starts programs that are not part of the daemon
 	{"internal/processes", ""},
 	{"internal/durable", "internal/format"},
@@ -31,6 +30,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/outlet", "internal/journal"}, // sends lines there
 	{"internal/latest", ""},
 	{"internal/fair", ""},
+	{"internal/netwatch", ""},
 	{"internal/nftrial", ""},
 	{"internal/bus", ""},
 	{"internal/fifo", "internal/script"}, // runs the reader
@@ -58,7 +58,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"status", "arbiter fencing health internal/format"},
-	{"node", "arbiter fencing health permission status vrrp witness"},
+	{"internal/diagnose", "arbiter fencing health lvs permission status vrrp"},
+	{"node", "arbiter fencing health internal/diagnose permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
@@ -71,15 +72,15 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs/settings", "config config/reading config/virtual lvs"},
 
 	// Adapters: each one handles one part of the outside world and knows nothing about the others.
-	{"vrrp/vip", "holding"},
+	{"vrrp/vip", "holding internal/netwatch"},
 	{"internal/mail", "config internal/durable internal/format"},
 	{"vrrp/rawip", "vrrp/vip"},
 	{"bfd/speaker", "bfd"},
-	{"mesh", "arbiter health internal/boottime internal/format internal/nowait internal/repeats mesh/fresh"},
+	{"mesh", "arbiter health internal/boottime internal/format internal/repeats mesh/fresh"},
 	{"vrrp/speaker", "vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
-	{"holding/routing", "holding internal/boottime"},
-	{"holding/vmac", "holding internal/nftrial"},
+	{"holding/routing", "holding internal/boottime internal/netwatch"},
+	{"holding/vmac", "holding internal/netwatch internal/nftrial"},
 	{"lvs/ipvs", "lvs"},
 	{"checks/probe", "config/virtual internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
@@ -107,11 +108,36 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// What a node has seen, on disk.
 	{"status/history", "fencing fencing/ledger internal/format internal/linelog status"},
 
+	// The executor, which the daemon and the simulators share.
+	{"internal/executor", "arbiter holding holding/placer node node/settings vrrp vrrp/vip"},
+	{"internal/conftest", "config internal/executor node node/settings"}, // for tests
+
+	// The parts of the daemons. None knows the loop.
+	{"internal/background", "internal/lanes internal/repeats node"},
+	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script mesh node node/settings permission status witness/etcd"},
+	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member node vrrp/vip"},
+	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/runstate node node/settings status vrrp/vip witness"},
+	{"internal/guarding", "config fencing/guard holding internal/background internal/boottime internal/executor node node/settings vrrp/vip"},
+	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate node node/settings vrrp/vip"},
+	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
+	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet node vrrp/vip"},
+	{"internal/notify", "arbiter config config/reading internal/background internal/boottime internal/bus internal/durable internal/executor internal/fifo internal/format internal/mail internal/member internal/script node node/settings status"},
+	{"internal/records", "arbiter fencing fencing/ledger internal/background internal/boottime internal/member internal/runstate node permission status status/history"},
+	{"internal/peering", "arbiter config internal/background internal/durable internal/executor internal/member mesh node node/settings status witness witness/etcd"},
+	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
+	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
+	{"internal/operator", "control internal/background node"},
+	{"internal/loader", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/peering internal/recovery internal/script node node/settings permission status vrrp/vip"},
+	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history"},
+	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/fifo internal/guarding internal/hostnet internal/mail internal/member mesh node/settings vrrp/vip witness witness/etcd"},
+	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
+	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/durable mesh node/settings status"},
+
 	// The shell: it connects everything above.
-	{"node/guardian", "internal/boottime internal/journal internal/nowait internal/outlet internal/smallpages"},
+	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
-	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages lvs/daemon node/guardian"}, // not node/daemon: see its doc.go
-	{"node/daemon", "arbiter bfd/speaker config config/reading config/syntax config/virtual control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/boottime internal/bus internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/nowait internal/numberfile internal/own internal/repeats internal/script lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd witness/server"},
+	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages lvs/daemon node/guardian"},
+	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/track internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -122,8 +148,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/split", ""},
 	{"lab/netns", "internal/boottime lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter fencing holding holding/placer mesh/fresh node permission status vrrp vrrp/vip witness"}, // puts addresses on with the daemon's own code
-	{"lab/explore", "arbiter fencing lab/sim node permission vrrp witness"},                                       // as the simulator
+	{"lab/sim", "arbiter fencing holding holding/placer internal/executor mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
+	{"lab/explore", "arbiter fencing holding holding/placer internal/executor lab/sim node node/settings permission vrrp witness"},                // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},
@@ -133,37 +159,41 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/durable internal/filewatch lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.
-const anyTest = "internal/authority internal/await internal/browser internal/cable internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release"
+const anyTest = "internal/authority internal/await internal/browser internal/cable internal/conftest internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release"
 
 // testsToo has the packages of this repository that a package's tests may import in addition to its own line and to
 // the package itself.
 var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
-	"vrrp":             "vrrp/rawip",                                                  // tests against a real keepalived
-	"witness/etcd":     "witness/server",                                              // tests against a real etcd
-	"deploy":           "config",                                                      // loads all samples
-	"config/virtual":   "config",                                                      // loads whole files
-	"fencing/gate":     "lab/vm lab/vmtest",                                           // a kernel with IPVS
-	"fencing/guard":    "lab/vm lab/vmtest",                                           // the oldest kernel
-	"lab/sim":          "lab/planted",                                                 // proves that it finds bugs
-	"lab/explore":      "lab/planted",                                                 // as the line above
-	"lab/netns":        "lab/turns",                                                   // plays several at the same time
-	"lab/vm":           "lab/vmtest",                                                  // skips tests under the same conditions
-	"lab/stories":      "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
-	"fencing/watchdog": "lab/vm lab/vmtest",                                           // a machine to be reset
-	"lvs/ipvs":         "lab/vm lab/vmtest",                                           // a kernel with IPVS
-	"lvs/settings":     "checks/probe lab/vm lab/vmtest lvs/ipvs",                     // compares keepalived with us
-	"checks/probe":     "config config/reading lab/vm lab/vmtest",                     // as the line above; checks as a file has them
-	"checks/runner":    "config config/reading lab/vm lab/vmtest lvs/settings",        // as the line above
-	"control/remote":   "status",                                                      // what a daemon answers
-	"cmd/solovip":      "node",                                                        // plays configurations
+	"vrrp":               "vrrp/rawip",                                                  // tests against a real keepalived
+	"witness/etcd":       "witness/server",                                              // tests against a real etcd
+	"deploy":             "config",                                                      // loads all samples
+	"config/virtual":     "config",                                                      // loads whole files
+	"fencing/gate":       "lab/vm lab/vmtest",                                           // a kernel with IPVS
+	"fencing/guard":      "lab/vm lab/vmtest",                                           // the oldest kernel
+	"lab/sim":            "lab/planted",                                                 // proves that it finds bugs
+	"lab/explore":        "lab/planted",                                                 // as the line above
+	"lab/netns":          "lab/turns",                                                   // plays several at the same time
+	"lab/vm":             "lab/vmtest",                                                  // skips tests under the same conditions
+	"lab/stories":        "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
+	"fencing/watchdog":   "lab/vm lab/vmtest",                                           // a machine to be reset
+	"lvs/ipvs":           "lab/vm lab/vmtest",                                           // a kernel with IPVS
+	"lvs/settings":       "checks/probe lab/vm lab/vmtest lvs/ipvs",                     // compares keepalived with us
+	"checks/probe":       "config config/reading lab/vm lab/vmtest",                     // as the line above; checks as a file has them
+	"checks/runner":      "config config/reading lab/vm lab/vmtest lvs/settings",        // as the line above
+	"control/remote":     "status",                                                      // what a daemon answers
+	"internal/hostnet":   "config",                                                      // a member's own address
+	"internal/power":     "node/settings",                                               // settings with an agent
+	"internal/track":     "config config/reading",                                       // a script
+	"internal/provision": "node/daemon",                                                 // checks a joined host as the command does
+	"cmd/solovip":        "node",                                                        // plays configurations
 }
 
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/format", "internal/nearest", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
+var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
 
 // pureStandard has the packages of the standard library that pure packages may import.
 const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +

@@ -29,3 +29,22 @@ func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	}
 	return nil
 }
+
+// lastWords is how long a stopping daemon waits for its STOP scripts.
+const lastWords = 10 * time.Second
+
+// finish lets the last scripts and messages complete after the node has stopped.
+func (d *daemon) finish() {
+	d.host.Tidy()
+	d.watchdog.Close(d.node)
+	d.prober.Close()
+	d.guards.StopLooking()
+	d.loader.DropCopy()
+	d.bg.Heart.While(func() {
+		d.host.DropStanding()
+		d.bg.Lanes.Drain(lastWords)
+		d.notifier.FIFOs.Close()
+		d.notifier.ShutDown(d.bg.Ctx)
+	})
+	d.bg.Log.Info("stopped")
+}

@@ -1,0 +1,52 @@
+package background
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Pause waits. It returns false if ctx ended first.
+func Pause(ctx context.Context, wait time.Duration) bool {
+	t := time.NewTimer(wait)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// DiskAnswers is how long a disk may take at the start. It is shorter than the guardian's timeout for a start.
+const DiskAnswers = 1500 * time.Millisecond
+
+// ErrNoAnswer is returned when a disk does not answer in time.
+var ErrNoAnswer = errors.New("the disk does not answer")
+
+// Within calls do, which uses a disk, and returns ErrNoAnswer if that takes longer than limit.
+func Within[T any](limit time.Duration, do func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	done := make(chan result, 1)
+	go func() {
+		value, err := do()
+		done <- result{value, err}
+	}()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-time.After(limit):
+		var none T
+		return none, ErrNoAnswer
+	}
+}
+
+// Every calls do now, and then at the interval until ctx ends.
+func Every(ctx context.Context, interval time.Duration, do func()) {
+	for do(); Pause(ctx, interval); {
+		do()
+	}
+}

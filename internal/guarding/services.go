@@ -1,0 +1,91 @@
+package guarding
+
+import (
+	"context"
+	"sync"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/node"
+)
+
+// services is the guarded services of one claim. only has those with run_on master, always the others.
+type services struct {
+	only, always *guard.Set
+
+	mu          sync.Mutex                       // guards the fields below
+	err         error                            // why a service could not be set up; then none can be started
+	turn        int                              // counts the starts and stops of the services in only
+	off         bool                             // the services in only are stopped, as far as this node knows
+	stopLooking context.CancelFunc               // stops lookForStrays
+	cancel      map[bool]context.CancelCauseFunc // by kind (true: always): stops a start that is under way, and the monitoring that follows it
+	stops       map[bool]*orderlyStop            // by kind: the stop with permission that is under way
+}
+
+// orderlyStop is a stop in which the services may take their time.
+type orderlyStop struct {
+	hurry context.CancelFunc // kills those that have a kill_timeout
+	cut   context.CancelFunc // kills all
+}
+
+// broken returns why a service could not be set up; nil: all were.
+func (g *services) broken() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.err
+}
+
+// close stops monitoring the services, but leaves the services as they are.
+func (g *services) close() {
+	g.mu.Lock()
+	for _, cancel := range g.cancel {
+		cancel(nil)
+	}
+	if g.stopLooking != nil {
+		g.stopLooking()
+	}
+	g.mu.Unlock()
+	g.only.Close()
+	g.always.Close()
+}
+
+func (g *services) kind(always bool) *guard.Set {
+	if always {
+		return g.always
+	}
+	return g.only
+}
+
+// stopper returns the function that carries out the stop. From now on the stop can be hurried.
+func (g *services) stopper(a node.StopGuards) func(context.Context) error {
+	set := g.kind(a.Always)
+	switch {
+	case a.Kill:
+		return set.Kill
+	case !a.Permitted:
+		return set.Stop
+	}
+	lasts, cut := context.WithCancel(context.Background())
+	permitted, hurry := context.WithCancel(lasts)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.stops[a.Always] = &orderlyStop{hurry: hurry, cut: cut}
+	return func(ctx context.Context) error {
+		defer context.AfterFunc(ctx, cut)()
+		defer cut()
+		err := set.StopWhile(lasts, permitted)
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.stops, a.Always)
+		return err
+	}
+}
+
+// turns records that the services are being started or stopped, and returns the number of that turn.
+func (g *services) turns(always bool) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !always {
+		g.turn, g.off = g.turn+1, false
+	}
+	return g.turn
+}

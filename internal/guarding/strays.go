@@ -1,0 +1,102 @@
+package guarding
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// strayEvery is how often to check whether somebody else has started guarded services here, by hand or by a package
+// upgrade.
+const strayEvery = 500 * time.Millisecond
+
+// watchStrays reports guarded services that run although the node has not started them, until g is closed.
+func (gs *Guards) watchStrays(claim string, g *services) {
+	if g.only.Empty() || g.stopLooking != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(gs.bg.Ctx)
+	g.stopLooking = cancel
+	gs.bg.Go(func() {
+		gs.lookForStrays(ctx, claim, g)
+	})
+}
+
+func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) {
+	for background.Pause(ctx, strayEvery) {
+		g.mu.Lock()
+		turn, off := g.turn, g.off
+		g.mu.Unlock()
+		if !off {
+			continue
+		}
+		runs := g.strays(ctx)
+		g.mu.Lock()
+		same := g.turn == turn
+		g.mu.Unlock()
+		if runs && same {
+			gs.bg.Post(node.GuardsDone{Claim: claim, Stray: true})
+		}
+	}
+}
+
+// strays reports whether one of the services in only is known to run.
+func (g *services) strays(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second) // a status command may be slow, or hang
+	defer cancel()
+	state, _ := g.only.Running(ctx) // an unknown state is not reported
+	return state == guard.Running
+}
+
+// StopLooking ends the search for services that others start. It is for a node that has stopped, and would not stop them.
+func (gs *Guards) StopLooking() {
+	for _, g := range gs.byClaim {
+		if g.stopLooking != nil {
+			g.stopLooking()
+		}
+	}
+}
+
+// StopOthers stops the services of a claim that has not begun, in order. Any goroutine may call it.
+func (gs *Guards) StopOthers(ctx context.Context, claim string, set settings.Claim) error {
+	g := gs.open(claim, set)
+	defer g.close()
+	if err := g.broken(); err != nil {
+		return err
+	}
+	return g.only.Stop(ctx)
+}
+
+// KeepStopped stops the guarded services with run_on master whenever they run, until end is called. It is for claims in which this
+// node takes no part. The boot may start their services.
+func (gs *Guards) KeepStopped(claims map[string]settings.Claim) (end func()) {
+	ctx, cancel := context.WithCancel(gs.bg.Ctx)
+	var all sync.WaitGroup
+	for name, set := range claims {
+		if set.Always = nil; len(set.Guards) > 0 {
+			all.Go(func() { gs.stopWhileWaiting(ctx, name, set) })
+		}
+	}
+	return func() {
+		cancel()
+		gs.bg.Heart.While(all.Wait)
+	}
+}
+
+func (gs *Guards) stopWhileWaiting(ctx context.Context, claim string, set settings.Claim) {
+	g := gs.open(claim, set)
+	defer g.close()
+	for background.Pause(ctx, strayEvery) {
+		if g.strays(ctx) {
+			gs.bg.Limited.Warn("guarded services run on a node that takes no part: they are stopped", "claim", claim)
+			if err := g.only.Stop(ctx); err != nil && ctx.Err() == nil {
+				gs.bg.Limited.Error("guarded services cannot be shown to be stopped", "claim", claim, "err", err)
+			}
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package guarding
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/fencing/guard"
+)
+
+// NameUnits replaces aliases of guarded units by what systemd calls the units. Otherwise two files that name the same unit in
+// different ways would have two services.
+func NameUnits(ctx context.Context, cfg *config.Config, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the start must not wait for long
+	defer cancel()
+	for i := range cfg.Guards {
+		if g := &cfg.Guards[i]; g.Systemd != "" {
+			name, err := guard.UnitName(ctx, SystemdUnits, g.Systemd)
+			if err != nil {
+				log.Warn("systemd was not asked whether a guarded unit is an alias", "unit", g.Systemd, "err", err)
+			}
+			g.Systemd = name
+		}
+	}
+}
+
+// SystemdUnits connects to systemd.
+func SystemdUnits(ctx context.Context) (guard.Units, error) {
+	conn, err := dbus.NewWithContext(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("connect to systemd: %w: is this host run by systemd?", err)
+	}
+	return conn, nil
+}

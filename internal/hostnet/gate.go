@@ -1,0 +1,180 @@
+package hostnet
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/gate"
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/vrrp/vip"
+	"github.com/solovip/solovip/witness"
+)
+
+// gateName is the name of the gate's nftables tables.
+const gateName = "solovip"
+
+// LockGate opens the gate, which shuts every address in it. It first takes the lock that keeps other daemons from doing so.
+func (h *Host) LockGate() (err error) {
+	if h.gateLock == nil {
+		h.gateLock, err = control.LockNetwork()
+	}
+	if err == nil && h.Gate == nil {
+		h.Gate, err = gate.Open(gateName, h.bg.Log)
+	}
+	return err
+}
+
+// OpenGate opens the gate in the modes in which a permission has a deadline, and arms it for the adopted claims. In the other modes it
+// removes a gate that the previous run left.
+func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
+	if h.claims.Settings().Node.ByLifetime {
+		h.bg.Log.Warn("gate lifetime: when this process is frozen or killed, its addresses stay until their lifetime ends, and take-overs wait for that", "late", vip.LifetimeLate)
+	}
+	if !h.claims.Settings().Gated() {
+		if h.Gate != nil {
+			err, h.Gate = h.Gate.Close(), nil
+		}
+		return err
+	}
+	if err = h.LockGate(); err == nil {
+		h.armAdopted(adopted)
+		err = h.Hush()
+	}
+	if err != nil && h.gateLock != nil { // without the lock, another daemon is the cause
+		return GateError(h.claims.Settings().Node.Mode, err)
+	}
+	return err
+}
+
+// Armer returns the gate for the executor; nil: there is none.
+func (h *Host) Armer() executor.Gate {
+	if h.Gate == nil {
+		return nil
+	}
+	return h.Gate
+}
+
+// Unguard takes addresses that are confirmed off this host out of the gate.
+func (h *Host) Unguard(off []holding.Address) error { return executor.Unguard(h.Armer(), off) }
+
+// AnotherKernel is the remedy for a part of nftables that is missing.
+const AnotherKernel = "install the kernel's modules, or use a kernel that has this"
+
+// GateError adds the remedy to the error of a gate that cannot be opened.
+func GateError(mode arbiter.Mode, err error) error {
+	remedy := "load the module nf_tables, and give this process CAP_NET_ADMIN; where there is no nf_tables,"
+	if errors.Is(err, gate.ErrRefused) {
+		remedy = AnotherKernel + ", or"
+	}
+	return fmt.Errorf("mode %v needs the gate, which makes the kernel silence a VIP in time: %w: %s write fencing { gate lifetime }", mode, err, remedy)
+}
+
+// Hush stops this host from answering ARP and neighbour discovery for the addresses of claims that it does not
+// hold. An address that somebody adds by hand is removed at once, but the kernel could answer for it before that.
+func (h *Host) Hush() error {
+	if h.Gate == nil {
+		return nil
+	}
+	var all []netip.Addr
+	for _, name := range slices.Sorted(maps.Keys(h.claims.Settings().Claims)) {
+		all = append(all, executor.Gated(h.claims.Settings().Claims[name].Addresses)...)
+	}
+	// An address of the host's own configuration is here even while another node holds it, so the gate blocks it
+	// completely.
+	return errors.Join(h.Gate.Guard(executor.Gated(h.Placer.Hosts())), h.Gate.Hush(all))
+}
+
+// armAdopted arms the gate for the adopted claims: opening the gate has shut it for all addresses.
+func (h *Host) armAdopted(adopted map[string]node.Kept) {
+	byDeadline := map[int64][]string{} // a lease ends at the same instant for all claims
+	for _, name := range slices.Sorted(maps.Keys(adopted)) {
+		until := adopted[name].Until().UnixNano()
+		byDeadline[until] = append(byDeadline[until], name)
+	}
+	arm := func(names ...string) error {
+		var addrs []netip.Addr
+		for _, name := range names {
+			addrs = append(addrs, executor.Gated(h.claims.Settings().Claims[name].Addresses)...)
+		}
+		return h.Gate.Arm(adopted[names[0]].Until(), addrs)
+	}
+	for _, until := range slices.Sorted(maps.Keys(byDeadline)) {
+		for some := range slices.Chunk(byDeadline[until], executor.ArmTogether) {
+			if len(some) > 1 && arm(some...) == nil {
+				continue
+			}
+			for _, name := range some {
+				if err := arm(name); err != nil {
+					h.bg.Log.Warn("arming the gate for what is adopted", "claim", name, "err", err) // the node tries again
+				}
+			}
+		}
+	}
+}
+
+// MeasureGate measures, beside the loop, how late the gate shuts on this kernel. That is done once, when a timing is configured
+// that may become so fast that it matters.
+func (h *Host) MeasureGate() {
+	if h.Gate == nil || !h.claims.Settings().Node.Timing.Quickens() || h.measured {
+		return
+	}
+	h.measured = true
+	h.bg.Go(func() {
+		late, err := h.Gate.Late(h.bg.Ctx)
+		for err != nil && background.Pause(h.bg.Ctx, measureAgain) {
+			h.bg.Limited.Warn("take-overs are slower than they could be: it is not known how late the gate shuts", "err", err)
+			late, err = h.Gate.Late(h.bg.Ctx)
+		}
+		if err == nil {
+			h.bg.Log.Debug("the gate is measured", "after_deadline", late, "late", witness.LateBy(late))
+			h.bg.Post(node.GateMeasured{Late: late})
+		}
+	})
+}
+
+// measureAgain is the pause after a measurement that has failed.
+const measureAgain = 10 * time.Second
+
+// CloseGate removes the gate. It leaves rules for the virtual addresses that the host has by its own configuration,
+// for example on lo: this host must not answer for them while another node holds them.
+func (h *Host) CloseGate() {
+	if h.gateLock != nil {
+		defer h.gateLock.Close()
+	}
+	if h.Gate == nil {
+		return
+	}
+	var virtual []netip.Addr
+	for _, c := range h.Run.Data.Claims {
+		virtual = append(virtual, executor.Gated(c.Addresses)...)
+	}
+	if h.claims.Settings() != nil {
+		for _, c := range h.claims.Settings().Claims {
+			virtual = append(virtual, executor.Gated(c.Addresses)...)
+		}
+	}
+	here, err := vip.LocalAddresses()
+	stays := slices.DeleteFunc(virtual, func(a netip.Addr) bool { return !slices.Contains(here, a) })
+	if err == nil && len(stays) > 0 {
+		slices.SortFunc(stays, netip.Addr.Compare)
+		stays = slices.Compact(stays)
+		err = h.Gate.Leave(stays)
+	} else if err == nil {
+		err = h.Gate.Close()
+	}
+	const undo = "until solovip runs again, or `nft delete table inet solovip` and `nft delete table arp solovip`"
+	if err != nil {
+		h.bg.Log.Warn("the gate cannot be removed: VIPs stay blocked "+undo, "err", err)
+	} else if len(stays) > 0 {
+		h.bg.Log.Warn("this host has virtual addresses by its own configuration: it does not answer for them "+undo, "addresses", stays)
+	}
+}

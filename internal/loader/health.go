@@ -1,0 +1,44 @@
+package loader
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/script"
+)
+
+// healthProgram returns the program of a guard's health check; empty: it has none.
+func healthProgram(g config.Guard) string {
+	if len(g.Health.Args) == 0 {
+		return ""
+	}
+	return g.Health.Args[0]
+}
+
+// unusableHealth returns the health programs that cannot be run, with the reason. It reads files, so the loop must not call it.
+func unusableHealth(ctx context.Context, cfg *config.Config) map[string]error {
+	all := map[string]error{}
+	for _, g := range cfg.Guards {
+		if program := healthProgram(g); program != "" {
+			if _, err := script.Find(ctx, program); err != nil {
+				all[program] = err
+			}
+		}
+	}
+	return all
+}
+
+// newUnusableHealth returns an error if a guard of the running configuration would get a health program that cannot be run. A
+// typing error would otherwise stop a healthy service. A program that the guard has already is no reason to refuse a reload.
+func (c Configuration) newUnusableHealth(running *config.Config) error {
+	for _, g := range c.Config.Guards {
+		program := healthProgram(g)
+		changes := func(old config.Guard) bool { return old.Name == g.Name && healthProgram(old) != program }
+		if err := c.unusable[program]; err != nil && slices.ContainsFunc(running.Guards, changes) {
+			return fmt.Errorf("%v: guard %s: the new health command cannot be run: %w: correct it, or install the program; nothing was changed", g.Pos, g.Name, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,33 @@
+package loader
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/internal/adverts"
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/hostnet"
+	"github.com/solovip/solovip/internal/member"
+)
+
+// TestAReloadDuringWriting: a file without its last } starts a node, as in keepalived. But a reload refuses it, because its
+// other half would be lost.
+func TestAReloadDuringWriting(t *testing.T) {
+	file, log := filepath.Join(t.TempDir(), "x.conf"), &await.Log{}
+	const half = "global_defs {\nrouter_id a\n"
+	d := New(background.New(t.Context(), log.Logger(), nil), nil, member.Options{File: file}, Parts{Host: &hostnet.Host{}, Sockets: &adverts.Sockets{}})
+	for text, want := range map[string]string{half: "} is missing", half + "}\n": ""} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := d.readConfig(member.NewFiles()); err != nil {
+			t.Errorf("%q: a start: %v", text, err)
+		}
+		if _, err := d.planReload(t.Context()); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%q: a reload: %v, want %q", text, err, want)
+		}
+	}
+}

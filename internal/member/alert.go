@@ -1,0 +1,173 @@
+package member
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/mail"
+	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/status"
+)
+
+const (
+	// alertEvery is how often to look whether there is something to tell.
+	alertEvery = time.Second
+	// alertLimit is how long the command may take.
+	alertLimit = 30 * time.Second
+)
+
+// Alerts tells people about incidents, by a command of theirs or by mail. It runs beside the loop.
+type Alerts struct {
+	File string // remembers over restarts what was told
+	Log  *slog.Logger
+
+	command atomic.Pointer[pager]         // nil: nobody is told
+	told    atomic.Pointer[arbiter.Alert] // what this member has told about the present incident; nil: nothing
+	fails   atomic.Bool                   // the command failed the last time
+}
+
+// pager is how a cluster tells people: by a command, or by mail.
+type pager struct {
+	script.Script
+	cluster string
+	relay   *config.Mail // nil: by the command
+}
+
+// Surroundings is what a member that watches has to know.
+type Surroundings struct {
+	Member string
+	status.Judgement
+	health.Others
+}
+
+// Alerted returns what this member has told about the present incident.
+func (a *Alerts) Alerted() arbiter.Alert {
+	if told := a.told.Load(); told != nil {
+		return *told
+	}
+	return arbiter.Alert{}
+}
+
+// Problems says that the command fails. unit is the systemd unit of this daemon.
+func (a *Alerts) Problems(unit string) []health.Problem {
+	if !a.fails.Load() {
+		return nil
+	}
+	return []health.Problem{{ // the reason may name the command's arguments, which are nobody's business
+		Kind: health.Unwatched, Level: health.Degraded, About: "alert",
+		Text: "the command of `alert` fails: nobody was told of the last incident from here", Next: "journalctl -u " + unit + " --grep told",
+	}}
+}
+
+// Use sets the command to that of the configuration.
+func (a *Alerts) Use(cfg *config.Config) {
+	c := cfg.Cluster
+	if c == nil || len(c.Alert.Args) == 0 && !c.AlertMail {
+		a.command.Store(nil)
+		a.told.Store(nil)
+		a.fails.Store(false)
+		return
+	}
+	next := &pager{Script: script.Script{Args: c.Alert.Args, User: cfg.Global.ScriptUser}, cluster: c.Name}
+	if c.AlertMail {
+		next.relay = &cfg.Global.Mail
+	}
+	a.command.Store(next)
+}
+
+// Run looks once a second, until ctx ends.
+func (a *Alerts) Run(ctx context.Context, look func() Surroundings) {
+	var incident health.Incident
+	if err := durable.ReadJSON(a.File, &incident); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.Log.Warn("what was told about the last incident cannot be read: it may be told again", "file", a.File, "err", err)
+	}
+	for background.Pause(ctx, alertEvery) {
+		command := a.command.Load()
+		if command == nil {
+			continue
+		}
+		now := look()
+		before, known := incident, len(incident.Known)
+		// That the mode permits two holders is a decision, and no incident.
+		now.Problems = slices.DeleteFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.Mode })
+		if tell, due := incident.Look(boottime.Now(), now.Problems, now.Others); due {
+			text := now.describe(command.cluster, tell)
+			told := text
+			if incident.Missed != "" && tell == health.OK {
+				told += "\nNobody could be told of this while it lasted:\n" + incident.Missed
+			}
+			err := a.tell(ctx, *command, now, tell, told)
+			incident.Done(boottime.Now(), tell, now.Problems, text, err)
+			a.fails.Store(err != nil)
+			if err != nil {
+				a.Log.Error("an incident cannot be told to anybody: this is tried again", "verdict", tell, "err", err)
+			}
+		}
+		a.told.Store(nil)
+		if incident.Mine {
+			a.told.Store(&arbiter.Alert{Told: incident.Told, Count: incident.Count})
+		}
+		if before.Told != incident.Told || before.Count != incident.Count || before.Mine != incident.Mine || before.Missed != incident.Missed || known != len(incident.Known) {
+			a.keep(incident)
+		}
+	}
+}
+
+// describe says how the cluster stands.
+func (now Surroundings) describe(cluster string, verdict health.Verdict) string {
+	lines := []string{cluster + ": " + strings.ToUpper(verdict.String())}
+	if verdict == health.OK {
+		lines[0] += ": the incident is over"
+	}
+	for _, p := range now.Problems {
+		lines = append(lines, p.String())
+		switch {
+		case p.Next != "" && p.Member != "":
+			lines = append(lines, "  next, on "+p.Member+": "+p.Next)
+		case p.Next != "":
+			lines = append(lines, "  next: "+p.Next)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// tell sends the mail, or runs the command, which gets the incident in its environment.
+func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verdict health.Verdict, text string) error {
+	if command.relay != nil {
+		a.Log.Info("telling people how the cluster stands", "verdict", verdict, "relay", command.relay.Relay)
+		subject, _, _ := strings.Cut(text, "\n")
+		return mail.SendNow(ctx, *command.relay, subject, text)
+	}
+	object, err := json.Marshal(struct {
+		Cluster string           `json:"cluster"`
+		Member  string           `json:"member"`
+		Verdict health.Verdict   `json:"verdict"`
+		Problem []health.Problem `json:"problems"`
+	}{command.cluster, now.Member, verdict, now.Problems})
+	if err != nil {
+		return fmt.Errorf("describe the incident: %w", err)
+	}
+	command.Env = []string{"SOLOVIP_VERDICT=" + verdict.String(), "SOLOVIP_TEXT=" + text, "SOLOVIP_JSON=" + string(object)}
+	a.Log.Info("telling people how the cluster stands", "verdict", verdict, "command", command.Args[0])
+	return command.Run(ctx, alertLimit)
+}
+
+func (a *Alerts) keep(incident health.Incident) {
+	if err := durable.ReplaceJSON(a.File, incident, 0o600); err != nil {
+		a.Log.Warn("what was told about an incident cannot be stored: after a restart it is told again", "err", err)
+	}
+}

@@ -1,0 +1,107 @@
+package member
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// Files is the host's file system, for reading the configuration. It keeps a copy of everything that was read, for
+// a successor that can no longer read it. It also detects a file that does not answer, for example on a network
+// file system, or a pipe.
+type Files struct {
+	host fs.FS
+
+	mu   sync.Mutex // guards the fields below
+	kept map[string][]byte
+	call time.Time // when the call that is under way began; zero: none
+}
+
+// NewFiles returns Files that have read nothing yet.
+func NewFiles() *Files { return &Files{host: os.DirFS("/"), kept: map[string][]byte{}} }
+
+// called records that a call begins. The function it returns records that the call has ended.
+func (f *Files) called() func() {
+	note := func(t time.Time) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.call = t
+	}
+	note(time.Now())
+	return func() { note(time.Time{}) }
+}
+
+// Hangs reports whether the present call is taking longer than any local disk would.
+func (f *Files) Hangs() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.call.IsZero() && time.Since(f.call) > fileAnswers
+}
+
+// fileAnswers is how long a call may take before the file counts as one that does not answer.
+const fileAnswers = 300 * time.Millisecond
+
+// Open implements [fs.FS].
+func (f *Files) Open(name string) (fs.File, error) {
+	defer f.called()()
+	file, err := f.host.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return &keptFile{File: file, name: name, of: f}, nil
+}
+
+// Stat implements [fs.StatFS]. Without it, fs.Stat would open the file, which could block forever.
+func (f *Files) Stat(name string) (fs.FileInfo, error) {
+	defer f.called()()
+	return fs.Stat(f.host, name)
+}
+
+// ReadDir implements [fs.ReadDirFS].
+func (f *Files) ReadDir(name string) ([]fs.DirEntry, error) {
+	defer f.called()()
+	return fs.ReadDir(f.host, name)
+}
+
+// keptFile keeps a copy of what is read from the file.
+type keptFile struct {
+	fs.File
+	name string
+	of   *Files
+}
+
+func (k *keptFile) Read(p []byte) (int, error) {
+	defer k.of.called()()
+	n, err := k.File.Read(p)
+	k.of.mu.Lock()
+	defer k.of.mu.Unlock()
+	k.of.kept[k.name] = append(k.of.kept[k.name], p[:n]...)
+	return n, err
+}
+
+// Write replaces a directory with what was read.
+func (f *Files) Write(dir string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	next := dir + ".new"
+	if err := os.RemoveAll(next); err != nil {
+		return err
+	}
+	for name, text := range f.kept {
+		path := filepath.Join(next, filepath.FromSlash(name))
+		err := os.MkdirAll(filepath.Dir(path), 0o700)
+		if err == nil {
+			err = os.WriteFile(path, text, 0o600)
+		}
+		if err != nil {
+			return errors.Join(err, os.RemoveAll(next))
+		}
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	return os.Rename(next, dir)
+}

@@ -1,0 +1,91 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/status/dump"
+)
+
+// DumpState writes the configuration and state of all instances in keepalived's format, for tools that read it.
+func (m *Monitor) DumpState() {
+	m.dump(m.claims.Settings().Config.Global.Dumps.State, m.dumped().Data(), nil)
+}
+
+// DumpStats writes their counters.
+func (m *Monitor) DumpStats() {
+	m.dump(m.claims.Settings().Config.Global.Dumps.Stats, m.dumped().Stats(), nil)
+}
+
+// DumpJSON writes both as JSON.
+func (m *Monitor) DumpJSON() {
+	text, err := m.dumped().JSON()
+	m.dump(m.claims.Settings().Config.Global.Dumps.JSON, text, err)
+}
+
+// dump writes a file beside the loop, or logs why its text could not be made.
+func (m *Monitor) dump(path string, text []byte, err error) {
+	write := func(context.Context) {
+		if err == nil {
+			err = replaceShared(path, text)
+		}
+		if err != nil {
+			m.bg.Log.Warn("writing a dump file", "err", err)
+		}
+	}
+	if !m.bg.Lanes.Run("dump", write) {
+		m.bg.Log.Warn("a dump file is left out: too many are waiting for the disk", "file", path)
+	}
+}
+
+// dumped returns the state of all instances.
+func (m *Monitor) dumped() dump.Node {
+	var n dump.Node
+	heard := node.MasterPriorities(m.Node)
+	cfg, counters, now := m.claims.Settings().Config, m.Node.Counters(), time.Now()
+	for _, c := range m.snapshotNow().Claims {
+		for _, s := range c.Instances {
+			for _, in := range cfg.Instances {
+				if in.Name != s.Name {
+					continue
+				}
+				one := dump.Instance{
+					Config: in, Status: s, Changed: now.Add(-time.Duration(s.SinceMS) * time.Millisecond), On: s.State == "MASTER", Counters: counters[s.Name],
+					Heard: heard[s.Name],
+				}
+				if c.Name != s.Name {
+					one.Group = c.Name
+				}
+				n.Instances = append(n.Instances, one)
+			}
+		}
+	}
+	for _, s := range cfg.Scripts {
+		if good, tracked := m.Trackers.Script(s.Name); tracked {
+			n.Scripts = append(n.Scripts, dump.Script{Config: s, Good: good})
+		}
+	}
+	return n
+}
+
+// replaceShared replaces a file in a directory where others may write, such as /tmp. It follows no link that they
+// have put there.
+func replaceShared(path string, text []byte) error {
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, errors.Join(err, os.Remove(f.Name())))
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package power
+
+import (
+	"errors"
+	"log/slog"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/fencing/watchdog"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/node"
+)
+
+// Watchdog is the watchdog of this machine. Only the daemon's loop may use it.
+type Watchdog struct {
+	log     *slog.Logger
+	claims  *executor.Claims
+	device  *watchdog.Device // nil: it is not open
+	failing bool             // the last attempt to pet it failed
+}
+
+// NewWatchdog returns a Watchdog that is not open.
+func NewWatchdog(log *slog.Logger, claims *executor.Claims) *Watchdog {
+	return &Watchdog{log: log, claims: claims}
+}
+
+// Open opens the watchdog and sets its timeout. From then on the machine is reset unless the watchdog is petted.
+func (w *Watchdog) Open(a node.OpenWatchdog) node.Event {
+	if w.device == nil {
+		device, err := watchdog.Open(w.claims.Settings().Config.Fencing.Watchdog.Device)
+		if err != nil {
+			return node.WatchdogDone{Err: err}
+		}
+		w.device = device
+		w.log.Info("watchdog open", "device", w.claims.Settings().Config.Fencing.Watchdog.Device, "identity", device.Identity())
+		if device.NoWayOut() {
+			w.log.Warn("this watchdog cannot be stopped (nowayout): this machine is reset when solovip stops and is not started again in time")
+		}
+		if device.StopsOnClose() {
+			w.log.Warn("this watchdog stops when its device is closed: it resets this machine if solovip hangs, but not if solovip is killed")
+		}
+	}
+	timeout, err := w.device.SetTimeout(a.Timeout)
+	pretimeout := w.device.Pretimeout() // set by an administrator; the kernel drops a pretimeout that is not below the timeout
+	if err != nil {
+		// A watchdog whose timeout is unknown is better stopped than left to reset the machine.
+		err = errors.Join(err, w.device.Disarm())
+		w.device, timeout = nil, 0
+	} else {
+		err = unfitWatchdog(w.device.StopsOnClose(), w.claims.Settings().Config)
+	}
+	return node.WatchdogDone{Timeout: timeout, Pretimeout: pretimeout, Err: err}
+}
+
+// unfitWatchdog returns an error if the watchdog cannot stop the guarded services of a daemon that was killed. It is
+// petted all the same, because it helps against a daemon that hangs.
+func unfitWatchdog(stopsOnClose bool, cfg *config.Config) error {
+	if !stopsOnClose || len(cfg.Guards) == 0 {
+		return nil
+	}
+	return errors.New("it stops when solovip is killed, and the guarded services would go on: load its module with nowayout=1, or name another device")
+}
+
+// Pet pets the watchdog. Only the loop calls it, so a loop that hangs stops petting.
+func (w *Watchdog) Pet(a node.PetWatchdog) node.Event {
+	if w.device == nil {
+		return nil
+	}
+	err := w.device.Pet(a.By)
+	switch failed := err != nil && !errors.Is(err, watchdog.ErrLate); {
+	case errors.Is(err, watchdog.ErrLate):
+		w.log.Warn("watchdog not petted", "err", err)
+	case failed || w.failing:
+		if w.failing = failed; !failed {
+			err = unfitWatchdog(w.device.StopsOnClose(), w.claims.Settings().Config)
+		}
+		return node.WatchdogDone{Petted: true, Timeout: w.device.Timeout(), Pretimeout: w.device.Pretimeout(), Err: err}
+	}
+	return nil
+}
+
+// Close stops the watchdog if this node holds nothing any more. Otherwise the watchdog keeps running, and
+// resets the machine unless another run of the daemon cleans up in time.
+func (w *Watchdog) Close(of *node.Node) {
+	device := w.device
+	w.device = nil
+	switch {
+	case device == nil:
+	case !of.Clear() && device.StopsOnClose():
+		w.log.Error("ending with something still held, and this watchdog stops with solovip: nothing resets this machine")
+		_ = device.Close() // it stops either way
+	case !of.Clear():
+		w.log.Error("ending with something still held: the watchdog is left running", "timeout", device.Timeout())
+		if err := device.Close(); err != nil {
+			w.log.Error("closing the watchdog", "err", err)
+		}
+	case device.NoWayOut():
+		w.log.Warn("the watchdog cannot be stopped (nowayout): it resets this machine unless solovip is started again", "timeout", device.Timeout())
+		fallthrough
+	default:
+		if err := device.Disarm(); err != nil {
+			w.log.Error("stopping the watchdog", "err", err)
+		}
+	}
+}

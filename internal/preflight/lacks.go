@@ -1,0 +1,202 @@
+package preflight
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/config"
+)
+
+// lack is an interface or an address that this host does not have, with all that depends on it.
+type lack struct {
+	text   string // of the finding, with %s for the effects
+	remedy string
+	at     config.Pos // where it is needed first
+	faults []string   // the instances that are in FAULT without it
+	others []string   // its other effects
+}
+
+// fault notes that an instance is in FAULT because of the lack.
+func (l *lack) fault(instance string) {
+	if !slices.Contains(l.faults, instance) {
+		l.faults = append(l.faults, instance)
+	}
+}
+
+// effect notes another effect of the lack.
+func (l *lack) effect(text string) {
+	if !slices.Contains(l.others, text) {
+		l.others = append(l.others, text)
+	}
+}
+
+func (l *lack) finding() config.Finding {
+	var effects []string
+	if len(l.faults) == 1 {
+		effects = []string{l.faults[0] + " is in FAULT"}
+	} else if len(l.faults) > 1 {
+		effects = []string{strings.Join(l.faults, ", ") + " are in FAULT"}
+	}
+	text := strings.Replace(l.text, "%s", strings.Join(append(effects, l.others...), " and "), 1)
+	return config.Finding{Pos: l.at, Severity: config.Warning, Text: text, Remedy: l.remedy}
+}
+
+// inventory is what this host has or solovip creates, and what a configuration needs beyond that.
+type inventory struct {
+	links     map[string]bool
+	names     []string // of the interfaces to suggest
+	addresses []netip.Addr
+	lacks     []*lack
+}
+
+// note returns the lack with the same text, or else adds this one.
+func (v *inventory) note(l *lack) *lack {
+	if i := slices.IndexFunc(v.lacks, func(o *lack) bool { return o.text == l.text }); i >= 0 {
+		return v.lacks[i]
+	}
+	v.lacks = append(v.lacks, l)
+	return l
+}
+
+// link returns the lack of an interface. If the host has it, the result is not reported.
+func (v *inventory) link(name string, at config.Pos) *lack {
+	if name == "" || v.links[name] || strings.Contains(name, ":") { // a label is reported by package config
+		return &lack{}
+	}
+	return v.note(&lack{
+		at: at, text: "this host has no interface " + name + ": %s until there is one",
+		remedy: fmt.Sprintf("write one of %s, or dynamic_interfaces in global_defs if it appears later", strings.Join(v.names, ", ")),
+	})
+}
+
+// source is like link, for the address that a keyword gives as the source of some packets.
+func (v *inventory) source(a netip.Addr, keyword, packets string, at config.Pos) *lack {
+	if a = a.WithZone(""); !a.IsValid() || slices.Contains(v.addresses, a) {
+		return &lack{}
+	}
+	return v.note(&lack{
+		at: at, text: "this host does not have the address " + a.String() + ", the source of " + packets + ": %s until it has",
+		remedy: "write an address of this host, or remove " + keyword,
+	})
+}
+
+// instance notes what an instance lacks.
+func (v *inventory) instance(in config.Instance) {
+	v.link(in.Interface, cmp.Or(in.InterfacePos, in.Pos)).fault(in.Name)
+	for _, a := range slices.Concat(in.Addresses, in.Excluded) {
+		if l := v.link(a.Interface, a.Pos); !a.Untracked {
+			l.fault(in.Name)
+		} else if !slices.Contains(l.faults, in.Name) {
+			l.effect(in.Name + " lacks " + a.Prefix.Addr().String())
+		}
+	}
+	for _, name := range in.ExtraLinks {
+		v.link(name, in.Pos).fault(in.Name)
+	}
+	for _, t := range in.TrackIfaces {
+		if t.Weight == 0 {
+			v.link(t.Name, t.Pos).fault(in.Name)
+		}
+	}
+	source, keyword := in.McastSrc, "mcast_src_ip"
+	if len(in.UnicastPeers) > 0 {
+		source, keyword = in.UnicastSrc, "unicast_src_ip"
+	}
+	v.source(source, keyword, "adverts", in.SourcePos).fault(in.Name)
+}
+
+// checkInterfaces warns once about each interface and source address that this host lacks, and names all that waits for it.
+// What solovip creates need not be there.
+func checkInterfaces(cfg *config.Config, host []netip.Addr) []config.Finding {
+	here, err := net.Interfaces()
+	if err != nil || cfg.Global.Dynamic {
+		return nil // the daemon will tell
+	}
+	v := inventory{links: make(map[string]bool), addresses: slices.Clone(host)}
+	for _, i := range here {
+		if v.links[i.Name] = true; i.Flags&net.FlagLoopback == 0 {
+			v.names = append(v.names, i.Name)
+		}
+	}
+	for _, a := range cfg.Static.Addresses {
+		v.addresses = append(v.addresses, a.Prefix.Addr())
+	}
+	for _, in := range cfg.Instances {
+		for _, l := range in.Links {
+			v.links[l.Name] = true
+			v.addresses = append(v.addresses, l.Address.Addr())
+		}
+	}
+	for _, in := range cfg.Instances {
+		v.instance(in)
+	}
+	for _, name := range cfg.Static.Links() {
+		v.link(name, cfg.StaticPos[name]).effect("its static addresses, routes and rules have no effect")
+	}
+	for _, in := range cfg.Instances { // a session may be meant for the holder alone
+		for _, a := range slices.Concat(in.Addresses, in.Excluded) {
+			v.addresses = append(v.addresses, a.Prefix.Addr())
+		}
+	}
+	for _, b := range cfg.BFDInstances {
+		v.source(b.Source, "source_ip", "BFD packets", b.Pos).effect("bfd_instance " + b.Name + " is down")
+	}
+	var found []config.Finding
+	for _, l := range v.lacks {
+		found = append(found, l.finding())
+	}
+	return found
+}
+
+// checkPlaces warns if the namespace for IPVS or the directory of a tracked file is missing. The file itself may come and go.
+func checkPlaces(cfg *config.Config) []config.Finding {
+	var found []config.Finding
+	if p := cfg.Process; p.IPVS.Name != "" && len(cfg.Virtual.Servers) > 0 {
+		if f, err := p.IPVS.Open(); err == nil {
+			_ = f.Close() // nothing was written
+		} else if !errors.Is(err, fs.ErrPermission) {
+			found = append(found, doubted(p.IPVSPos, fmt.Errorf("no virtual server works: %w", err), ""))
+		}
+	}
+	for _, f := range cfg.TrackFiles {
+		dir := filepath.Dir(f.Path)
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			found = append(found, doubted(f.Pos, fmt.Errorf("there is no directory %s: track_file %s counts as 0 until its file is there", dir, f.Name),
+				"create the directory, or correct the path"))
+		}
+	}
+	return found
+}
+
+// checkCapabilities finds that root lacks a capability without which no node starts, as it does in most containers. What
+// another user lacks says nothing about the daemon.
+func checkCapabilities() []config.Finding {
+	var sets [2]unix.CapUserData
+	if os.Geteuid() != 0 || unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) != nil {
+		return nil
+	}
+	var missing []string
+	if sets[0].Effective&(1<<unix.CAP_NET_ADMIN) == 0 {
+		missing = append(missing, "CAP_NET_ADMIN")
+	}
+	if sets[0].Effective&(1<<unix.CAP_NET_RAW) == 0 {
+		missing = append(missing, "CAP_NET_RAW")
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return []config.Finding{{
+		Severity: config.Error, Text: "root lacks " + strings.Join(missing, " and ") + " here: a node cannot start",
+		Remedy: "start the container with --cap-add NET_ADMIN --cap-add NET_RAW; to check the file for another host, write --node and its name",
+	}}
+}

@@ -1,0 +1,74 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/holding/routing"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Finish removes all that a previous run has left, when no other run follows. It reads the configuration only if the run state lacks something.
+func (r *Recovery) Finish(ctx context.Context, read func(context.Context) (*config.Config, error)) error {
+	err := r.open(ctx)
+	if err != nil {
+		return err
+	}
+	r.host.Routing.Drop(routing.Host)
+	if r.host.Run.Damage != nil {
+		err = r.planCleanUp(ctx, read)
+	}
+	err = errors.Join(err, r.CleanUpBut(ctx, nil))
+	if err == nil && r.unsure && r.claims.Settings() == nil {
+		err = r.planCleanUp(ctx, read)
+	}
+	if err == nil && r.claims.Settings() != nil {
+		r.stopOthers(ctx)
+	}
+	if err == nil && len(r.alive) > 0 {
+		err = fmt.Errorf("guarded services cannot be shown to be stopped: %v", r.alive)
+	}
+	if err != nil {
+		return err
+	}
+	r.host.CloseGate()
+	r.Released()
+	r.host.Links.Keep(nil)
+	r.host.NoAccept.Open(nil)
+	return nil
+}
+
+// planCleanUp reads the configuration for what the run state does not contain. After damage it removes the routes and rules
+// of all claims.
+func (r *Recovery) planCleanUp(ctx context.Context, read func(context.Context) (*config.Config, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, planWithin)
+	defer cancel()
+	cfg, err := read(ctx)
+	if err != nil {
+		return err
+	}
+	host, err := vip.LocalAddresses()
+	if err != nil {
+		return err
+	}
+	s, err := settings.New(cfg, host)
+	if err != nil {
+		return err
+	}
+	r.claims.Use(s)
+	if r.host.Run.Damage != nil {
+		for _, name := range slices.Sorted(maps.Keys(r.claims.Settings().Claims)) {
+			r.host.Routing.Sweep(name, r.claims.Settings().Claims[name].Extras)
+		}
+	}
+	return r.Assume()
+}
+
+// planWithin is how long the clean-up waits for the configuration.
+const planWithin = 10 * time.Second

@@ -1,0 +1,148 @@
+package track
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	bfdspeaker "github.com/solovip/solovip/bfd/speaker"
+	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// watchFile reports the number in a file whenever it changes. Until the file has had one, the tracker has no value.
+func (tr *Trackers) watchFile(ctx context.Context, t settings.Tracker) {
+	tr.files.Watch(ctx, t.File, tr.bg.Log, func(number int, err error) {
+		if err != nil {
+			return
+		}
+		tr.bg.Log.Info("track file", "file", t.Name, "number", number)
+		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: number})
+	})
+}
+
+// watchBFD runs a BFD session and reports whether it is up. One that was up before this run, or before a reload
+// changed it, counts as up while the new session is being established.
+func (tr *Trackers) watchBFD(ctx context.Context, t settings.Tracker, up bool) {
+	told := up
+	tr.bfd.Run(ctx, t.BFD, func(is bfdspeaker.State) {
+		if up && is.New || told && is.Up == up {
+			return
+		}
+		told, up = true, is.Up
+		attrs := []slog.Attr{slog.String("bfd_instance", t.Name), slog.Bool("up", up)}
+		if !up {
+			attrs = append(attrs, slog.String("why", is.Why))
+		}
+		tr.bg.Log.LogAttrs(ctx, slog.LevelInfo, "BFD session", attrs...)
+		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
+	})
+}
+
+// countEvery is how often processes are counted. Counting takes about 50 us for each process on the host.
+const countEvery = 500 * time.Millisecond
+
+// watchProcesses counts processes and reports whether the configured number is running, once that has been so for
+// the configured delay. up is the state before this run, or before a reload changed the tracker, if that is known.
+func (tr *Trackers) watchProcesses(ctx context.Context, t settings.Tracker, up, known bool) {
+	p := t.Process
+	ticker := time.NewTicker(countEvery)
+	defer ticker.Stop()
+	if known { // the last word of the tracker before a reload may still be on its way
+		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
+	}
+	var since time.Time // when the count began to disagree with up; zero: it agrees
+	for {
+		n, err := p.Pattern.Count()
+		is := n >= p.Least && n <= p.Most
+		delay := p.DownDelay
+		if is {
+			delay = p.UpDelay
+		}
+		switch {
+		case err != nil:
+			tr.bg.Limited.Warn("the processes cannot be counted: the last count stays valid", "process", t.Name, "err", err)
+		case known && is == up:
+			since = time.Time{}
+		case known && since.IsZero() && delay > 0:
+			since = time.Now()
+		case !known || time.Since(since) >= delay:
+			up, known, since = is, true, time.Time{}
+			tr.bg.Log.Info("track process", "process", t.Name, "up", up, "running", n)
+			tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// watchScript runs a script at its interval until ctx ends. If a run takes longer than the interval, the runs that
+// were due in the meantime are skipped, as in keepalived.
+func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state hysteresis) {
+	s := t.Script
+	ticker := time.NewTicker(s.Interval)
+	defer ticker.Stop()
+	for {
+		env := []string{"SOLOVIP_CLAIM=" + t.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", tr.Tokens.token(t.Claim))}
+		err := script.Script{Args: s.Command.Args, User: s.User, Env: env, Bound: true}.Run(ctx, s.Timeout)
+		if ctx.Err() != nil {
+			return
+		}
+		if unstarted := script.Unstarted(err); unstarted && state.known { // somebody may be replacing it; keepalived takes that for a success
+			tr.bg.Limited.Warn("a tracked script cannot be run: its last result stays valid", "script", s.Name, "err", err)
+		} else if unstarted {
+			tr.bg.Limited.Warn("a tracked script cannot be run: it has no result yet", "script", s.Name, "err", err)
+		} else if up, changed := state.result(err == nil); changed {
+			attrs := []slog.Attr{slog.String("script", s.Name), slog.Bool("up", up)}
+			if err != nil {
+				attrs = append(attrs, slog.String("why", err.Error()))
+			}
+			tr.bg.Log.LogAttrs(ctx, slog.LevelInfo, "track script", attrs...)
+			tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// hysteresis turns results into a state: rise successes in a row change it to up, fall failures in a row to down.
+// The very first result counts at once.
+type hysteresis struct {
+	rise, fall int
+	known, up  bool
+	row        int // consecutive results that contradict the state
+}
+
+// result adds a result and returns the state and whether it has changed.
+func (h *hysteresis) result(ok bool) (up, changed bool) {
+	if !h.known {
+		h.known, h.up = true, ok
+		return ok, true
+	}
+	if ok == h.up {
+		h.row = 0
+		return h.up, false
+	}
+	h.row++
+	if ok && h.row >= h.rise || !ok && h.row >= h.fall {
+		h.up, h.row = ok, 0
+		return ok, true
+	}
+	return h.up, false
+}
+
+// watchStatic reports whether everything that a track_group tracks is present.
+func (tr *Trackers) watchStatic(ctx context.Context, t settings.Tracker) {
+	tr.host.Routing.Follow(ctx, t.Name, func(whole bool) {
+		tr.bg.Log.Info("track group", "group", t.Name, "whole", whole)
+		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(whole)})
+	})
+}

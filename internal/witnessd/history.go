@@ -1,0 +1,63 @@
+package witnessd
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/history"
+)
+
+// historiesShown is how many clusters of a witness have their history on its page.
+const historiesShown = 20
+
+// keepHistory writes down who holds the cluster's claims, until ctx ends. No file stays open: a witness may have a thousand clusters.
+func (c *cluster) keepHistory(ctx context.Context, log *slog.Logger) {
+	diary := history.Diary{}
+	log = repeats.New(log)
+	for background.Pause(ctx, time.Second) {
+		var events []status.Event
+		now := time.Now()
+		for _, claim := range claimsOf(c.heard()) {
+			if e, news := diary.Look(now, claim.Name, claim.Holders); news {
+				events = append(events, e)
+			}
+		}
+		if len(events) == 0 {
+			continue
+		}
+		file := history.New(c.stateDir)
+		file.Add(events...)
+		if err := file.Close(); err != nil {
+			log.Warn("the history of the cluster lacks a change of holder", "err", err)
+		}
+	}
+}
+
+// events returns the histories of the first clusters, with the claims named as on the witness's page.
+func (s *site) events() (all []status.Event, err error) {
+	snap, dirs := s.snapshot(), map[[2]string]string{}
+	s.mu.Lock()
+	for _, c := range s.clusters {
+		dirs[[2]string{c.config.Cluster.Name, c.id}] = c.stateDir
+	}
+	s.mu.Unlock()
+	for _, c := range snap.Clusters[:min(len(snap.Clusters), historiesShown)] {
+		dir, served := dirs[[2]string{c.Name, c.ID}]
+		if !served { // any more
+			continue
+		}
+		events, _, unread := history.Read(dir)
+		of := snap.Of(c)
+		for _, e := range events {
+			e.Claim += of
+			all = append(all, e)
+		}
+		err = errors.Join(err, unread)
+	}
+	return all, err
+}

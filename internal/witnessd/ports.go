@@ -1,0 +1,55 @@
+package witnessd
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+
+	"github.com/solovip/solovip/mesh"
+)
+
+// sharedPorts are the sockets that the meshes of several clusters share. Only the site's loop uses them.
+type sharedPorts map[netip.AddrPort]*sharedPort
+
+type sharedPort struct {
+	port   *mesh.Port
+	cancel context.CancelFunc
+	ended  chan struct{}
+	err    error // why it has stopped by itself; valid once ended is closed
+}
+
+// open returns the port at an address. It opens the port if nobody has.
+func (p sharedPorts) open(at netip.AddrPort, log *slog.Logger) (*sharedPort, error) {
+	if known := p[at]; known != nil {
+		return known, nil
+	}
+	port, err := mesh.NewPort(at, log)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	shared := &sharedPort{port: port, cancel: cancel, ended: make(chan struct{})}
+	go func() {
+		defer close(shared.ended)
+		if shared.err = port.Run(ctx); shared.err != nil {
+			log.Error("the mesh port has failed: this witness is missing in all clusters that use it", "address", at, "err", shared.err)
+		}
+	}()
+	p[at] = shared
+	return shared, nil
+}
+
+// keep closes the ports that none of the clusters uses. The meshes that used them have ended.
+func (p sharedPorts) keep(clusters map[string]*cluster) {
+	used := map[*sharedPort]bool{}
+	for _, c := range clusters {
+		used[c.port] = true
+	}
+	for at, shared := range p {
+		if !used[shared] {
+			shared.cancel()
+			<-shared.ended
+			delete(p, at)
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/guarding"
+	"github.com/solovip/solovip/internal/lanes"
+	"github.com/solovip/solovip/internal/loader"
+	"github.com/solovip/solovip/internal/member"
+	"github.com/solovip/solovip/internal/monitor"
+	"github.com/solovip/solovip/internal/operator"
+	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/power"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// serve is the part of Run between opening the socket and closing everything. cancel ends the work beside the loop.
+func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) error {
+	if err := d.recovery.Begin(d.bg.Ctx); err != nil {
+		return err
+	}
+	var restored node.Restored
+	var succeeds bool
+	first, err := d.loader.First(ctx)
+	if err == nil {
+		succeeds = d.notifier.StartUp(ctx, first.Config)
+		first, err = d.loader.AwaitAddress(ctx, socket, first)
+	}
+	if err == nil {
+		restored, err = d.open(first.Config)
+	}
+	if err != nil {
+		if err = errors.Join(err, d.recovery.CleanUpBut(d.bg.Ctx, nil)); errors.Is(err, loader.ErrStopped) {
+			d.bg.Heart.While(d.host.DropStanding)
+			return nil
+		}
+		return err
+	}
+	d.loader.KeepCopy(first)
+	d.notifier.Configure()
+	if err := d.recovery.Sweep(d.bg.Ctx); err != nil {
+		return err
+	}
+	if d.node, err = node.New(d.claims.Settings().Node, restored); err != nil { // only now: claims whose guards could not be stopped must not be released
+		return err
+	}
+	d.start(socket)
+	ended, result := make(chan struct{}), error(nil)
+	d.bg.Work.Go(func() error {
+		defer cancel() // when the loop ends, everything ends
+		defer close(ended)
+		result = d.loop(ctx, succeeds)
+		return result
+	})
+	switch err = lanes.Wait(d.bg.Work, ended, endWithin); {
+	case errors.Is(err, lanes.ErrHangs):
+		d.bg.Log.Error("ending", "err", err)
+		return result
+	case errors.Is(err, context.Canceled):
+		return nil
+	}
+	return err
+}
+
+// open opens what a node with this configuration needs, but starts nothing. It removes what the previous run left in place and this
+// run does not adopt. It returns the state that the node starts with.
+func (d *daemon) open(cfg *config.Config) (restored node.Restored, err error) {
+	if err := d.openSettings(cfg); err != nil {
+		return restored, err
+	}
+	s := d.claims.Settings()
+	d.host.KeepStanding()
+	if err := d.recovery.Assume(); err != nil {
+		return restored, err
+	}
+	if err := d.host.ConfigurePlacer(); err != nil {
+		return restored, err
+	}
+	d.sockets.SetSources(s)
+	s.Node.ShotJitter = power.ShotJitter(cfg)
+	d.records.Store.MigrateMembers(s.Node.Members)
+	restored = d.records.Restore()
+	if cfg.Cluster != nil {
+		s.Node.Members = member.Asked(cfg.Cluster, s.Node.Mode, restored.Enrolled.Members, restored.Enrolled.File, s.Self.Name)
+	}
+	if err := d.recovery.Adopt(d.bg.Ctx); err != nil {
+		return restored, err
+	}
+	restored.Kept, restored.Former = d.recovery.Adopted, d.recovery.Former
+	if _, err := node.New(s.Node, restored); err != nil {
+		return restored, err
+	}
+	if err := d.cluster.Open(restored); err != nil {
+		return restored, d.unfit(err)
+	}
+	d.sockets.Mesh = d.cluster.Mesh
+	return restored, d.host.OpenGate(restored.Kept)
+}
+
+// openSettings opens the node's store, and makes the settings.
+func (d *daemon) openSettings(cfg *config.Config) error {
+	if err := cfg.Process.Apply(cfg.Process.VRRP); err != nil {
+		d.bg.Log.Warn("the settings for priority, processors or memory of this process cannot be applied", "err", err)
+	}
+	host, err := vip.LocalAddresses()
+	if err != nil {
+		return err
+	}
+	if err := settings.NotWitness(cfg, host); err != nil { // its store has the witness's promises, and must not be opened
+		return d.unfit(err)
+	}
+	if err := member.RefuseNewer(d.opt.StateDir); err != nil {
+		return err
+	}
+	d.records.Store = member.OpenStore(d.opt.StateDir, member.OwnerOn(cfg, host), d.bg.Log)
+	if err := d.records.Store.LacksCluster(cfg); err != nil {
+		return d.unfit(err)
+	}
+	guarding.NameUnits(d.bg.Ctx, cfg, d.bg.Log)
+	s, err := settings.New(cfg, host)
+	if err == nil {
+		d.claims.Use(s)
+		err = s.Err()
+	}
+	if err != nil {
+		return d.unfit(err)
+	}
+	return nil
+}
+
+// unfit returns the error for a configuration that was read without errors but cannot run a node.
+func (d *daemon) unfit(err error) error {
+	return fmt.Errorf("%s: %w: %w", d.opt.File, ErrConfig, err)
+}
+
+// start starts everything that produces events, or answers questions.
+func (d *daemon) start(socket net.Listener) {
+	d.notifier.Resume(d.recovery.Left != nil)
+	d.leftOut = sync.OnceFunc(d.guards.KeepStopped(d.claims.Settings().LeftOut()))
+	commands := operator.New(d.bg)
+	d.connect(commands)
+	d.monitor = monitor.Start(d.bg, d.claims, d.opt.shared(), monitor.Parts{
+		Node: d.node, Host: d.host, Sockets: d.sockets, Cluster: d.cluster, Records: d.records, Trackers: d.trackers, FIFOs: d.notifier.FIFOs, Reloads: &d.loader.Outcome,
+	})
+	server := commands.Server()
+	server.Snapshot, server.Roles = d.monitor.Snapshot, d.monitor.Roles
+	d.bg.Work.Go(func() error { return server.Serve(d.bg.Ctx, socket) })
+	power.NewAgents(d.bg, d.claims).Check()
+	d.bg.Go(func() { d.sockets.Receiver.Run(d.bg.Ctx) })
+	d.host.Watch()
+	d.records.Watch(d.claims.Settings().Node.Mode, d.opt.RunDir)
+	d.bg.Go(func() { d.loader.TrySuccessors(d.bg.Ctx, d.opt.TakeOver, d.notifier.Waiting) })
+	d.sockets.Configure()
+	d.cluster.Start()
+	if !d.claims.Settings().Node.Mode.Consults() { // in a cluster, a move of many claims needs the processor time more
+		own.Thrift()
+	}
+}
