@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
@@ -23,6 +24,7 @@ type copier struct {
 var shared = map[reflect.Type]bool{ //nolint:gochecknoglobals // a table
 	reflect.TypeFor[time.Time](): true, reflect.TypeFor[netip.Addr](): true, reflect.TypeFor[error](): true,
 	reflect.TypeFor[node.Config](): true, reflect.TypeFor[node.ClaimConfig](): true, reflect.TypeFor[node.Restored](): true,
+	reflect.TypeFor[*settings.Settings](): true, reflect.TypeFor[settings.Claim](): true, reflect.TypeFor[*settings.Instance](): true,
 	reflect.TypeFor[vrrp.Config](): true, reflect.TypeFor[witness.Config](): true, reflect.TypeFor[permission.Settings](): true,
 	reflect.TypeFor[arbiter.Members](): true, reflect.TypeFor[arbiter.Report](): true, reflect.TypeFor[witness.Observation](): true,
 }

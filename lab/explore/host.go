@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
@@ -24,18 +25,17 @@ type host struct {
 	kernel kernel
 	guard  guard
 
-	node    *node.Node // nil: no daemon runs
-	frozen  bool
-	events  []node.Event
-	actions []node.Action // not yet carried out
-	inbox   []message     // what arrived while the daemon was frozen
-	asked   []uint64      // operations at the witness without a result
-	seen    int64         // the latest revision of the witness that the daemon has seen
-	token   arbiter.Token // of the present holding
-	told    arbiter.Token // the highest token of any earlier holding that the daemon knows of
-	heard   [members]time.Time
-	alive   [members]bool
-	news    [members]stamp // the newest report of each member
+	node   *node.Node // nil: no daemon runs
+	frozen bool
+	exec   *executor.Executor
+	inbox  []message     // what arrived while the daemon was frozen
+	asked  []uint64      // operations at the witness without a result
+	seen   int64         // the latest revision of the witness that the daemon has seen
+	token  arbiter.Token // of the present holding
+	told   arbiter.Token // the highest token of any earlier holding that the daemon knows of
+	heard  [members]time.Time
+	alive  [members]bool
+	news   [members]stamp // the newest report of each member
 }
 
 // stamp orders reports.
@@ -119,11 +119,13 @@ func (h *host) start() {
 	if d.fenced.ID != "" {
 		kept.Fenced = []fencing.Record{d.fenced}
 	}
-	n, err := node.New(h.config(), kept)
+	cfg := h.config()
+	n, err := node.New(cfg, kept)
 	if err != nil {
 		panic("explore: " + err.Error())
 	}
 	*h = host{world: h.world, number: h.number, run: h.run + 1, disk: h.disk, told: d.token, node: n}
+	h.connect(cfg)
 	h.world.note("%s: the daemon starts", h.name())
 	h.step(node.Start{})
 	h.world.third.poll()
@@ -219,32 +221,28 @@ func (h *host) tick() {
 }
 
 // step has the node handle an event, after those that it has not handled yet.
-func (h *host) step(ev node.Event) { h.events = append(h.events, ev) }
+func (h *host) step(ev node.Event) { h.exec.Post(ev) }
 
 // busy reports whether the daemon has something to do at this instant.
-func (h *host) busy() bool { return h.runs() && len(h.actions)+len(h.events) > 0 }
+func (h *host) busy() bool { return h.runs() && h.exec.Busy() }
 
 // work carries out one action, or passes the next event to the node.
 func (h *host) work() {
-	if len(h.actions) > 0 {
-		a := h.actions[0]
-		h.actions = h.actions[1:]
-		h.do(a)
+	if len(h.exec.Next()) > 0 {
+		h.exec.Advance()
 		h.world.judge()
 		return
 	}
-	ev := h.events[0]
-	h.events = h.events[1:]
 	h.disk.bound.Pass(h.now().Sub(h.disk.began))
-	h.actions = h.node.Step(h.now(), ev)
+	h.exec.Advance()
 }
 
 // affects reports whether it matters if the daemon stops before it does what it does next.
 func (h *host) affects() bool {
-	if len(h.actions) == 0 {
+	if h.exec == nil || len(h.exec.Next()) == 0 {
 		return false
 	}
-	switch h.actions[0].(type) {
+	switch h.exec.Next()[0].(type) {
 	case node.StoreToken, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.StartGuards, node.StopGuards, node.AskWitness, node.Reply, node.StoreLeft:
 		return true
 	default:

@@ -30,24 +30,15 @@ func matters(what any) bool {
 	}
 }
 
-// do carries out one action, like the executor of package node/daemon.
-func (h *host) do(a node.Action) {
+// Probe implements [executor.Effects].
+func (h *host) Probe([]node.ProbeAddresses) { h.later(probeFor, probed{}) }
+
+// Do carries out an action that the executor leaves to others.
+func (h *host) Do(a node.Action) node.Event {
 	w := h.world
 	switch a := a.(type) {
 	case node.StoreToken, node.StoreLeft, node.StoreMembers, node.StoreWitness, node.WriteFencing:
 		h.later(latency, a)
-	case node.ArmGate:
-		h.kernel.gated, h.kernel.until = true, a.Until
-	case node.ShutGate:
-		h.kernel.until = time.Time{}
-	case node.AddAddresses:
-		h.addAddresses(a)
-	case node.RemoveAddresses:
-		w.note("%s has let go of %s", h.name(), a.Claim)
-		h.kernel, h.told, h.token = kernel{until: h.kernel.until}, max(h.told, h.token), 0
-		h.events = append(h.events, node.AddressesDone{Claim: a.Claim})
-	case node.ProbeAddresses:
-		h.later(probeFor, probed{})
 	case node.StartGuards:
 		h.startGuard(a)
 	case node.StopGuards:
@@ -67,6 +58,7 @@ func (h *host) do(a node.Action) {
 		h.end()
 	default: // nothing that matters here
 	}
+	return nil
 }
 
 // later gives the daemon the result of an action after some time, if it still runs then.
@@ -101,24 +93,6 @@ func (h *host) stored(a node.Action) {
 		h.step(node.FencingWritten{})
 	default: // nothing is stored
 	}
-}
-
-func (h *host) addAddresses(a node.AddAddresses) {
-	w, k := h.world, &h.kernel
-	done := node.AddressesDone{Claim: a.Claim, On: true}
-	if !h.now().Before(a.Until) {
-		done.Err = errLate
-	} else {
-		if !h.now().Before(k.gone) {
-			w.note("%s holds %s", h.name(), a.Claim)
-			h.guard.settled = false
-		}
-		if k.gone = a.Until; a.Until.Sub(h.now()) < node.ShortestLifetime {
-			k.gone = h.now().Add(node.ShortestLifetime)
-		}
-		w.check.Gated(w.age(), a.Claim, h.name(), k.gated)
-	}
-	h.events = append(h.events, done)
 }
 
 func (h *host) startGuard(a node.StartGuards) {

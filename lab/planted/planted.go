@@ -49,11 +49,13 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 		{"witness/view.go", "if r.Holder != l.cfg.Node || r.Incarnation != l.cfg.Incarnation || r.Token != token || r.Released {", "if r.Token > token+1_000_000 {"},
 	}, ""},
 	{"the address is added before the gate is armed", sim.GateFirst, []Edit{
-		{
-			"node/taking.go",
-			"	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})\n	c.sharing = sharing{}\n	c.addAddresses(now, c.armed)\n",
-			"	c.addAddresses(now, c.armed)\n	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})\n",
-		},
+		{"internal/executor/order.go", "append(append(all, gates...), addresses...)", "append(append(all, addresses...), gates...)"},
+	}, ""},
+	{"the address is added although the gate could not be armed", sim.GateFirst, []Edit{
+		{"internal/executor/resource.go", "		return c.ungated\n", "		_ = c.ungated\n"},
+	}, ""},
+	{"a resource that cannot be released counts as gone", sim.TrueWord, []Edit{
+		{"internal/executor/resource.go", "if err := r.Release(c); err != nil {", "if err := r.Release(c); false {"},
 	}, ""},
 	{"the claim is released before the guard has stopped", sim.GuardsFirst, []Edit{
 		{"node/leaving.go", "if !l.off || s.held.state != guardsOff ||", "if !l.off ||"},

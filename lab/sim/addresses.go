@@ -1,14 +1,12 @@
 package sim
 
 import (
-	"log/slog"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/holding/placer"
-	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -43,7 +41,7 @@ func (k addresses) Entries(string) ([]holding.Entry, error) {
 	var all []holding.Entry
 	for claim := range k.h.kernel {
 		for i, a := range k.h.world.Shape.virtual(claim) {
-			if gone := k.h.kernel[claim].gone[i]; k.h.mono() < gone {
+			if gone := k.h.kernel[claim].addrs[i].gone; k.h.mono() < gone {
 				all = append(all, holding.Entry{Address: a, Lifetime: gone - k.h.mono()})
 			}
 		}
@@ -61,8 +59,8 @@ func (k addresses) Add(a holding.Address, lifetime time.Duration) error {
 		return errKernel
 	}
 	claim, i := k.find(a)
-	fresh := h.mono() >= h.kernel[claim].gone[i]
-	h.kernel[claim].add(i, h.mono(), lifetime, h.world.upTo(lifetimeLate))
+	fresh := h.mono() >= h.kernel[claim].addrs[i].gone
+	h.kernel[claim].addrs[i].add(h.mono(), lifetime, h.world.upTo(lifetimeLate))
 	h.world.changed(claim)
 	if fresh {
 		k.report(a, true)
@@ -82,7 +80,7 @@ func (k addresses) Extend(all []vip.Extension) error {
 
 // Restore adds an address if it is missing.
 func (k addresses) Restore(a holding.Address, lifetime time.Duration) (gone bool, err error) {
-	if claim, i := k.find(a); k.h.mono() < k.h.kernel[claim].gone[i] {
+	if claim, i := k.find(a); k.h.mono() < k.h.kernel[claim].addrs[i].gone {
 		return false, nil
 	}
 	return true, k.Add(a, lifetime)
@@ -105,8 +103,8 @@ func (k addresses) Delete(a holding.Address) error { return k.Remove(a) }
 // lose removes an address, whoever wants that.
 func (k addresses) lose(a holding.Address) {
 	claim, i := k.find(a)
-	there := k.h.mono() < k.h.kernel[claim].gone[i]
-	k.h.kernel[claim].gone[i] = 0
+	there := k.h.mono() < k.h.kernel[claim].addrs[i].gone
+	k.h.kernel[claim].addrs[i].gone = 0
 	if there {
 		k.h.world.changed(claim)
 		k.report(a, false)
@@ -123,36 +121,17 @@ func (k addresses) report(a holding.Address, added bool) {
 // reportTakes is the longest time until the daemon reads what the kernel reports.
 const reportTakes = 5 * time.Millisecond
 
-// openPlacer creates what puts the addresses of claims on this host.
-func (d *daemon) openPlacer() {
-	d.placer = placer.New(placer.Config{
-		Kernel: addresses{d.host}, Log: slog.New(slog.DiscardHandler), Beat: func() {}, Greet: func(holding.Address) {},
-		Record: func(string, []holding.Address) error { return nil }, Freed: func([]holding.Address) error { return nil },
-		Mended: func(claim, found string) { d.host.world.note("%s %s: restored %s", d.host.Name, claim, found) },
-	})
-	d.configurePlacer()
-}
-
 // configurePlacer tells the placer which claims the configuration has.
 func (d *daemon) configurePlacer() {
-	var claims []placer.Claim
-	for _, c := range d.host.claimConfigs() {
-		all := d.host.world.Shape.virtual(d.host.world.Shape.claim(c.Name))
-		claims = append(claims, placer.Claim{Name: c.Name, Instances: []placer.Instance{{Name: c.Name, Addresses: all}}})
-	}
-	if err := d.placer.Configure(claims, nil, true); err != nil {
+	if err := d.placer.Configure(executor.PlacerClaims(d.exec.Claims.Settings()), nil, true); err != nil {
 		panic("sim: " + err.Error())
 	}
 }
 
 // changed handles a change on this host, as the real daemon does.
 func (d *daemon) changed(ev vip.Event) {
-	look, _ := d.placer.Changed(ev) // the next extension finds what could not be restored
-	for _, name := range look {
-		last := d.added[name]
-		last.Claim = name
-		if err := d.addAddresses(last); err != nil {
-			d.step(node.AddressesDone{Claim: name, On: true, Err: err})
-		}
-	}
+	d.whenIdle(func() {
+		look, _ := d.placer.Changed(ev) // the next extension finds what could not be restored
+		d.exec.Repair(look)
+	})
 }

@@ -7,14 +7,16 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/holding/placer"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
 )
 
-// daemon is the process around a node: the loop of package node/daemon. It does one thing after the other, so it can be
-// stopped between any two of them.
+// daemon is the process around a node and its executor, like the loop of package node/daemon. It does one thing after the other, so it
+// can be stopped between any two of them.
 //
-// Large: it has a method for each effect that the node wants, as the real daemon has.
+// Large: it has a method for each effect that the node wants.
 type daemon struct {
 	host   *Host
 	file   file // as the daemon has read it
@@ -23,8 +25,8 @@ type daemon struct {
 	frozen bool
 	thaws  int // numbers the thaws, so that an early thaw cancels a later one
 
-	events  []node.Event  // results of actions; they are handled before anything else
-	actions []node.Action // not yet carried out
+	exec    *executor.Executor
+	waiting []func() // until the executor has nothing to do
 	busy    bool
 	inbox   []message // what arrived while the process was frozen
 	wake    time.Duration
@@ -38,9 +40,7 @@ type daemon struct {
 	reloads int
 
 	placer *placer.Placer
-	added  map[string]node.AddAddresses // by held claim
 
-	ungated  []bool           // by claim: the gate could not be armed
 	holds    []bool           // by claim: the addresses were added
 	fenced   []fencing.Result // by claim: how far an uncleared fencing has come; empty: there is none
 	trusts   uint64           // the etcd cluster that the node trusts as its witness; 0: any
@@ -147,20 +147,20 @@ func (h *Host) launch() {
 	h.disk.bound.Begin(h.disk.before == 0)
 	kept := h.restored()
 	h.former, h.kept = map[string]node.Former{}, nil
-	n, err := node.New(h.config(), kept)
+	set := h.settings()
+	n, err := node.New(set.Node, kept)
 	if err != nil {
 		panic("sim: " + err.Error())
 	}
 	h.daemon = &daemon{
 		file: h.file, began: h.boot(),
 		mesh: newMembership(w, h.number, kept.Enrolled.Dropped, kept.Enrolled.Members, h.file.members),
-		host: h, node: n, trusts: kept.Trusted, ungated: make([]bool, claims), holds: make([]bool, claims), handing: make([]bool, claims),
+		host: h, node: n, trusts: kept.Trusted, holds: make([]bool, claims), handing: make([]bool, claims),
 		fenced:   make([]fencing.Result, claims),
 		changing: make([]bool, claims), ailing: make([]bool, claims), running: make([]running, claims),
 		token: make([]arbiter.Token, claims), told: append([]arbiter.Token(nil), h.disk.tokens...),
-		added: map[string]node.AddAddresses{},
 	}
-	h.daemon.openPlacer()
+	h.daemon.connect(set, kept.Kept)
 	for name, k := range kept.Kept {
 		claim := w.Shape.claim(name)
 		h.daemon.holds[claim], h.daemon.token[claim] = true, k.Token
@@ -192,13 +192,25 @@ func (h *Host) launch() {
 	}
 }
 
-// config returns the configuration from the host's file.
-func (h *Host) config() node.Config {
+// settings returns the configuration from the host's file.
+func (h *Host) settings() *settings.Settings {
 	s := h.world.Shape
-	return node.Config{
-		Name: h.Name, Mode: s.Mode, Members: h.file.members, Timing: h.file.Timing, Isolation: s.Isolation, ClearAfter: s.ClearAfter, Pause: s.Pause,
-		Together: s.Together, Agents: s.Agents, Claims: h.claimConfigs(),
+	all := &settings.Settings{
+		Node: node.Config{
+			Name: h.Name, Mode: s.Mode, Members: h.file.members, Timing: h.file.Timing, Isolation: s.Isolation, ClearAfter: s.ClearAfter, Pause: s.Pause,
+			Together: s.Together, Agents: s.Agents, Claims: h.claimConfigs(),
+		},
+		Claims: map[string]settings.Claim{}, Instances: map[string]settings.Instance{}, Trackers: []settings.Tracker{{Tracker: node.Tracker{Name: scriptName}}},
 	}
+	for _, c := range all.Node.Claims {
+		set := settings.Claim{Addresses: s.virtual(s.claim(c.Name))[:len(c.Instances)], Lifetime: node.FreeLifetime(h.file.Advert, downAdverts)}
+		for i, in := range c.Instances {
+			set.Instances = append(set.Instances, in.VRRP.Name)
+			all.Instances[in.VRRP.Name] = settings.Instance{Claim: c.Name, Addresses: set.Addresses[i : i+1]}
+		}
+		all.Claims[c.Name] = set
+	}
+	return all
 }
 
 // restored returns what the host's disk and its previous daemon have left for the next one.
@@ -284,7 +296,7 @@ func (d *daemon) receive(kind traffic, fn func()) {
 func (d *daemon) step(ev node.Event) {
 	d.detail("<-", ev)
 	d.learn(ev)
-	d.events = append(d.events, ev)
+	d.exec.Post(ev)
 	d.run()
 }
 
@@ -304,27 +316,23 @@ func (d *daemon) run() {
 		return
 	}
 	d.busy = true
-	for d.runs() && (len(d.actions) > 0 || len(d.events) > 0) {
-		if len(d.actions) > 0 {
-			a := d.actions[0]
-			if d.stalls(a) {
-				break
-			}
-			d.rereads(a)
-			d.actions = d.actions[1:]
-			d.detail("->", a)
-			if result := d.do(a); result != nil {
-				d.events = append(d.events, result)
-			}
+	for d.runs() && (d.exec.Busy() || len(d.waiting) > 0) {
+		if !d.exec.Busy() {
+			fn := d.waiting[0]
+			d.waiting = d.waiting[1:]
+			fn()
 			continue
 		}
-		ev := d.events[0]
-		d.events = d.events[1:]
-		d.wakeUp()
-		d.actions = d.node.Step(d.host.boot(), ev)
-		if what := node.Overlooked(d.node, d.host.boot()); what != "" {
-			d.host.world.Check.Problem(d.host.world.Now, Attends, "%s overlooks %s", d.host.Name, what)
+		next := d.exec.Next()
+		if len(next) > 0 && d.stalls(next[0]) {
+			break
 		}
+		for _, a := range next {
+			d.rereads(a)
+			d.detail("->", a)
+			d.foresee(a)
+		}
+		d.exec.Advance()
 	}
 	d.busy = false
 	if d.runs() {
@@ -332,17 +340,10 @@ func (d *daemon) run() {
 	}
 }
 
-// wakeUp re-arms the gate by the boot clock after a suspension, before anything else happens, as the real daemon does.
-func (d *daemon) wakeUp() {
-	h := d.host
-	if !h.exposed {
-		return
-	}
-	for i := range h.kernel {
-		h.kernel[i].rearm(h.mono(), h.boot())
-	}
-	h.exposed = false
-	h.changed()
+// whenIdle runs fn as soon as the executor has nothing to do. The real loop looks at nothing else before that.
+func (d *daemon) whenIdle(fn func()) {
+	d.waiting = append(d.waiting, fn)
+	d.run()
 }
 
 // stalls stops the process before an effect, if it is time for that.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/status"
@@ -379,6 +380,8 @@ func (h *Host) edit() {
 	w := h.world
 	claim := w.Rand.IntN(len(h.kernel))
 	switch {
+	case w.Shape.Renames && w.Shape.Mode == arbiter.ModeLease && w.chance(3): // with promises this is open case 1 of docs/limits.md
+		h.slim = !h.slim
 	case w.Shape.Renames:
 		h.renamed = !h.renamed
 	case w.chance(3):

@@ -40,7 +40,7 @@ func (h *Host) reload() {
 	if d == nil {
 		return
 	}
-	d.receive(internal, func() {
+	read := func() {
 		if d.file.Advert != h.file.Advert {
 			for i := range d.changing {
 				d.changing[i] = true
@@ -52,19 +52,14 @@ func (h *Host) reload() {
 				d.running[i] = running{h.file.Setting, next}
 			}
 		}
+		next := h.settings()
+		d.detail("<-", next.Node)
+		d.exec.Reload(next, node.Moves(d.node, next.Node.Claims))
 		d.configurePlacer()
-		d.step(node.Reconfigure{Claims: h.claimConfigs(), Members: h.file.members, Timing: h.file.Timing, Moves: d.moves()})
 		// A script that was not tracked before now runs for the first time.
 		d.after(h.world.upTo(scriptTakes), func() { d.step(node.Tracked{Tracker: node.Tracker{Name: scriptName}, Value: node.Up(!h.scriptDown)}) })
-	})
-}
-
-// moves returns the instances that stay master although the file has another name for their group.
-func (d *daemon) moves() (names []string) {
-	for _, m := range node.Moves(d.node, d.host.claimConfigs()) {
-		names = append(names, m.Instance)
 	}
-	return names
+	d.receive(internal, func() { d.whenIdle(read) })
 }
 
 // anySetting returns one of the settings that files may have.

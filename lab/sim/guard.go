@@ -72,7 +72,6 @@ func (d *daemon) startGuards(a node.StartGuards) {
 		d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errTooLate})
 		return
 	}
-	h.settled[claim] = true
 	g := &h.guards[claim]
 	if g.hidden && !g.unwatched {
 		h.world.Check.Problem(h.world.Now, OneGuard, "%s starts the guard of %s beside the processes that are left of it", h.Name, a.Claim)

@@ -48,6 +48,7 @@ type Host struct {
 	linkDown, scriptDown bool
 	unplumbed            bool   // its interface is gone, with all addresses
 	renamed              bool   // its file has the other names for the claims
+	slim                 bool   // its file has only the first instance of each sync group
 	standby              bool   // set by the operator
 	outlawed             bool   // the operator has fenced a claim and not cleared it yet
 	revision             []int  // of each claim's configuration
@@ -294,12 +295,17 @@ func (h *Host) answers(claim int) bool {
 	return h.on && !h.asleep && h.kernel[claim].answers(h.mono())
 }
 
+// answersFor is answers for one of the claim's addresses.
+func (h *Host) answersFor(claim, number int) bool {
+	return h.on && !h.asleep && h.kernel[claim].addrs[number].answers(h.mono())
+}
+
 func (h *Host) runsGuard(claim int) bool { return h.on && !h.asleep && h.guards[claim].runs }
 
 // overdue reports whether the last permission for the claim has ended, or the node has given it up.
 func (h *Host) overdue(claim int) bool {
 	k := &h.kernel[claim]
-	return !k.until.IsZero() && (k.armed == 0 || !h.boot().Before(k.until))
+	return !k.until.IsZero() && (k.shut() || !h.boot().Before(k.until))
 }
 
 func (h *Host) sighting(claim int) Sighting {

@@ -2,13 +2,18 @@ package sim
 
 import "time"
 
-// kernel is what a host's kernel knows about one claim: the gate's element, and the addresses with their lifetimes. It
-// stays when the daemon is frozen or killed. Its deadlines are on the clock that stands still during a suspension.
+// kernel is what a host's kernel knows about one claim. It stays when the daemon is frozen or killed.
 type kernel struct {
-	guarded bool             // the gate knows the addresses
-	armed   time.Duration    // the gate lets the addresses through until then; 0: it does not
-	gone    [2]time.Duration // by address: when its lifetime ends; 0: it is not on the interface
-	until   time.Time        // the deadline of the last arming, as the daemon gave it: on the boot clock
+	addrs [2]slot
+	until time.Time // the deadline of the last arming, as the daemon gave it: on the boot clock
+}
+
+// slot is an address with its lifetime, and its element in the gate. The deadlines are on the clock that stands still during a suspension.
+type slot struct {
+	guarded bool          // the gate knows it
+	armed   time.Duration // the gate lets it through until then; 0: it does not
+	until   time.Time     // the same on the boot clock
+	gone    time.Duration // when its lifetime ends; 0: it is not on the interface
 }
 
 const (
@@ -23,36 +28,47 @@ const (
 )
 
 // there reports whether one of the addresses is still on the interface.
-func (k *kernel) there(mono time.Duration) bool { return mono < k.gone[0] || mono < k.gone[1] }
+func (k *kernel) there(mono time.Duration) bool {
+	return mono < k.addrs[0].gone || mono < k.addrs[1].gone
+}
 
-// answers reports whether the kernel answers for the addresses: they are on the interface, and the gate is open or does
-// not know them.
+// answers reports whether the kernel answers for one of the addresses.
 func (k *kernel) answers(mono time.Duration) bool {
-	return k.there(mono) && (!k.guarded || mono < k.armed)
+	return k.addrs[0].answers(mono) || k.addrs[1].answers(mono)
 }
 
-// arm opens the gate for the time that is left, minus the slack. False: it is too late.
-func (k *kernel) arm(mono, left, slack time.Duration) bool {
-	k.guarded = true
-	if left-slack < gateLeast {
-		k.armed = 0
-		return false
-	}
-	k.armed = mono + left - slack
-	return true
-}
+// shut reports whether the gate lets none of the addresses through, whatever the time.
+func (k *kernel) shut() bool { return k.addrs[0].armed == 0 && k.addrs[1].armed == 0 }
 
-// rearm sets the gate's deadline by the boot clock again, as Gate.Restore does.
+// rearm sets the gate's deadlines by the boot clock again, as Gate.Restore does.
 func (k *kernel) rearm(mono time.Duration, boot time.Time) {
-	if k.armed > 0 {
-		k.arm(mono, k.until.Sub(boot), 0)
+	for i := range k.addrs {
+		if a := &k.addrs[i]; a.armed > 0 {
+			a.arm(mono, a.until.Sub(boot), 0)
+		}
 	}
-}
-
-// add adds an address with a lifetime, or extends the lifetime.
-func (k *kernel) add(number int, mono, lifetime, late time.Duration) {
-	k.gone[number] = mono + (lifetime + time.Second - 1).Truncate(time.Second) + late
 }
 
 // remove removes the addresses from the interface, and then from the gate.
 func (k *kernel) remove() { *k = kernel{until: k.until} }
+
+// answers reports whether the address is on the interface, and the gate is open or does not know it.
+func (a *slot) answers(mono time.Duration) bool {
+	return mono < a.gone && (!a.guarded || mono < a.armed)
+}
+
+// arm opens the gate for the time that is left, minus the slack. False: it is too late.
+func (a *slot) arm(mono, left, slack time.Duration) bool {
+	a.guarded = true
+	if left-slack < gateLeast {
+		a.armed = 0
+		return false
+	}
+	a.armed = mono + left - slack
+	return true
+}
+
+// add adds the address with a lifetime, or extends the lifetime.
+func (a *slot) add(mono, lifetime, late time.Duration) {
+	a.gone = mono + (lifetime + time.Second - 1).Truncate(time.Second) + late
+}

@@ -13,7 +13,7 @@ const replaced = 300 * time.Millisecond
 // one adopts it if it starts in time.
 func (h *Host) Replace(takes time.Duration) {
 	d := h.daemon
-	if d == nil || !d.runs() || d.busy || len(d.actions) > 0 || h.downed {
+	if d == nil || !d.runs() || d.busy || d.exec.Busy() || d.exec.Claims.Reloading() || h.downed {
 		return
 	}
 	kept, err := d.node.Keep(h.boot())

@@ -33,7 +33,8 @@ type Shape struct {
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,
 	// and nobody has to take over a claim that another node holds under another name. Only a second holder is an error.
 	Names bool
-	// Renames says that reloads rename the sync groups, which have no guards then. Only OneHolder can be judged, as with Names.
+	// Renames says that reloads rename the sync groups, and add and remove an instance. The groups have no guards then.
+	// Only OneHolder can be judged, as with Names.
 	Renames bool
 }
 
@@ -264,6 +265,9 @@ func (s Shape) claimConfig(claim int, h *Host) node.ClaimConfig {
 		cfg.GuardKill = h.file.kill()
 	}
 	for i, vip := range s.addresses(claim) {
+		if i > 0 && h.slim {
+			break
+		}
 		name := c.Name
 		if c.Group {
 			name = fmt.Sprintf("%s.%d", c.Name, i+1)

@@ -20,11 +20,10 @@ var (
 	errStore   = errors.New("no space left on device")
 	errKernel  = errors.New("netlink: no buffer space available")
 	errNoAgent = errors.New("no agent is simulated")
-	errLate    = errors.New("the permission ended before the addresses were on: this process was stalled")
 )
 
-// do carries out one action, like the executor of package node/daemon. It returns the result if there is one at once.
-func (d *daemon) do(a node.Action) node.Event {
+// Do carries out an action that the executor leaves to others. It returns the result if there is one at once.
+func (d *daemon) Do(a node.Action) node.Event {
 	switch a := a.(type) {
 	case node.WriteFencing:
 		claim := d.host.world.Shape.claim(a.Record.Claim)
@@ -39,14 +38,6 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.persist(a)
 	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreMembers:
 		d.persist(a)
-	case node.ArmGate:
-		return d.armGate(a)
-	case node.ShutGate:
-		d.shutGate(a.Claim)
-	case node.AddAddresses:
-		return node.AddressesDone{Claim: a.Claim, On: true, Err: d.addAddresses(a)}
-	case node.RemoveAddresses:
-		return node.AddressesDone{Claim: a.Claim, Err: d.removeAddresses(a)}
 	case node.StartGuards, node.StopGuards, node.HurryGuards, node.AskPower:
 		d.guard(a)
 	case node.AskWitness:
@@ -58,8 +49,6 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.parted = d.parted && (a.Err != nil || strings.Contains(a.Text, permission.SayAgain)) // the operator tries again later
 		d.host.world.note("%s answers the operator: %s %v", d.host.Name, a.Text, a.Err)
 		d.host.world.read(a)
-	case node.ProbeAddresses:
-		d.probe(a)
 	case node.ShootPeer:
 		return node.PeerShot{Peer: a.Peer, Err: errNoAgent}
 	case node.AskReference:
@@ -73,21 +62,9 @@ func (d *daemon) do(a node.Action) node.Event {
 		d.host.world.look()
 	case node.SendAdvert, node.Publish, node.Question, node.Reply:
 		d.say(a)
-	case node.Begin:
-		claim := d.host.world.Shape.claim(a.Claim)
-		d.changing[claim], d.running[claim] = false, running{d.file.Setting, d.host.world.Shape.claimConfig(claim, d.host)}
-		d.after(d.host.world.upTo(reportTakes), func() {
-			for _, c := range d.host.claimConfigs() {
-				if c.Name == a.Claim {
-					d.speaks(c)
-				}
-			}
-		})
-	case node.Moved:
-		if a.Done {
-			d.host.world.Moved++
-		}
-	case node.End, node.Announce, node.Notify, node.OpenWatchdog, node.PetWatchdog:
+	case node.Announce, node.Notify, node.OpenWatchdog, node.PetWatchdog:
+	case node.Begin, node.End, node.Moved, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.ProbeAddresses:
+		// The executor has carried these out.
 	}
 	return nil
 }
@@ -166,96 +143,36 @@ func (d *daemon) persist(a node.Action) {
 	}
 }
 
-func (d *daemon) armGate(a node.ArmGate) node.Event {
-	h, claim := d.host, d.host.world.Shape.claim(a.Claim)
-	k := &h.kernel[claim]
-	if a.Until.IsZero() || d.gave(a.Claim) {
-		return nil // the mode has no deadlines, or the claim no addresses
-	}
-	var err error
-	switch {
-	case h.trouble.kernelFails && h.world.chance(2):
-		err = errKernel
-	case !k.arm(h.mono(), a.Until.Sub(h.boot()), h.world.upTo(gateSlack)):
-		err = errLate
-	default:
-		k.until = a.Until
-		if last, held := d.added[a.Claim]; held {
-			last.Until = a.Until
-			d.added[a.Claim] = last
+// foresee tells the checker of an action that is about to be carried out.
+func (d *daemon) foresee(a node.Action) {
+	leave := func(name string) {
+		if !d.gave(name) {
+			d.leaves(d.host.world.Shape.claim(name))
 		}
 	}
-	d.ungated[claim] = err != nil
-	h.world.changed(claim)
-	if err != nil {
-		return node.AddressesDone{Claim: a.Claim, On: true, Err: err}
+	switch a := a.(type) {
+	case node.ShutGate:
+		leave(a.Claim)
+	case node.RemoveAddresses:
+		leave(a.Claim)
+	case node.Moved:
+		if a.Done {
+			d.host.world.Moved++
+		}
+	default: // the checker sees its effect
 	}
-	return nil
-}
-
-func (d *daemon) shutGate(name string) {
-	if claim := d.host.world.Shape.claim(name); !d.gave(name) {
-		d.leaves(claim)
-		d.host.kernel[claim].armed = 0
-	}
-}
-
-// addAddresses checks the deadline before it adds the addresses, as the real daemon does: this process may have been
-// frozen since the decision.
-func (d *daemon) addAddresses(a node.AddAddresses) error {
-	h, claim := d.host, d.host.world.Shape.claim(a.Claim)
-	switch {
-	case d.ungated[claim]:
-		return errKernel
-	case !a.Until.IsZero() && !h.boot().Before(a.Until):
-		return errLate
-	}
-	if !h.kernel[claim].there(h.mono()) {
-		h.settled[claim] = false
-	}
-	d.added[a.Claim] = a
-	if err := d.placer.Hold(a.Claim, h.world.Shape.virtual(claim), func() time.Duration { return d.lifetime(a) }); err != nil {
-		return err
-	}
-	if h.world.Shape.permits() {
-		h.world.Check.Gated(h.world.Now, a.Claim, h.Name, h.kernel[claim].guarded)
-	}
-	if !d.holds[claim] {
-		d.holds[claim], d.handing[claim] = true, false
-		d.took(claim)
-		h.security[claim].taken = h.world.Now
-		h.world.look()
-	}
-	return nil
-}
-
-// lifetime returns how long the addresses may live from now on.
-func (d *daemon) lifetime(a node.AddAddresses) time.Duration {
-	if a.Until.IsZero() {
-		return max(node.FreeLifetime(d.file.Advert, downAdverts), node.ShortestLifetime)
-	}
-	return max(a.Until.Sub(d.host.boot()), node.ShortestLifetime)
-}
-
-func (d *daemon) removeAddresses(a node.RemoveAddresses) error {
-	h, claim := d.host, d.host.world.Shape.claim(a.Claim)
-	gave := d.gave(a.Claim)
-	if !gave {
-		d.leaves(claim)
-	}
-	if _, err := d.placer.Drop(a.Claim, h.world.Shape.virtual(claim)); err != nil {
-		return err
-	}
-	if delete(d.added, a.Claim); !gave {
-		h.kernel[claim].remove()
-	}
-	return nil
 }
 
 // gave reports whether the addresses of a claim are held under its new name by now.
 func (d *daemon) gave(name string) bool {
-	s := d.host.world.Shape
-	return s.Renames && len(d.placer.Answers(name, s.virtual(s.claim(name)))) == 0
+	return d.host.world.Shape.Renames && len(d.placer.Answers(name, d.exec.Claims.Claim(name).Settings.Addresses)) == 0
+}
+
+// Probe implements [executor.Effects].
+func (d *daemon) Probe(all []node.ProbeAddresses) {
+	for _, a := range all {
+		d.probe(a)
+	}
 }
 
 // probe asks by ARP who else answers for the addresses. ARP passes wherever adverts do.
@@ -272,8 +189,10 @@ func (d *daemon) probe(a node.ProbeAddresses) {
 			if slices.Contains(a.Members, o.addr) {
 				members = append(members, o.addr)
 			}
-			for _, vip := range w.Shape.addresses(claim) {
-				found = append(found, arbiter.Station{MAC: o.Name, Address: vip})
+			for number, vip := range w.Shape.addresses(claim) {
+				if o.answersFor(claim, number) {
+					found = append(found, arbiter.Station{MAC: o.Name, Address: vip})
+				}
 			}
 		}
 		d.step(node.AddressesProbed{Claim: a.Claim, Answers: found, Members: members})

@@ -159,7 +159,17 @@ func (w *World) changed(claim int) {
 	for i, h := range w.Hosts {
 		seen[i] = h.sighting(claim)
 	}
-	w.Check.See(w.Now, w.Shape.Claims[claim].Name, seen[:len(w.Hosts)])
+	name := w.Shape.Claims[claim].Name
+	if w.Shape.Renames { // two hosts may rightly have an address each
+		for i, h := range w.Hosts {
+			seen[i].Answers = h.answersFor(claim, 1)
+		}
+		w.Check.See(w.Now, name+", second address", seen[:len(w.Hosts)])
+		for i, h := range w.Hosts {
+			seen[i].Answers = h.answersFor(claim, 0)
+		}
+	}
+	w.Check.See(w.Now, name, seen[:len(w.Hosts)])
 	w.report()
 }
 

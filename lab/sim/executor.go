@@ -1,0 +1,181 @@
+package sim
+
+import (
+	"errors"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/placer"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// connect gives the daemon the executor and the placer of the real one, on the simulated host. kept are the claims that it adopts.
+func (d *daemon) connect(s *settings.Settings, kept map[string]node.Kept) {
+	h, log := d.host, slog.New(slog.DiscardHandler)
+	d.placer = placer.New(placer.Config{
+		Kernel: addresses{h}, Log: log, Beat: func() {}, Greet: func(holding.Address) {},
+		Record: func(string, []holding.Address) error { return nil },
+		Freed:  func(off []holding.Address) error { return executor.Unguard(gate{h}, off) },
+		Mended: func(claim, found string) { h.world.note("%s %s: restored %s", h.Name, claim, found) },
+	})
+	claims, run := executor.NewClaims(), journal{h, map[string]bool{}}
+	claims.Use(s)
+	for name := range kept {
+		run.known[name] = true
+	}
+	w := watcher{daemon: d}
+	d.exec = executor.New(executor.Config{
+		Node: w, Claims: claims, Clock: bootClock{h}, Gate: gate{h}, Placer: d.placer, Journal: run,
+		After: []executor.Resource{w}, Followers: []executor.Follower{w}, Effects: d, Log: log,
+	})
+	d.configurePlacer()
+}
+
+// bootClock is the [executor.Clock] of a host.
+type bootClock struct{ h *Host }
+
+func (c bootClock) Now() time.Time { return c.h.boot() }
+
+func (bootClock) Beat() {}
+
+// Wake arms the gate again by the boot clock after a suspension.
+func (c bootClock) Wake() time.Time {
+	if h := c.h; h.exposed {
+		for i := range h.kernel {
+			h.kernel[i].rearm(h.mono(), h.boot())
+		}
+		h.exposed = false
+		h.changed()
+	}
+	return c.Now()
+}
+
+// gate is the [executor.Gate] of a host.
+type gate struct{ h *Host }
+
+var errExpired = errors.New("the deadline has passed")
+
+// each calls do for these addresses. The checker sees all of a claim change at the same instant.
+func (g gate) each(addrs []netip.Addr, do func(k *kernel, a *slot)) {
+	for claim := range g.h.kernel {
+		k, changed := &g.h.kernel[claim], false
+		for i, a := range g.h.world.Shape.addresses(claim) {
+			if slices.Contains(addrs, a) {
+				do(k, &k.addrs[i])
+				changed = true
+			}
+		}
+		if changed {
+			g.h.world.changed(claim)
+		}
+	}
+}
+
+// Guard may fail. What it does shows with the next Arm, which always follows.
+func (g gate) Guard([]netip.Addr) error {
+	if g.h.trouble.kernelFails && g.h.world.chance(2) {
+		return errKernel
+	}
+	return nil
+}
+
+func (g gate) Arm(until time.Time, addrs []netip.Addr) (err error) {
+	slack := g.h.world.upTo(gateSlack)
+	g.each(addrs, func(k *kernel, a *slot) {
+		if !a.arm(g.h.mono(), until.Sub(g.h.boot()), slack) {
+			err = errExpired
+			return
+		}
+		k.until, a.until = until, until
+	})
+	return err
+}
+
+func (g gate) Prolong(until time.Time, addrs []netip.Addr) error { return g.Arm(until, addrs) }
+
+func (g gate) Shut(addrs []netip.Addr) error {
+	g.each(addrs, func(_ *kernel, a *slot) { a.armed = 0 })
+	return nil
+}
+
+func (g gate) Unguard(addrs []netip.Addr) error {
+	g.each(addrs, func(_ *kernel, a *slot) { a.guarded, a.armed = false, 0 })
+	return nil
+}
+
+// journal is the [executor.Journal] of a host. A successor looks at the kernel itself, so only Settle has to outlive the daemon.
+type journal struct {
+	h     *Host
+	known map[string]bool
+}
+
+func (j journal) Knows(claim string) bool { return j.known[claim] }
+
+func (j journal) Record(claims ...*executor.Claim) error {
+	for _, c := range claims {
+		if !j.known[c.Name] {
+			j.known[c.Name], j.h.settled[j.h.world.Shape.claim(c.Name)] = true, false
+		}
+	}
+	return nil
+}
+
+func (journal) RecordAddresses(*executor.Claim) error { return nil }
+
+func (j journal) Settle(claim string) { j.h.settled[j.h.world.Shape.claim(claim)] = j.known[claim] }
+
+func (j journal) Forget(claim string) { delete(j.known, claim) }
+
+// watcher shows the checker what node and executor do. It is the executor's Node, a Resource and a Follower.
+type watcher struct {
+	executor.Untimed
+	*daemon
+}
+
+func (d watcher) Step(now time.Time, ev node.Event) []node.Action {
+	actions := d.node.Step(now, ev)
+	if what := node.Overlooked(d.node, now); what != "" {
+		d.host.world.Check.Problem(d.host.world.Now, Attends, "%s overlooks %s", d.host.Name, what)
+	}
+	return actions
+}
+
+// Acquire is called when the addresses are on.
+func (d watcher) Acquire(c *executor.Claim) error {
+	h, claim := d.host, d.host.world.Shape.claim(c.Name)
+	if h.world.Shape.permits() {
+		bare := slices.ContainsFunc(h.kernel[claim].addrs[:], func(a slot) bool { return h.mono() < a.gone && !a.guarded })
+		h.world.Check.Gated(h.world.Now, c.Name, h.Name, !bare)
+	}
+	if !d.holds[claim] {
+		d.holds[claim], d.handing[claim] = true, false
+		d.took(claim)
+		h.security[claim].taken = h.world.Now
+		h.world.look()
+	}
+	return nil
+}
+
+func (watcher) Release(*executor.Claim) error { return nil }
+
+// Begin lets the sockets of a claim report their state a moment later.
+func (d watcher) Begin(s executor.Scope) {
+	h, claim := d.host, d.host.world.Shape.claim(s.Claim.Name)
+	d.changing[claim], d.running[claim] = false, running{d.file.Setting, h.world.Shape.claimConfig(claim, h)}
+	d.after(h.world.upTo(reportTakes), func() {
+		for _, c := range h.claimConfigs() {
+			if c.Name == s.Claim.Name {
+				d.speaks(c)
+			}
+		}
+	})
+}
+
+func (watcher) End(executor.Scope) {}
+
+func (watcher) Reload() {}
