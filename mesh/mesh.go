@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh/fresh"
 )
 
@@ -255,10 +256,7 @@ func (m *Mesh) Use(keys Keys) error {
 
 // announceNow makes announceLoop send the reports at once.
 func (m *Mesh) announceNow() {
-	select {
-	case m.announce <- struct{}{}:
-	default: // it will be sent anyway: a signal is pending already
-	}
+	wait.Wake(m.announce)
 }
 
 // Ask sends a request to its receiver, directly and through other members. It sets From. Ask repeats only requests

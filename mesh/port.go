@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 const (
@@ -112,7 +113,7 @@ func (p *Port) listen(ctx context.Context) error {
 			p.log.Warn("mesh cannot listen yet, trying again until it can; is the interface up, "+
 				"and does the address belong to this host?", "address", p.bind, "err", err)
 		}
-		wait(ctx, bindEvery)
+		wait.Pause(ctx, bindEvery)
 	}
 	return nil
 }
@@ -129,16 +130,6 @@ func (p *Port) open() error {
 	_ = udp.SetReadBuffer(readBuffer) // the default will do
 	p.tcp, p.udp = tcp, udp
 	return nil
-}
-
-// wait returns after d, or when ctx ends.
-func wait(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // attach makes the port pass traffic to the mesh until detach is called.
@@ -253,7 +244,7 @@ func (p *Port) readPackets(ctx context.Context) {
 		}
 		if err != nil {
 			p.log.Debug("read mesh socket", "err", err)
-			wait(ctx, readBackoff)
+			wait.Pause(ctx, readBackoff)
 			continue
 		}
 		from = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port()) // as the members are listed
@@ -274,7 +265,7 @@ func (p *Port) acceptStreams(ctx context.Context, all *sync.WaitGroup) {
 		}
 		if err != nil {
 			p.log.Debug("accept mesh stream", "err", err)
-			wait(ctx, readBackoff)
+			wait.Pause(ctx, readBackoff)
 			continue
 		}
 		from := conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/bfd"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // session is a running session. The speaker's lock guards it.
@@ -172,8 +173,5 @@ func (s *Speaker) act(one *session, ev bfd.Event) {
 
 // rouse makes the session's goroutine look at it.
 func (one *session) rouse() {
-	select {
-	case one.wake <- struct{}{}:
-	default: // a signal is waiting already
-	}
+	wait.Wake(one.wake)
 }

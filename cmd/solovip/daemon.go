@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 )
@@ -66,10 +67,7 @@ func catchSignals(parent context.Context, log *slog.Logger, errOut io.Writer) (c
 			case s := <-signals:
 				switch {
 				case s == syscall.SIGHUP:
-					select {
-					case wishes <- struct{}{}:
-					default:
-					}
+					wait.Wake(wishes)
 				case ctx.Err() == nil:
 					log.Info("signal: stopping in order; a second one ends at once", "signal", s.String())
 					cancel()

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/internal/filewatch"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -63,10 +64,7 @@ func showEvents(c *cli.Context) error {
 	var files filewatch.Watcher
 	for _, path := range []string{history.Path(l.stateDir), ledger.Path(daemon.LedgerDir(l.stateDir))} {
 		go files.Watch(ctx, path, func() {
-			select {
-			case changed <- struct{}{}:
-			default: // it will be read anyway
-			}
+			wait.Wake(changed)
 		})
 	}
 	for {

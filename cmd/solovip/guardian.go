@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/guardian"
 	"github.com/solovip/solovip/node/launch"
@@ -109,9 +110,7 @@ func takeOver(c *cli.Context) error {
 		return err
 	}
 	for end := time.Now().Add(takenOver); ; {
-		select {
-		case <-time.After(lookPause(before)):
-		case <-c.Done():
+		if !wait.Pause(c.Context, lookPause(before)) {
 			return c.Err()
 		}
 		late := time.Now().After(end)
@@ -206,9 +205,7 @@ func reload(c *cli.Context) error {
 	}
 	asked := cmp.Or(waits, before.Reload, &status.Reload{}).Asked
 	for {
-		select {
-		case <-time.After(lookPause(before)):
-		case <-ctx.Done():
+		if !wait.Pause(ctx, lookPause(before)) {
 			return fmt.Errorf("the node has not finished the reload within %v: see its log", reloaded)
 		}
 		now, err := client.Snapshot(ctx)

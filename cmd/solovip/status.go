@@ -20,6 +20,7 @@ import (
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
@@ -138,10 +139,8 @@ func (s *screen) follow(ctx context.Context, runDir string) error {
 		if err := s.draw(fmt.Sprintf("%v\n", err)); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Pause(ctx, retryEvery) {
 			return nil
-		case <-time.After(retryEvery):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/fair"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
 
@@ -110,10 +111,7 @@ func (s *Server) open(ctx context.Context, at netip.AddrPort) (closes func()) {
 			if !told {
 				s.log.Error("an address is not served; trying again", "what", s.what, "at", at, "err", err)
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(retryEvery):
-			}
+			wait.Pause(ctx, retryEvery)
 		}
 	}()
 	return func() {

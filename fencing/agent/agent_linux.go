@@ -13,6 +13,7 @@ import (
 
 	"github.com/solovip/solovip/internal/own"
 	programs "github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // Parameter is one key=value line of an agent's input.
@@ -86,10 +87,8 @@ func (a *Agent) verify(ctx context.Context, switched *output) error {
 		case !time.Now().Before(end):
 			return fmt.Errorf("after %v its status is %v", a.cfg.Verify, state)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Pause(ctx, verifyEvery) {
 			return errors.Join(ctx.Err(), err)
-		case <-time.After(verifyEvery):
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // settle is how long a start command must keep running to count as a service in the
@@ -345,7 +347,7 @@ func (c *commands) up(ctx context.Context) error {
 // pid file. A daemon may leave its session a moment later, so it waits before it looks.
 func (c *commands) wentToBackground(ctx context.Context) error {
 	if !c.cfg.Stop.isSet() {
-		wait(ctx, settle)
+		wait.Pause(ctx, settle)
 	}
 	members, _, _, err := c.look()
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // markName is the environment variable that identifies the processes of one start. It distinguishes them from
@@ -122,7 +124,7 @@ func (f *family) kill() error {
 		}
 		f.group.kill()
 		f.signal(members, unix.SIGKILL)
-		wait(context.Background(), pause)
+		wait.Pause(context.Background(), pause)
 	}
 }
 
@@ -247,16 +249,4 @@ func hasMark(pid int, mark string) bool {
 		}
 	}
 	return false
-}
-
-// wait waits for the duration d. It returns false if ctx ended before.
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // healthCheck is how a service is checked. It never changes: Tune replaces it.
@@ -93,7 +95,7 @@ func (g *Guard) Watch(ctx context.Context) error {
 
 // Await waits until the service runs and is healthy, whoever has started it. It returns an error only when ctx ends.
 func (g *Guard) Await(ctx context.Context) error {
-	for wait(ctx, g.health.Load().interval) {
+	for wait.Pause(ctx, g.health.Load().interval) {
 		look, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 		s, err := g.driver.state(look)
 		cancel()
@@ -146,7 +148,7 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 		if g.ended(ctx) {
 			return fmt.Errorf("it has ended before it was healthy: %w", err)
 		}
-		if !wait(ctx, pause) {
+		if !wait.Pause(ctx, pause) {
 			return fmt.Errorf("it is up, but not healthy, and %w: %w", context.Cause(ctx), err)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	godbus "github.com/godbus/dbus/v5"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // errOutside means that the service runs, but not as its unit.
@@ -60,7 +62,7 @@ func (u *unit) clear(ctx context.Context, c Units, s *service) error {
 	ctx, cancel := context.WithTimeout(ctx, min(u.cfg.times.Load().toStop().time, s.root().timeout("TimeoutStopUSec")))
 	defer cancel()
 	terminate(p)
-	for pause := 5 * time.Millisecond; wait(ctx, pause); pause = min(2*pause, 100*time.Millisecond) {
+	for pause := 5 * time.Millisecond; wait.Pause(ctx, pause); pause = min(2*pause, 100*time.Millisecond) {
 		if p.ended() {
 			return nil
 		}

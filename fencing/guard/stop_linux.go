@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // leftoverLimit is how long processes may outlast a stop command that has succeeded, if that command is all that the guard says about the
@@ -114,7 +116,7 @@ func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 		if stopErr != nil && errors.Is(err, errNoStatus) {
 			return false // nothing can ever prove it
 		}
-		if !wait(ctx, pause) {
+		if !wait.Pause(ctx, pause) {
 			return false
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // Units is the part of a connection to systemd that a guard uses. It is implemented by the connection of
@@ -269,7 +271,7 @@ func (u *unit) poll(ctx context.Context, s *service, look func(Units, states) er
 		default:
 			last = err
 		}
-		if !wait(ctx, pause) {
+		if !wait.Pause(ctx, pause) {
 			return fmt.Errorf("%w, and %w", last, context.Cause(ctx))
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -196,8 +197,8 @@ func (s *stage) round(ctx context.Context, number int) (figures, error) {
 		return figures{}, errors.New("the address does not answer while it is held: nothing can be tested")
 	}
 	// Freeze at a different point between two renewals in each round.
-	if err := sleep(ctx, time.Duration(number)*renew/7%renew); err != nil {
-		return figures{}, err
+	if !wait.Pause(ctx, time.Duration(number)*renew/7%renew) {
+		return figures{}, ctx.Err()
 	}
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		return figures{}, fmt.Errorf("freeze the holder: %w", err)
@@ -245,20 +246,9 @@ func waitOff(ctx context.Context, deadline time.Time) (time.Time, error) {
 		if !there && now.After(deadline) || now.Sub(deadline) > 2*addressLimit {
 			return now, nil
 		}
-		if err := sleep(ctx, 5*time.Millisecond); err != nil {
-			return time.Time{}, err
+		if !wait.Pause(ctx, 5*time.Millisecond) {
+			return time.Time{}, ctx.Err()
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // State is what a successor has to know.
@@ -124,10 +125,7 @@ func (k *Keeper) Keep(want []holding.Link) {
 	if err := k.record(); err != nil {
 		k.Log.Warn("the run state still lists interfaces that are removed", "err", err)
 	}
-	select {
-	case k.needed <- struct{}{}:
-	default:
-	}
+	wait.Wake(k.needed)
 }
 
 // identity returns what cannot be changed about an interface that exists.

@@ -3,6 +3,8 @@ package background
 import (
 	"context"
 	"time"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 const (
@@ -41,7 +43,7 @@ func (h *Heart) After(delay time.Duration, do func()) {
 		defer done()
 		do()
 	}()
-	for ; Pause(ctx, delay); delay = BeatEvery {
+	for ; wait.Pause(ctx, delay); delay = BeatEvery {
 		h.Tell()
 	}
 }

@@ -4,19 +4,12 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
-// Pause waits. It returns false if ctx ended first.
-func Pause(ctx context.Context, wait time.Duration) bool {
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+// Pause is [wait.Pause].
+func Pause(ctx context.Context, d time.Duration) bool { return wait.Pause(ctx, d) }
 
 // DiskAnswers is how long a disk may take at the start. It is shorter than the guardian's timeout for a start.
 const DiskAnswers = 1500 * time.Millisecond
@@ -46,7 +39,7 @@ func Within[T any](limit time.Duration, do func() (T, error)) (T, error) {
 
 // Every calls do now, and then at the interval until ctx ends.
 func Every(ctx context.Context, interval time.Duration, do func()) {
-	for do(); Pause(ctx, interval); {
+	for do(); wait.Pause(ctx, interval); {
 		do()
 	}
 }

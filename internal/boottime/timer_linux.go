@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // Timer signals when an instant of the boot clock is reached. If the machine was suspended in between, it does so
@@ -48,10 +50,7 @@ func (t *Timer) run(c chan<- struct{}) {
 			return false
 		}
 		t.off.Store(true)
-		select {
-		case c <- struct{}{}:
-		default: // one is waiting already
-		}
+		wait.Wake(c)
 		return false
 	})
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/godbus/dbus/v5"
 	"github.com/godbus/dbus/v5/introspect"
 	"github.com/godbus/dbus/v5/prop"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 const (
@@ -137,10 +139,7 @@ func (b *Bus) run(ctx context.Context, cfg Config, change <-chan string) {
 			told = err.Error()
 			b.log.Warn("states cannot be published on D-Bus; retrying", "service", cfg.Service, "err", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(againEvery):
-		}
+		wait.Pause(ctx, againEvery)
 	}
 }
 

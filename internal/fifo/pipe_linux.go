@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // limit is how many lines wait in memory, in addition to those in the pipe. Then the oldest one is dropped.
@@ -69,10 +70,7 @@ func (o *pipe) tell(line string) {
 			o.log.Warn("a notify FIFO is full, and its oldest lines are dropped: does anybody read it?", "fifo", o.cfg.Path)
 		}
 	}
-	select {
-	case o.more <- struct{}{}:
-	default:
-	}
+	wait.Wake(o.more)
 }
 
 // run opens the pipe, starts its reader, and writes until the pipe is closed and no line is waiting.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // lookInterval is how often each file is checked, whatever the kernel reports.
@@ -216,8 +218,5 @@ func (w *Watcher) tell(events []byte) {
 
 // signal reports a change, unless a report is waiting already.
 func (f *file) signal() {
-	select {
-	case f.changed <- struct{}{}:
-	default:
-	}
+	wait.Wake(f.changed)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
@@ -28,7 +28,7 @@ func (gs *Guards) watchStrays(claim string, g *services) {
 }
 
 func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) {
-	for background.Pause(ctx, strayEvery) {
+	for wait.Pause(ctx, strayEvery) {
 		g.mu.Lock()
 		turn, off := g.turn, g.off
 		g.mu.Unlock()
@@ -91,7 +91,7 @@ func (gs *Guards) KeepStopped(claims map[string]settings.Claim) (end func()) {
 func (gs *Guards) stopWhileWaiting(ctx context.Context, claim string, set settings.Claim) {
 	g := gs.open(claim, set)
 	defer g.close()
-	for background.Pause(ctx, strayEvery) {
+	for wait.Pause(ctx, strayEvery) {
 		if g.strays(ctx) {
 			gs.bg.Limited.Warn("guarded services run on a node that takes no part: they are stopped", "claim", claim)
 			if err := g.only.Stop(ctx); err != nil && ctx.Err() == nil {

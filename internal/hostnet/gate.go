@@ -12,8 +12,8 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 	"github.com/solovip/solovip/witness"
@@ -130,7 +130,7 @@ func (h *Host) MeasureGate() {
 	h.measured = true
 	h.bg.Go(func() {
 		late, err := h.Gate.Late(h.bg.Ctx)
-		for err != nil && background.Pause(h.bg.Ctx, measureAgain) {
+		for err != nil && wait.Pause(h.bg.Ctx, measureAgain) {
 			h.bg.Limited.Warn("take-overs are slower than they could be: it is not known how late the gate shuts", "err", err)
 			late, err = h.Gate.Late(h.bg.Ctx)
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // Lanes run work beside the loop: in order within a lane, in parallel across lanes.
@@ -96,20 +98,7 @@ func (l *Lanes) Drain(limit time.Duration) {
 
 // wait waits until all lanes are empty. It returns false if that took longer than the limit.
 func (l *Lanes) wait(limit time.Duration) bool {
-	late := false // guarded by mu
-	stop := time.AfterFunc(limit, func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		late = true
-		l.idle.Broadcast()
-	})
-	defer stop.Stop()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for len(l.queues) > 0 && !late {
-		l.idle.Wait()
-	}
-	return len(l.queues) == 0
+	return wait.While(l.idle, limit, func() bool { return len(l.queues) > 0 })
 }
 
 // hurry cancels the work that keeps other work of its lane waiting.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 )
 
@@ -27,7 +28,7 @@ func (l *Loader) TrySuccessors(ctx context.Context, requests <-chan struct{}, sc
 		case <-ctx.Done():
 			return
 		}
-		for end := time.Now().Add(notifiedWithin); scriptsWait() && time.Now().Before(end) && background.Pause(ctx, 10*time.Millisecond); {
+		for end := time.Now().Add(notifiedWithin); scriptsWait() && time.Now().Before(end) && wait.Pause(ctx, 10*time.Millisecond); {
 		}
 		l.bg.Post(node.Busy{})             // the next program has to start within one permission
 		err := tryProgram(ctx, os.Args[0]) // the guardian has passed on its own name

@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // most is how many alerts can wait. An alert for several recipients counts once for each.
@@ -86,7 +87,7 @@ func (o *Outbox) Use(relay config.Mail) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.relay = relay
-	poke(o.another)
+	wait.Wake(o.another)
 }
 
 // Send queues an alert for all configured recipients. As in keepalived, the subject begins with the router_id in
@@ -104,8 +105,8 @@ func (o *Outbox) Send(subject, body string) {
 		o.waiting = slices.Clone(o.waiting[more:])
 		o.lost += more
 	}
-	poke(o.changed)
-	poke(o.more)
+	wait.Wake(o.changed)
+	wait.Wake(o.more)
 }
 
 // Close waits until all alerts are sent, but at most for the limit. The next start sends the rest.
@@ -140,14 +141,6 @@ func (o *Outbox) left() int {
 	return len(o.waiting)
 }
 
-// poke puts a value into a channel with room for one, unless there is one already.
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // restore reads the alerts that the previous run left.
 func (o *Outbox) restore() {
 	text, err := durable.ReadFile(o.file)
@@ -168,7 +161,7 @@ func (o *Outbox) restore() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.waiting = append(left, o.waiting...)
-	poke(o.more)
+	wait.Wake(o.more)
 }
 
 // saveAll writes the file after each change, until ctx ends and everything is saved.

@@ -16,6 +16,7 @@ import (
 	gomail "github.com/wneessen/go-mail"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // sender is the state of sendAll.
@@ -110,7 +111,7 @@ func (s *sender) done(l *letter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = slices.DeleteFunc(s.waiting, func(o *letter) bool { return o == l })
-	poke(s.changed)
+	wait.Wake(s.changed)
 }
 
 // forgetOld removes alerts that were tried for too long, and logs how many were lost.
@@ -123,7 +124,7 @@ func (s *sender) forgetOld() {
 	s.mu.Unlock()
 	if lost > 0 {
 		s.log.Error("mail alerts were dropped: too many waited, or for too long", "alerts", lost)
-		poke(s.changed)
+		wait.Wake(s.changed)
 	}
 }
 

@@ -15,11 +15,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/mail"
 	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
 
@@ -95,7 +95,7 @@ func (a *Alerts) Run(ctx context.Context, look func() Surroundings) {
 	if err := durable.ReadJSON(a.File, &incident); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		a.Log.Warn("what was told about the last incident cannot be read: it may be told again", "file", a.File, "err", err)
 	}
-	for background.Pause(ctx, alertEvery) {
+	for wait.Pause(ctx, alertEvery) {
 		command := a.command.Load()
 		if command == nil {
 			continue

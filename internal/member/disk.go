@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // How often writing is tested: rarely while it works, to spare the disk. A disk that takes longer than
@@ -33,11 +34,11 @@ func WatchDisk(ctx context.Context, try func() error, say func(error)) {
 			}
 		}
 		say(err)
-		wait := tryEvery
+		pause := tryEvery
 		if err != nil {
-			wait = tryAgainEvery
+			pause = tryAgainEvery
 		}
-		if !background.Pause(ctx, wait) {
+		if !wait.Pause(ctx, pause) {
 			return
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
@@ -118,7 +118,7 @@ func (r *Roster) Use(ctx context.Context, work *errgroup.Group, m arbiter.Member
 	r.set(m, *before)
 	r.compare(m)
 	work.Go(func() error {
-		if background.Pause(ctx, goodbyeFor) && r.now.Load() == &m {
+		if wait.Pause(ctx, goodbyeFor) && r.now.Load() == &m {
 			r.set(m)
 		}
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/hostnet"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -59,11 +60,11 @@ func (an *Announcer) Announce(a node.Announce) {
 		an.bg.Lanes.Run("garp "+set.Socket.Interface, func(ctx context.Context) {
 			for range a.Count {
 				for i, addr := range addrs {
-					wait := set.GARP
+					gap := set.GARP
 					if addr.Prefix.Addr().Is6() {
-						wait = set.GNA
+						gap = set.GNA
 					}
-					if !may() || !send(addrs[i:i+1]) || wait > 0 && !background.Pause(ctx, wait) {
+					if !may() || !send(addrs[i:i+1]) || gap > 0 && !wait.Pause(ctx, gap) {
 						return
 					}
 				}

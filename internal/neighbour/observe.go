@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -115,7 +115,7 @@ func (n *Prober) observeOn(ctx context.Context, iface string, claims map[netip.A
 			said = err.Error()
 			n.bg.Log.Warn("cannot listen for other stations that use the addresses; retrying", "interface", iface, "err", err)
 		}
-		background.Pause(ctx, retryAfter)
+		wait.Pause(ctx, retryAfter)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/filewatch"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // File is a file that contains a number.
@@ -45,10 +46,7 @@ func (w *Files) Watch(ctx context.Context, f File, log *slog.Logger, report func
 	defer watching.Wait()
 	watching.Go(func() {
 		w.watcher.Watch(ctx, f.Path, func() {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			wait.Wake(changed)
 		})
 	})
 	follow := follower{Files: w, path: f.Path, log: log, report: report}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/journal"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // Limit is the size of the queue in bytes: enough for the stacks of a large program, or for some thousand lines.
@@ -99,19 +100,7 @@ func (o *Outlet) Flush(limit time.Duration) {
 	if o.journal != nil {
 		defer func() { o.journal.Settle(time.Until(end)) }()
 	}
-	late := false // guarded by mu
-	stop := time.AfterFunc(limit, func() {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		late = true
-		o.idle.Broadcast()
-	})
-	defer stop.Stop()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for o.writing && !late {
-		o.idle.Wait()
-	}
+	wait.While(o.idle, limit, func() bool { return o.writing })
 }
 
 // run writes until the queue is empty.

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
 
@@ -69,10 +70,8 @@ func awaitEnrolment(ctx context.Context, at netip.AddrPort) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Pause(ctx, 50*time.Millisecond) {
 			return fmt.Errorf("no host can join: `journalctl -u solovip-enrolment` says why: %w", err)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

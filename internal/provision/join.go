@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/status"
 )
@@ -313,18 +314,16 @@ func (j joiner) awaitReady(ctx context.Context) (status.Snapshot, error) {
 		if now := Ineligible(s); now != reason {
 			reason, since = now, time.Now()
 		}
-		wait := readyAfter
+		uptime := readyAfter
 		if s.Witness != nil {
-			wait = max(wait, time.Duration(s.Witness.WaitMS+s.Witness.HoldMS)*time.Millisecond)
+			uptime = max(uptime, time.Duration(s.Witness.WaitMS+s.Witness.HoldMS)*time.Millisecond)
 		}
 		heard := s.Witness == nil || !s.Witness.Silent || isolated(s)
-		if stable := reason == "" || isolated(s) || time.Since(since) > stableAfter; err == nil && s.UptimeMS > wait.Milliseconds() && heard && stable {
+		if stable := reason == "" || isolated(s) || time.Since(since) > stableAfter; err == nil && s.UptimeMS > uptime.Milliseconds() && heard && stable {
 			return s, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Pause(ctx, 200*time.Millisecond) {
 			return s, errors.New("solovip runs, but could not take over yet: `solovip status` says why")
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/member"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 )
 
@@ -86,7 +87,7 @@ func (rec *Records) ledgerWritten(err error) {
 	}
 	rec.bg.Log.Error("the ledger of fencings cannot be written; retrying", "err", err)
 	rec.bg.Go(func() {
-		for background.Pause(rec.bg.Ctx, ledgerRetry) {
+		for wait.Pause(rec.bg.Ctx, ledgerRetry) {
 			if err := rec.ledger.Retry(); err == nil {
 				rec.unwritten.Store(false)
 				rec.bg.Log.Info("the ledger of fencings can be written again")

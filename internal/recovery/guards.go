@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/guarding"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // killGuards kills, in parallel, the guarded services that which selects. It finds them by their run files; those in
@@ -55,7 +55,7 @@ const (
 func (r *Recovery) insist(ctx context.Context, kill func(context.Context) error) error {
 	for try := 1; ; try++ {
 		err := kill(ctx)
-		if err == nil || try == insistTimes || !background.Pause(ctx, insistEvery) {
+		if err == nil || try == insistTimes || !wait.Pause(ctx, insistEvery) {
 			return err
 		}
 		r.bg.Log.Warn("a guarded service of the previous run cannot be shown to be stopped yet", "err", err)

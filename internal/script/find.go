@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // maxStuck is how many checks of one program may hang. Each one blocks a thread.
@@ -53,9 +55,7 @@ func Find(ctx context.Context, name string) (path string, err error) {
 		}
 	}()
 	for pause := time.Millisecond; !begin(name); pause = min(2*pause, time.Second) { // the limit may be reached because many run it at the same time
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !wait.Pause(ctx, pause) {
 			return "", fmt.Errorf("%s: %w, and earlier checks still hang", name, ErrNoAnswer)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/status/history"
 )
@@ -19,7 +19,7 @@ const historiesShown = 20
 func (c *cluster) keepHistory(ctx context.Context, log *slog.Logger) {
 	diary := history.Diary{}
 	log = repeats.New(log)
-	for background.Pause(ctx, time.Second) {
+	for wait.Pause(ctx, time.Second) {
 		var events []status.Event
 		now := time.Now()
 		for _, claim := range claimsOf(c.heard()) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
 
@@ -78,7 +79,7 @@ func (s *sessions) follow(ctx context.Context) {
 			err = client.WatchRoles(ctx, func(r status.Roles) error { s.hear(r.BFD); return nil })
 			s.daemon.log.Debug("lost the connection to the worker for VRRP, which reports BFD sessions", "err", err)
 		}
-		pause(ctx, tryAgain)
+		wait.Pause(ctx, tryAgain)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/lvs/ipvs"
 )
@@ -71,10 +72,7 @@ func (k *kernel) want(add func()) {
 	defer k.mu.Unlock()
 	add()
 	k.busy = true
-	select {
-	case k.pending <- struct{}{}:
-	default: // run will see it together with the others
-	}
+	wait.Wake(k.pending)
 }
 
 // countLimit is the timeout for reading the numbers of connections.
@@ -196,19 +194,7 @@ func (k *kernel) close() {
 
 // drain waits until all requests are done, but not longer than limit.
 func (k *kernel) drain(limit time.Duration) {
-	late := false // guarded by mu
-	stop := time.AfterFunc(limit, func() {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		late = true
-		k.idle.Broadcast()
-	})
-	defer stop.Stop()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for k.busy && !late {
-		k.idle.Wait()
-	}
+	wait.While(k.idle, limit, func() bool { return k.busy })
 }
 
 func text(err error) string {

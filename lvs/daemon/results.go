@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/lvs"
 )
 
@@ -40,7 +41,7 @@ func (d *daemon) save() {
 		if err := writeResults(d.opt.RunDir, results); err != nil {
 			d.log.Warn("results of checks cannot be saved: after a crash, all servers have to be checked again", "err", err)
 		}
-		pause(d.workCtx, 4*time.Since(begun))
+		wait.Pause(d.workCtx, 4*time.Since(begun))
 		d.saved <- struct{}{} // never blocks: there is only one save at a time
 		return nil
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -34,7 +35,7 @@ func (d *daemon) followAddresses() {
 		for d.workCtx.Err() == nil {
 			if err := here.watch(d.workCtx, d.post); err != nil {
 				d.log.Warn("listing the addresses of this host again", "err", err)
-				pause(d.workCtx, tryAgain)
+				wait.Pause(d.workCtx, tryAgain)
 			}
 		}
 		return nil
@@ -146,16 +147,6 @@ func (d *daemon) follow(ctx context.Context, name string) {
 			d.log.Debug("lost the connection to the worker for VRRP, which reports the state of the instance", "instance", name, "err", err)
 		}
 		tell(false)
-		pause(ctx, tryAgain)
-	}
-}
-
-// pause waits for the given time, or until ctx ends.
-func pause(ctx context.Context, wait time.Duration) {
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
+		wait.Pause(ctx, tryAgain)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/wait"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/guardian"
 )
@@ -63,9 +64,9 @@ func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump 
 				case syscall.SIGTERM, syscall.SIGINT:
 					cancel() // the guardian handles a second one
 				case syscall.SIGHUP:
-					wish(wants.Reload)
+					wait.Wake(wants.Reload)
 				case guardian.TakeOver:
-					wish(wants.Leave)
+					wait.Wake(wants.Leave)
 				case syscall.SIGUSR1, syscall.SIGUSR2, SigJSON:
 					dump(s)
 				}
@@ -78,14 +79,6 @@ func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump 
 	}()
 	link.Here()
 	return ctx, wants
-}
-
-// wish puts a value into a channel with room for one, unless there is one already.
-func wish(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // runLVSWorker runs the worker for IPVS and checks.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/vrrp/rawip"
 )
 
@@ -107,10 +108,7 @@ func (e *Ears) look(s *Speaker) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.doubtful[s] = true
-	select {
-	case e.changed <- struct{}{}:
-	default: // Run is about to look
-	}
+	wait.Wake(e.changed)
 }
 
 // listen makes heard get the adverts with this VRID that arrive at the place, until end is called. heard must not keep the

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -83,12 +84,7 @@ func (c *Client) pause(ctx context.Context, tried int) bool {
 	if tried%len(c.endpoints) != 0 {
 		return ctx.Err() == nil
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(roundPause):
-		return true
-	}
+	return wait.Pause(ctx, roundPause)
 }
 
 // connect waits until the endpoint is connected or has failed. If other endpoints are left to try, it leaves

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -28,10 +29,8 @@ func (c *Client) Watch(ctx context.Context, deliver func(witness.Observation)) e
 			c.follow(ctx, out.Observation, deliver)
 		}
 		// The reason need not be logged: Do reports the same trouble.
-		select {
-		case <-ctx.Done():
+		if !wait.Pause(ctx, watchPause) {
 			return ctx.Err()
-		case <-time.After(watchPause):
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 const (
@@ -55,10 +57,7 @@ func (s *Server) listen(ctx context.Context) (*front, error) {
 				s.log.WarnContext(ctx, "witness cannot listen yet: it tries again until the address is there and free",
 					"err", err, "retry", bindRetry)
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(bindRetry):
-			}
+			wait.Pause(ctx, bindRetry)
 		}
 	}
 	return f, nil
