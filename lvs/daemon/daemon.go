@@ -1,14 +1,12 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -82,8 +80,7 @@ type daemon struct {
 
 	events     chan lvs.Event
 	plans      *latest.Reader[settings.Settings]
-	lastRead   atomic.Pointer[settings.Settings] // the last result of read
-	saved      chan struct{}                     // known may be saved again
+	saved      chan struct{} // known may be saved again
 	operations chan operation
 	questions  chan func()
 	work       *errgroup.Group
@@ -206,8 +203,7 @@ func (d *daemon) read(context.Context) (settings.Settings, error) {
 	if cfg.Start() != nil {
 		return settings.Settings{}, fileError{file: d.opt.File, idle: len(cfg.Virtual.Servers) == 0}
 	}
-	plan := cmp.Or(d.lastRead.Load(), &settings.Settings{}).Next(cfg)
-	d.lastRead.Store(&plan)
+	plan := settings.New(cfg)
 	return plan, plan.LVS.Validate()
 }
 

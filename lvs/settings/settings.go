@@ -28,21 +28,7 @@ type Settings struct {
 }
 
 // New returns the settings for a configuration without errors. The caller fills in LVS.Overrides.
-func New(cfg *config.Config) Settings { return Settings{}.Next(cfg) }
-
-// Next is New for a reload. It is faster, because checks that have not changed keep their IDs.
-func (s Settings) Next(cfg *config.Config) Settings {
-	ids := namer{known: make(map[string]named, len(s.servers))}
-	if s.scriptUser == cfg.Global.ScriptUser { // it is a part of some checks
-		for _, v := range s.LVS.Servers {
-			ids.known[v.Name] = named{s.servers[v.Name].RealServers, v.Reals}
-		}
-	}
-	return build(cfg, &ids)
-}
-
-// build does the work of Next.
-func build(cfg *config.Config, ids *namer) Settings {
+func New(cfg *config.Config) Settings {
 	reals := 0
 	for _, v := range cfg.Virtual.Servers {
 		reals += len(v.RealServers)
@@ -68,7 +54,7 @@ func build(cfg *config.Config, ids *namer) Settings {
 		}}
 	}
 	for _, v := range cfg.Virtual.Servers {
-		server := s.server(v, ids)
+		server := s.server(v)
 		for name, n := server.Name, 2; ; n++ { // two virtual servers may have the same service
 			if _, taken := s.servers[server.Name]; !taken {
 				break
@@ -80,6 +66,11 @@ func build(cfg *config.Config, ids *namer) Settings {
 	}
 	return s
 }
+
+// Next returns the same as [New].
+//
+// Deprecated: use New.
+func (s Settings) Next(cfg *config.Config) Settings { return New(cfg) }
 
 // Script returns the script for a notification, including its user, or false if there is none.
 func (s Settings) Script(n lvs.Notify) (reading.Command, bool) {
@@ -176,7 +167,7 @@ func (s Settings) Alert(n lvs.Notify) (subject, body string) {
 }
 
 // server converts a virtual server.
-func (s Settings) server(v virtual.Server, ids *namer) lvs.VirtualServer {
+func (s Settings) server(v virtual.Server) lvs.VirtualServer {
 	out := lvs.VirtualServer{
 		Name: v.Name, Quorum: v.Quorum, Hysteresis: v.Hysteresis, Omega: v.Omega, Follows: v.HASuspend, Group: v.Group != "",
 		Service: lvs.Service{Scheduler: v.Scheduler, Persistence: v.Persistence},
@@ -211,30 +202,27 @@ func (s Settings) server(v virtual.Server, ids *namer) lvs.VirtualServer {
 		out.Sorry = &lvs.Sorry{Addr: v.Sorry.Addr, Forwarding: forwarding(v.Sorry.Forwarding), Inhibit: v.Sorry.Inhibit}
 	}
 	out.Reals = slices.Grow(out.Reals, len(v.RealServers))
-	before := ids.known[out.Name]
 	for i := range v.RealServers {
-		r := &v.RealServers[i]
-		out.Reals = append(out.Reals, s.realServer(r, before.checks(i, r), ids))
+		out.Reals = append(out.Reals, s.realServer(&v.RealServers[i]))
 	}
 	return out
 }
 
-// realServer converts a real server. known has the IDs of its checks; nil: they have to be made.
-func (s Settings) realServer(r *virtual.RealServer, known []lvs.Check, ids *namer) lvs.RealServer {
+// realServer converts a real server.
+func (s Settings) realServer(r *virtual.RealServer) lvs.RealServer {
 	out := lvs.RealServer{
 		Addr: r.Addr, Forwarding: forwarding(r.Forwarding), Weight: r.Weight, Upper: r.UpperThreshold, Lower: r.LowerThreshold,
-		Inhibit: r.Inhibit, SlowStart: r.SlowStart, Checks: known,
+		Inhibit: r.Inhibit, SlowStart: r.SlowStart,
 	}
-	for i, c := range r.Checkers {
+	for _, c := range r.Checkers {
 		if misc, ok := c.Check.(virtual.MiscCheck); ok {
 			misc.User = cmp.Or(misc.User, s.scriptUser) // the same check with another user is another check
 			c.Check = misc
 		}
-		if known == nil {
-			_, file := c.Check.(virtual.FileCheck)
-			out.Checks = append(out.Checks, lvs.Check{ID: ids.id(c), Alpha: c.Alpha, Prompt: file})
-		}
-		s.Checks[out.Checks[i].ID] = c
+		id := ID(c)
+		_, file := c.Check.(virtual.FileCheck)
+		out.Checks = append(out.Checks, lvs.Check{ID: id, Alpha: c.Alpha, Prompt: file})
+		s.Checks[id] = c
 	}
 	return out
 }
