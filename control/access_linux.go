@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // readers is the group whose members may read from the socket, if the host has it. Only root and the daemon's own user may
@@ -62,20 +64,20 @@ func peerUser(c net.Conn) uid {
 	if !ok {
 		return nobody
 	}
-	raw, err := unixConn.SyscallConn()
+	who, err := credentials(unixConn)
 	if err != nil {
 		return nobody
 	}
-	who := nobody
-	err = raw.Control(func(fd uintptr) {
-		if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-			who = uid(cred.Uid)
-		}
+	return uid(who.Uid)
+}
+
+// credentials returns the process and the user at the other end of a connection.
+func credentials(c *net.UnixConn) (who *unix.Ucred, err error) {
+	err = descriptor.Use(c, func(fd int) (err error) {
+		who, err = unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+		return err
 	})
-	if err != nil {
-		return nobody
-	}
-	return who
+	return who, err
 }
 
 // onlyOwnerCommands refuses everything but reading to other users than root and the daemon's own.

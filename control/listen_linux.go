@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/descriptor"
 	"github.com/solovip/solovip/internal/durable"
 )
 
@@ -132,11 +133,7 @@ func listen(path string) (net.Listener, error) {
 // ownerOnly sets the mode of the socket before bind(2) gives it a name. So there is no moment at which others could
 // connect.
 func ownerOnly(_, _ string, c syscall.RawConn) error {
-	var err error
-	if ctlErr := c.Control(func(fd uintptr) { err = unix.Fchmod(int(fd), 0o600) }); ctlErr != nil {
-		return ctlErr
-	}
-	return err
+	return descriptor.UseRaw(c, func(fd int) error { return unix.Fchmod(fd, 0o600) })
 }
 
 // connect connects to a daemon within connectWithin.

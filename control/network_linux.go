@@ -45,16 +45,11 @@ func LockNetwork() (io.Closer, error) {
 }
 
 // networkOwner returns the process that has the lock.
-func networkOwner() (who *unix.Ucred, err error) {
+func networkOwner() (*unix.Ucred, error) {
 	c, err := (&net.Dialer{}).DialContext(context.Background(), "unix", networkName)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	raw, err := c.(*net.UnixConn).SyscallConn()
-	if err != nil {
-		return nil, err
-	}
-	asked := raw.Control(func(fd uintptr) { who, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
-	return who, errors.Join(asked, err)
+	return credentials(c.(*net.UnixConn))
 }

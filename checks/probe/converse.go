@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // converse connects to the target and calls talk. It returns no later than ctx ends. The reason of a failure
@@ -44,15 +45,11 @@ func endWith(ctx context.Context, conn net.Conn) (stop func() bool) {
 // reportErrors makes the socket report all ICMP errors. By default the kernel hides those that may be
 // temporary: host unreachable, or no route to the network.
 func reportErrors(conn net.Conn, c virtual.Checker) error {
-	raw, err := conn.(syscall.Conn).SyscallConn() //nolint:forcetypeassert // all of package net have it
-	if err != nil {
-		return err
-	}
 	level, option := unix.IPPROTO_IP, unix.IP_RECVERR
 	if c.Target.Addr().Is6() {
 		level, option = unix.IPPROTO_IPV6, unix.IPV6_RECVERR
 	}
-	return control(raw, func(fd int) error { return unix.SetsockoptInt(fd, level, option, 1) })
+	return descriptor.Use(conn.(syscall.Conn), func(fd int) error { return unix.SetsockoptInt(fd, level, option, 1) }) //nolint:forcetypeassert // all of package net have it
 }
 
 // readable returns the error of a read or write in a readable form.

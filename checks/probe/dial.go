@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // dial connects to the checker's target, with its bindto, bind_port, bind_if and fwmark. network is "tcp" or
@@ -46,7 +47,7 @@ func dialer(c virtual.Checker, network string) *net.Dialer {
 	}
 	if d.LocalAddr != nil || c.Iface != "" || c.FWMark != 0 {
 		d.Control = func(_, _ string, raw syscall.RawConn) error {
-			return control(raw, func(fd int) error { return prepare(c, fd) })
+			return descriptor.UseRaw(raw, func(fd int) error { return prepare(c, fd) })
 		}
 	}
 	return d
@@ -92,15 +93,6 @@ func setOptions(c virtual.Checker, fd int) error {
 		}
 	}
 	return nil
-}
-
-// control calls f with the file descriptor of a connection.
-func control(raw syscall.RawConn, f func(fd int) error) error {
-	var inner error
-	if err := raw.Control(func(fd uintptr) { inner = f(int(fd)) }); err != nil {
-		return err
-	}
-	return inner
 }
 
 // hint adds the missing capability if an option was not permitted.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/descriptor"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/witness"
 )
@@ -254,9 +255,5 @@ func waitOff(ctx context.Context, deadline time.Time) (time.Time, error) {
 
 // freebind allows binding to an address that does not exist yet.
 func freebind(_, _ string, c syscall.RawConn) error {
-	var err error
-	if ctl := c.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_IP, unix.IP_FREEBIND, 1) }); ctl != nil {
-		return ctl
-	}
-	return err
+	return descriptor.UseRaw(c, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_IP, unix.IP_FREEBIND, 1) })
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/descriptor"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -121,7 +122,7 @@ func (w *Watcher) arm(path string) {
 		return
 	}
 	wd := -1
-	_ = control(inotify, func(fd int) (err error) { // without the lock: the directory may not answer
+	_ = descriptor.Use(inotify, func(fd int) (err error) { // without the lock: the directory may not answer
 		wd, err = unix.InotifyAddWatch(fd, path, changes)
 		return err
 	})
@@ -142,7 +143,7 @@ func (w *Watcher) forget(wd int) {
 	}
 	if wd >= 0 {
 		// This fails if the directory is gone. Then the kernel has removed the watch already.
-		_ = control(w.inotify, func(fd int) error { _, err := unix.InotifyRmWatch(fd, uint32(wd)); return err })
+		_ = descriptor.Use(w.inotify, func(fd int) error { _, err := unix.InotifyRmWatch(fd, uint32(wd)); return err })
 	}
 }
 
@@ -165,19 +166,6 @@ func (w *Watcher) remove(f *file) {
 	if ended != nil {
 		<-ended
 	}
-}
-
-// control calls f with the file descriptor of inotify.
-func control(inotify *os.File, f func(fd int) error) error {
-	raw, err := inotify.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var inner error
-	if err := raw.Control(func(fd uintptr) { inner = f(int(fd)) }); err != nil {
-		return err
-	}
-	return inner
 }
 
 // read passes on the kernel's events until inotify is closed.

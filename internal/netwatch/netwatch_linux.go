@@ -9,6 +9,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // ErrLost means that the kernel has dropped notifications, because the queue was full.
@@ -66,11 +68,7 @@ func attach(fd int, filter []bpf.Instruction) error {
 	if err != nil || len(raw) == 0 {
 		return err
 	}
-	program := make([]unix.SockFilter, len(raw))
-	for i, in := range raw {
-		program[i] = unix.SockFilter{Code: in.Op, Jt: in.Jt, Jf: in.Jf, K: in.K}
-	}
-	return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]})
+	return descriptor.Filter(fd, raw)
 }
 
 // Stream has the notifications of one session, in the kernel's order. Only one goroutine may read it.

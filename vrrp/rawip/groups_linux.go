@@ -9,6 +9,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // Membership is a multicast group on the interface with some index.
@@ -93,9 +95,7 @@ func Rejoin(listeners []*Listener) error {
 }
 
 func (l *Listener) member(join bool) error {
-	var set error
-	err := l.raw.Control(func(fd uintptr) {
-		set = familyOf(l.place.local.Is6()).member(int(fd), l.place.local, l.place.index, join)
+	return descriptor.UseRaw(l.raw, func(fd int) error {
+		return familyOf(l.place.local.Is6()).member(fd, l.place.local, l.place.index, join)
 	})
-	return errors.Join(err, set)
 }

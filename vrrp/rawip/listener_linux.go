@@ -10,8 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // Place is where adverts arrive: by an interface, for a group or for an address of this host. All instances with the
@@ -76,7 +77,7 @@ func (p Place) protocol() (number, skip int) {
 func (p Place) prepare(fd int) error {
 	nothing, err := new(VRIDs).filter(0, false)
 	if err == nil {
-		err = attach(fd, nothing)
+		err = descriptor.Filter(fd, nothing)
 	}
 	if err == nil && p.iface != "" {
 		err = unix.BindToDevice(fd, p.iface)
@@ -93,15 +94,6 @@ func (p Place) prepare(fd int) error {
 	return err
 }
 
-// attach sets the filter of a socket.
-func attach(fd int, filter []bpf.RawInstruction) error {
-	program := make([]unix.SockFilter, len(filter))
-	for i, in := range filter {
-		program[i] = unix.SockFilter{Code: in.Op, Jt: in.Jt, Jf: in.Jf, K: in.K}
-	}
-	return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]})
-}
-
 // Want replaces the VRIDs whose adverts are received. Others that have arrived before may still come.
 func (l *Listener) Want(vrids VRIDs) error {
 	_, skip := l.place.protocol()
@@ -109,9 +101,7 @@ func (l *Listener) Want(vrids VRIDs) error {
 	if err != nil {
 		return err
 	}
-	var set error
-	err = l.raw.Control(func(fd uintptr) { set = attach(int(fd), filter) })
-	return errors.Join(err, set)
+	return descriptor.UseRaw(l.raw, func(fd int) error { return descriptor.Filter(fd, filter) })
 }
 
 // Wait waits until an advert has arrived, which Next then returns, or until the limit; a negative limit is none. It returns

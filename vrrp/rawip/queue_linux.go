@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // Queue waits for adverts at many Listeners at once.
@@ -58,11 +60,10 @@ func newBell(epoll int) (syscall.RawConn, error) {
 
 // Add makes Wait wait for this Listener too, until it is closed, and return this number for it.
 func (q *Queue) Add(l *Listener, number int32) error {
-	var set error
-	err := l.raw.Control(func(fd uintptr) {
-		set = unix.EpollCtl(q.epoll, unix.EPOLL_CTL_ADD, int(fd), &unix.EpollEvent{Events: unix.EPOLLIN, Fd: number})
+	err := descriptor.UseRaw(l.raw, func(fd int) error {
+		return unix.EpollCtl(q.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: number})
 	})
-	if err := errors.Join(err, set); err != nil {
+	if err != nil {
 		return fmt.Errorf("wait for adverts: %w", err)
 	}
 	return nil

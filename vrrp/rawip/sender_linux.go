@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/descriptor"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -204,8 +205,7 @@ func (s *Sender) Routed() error {
 		return nil
 	}
 	dialer := net.Dialer{LocalAddr: &net.UDPAddr{IP: s.config.Source.AsSlice()}, Control: func(_, _ string, c syscall.RawConn) error {
-		var bound error
-		return errors.Join(c.Control(func(fd uintptr) { bound = unix.BindToDevice(int(fd), s.config.Interface) }), bound)
+		return descriptor.UseRaw(c, func(fd int) error { return unix.BindToDevice(fd, s.config.Interface) })
 	}}
 	var none error
 	for _, peer := range s.config.Peers {
@@ -273,13 +273,12 @@ func (s *Sender) Send(payload []byte, dst netip.Addr) error {
 // to say goodbye; otherwise backups would wait for adverts that cannot come. It works only for multicast, and
 // only while the interface exists.
 func (s *Sender) Orphan() error {
-	var set error
 	level, option := unix.SOL_IP, unix.IP_TRANSPARENT
 	if s.config.is6() {
 		level, option = unix.SOL_IPV6, unix.IPV6_TRANSPARENT
 	}
-	err := s.out.Control(func(fd uintptr) { set = unix.SetsockoptInt(int(fd), level, option, 1) })
-	if err := errors.Join(err, set); err != nil {
+	err := descriptor.UseRaw(s.out, func(fd int) error { return unix.SetsockoptInt(fd, level, option, 1) })
+	if err != nil {
 		return fmt.Errorf("allow sending from an address that is gone: %w", err)
 	}
 	return nil

@@ -14,6 +14,8 @@ import (
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // Announce sends one gratuitous ARP for each address, or one unsolicited neighbour advertisement for an IPv6 address.
@@ -71,18 +73,7 @@ func (k *Kernel) send(link netlink.Link, m message) error {
 		Halen:    uint8(len(m.to)),
 	}
 	copy(to.Addr[:], m.to[:])
-	conn, err := k.arp.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var sent error
-	err = conn.Control(func(fd uintptr) {
-		sent = unix.Sendto(int(fd), m.body, unix.MSG_DONTWAIT, to)
-	})
-	if err != nil {
-		return err
-	}
-	return explain(sent)
+	return descriptor.Use(k.arp, func(fd int) error { return explain(unix.Sendto(fd, m.body, unix.MSG_DONTWAIT, to)) })
 }
 
 // probeInterval is the time between the probes of one Probe. RFC 5227 section 1.1 has seconds between them, for

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // Kernel has the sockets to the kernel of one network namespace: that of the thread that called Open. Its
@@ -331,12 +332,7 @@ func (k *Kernel) index(iface string) (netlink.Link, error) {
 	if err != nil {
 		return k.link(iface) // an alternative name, which may be longer
 	}
-	conn, err := k.arp.SyscallConn()
-	if err == nil {
-		var asked error
-		err = conn.Control(func(fd uintptr) { asked = unix.IoctlIfreq(int(fd), unix.SIOCGIFINDEX, request) })
-		err = errors.Join(err, asked)
-	}
+	err = descriptor.Use(k.arp, func(fd int) error { return unix.IoctlIfreq(fd, unix.SIOCGIFINDEX, request) })
 	if errors.Is(err, unix.ENODEV) {
 		err = netlink.LinkNotFoundError{}
 	}
