@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"net/url"
@@ -399,9 +400,7 @@ func (l *loader) readWatchdog(f *Fencing, args []syntax.Word) {
 		dog.Device = args[0].Text
 		if !strings.HasPrefix(dog.Device, "/") {
 			remedy := reading.DidYouMean(dog.Device, slices.Sorted(maps.Keys(words)))
-			if remedy == "" {
-				remedy = "write off, preferred or required, then the full path of the device"
-			}
+			remedy = cmp.Or(remedy, "write off, preferred or required, then the full path of the device")
 			l.Fail(args[0], remedy, "watchdog %s is neither a mode nor an absolute path", quote(dog.Device))
 			return
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -173,15 +174,10 @@ func (n Notify) none() bool {
 
 // finishAddresses sets the interfaces of the addresses, and moves those that do not fit into an advert.
 func (l *loader) finishAddresses(d *draft) {
-	iface := d.Interface
-	if iface == "" {
-		iface = l.cfg.Global.DefaultIface
-	}
+	iface := cmp.Or(d.Interface, l.cfg.Global.DefaultIface)
 	for _, list := range [][]Address{d.Addresses, d.Excluded} {
 		for i := range list {
-			if list[i].Interface == "" {
-				list[i].Interface = iface
-			}
+			list[i].Interface = cmp.Or(list[i].Interface, iface)
 		}
 	}
 	most := maxAdvertised

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -88,9 +89,7 @@ func (l *loader) readGuard(block *syntax.Node) {
 			l.readGuardCare(&g, n, w)
 		}
 	})
-	if g.HealthTimeout == 0 {
-		g.HealthTimeout = g.HealthInterval
-	}
+	g.HealthTimeout = cmp.Or(g.HealthTimeout, g.HealthInterval)
 	l.guardComplete(block, name, g)
 	for _, w := range replaced {
 		l.replace(g, w)

@@ -198,10 +198,7 @@ func (o Options) parse(path string) (*syntax.Tree, *Report) {
 }
 
 func (o Options) syntax() syntax.Options {
-	id := o.ConfigID
-	if id == "" {
-		id = shortName(o.Hostname)
-	}
+	id := cmp.Or(o.ConfigID, shortName(o.Hostname))
 	return syntax.Options{
 		FS: o.FS, Dir: o.Dir, ID: id, Getenv: o.Getenv, Random: o.Random, MaxLines: o.MaxLines, Level: level, Block: needsBlock, Harmless: harmless, Minor: func(n *syntax.Node) bool { return minor(n.Keyword(), n) }, Strict: ours, Agreed: agreed,
 		Vital: func(name string) bool { return filepath.Base(name) == clusterFile },

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"net/netip"
 	"slices"
@@ -275,9 +276,7 @@ func (l *loader) finishRoute(r *routeDraft, last syntax.Word) bool {
 		}
 	}
 	scope, leads := routeScopes[r.Type]
-	if r.Scope == 0 {
-		r.Scope = scope
-	}
+	r.Scope = cmp.Or(r.Scope, scope)
 	if leads = leads || r.Type == ""; leads && len(r.Hops) == 0 && r.To.IsValid() {
 		l.Warn(last, "write via and a gateway, or dev and an interface", "the route to %s has no gateway and no interface: it is ignored", r.To)
 		return false

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -42,9 +43,7 @@ func (l *loader) readScript(block *syntax.Node) {
 	if s.Command.Text == "" && !slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return n.Keyword() == "script" }) {
 		l.Warn(name, `write script "/path/to/program arguments"`, "vrrp_script %s has no script: keepalived removes it", quote(name.Text))
 	}
-	if s.Timeout == 0 {
-		s.Timeout = s.Interval
-	}
+	s.Timeout = cmp.Or(s.Timeout, s.Interval)
 	l.scripts[s.Name] = usable && l.Runnable(command, s.Command, s.User, "keepalived disables the script, so it never fails") &&
 		l.MayRun(command, s.Command, s.User, "it is ignored, and so never fails")
 	l.cfg.Scripts = append(l.cfg.Scripts, s)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -89,10 +90,7 @@ func (l *loader) finishStrict(d *draft) {
 	l.reset(d, reading.First(d.garp.lowerDelay, nil, 0) > 0, "garp_lower_prio_delay", func() {})
 	d.garp.lowerRepeat, d.garp.lowerDelay = new(int), new(time.Duration)
 	l.reset(d, d.Version == 2 && d.family.Is6(), "version 2 over IPv6", func() { d.Version = 3 })
-	version := d.Version
-	if version == 0 {
-		version = l.cfg.Global.Version
-	}
+	version := cmp.Or(d.Version, l.cfg.Global.Version)
 	l.reset(d, d.strict.accept.Text == "accept" && !owner && version == 2 && !d.family.Is6(), "accept in version 2", func() { d.NoAccept = true })
 }
 

@@ -311,12 +311,7 @@ func (b *Balancer) suspended(s *server) bool {
 	if !s.cfg.Follows {
 		return false
 	}
-	for _, k := range s.cfg.Keys {
-		if k.FWMark != 0 || b.here[k.Addr.Addr()] {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(s.cfg.Keys, func(k ServiceKey) bool { return k.FWMark != 0 || b.here[k.Addr.Addr()] })
 }
 
 // settle updates the servers that may have changed: first the quorum, then the table, then the notifications.

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -21,10 +22,7 @@ func secure(ctx context.Context, conn net.Conn, c virtual.Checker, check virtual
 	if h, _, err := net.SplitHostPort(vhost); err == nil {
 		vhost = h
 	}
-	name := want.ServerName
-	if name == "" {
-		name = vhost
-	}
+	name := cmp.Or(want.ServerName, vhost)
 	cfg := &tls.Config{
 		// By default the certificate is not verified, as in keepalived. With verify_host it is verified below.
 		InsecureSkipVerify: true, //nolint:gosec // see the line above
@@ -50,9 +48,7 @@ func secure(ctx context.Context, conn net.Conn, c virtual.Checker, check virtual
 		if want.VerifyName != "" {
 			name = want.VerifyName
 		}
-		if name == "" {
-			name = c.Target.Addr().String()
-		}
+		name = cmp.Or(name, c.Target.Addr().String())
 		cfg.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, roots, name) }
 	}
 	secured := tls.Client(conn, cfg)
@@ -106,9 +102,7 @@ func authorities(file string) (*x509.CertPool, error) {
 
 // certificate returns our certificate with its key, which may be in the same file.
 func certificate(files virtual.SSL) (tls.Certificate, error) {
-	if files.Key == "" {
-		files.Key = files.Certificate
-	}
+	files.Key = cmp.Or(files.Key, files.Certificate)
 	chain, err := os.ReadFile(files.Certificate)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("certificate: %w", err)

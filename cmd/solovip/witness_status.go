@@ -103,10 +103,7 @@ func witnessText(s control.WitnessSnapshot) string {
 			c.Name += ":" + c.ID
 		}
 		for _, claim := range c.Claims {
-			holder := strings.Join(claim.Holders, " AND ")
-			if holder == "" {
-				holder = "NOBODY"
-			}
+			holder := cmp.Or(strings.Join(claim.Holders, " AND "), "NOBODY")
 			_, _ = fmt.Fprintf(claims, "%s\t%s\t%s\n", c.Name, claim.Name, holder) // as above
 		}
 		for _, m := range c.Members {

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -77,9 +78,7 @@ func (o Options) filled() Options {
 	if o.Block == nil {
 		o.Block = func([]string, string) bool { return false }
 	}
-	if o.MaxLines == 0 {
-		o.MaxLines = defaultMaxLines
-	}
+	o.MaxLines = cmp.Or(o.MaxLines, defaultMaxLines)
 	return o
 }
 
@@ -187,9 +186,7 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 		full = filepath.Join(opt.Dir, name)
 	}
 	full = strings.TrimPrefix(filepath.Clean(full), "/")
-	if full == "" {
-		full = "."
-	}
+	full = cmp.Or(full, ".")
 	if err := p.open(name, full, 0); err != nil {
 		p.report.Add(Finding{
 			Pos: Pos{File: name, Line: 1, Col: 1}, Text: fmt.Sprintf("open %s: %v", name, err),

@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -136,9 +137,7 @@ func (l *loader) finishGranularity(d *serverDraft) {
 		}
 		d.Granularity = ^mask
 	}
-	if d.Persistence == 0 {
-		d.Persistence = defaultPersistence
-	}
+	d.Persistence = cmp.Or(d.Persistence, defaultPersistence)
 }
 
 // dottedMask parses a mask like inet_aton(3): one to four numbers, of which the last fills the remaining bytes.

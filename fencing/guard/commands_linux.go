@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -128,13 +129,7 @@ func (c *commands) look() (members, doubtful []process, at phase, err error) {
 
 // families returns the families of the start command and of the pid file, if they exist. The caller holds mu.
 func (c *commands) families() []*family {
-	var all []*family
-	for _, f := range []*family{c.fam, c.pidFamily} {
-		if f != nil {
-			all = append(all, f)
-		}
-	}
-	return all
+	return slices.DeleteFunc([]*family{c.fam, c.pidFamily}, func(f *family) bool { return f == nil })
 }
 
 // contained reports whether all processes of the service are in its control group.

@@ -159,8 +159,7 @@ func exitCode(err error) (int, bool) {
 	if err == nil {
 		return 0, true
 	}
-	var exit *exec.ExitError
-	if errors.As(err, &exit) && exit.Exited() {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
 		return exit.ExitCode(), true
 	}
 	return 0, false

@@ -243,10 +243,5 @@ func hasMark(pid int, mark string) bool {
 		return false
 	}
 	want := []byte(markName + "=" + mark)
-	for v := range bytes.SplitSeq(env, []byte{0}) {
-		if bytes.Equal(v, want) {
-			return true
-		}
-	}
-	return false
+	return containsBytes(bytes.Split(env, []byte{0}), want)
 }

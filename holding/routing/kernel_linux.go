@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -262,9 +263,7 @@ func (k kernel) route(r holding.Route) (*netlink.Route, error) {
 		Dst: network(r.To), Family: family, Type: types[r.Type], Table: r.Table, Priority: r.Priority, Scope: netlink.Scope(r.Scope),
 		Tos: r.TOS, Realm: r.Realm, Protocol: netlink.RouteProtocol(r.Protocol), Congctl: r.Congctl, Src: ip(r.Source),
 	}
-	if out.Table == 0 {
-		out.Table = unix.RT_TABLE_MAIN
-	}
+	out.Table = cmp.Or(out.Table, unix.RT_TABLE_MAIN)
 	var hops []*netlink.NexthopInfo
 	for _, h := range r.Hops {
 		hop := &netlink.NexthopInfo{Gw: ip(h.Via), Hops: max(h.Weight-1, 0)}

@@ -2,6 +2,7 @@ package linelog
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -50,9 +51,7 @@ type Log struct {
 // New returns a log. It opens no file before the first Append, so that a broken disk does not prevent the daemon from
 // starting.
 func New(cfg Config) *Log {
-	if cfg.Size == 0 {
-		cfg.Size = DefaultSize
-	}
+	cfg.Size = cmp.Or(cfg.Size, DefaultSize)
 	if cfg.Carry == nil {
 		cfg.Carry = func() []byte { return nil }
 	}

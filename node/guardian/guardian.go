@@ -170,12 +170,7 @@ func (g *guardian) startHere() {
 
 // over reports whether no worker runs or waits to be started.
 func (g *guardian) over() bool {
-	for _, w := range g.workers {
-		if w.cmd != nil || w.wait > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(g.workers, func(w *worker) bool { return w.cmd != nil || w.wait > 0 })
 }
 
 // start starts the next process of a worker. The previous one is dead and has been reaped.
@@ -228,12 +223,7 @@ func (g *guardian) hear(h heard) {
 }
 
 func (g *guardian) allReady() bool {
-	for _, w := range g.workers {
-		if !w.ready && !w.Beside {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(g.workers, func(w *worker) bool { return !w.ready && !w.Beside })
 }
 
 // signal passes a signal on, or begins the stop.

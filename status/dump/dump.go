@@ -1,6 +1,7 @@
 package dump
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -57,10 +58,7 @@ func (in Instance) addresses(list []config.Address) []string {
 		if a.Prefix.IsSingleIP() {
 			text = a.Prefix.Addr().String()
 		}
-		scope := a.Scope
-		if scope == "" {
-			scope = "global"
-		}
+		scope := cmp.Or(a.Scope, "global")
 		text += " dev " + a.Interface + " scope " + scope
 		if a.Label != "" {
 			text += " label " + a.Label

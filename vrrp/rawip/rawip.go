@@ -1,6 +1,7 @@
 package rawip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -74,9 +75,7 @@ func (c Config) withDefaults() (Config, error) {
 			c.Group = netip.AddrFrom16([16]byte{0xff, 2, 15: 0x12}) // section 5.1.2.2
 		}
 	}
-	if c.TTL == 0 {
-		c.TTL = originTTL
-	}
+	c.TTL = cmp.Or(c.TTL, originTTL)
 	switch {
 	case c.VRID == 0:
 		return c, errors.New("virtual_router_id is missing: 1 to 255")

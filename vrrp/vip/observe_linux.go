@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -207,11 +208,7 @@ func (s sightings) fresh(now time.Time, what sighting) bool {
 		return false
 	}
 	if len(s) >= maxSightings {
-		for other, at := range s {
-			if now.Sub(at) >= sightingEvery {
-				delete(s, other)
-			}
-		}
+		maps.DeleteFunc(s, func(_ sighting, at time.Time) bool { return now.Sub(at) >= sightingEvery })
 	}
 	if len(s) >= maxSightings {
 		return false

@@ -231,13 +231,7 @@ func (w *watcher) removeAddress(a addressOn) {
 }
 
 func (s *state) addressesOf(index int) []addressOn {
-	var list []addressOn
-	for _, a := range sortedAddresses(s.addresses) {
-		if a.index == index {
-			list = append(list, a)
-		}
-	}
-	return list
+	return slices.DeleteFunc(sortedAddresses(s.addresses), func(a addressOn) bool { return a.index != index })
 }
 
 func sortedAddresses(set map[addressOn]life) []addressOn {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,9 +76,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("witness data directory %s: the path is longer than %d bytes: choose a shorter one", dir, maxDataDir)
 	}
 	cfg.DataDir = dir
-	if cfg.QuotaBytes == 0 {
-		cfg.QuotaBytes = quotaDefault
-	}
+	cfg.QuotaBytes = cmp.Or(cfg.QuotaBytes, quotaDefault)
 	s := &Server{cfg: cfg, log: cfg.Logger, fatal: make(chan error, 1)}
 	if s.urls, err = parseListen(cfg); err != nil {
 		return nil, err
