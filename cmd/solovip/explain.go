@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -36,15 +35,11 @@ func explainCommand() *cli.Command {
 			if err := isMember(claim, lost); err != nil {
 				return err
 			}
-			if c.Bool("json") {
-				if lost != "" {
-					claim.IfLost = slices.DeleteFunc(claim.IfLost, func(l status.Loss) bool { return l.Member != lost })
-				}
-				return printJSON(c.App.Writer, claim)
+			object := claim
+			if lost != "" {
+				object.IfLost = slices.DeleteFunc(slices.Clone(claim.IfLost), func(l status.Loss) bool { return l.Member != lost })
 			}
-			width, _ := terminalWidth(c.App.Writer)
-			_, err = io.WriteString(c.App.Writer, text.Explain(snap, claim, lost, width))
-			return err
+			return printOnce(c, object, func(width int) string { return text.Explain(snap, claim, lost, width) })
 		},
 	}
 }

@@ -61,12 +61,7 @@ func fenceWhyCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if c.Bool("json") {
-				return printJSON(c.App.Writer, claim)
-			}
-			width, _ := terminalWidth(c.App.Writer)
-			_, err = io.WriteString(c.App.Writer, text.Why(snap, claim, width))
-			return err
+			return printOnce(c, claim, func(width int) string { return text.Why(snap, claim, width) })
 		},
 	}
 }
@@ -211,10 +206,4 @@ func fenceSelftestCommand() *cli.Command {
 			})
 		},
 	}
-}
-
-func printJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
 }

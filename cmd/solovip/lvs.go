@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/netip"
 	"strconv"
@@ -46,12 +45,7 @@ func lvsListCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if c.Bool("json") {
-				return printJSON(c.App.Writer, snap)
-			}
-			width, _ := terminalWidth(c.App.Writer)
-			_, err = io.WriteString(c.App.Writer, text.LVS(snap, width))
-			return err
+			return printOnce(c, snap, func(width int) string { return text.LVS(snap, width) })
 		},
 	}
 }

@@ -114,6 +114,16 @@ func show(c *cli.Context, v view) error {
 	return judged(snap.Verdict)
 }
 
+// printOnce prints the object with --json, and else the page for people, at the width of the terminal.
+func printOnce(c *cli.Context, object any, page func(width int) string) error {
+	if c.Bool("json") {
+		return (&screen{out: c.App.Writer}).encode(object)
+	}
+	width, _ := terminalWidth(c.App.Writer)
+	_, err := io.WriteString(c.App.Writer, page(width))
+	return err
+}
+
 // screen is where and how snapshots are printed.
 type screen struct {
 	out      io.Writer
