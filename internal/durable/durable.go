@@ -14,10 +14,11 @@ func WriteFile(path string, text []byte, mode os.FileMode) error {
 	if err := replace(path, text, mode, (*os.File).Sync); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return SyncDir(filepath.Dir(path))
 }
 
-func syncDir(path string) error {
+// SyncDir waits until the entries of a directory are on the disk.
+func SyncDir(path string) error {
 	dir, err := os.Open(filepath.Clean(path))
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func makeDir(path string) error {
 	if err := os.Mkdir(path, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(above)
+	return SyncDir(above)
 }
 
 // Replace replaces the file at path like WriteFile, but without waiting for the disk: the new text may not survive

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/solovip/solovip/internal/durable"
 )
 
 // DefaultSize is the size at which the newest file is rotated unless Config says otherwise, in bytes.
@@ -181,7 +183,7 @@ func (l *Log) openFile() error {
 	}
 	l.file = f
 	if fresh {
-		return syncDir(l.cfg.Dir)
+		return durable.SyncDir(l.cfg.Dir)
 	}
 	return nil
 }
@@ -209,14 +211,6 @@ func (l *Log) rotate(carried []byte) error {
 }
 
 func (l *Log) numbered(n int) string { return numbered(filepath.Join(l.cfg.Dir, l.cfg.Name), n) }
-
-func syncDir(dir string) error {
-	d, err := os.Open(filepath.Clean(dir))
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
 
 // File is the content of one of a log's files.
 type File struct {
