@@ -19,7 +19,6 @@ type draft struct {
 	state    syntax.Word // zero: not given
 	priority syntax.Word
 	advert   syntax.Word
-	version  syntax.Word
 	vrid     syntax.Word
 	iface    syntax.Word
 	delay    syntax.Word // preempt_delay
@@ -160,7 +159,7 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 			l.Warn(w, "write version 3", "version 2 after an IPv6 address: version 3 is used, as in keepalived")
 			d.Version = 3
 		default:
-			d.version, d.Version = w, v
+			d.Version = v
 		}
 	case "nopreempt":
 		d.noPre, d.NoPreempt = w, true
