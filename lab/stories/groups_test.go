@@ -24,6 +24,11 @@ func newGrouped(t *testing.T, mode, layout string) *grouped {
 	t.Helper()
 	b := newBench(t, "10.98.0")
 	g := &grouped{bench: b, n1: b.machine("n1", 11), n2: b.machine("n2", 12)}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("log of %s:\n%s\nlog of %s:\n%s", g.n1.name, g.n1.tail(), g.n2.name, g.n2.tail())
+		}
+	})
 	if mode == "lease" {
 		g.cluster = leaseBlocks(b, g.n1, g.n2)
 	}
