@@ -8,9 +8,6 @@ import (
 	"github.com/solovip/solovip/internal/wait"
 )
 
-// Pause is [wait.Pause].
-func Pause(ctx context.Context, d time.Duration) bool { return wait.Pause(ctx, d) }
-
 // DiskAnswers is how long a disk may take at the start. It is shorter than the guardian's timeout for a start.
 const DiskAnswers = 1500 * time.Millisecond
 

@@ -36,10 +36,11 @@ func (h *Host) LockGate() (err error) {
 // OpenGate opens the gate in the modes in which a permission has a deadline, and arms it for the adopted claims. In the other modes it
 // removes a gate that the previous run left.
 func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
-	if h.claims.Settings().Node.ByLifetime {
+	s := h.claims.Settings()
+	if s.Node.ByLifetime {
 		h.bg.Log.Warn("gate lifetime: when this process is frozen or killed, its addresses stay until their lifetime ends, and take-overs wait for that", "late", vip.LifetimeLate)
 	}
-	if !h.claims.Settings().Gated() {
+	if !s.Gated() {
 		if h.Gate != nil {
 			err, h.Gate = h.Gate.Close(), nil
 		}
@@ -50,7 +51,7 @@ func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
 		err = h.Hush()
 	}
 	if err != nil && h.gateLock != nil { // without the lock, another daemon is the cause
-		return GateError(h.claims.Settings().Node.Mode, err)
+		return GateError(s.Node.Mode, err)
 	}
 	return err
 }

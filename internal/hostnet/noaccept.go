@@ -22,9 +22,10 @@ type NoAccept struct {
 
 // Open replaces the nftables table by the rules for the held claims of the present configuration.
 func (n *NoAccept) Open(held []string) {
+	s := n.claims.Settings()
 	cfg := gate.RoutedConfig{Table: routedTable}
-	if n.claims.Settings() != nil {
-		cfg.Priority, cfg.Counters = n.claims.Settings().Config.Global.Firewall.Priority, n.claims.Settings().Config.Global.Firewall.Counters
+	if s != nil {
+		cfg.Priority, cfg.Counters = s.Config.Global.Firewall.Priority, s.Config.Global.Firewall.Counters
 	}
 	claims := map[string][]netip.Addr{}
 	for _, name := range held {

@@ -64,13 +64,14 @@ type refusalError struct {
 
 // Verify returns why neither this node nor a successor can go on with what was read; nil: they can.
 func (l *Loader) Verify(r latest.Result[Configuration]) error {
+	s := l.claims.Settings()
 	if r.Err != nil {
 		return r.Err
 	}
-	if l.claims.Settings().SameCluster(r.Value.Next) {
+	if s.SameCluster(r.Value.Next) {
 		return l.parts.Host.TakesOwnAddress(r.Value.Next)
 	}
-	if from, to := l.claims.Settings().Node.Mode, r.Value.Next.Node.Mode; from != to && l.claims.Settings().Config.Permits() {
+	if from, to := s.Node.Mode, r.Value.Next.Node.Mode; from != to && s.Config.Permits() {
 		return refusalError{
 			fmt.Errorf("the file results in mode %v, and this node runs in mode %v: %s; nothing was changed, and after a restart this node would take nothing, if the members have agreed on %[2]v", to, from, permission.ModeBack(from, to)),
 			status.Rejoin + "reload solovip",

@@ -16,25 +16,27 @@ import (
 
 // Configure switches to the FIFOs, the mail relay and the bus of the current settings.
 func (n *Notifier) Configure() {
+	s := n.claims.Settings()
 	var all []fifo.Config
-	for _, f := range []config.FIFO{n.claims.Settings().Config.Global.FIFOs.All, n.claims.Settings().Config.Global.FIFOs.VRRP} {
+	for _, f := range []config.FIFO{s.Config.Global.FIFOs.All, s.Config.Global.FIFOs.VRRP} {
 		all = append(all, fifo.Config{Path: f.Path, User: f.User, Reader: script.Script{Args: f.Script.Args, User: f.Script.User}})
 	}
 	n.FIFOs.Use(all...)
-	n.mails.Use(n.claims.Settings().Config.Global.Mail)
+	n.mails.Use(s.Config.Global.Mail)
 	n.useBus()
 }
 
 // useBus publishes the states of the instances on D-Bus, if configured.
 func (n *Notifier) useBus() {
-	wanted := n.claims.Settings().Config.Global.DBus
+	s := n.claims.Settings()
+	wanted := s.Config.Global.DBus
 	if !wanted.On {
 		n.bus.Use(bus.Config{})
 		return
 	}
 	cfg := bus.Config{Service: cmp.Or(wanted.Service, config.BusService)}
-	for _, in := range n.claims.Settings().Config.Instances {
-		socket := n.claims.Settings().Instances[in.Name].Socket
+	for _, in := range s.Config.Instances {
+		socket := s.Instances[in.Name].Socket
 		cfg.Instances = append(cfg.Instances, bus.Instance{
 			Name: in.Name, Interface: cmp.Or(in.Interface, wanted.NoInterface, "none"), VRID: in.VRID,
 			Six: slices.ContainsFunc(append(socket.Peers, socket.Group), netip.Addr.Is6),

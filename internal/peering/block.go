@@ -17,11 +17,12 @@ import (
 // KeepBlock writes the nodes that the members have agreed on into the cluster block, beside the loop, if solovip keeps that block. Then
 // the loop gets them from Written.
 func (p *Cluster) KeepBlock() {
-	if c := p.claims.Settings().Config.Cluster; p.roster == nil || c == nil || !c.Kept {
+	s := p.claims.Settings()
+	if c := s.Config.Cluster; p.roster == nil || c == nil || !c.Kept {
 		return
 	}
-	agreed, self := p.roster.Agreed(), arbiter.Member{Name: p.claims.Settings().Self.Name, Address: p.claims.Settings().Self.Addr}
-	if agreed.Epoch == 0 || agreed.Mode != p.claims.Settings().Node.Mode || !slices.Contains(agreed.List, self) {
+	agreed, self := p.roster.Agreed(), arbiter.Member{Name: s.Self.Name, Address: s.Self.Addr}
+	if agreed.Epoch == 0 || agreed.Mode != s.Node.Mode || !slices.Contains(agreed.List, self) {
 		return
 	}
 	p.bg.Lanes.Run("cluster block", func(ctx context.Context) {

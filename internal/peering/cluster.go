@@ -38,7 +38,8 @@ func New(bg *background.Group, claims *executor.Claims, opt member.Options) *Clu
 
 // Open creates the mesh and the witness client, if there is a cluster.
 func (p *Cluster) Open(restored node.Restored) error {
-	c := p.claims.Settings().Config.Cluster
+	s := p.claims.Settings()
+	c := s.Config.Cluster
 	if c == nil {
 		return nil
 	}
@@ -47,16 +48,16 @@ func (p *Cluster) Open(restored node.Restored) error {
 		return err
 	}
 	p.meshKey.Use(c)
-	if p.Mesh, err = member.NewMesh(c, p.claims.Settings().Self, restored.Enrolled, nil, p.bg.Log, p.deliver); err != nil {
+	if p.Mesh, err = member.NewMesh(c, s.Self, restored.Enrolled, nil, p.bg.Log, p.deliver); err != nil {
 		return err
 	}
-	p.roster = member.NewRoster(p.Mesh, arbiter.Member{Name: p.claims.Settings().Self.Name, Address: p.claims.Settings().Self.Addr}, restored.Enrolled.Members, p.claims.Settings().Node.Members, p.bg.Log)
+	p.roster = member.NewRoster(p.Mesh, arbiter.Member{Name: s.Self.Name, Address: s.Self.Addr}, restored.Enrolled.Members, s.Node.Members, p.bg.Log)
 	p.roster.Dropped.Store(&restored.Enrolled.Dropped)
-	if w := p.claims.Settings().Config.Witness; w != nil {
+	if w := s.Config.Witness; w != nil {
 		p.Expiry.File, p.Expiry.CA, p.Expiry.Then = w.CertFile, w.CAFile, member.NodeRefused
 		p.Witness, err = etcd.New(etcd.Config{
 			Endpoints: w.Endpoints, CAFile: w.CAFile, CertFile: w.CertFile, KeyFile: w.CertKeyFile,
-			Cluster: c.Name, ClusterID: p.ID, Node: p.claims.Settings().Self.Name, Timeout: p.claims.Settings().Node.Timing.Renew, Logger: p.bg.Log,
+			Cluster: c.Name, ClusterID: p.ID, Node: s.Self.Name, Timeout: s.Node.Timing.Renew, Logger: p.bg.Log,
 			Trusted: restored.Trusted,
 		})
 		return err

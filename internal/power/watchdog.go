@@ -25,13 +25,14 @@ func NewWatchdog(log *slog.Logger, claims *executor.Claims) *Watchdog {
 
 // Open opens the watchdog and sets its timeout. From then on the machine is reset unless the watchdog is petted.
 func (w *Watchdog) Open(a node.OpenWatchdog) node.Event {
+	s := w.claims.Settings()
 	if w.device == nil {
-		device, err := watchdog.Open(w.claims.Settings().Config.Fencing.Watchdog.Device)
+		device, err := watchdog.Open(s.Config.Fencing.Watchdog.Device)
 		if err != nil {
 			return node.WatchdogDone{Err: err}
 		}
 		w.device = device
-		w.log.Info("watchdog open", "device", w.claims.Settings().Config.Fencing.Watchdog.Device, "identity", device.Identity())
+		w.log.Info("watchdog open", "device", s.Config.Fencing.Watchdog.Device, "identity", device.Identity())
 		if device.NoWayOut() {
 			w.log.Warn("this watchdog cannot be stopped (nowayout): this machine is reset when solovip stops and is not started again in time")
 		}
@@ -46,7 +47,7 @@ func (w *Watchdog) Open(a node.OpenWatchdog) node.Event {
 		err = errors.Join(err, w.device.Disarm())
 		w.device, timeout = nil, 0
 	} else {
-		err = unfitWatchdog(w.device.StopsOnClose(), w.claims.Settings().Config)
+		err = unfitWatchdog(w.device.StopsOnClose(), s.Config)
 	}
 	return node.WatchdogDone{Timeout: timeout, Pretimeout: pretimeout, Err: err}
 }

@@ -175,12 +175,13 @@ func (r *Recovery) anyThere(addrs []vip.Address, listed map[string][]holding.Ent
 // Sweep removes what the configuration names and the run state does not: left by a run whose run directory is
 // gone, or by another program. At the start this node holds nothing.
 func (r *Recovery) Sweep(ctx context.Context) error {
-	for _, name := range slices.Sorted(maps.Keys(r.claims.Settings().Claims)) {
+	s := r.claims.Settings()
+	for _, name := range slices.Sorted(maps.Keys(s.Claims)) {
 		if _, kept := r.Adopted[name]; kept {
 			continue
 		}
-		r.host.Routing.Sweep(name, r.claims.Settings().Claims[name].Extras)
-		off, err := r.host.Placer.Drop(name, r.claims.Settings().Claims[name].Addresses)
+		r.host.Routing.Sweep(name, s.Claims[name].Extras)
+		off, err := r.host.Placer.Drop(name, s.Claims[name].Addresses)
 		if err != nil {
 			return fmt.Errorf("claim %s: cleaning up what the previous run left: %w", name, err)
 		}

@@ -14,26 +14,28 @@ import (
 var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
 	{"internal/format", ""},
-	{"internal/boottime", ""},
+	{"internal/wait", ""},
+	{"internal/descriptor", ""},
+	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
-	{"internal/filewatch", ""},
-	{"internal/numberfile", "internal/filewatch"}, // reads the changed file
+	{"internal/filewatch", "internal/descriptor internal/wait"},
+	{"internal/numberfile", "internal/filewatch internal/wait"}, // reads the changed file
 	{"internal/smallpages", ""},
 	{"internal/own", "internal/smallpages"},
-	{"internal/script", "internal/own"}, // starts programs that are not part of the daemon
+	{"internal/script", "internal/own internal/wait"}, // starts programs that are not part of the daemon
 	{"internal/processes", ""},
 	{"internal/durable", "internal/format"},
-	{"internal/lanes", ""},
-	{"internal/linelog", ""},
+	{"internal/lanes", "internal/wait"},
+	{"internal/linelog", "internal/durable"},
 	{"internal/journal", ""},
 	{"internal/repeats", ""},
-	{"internal/outlet", "internal/journal"}, // sends lines there
+	{"internal/outlet", "internal/journal internal/wait"}, // sends lines there
 	{"internal/latest", ""},
 	{"internal/fair", ""},
-	{"internal/netwatch", ""},
+	{"internal/netwatch", "internal/descriptor"},
 	{"internal/nftrial", ""},
-	{"internal/bus", ""},
-	{"internal/fifo", "internal/script"}, // runs the reader
+	{"internal/bus", "internal/wait"},
+	{"internal/fifo", "internal/script internal/wait"}, // runs the reader
 	{"internal/tidy", ""},
 	{"internal/tiers", ""},
 	{"internal/await", ""},
@@ -72,36 +74,36 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs/settings", "config config/reading config/virtual lvs"},
 
 	// Adapters: each one handles one part of the outside world and knows nothing about the others.
-	{"vrrp/vip", "holding internal/netwatch"},
-	{"internal/mail", "config internal/durable internal/format"},
-	{"vrrp/rawip", "vrrp/vip"},
-	{"bfd/speaker", "bfd"},
-	{"mesh", "arbiter health internal/boottime internal/format internal/repeats mesh/fresh"},
-	{"vrrp/speaker", "vrrp vrrp/rawip"},
+	{"vrrp/vip", "holding internal/descriptor internal/netwatch"},
+	{"internal/mail", "config internal/durable internal/format internal/wait"},
+	{"vrrp/rawip", "internal/descriptor vrrp/vip"},
+	{"bfd/speaker", "bfd internal/wait"},
+	{"mesh", "arbiter health internal/boottime internal/format internal/repeats internal/wait mesh/fresh"},
+	{"vrrp/speaker", "internal/wait vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime internal/netwatch"},
-	{"holding/vmac", "holding internal/netwatch internal/nftrial"},
+	{"holding/vmac", "holding internal/netwatch internal/nftrial internal/wait"},
 	{"lvs/ipvs", "lvs"},
-	{"checks/probe", "config/virtual internal/numberfile internal/script lvs"},
+	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
-	{"witness/etcd", "internal/format witness"},
-	{"witness/server", "internal/format internal/repeats witness"},
+	{"witness/etcd", "internal/format internal/wait witness"},
+	{"witness/server", "internal/format internal/repeats internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/nftrial internal/repeats"},
-	{"fencing/guard", "internal/durable internal/format internal/own internal/script"},
+	{"fencing/guard", "internal/durable internal/format internal/own internal/script internal/wait"},
 	{"fencing/watchdog", "internal/boottime"},
 	{"fencing/ledger", "fencing internal/format internal/linelog"},
-	{"fencing/agent", "internal/own internal/script"},
-	{"fencing/selftest", "fencing/gate internal/boottime vrrp/vip witness"},
+	{"fencing/agent", "internal/own internal/script internal/wait"},
+	{"fencing/selftest", "fencing/gate internal/boottime internal/descriptor internal/wait vrrp/vip witness"},
 
 	// A node's configuration, including what the adapters need.
 	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/numberfile node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
 
 	// The status of a daemon: over the socket, and as text.
-	{"control", "arbiter health internal/durable internal/fair lvs status"},
+	{"control", "arbiter health internal/descriptor internal/durable internal/fair lvs status"},
 	{"control/text", "arbiter fencing health lvs status"},
 	{"control/page", "arbiter control health lvs status"},
-	{"control/ports", "internal/fair status"},
+	{"control/ports", "internal/fair internal/wait status"},
 	{"control/metrics", "arbiter control control/page control/ports fencing health lvs status"}, // one port for both
 	{"control/remote", "config control control/ports internal/repeats"},
 
@@ -113,31 +115,31 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/conftest", "config internal/executor node node/settings"}, // for tests
 
 	// The parts of the daemons. None knows the loop.
-	{"internal/background", "internal/lanes internal/repeats node"},
-	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script mesh node node/settings permission status witness/etcd"},
+	{"internal/background", "internal/lanes internal/repeats internal/wait node"},
+	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script internal/wait mesh node node/settings permission status witness/etcd"},
 	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member node vrrp/vip"},
-	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/runstate node node/settings status vrrp/vip witness"},
-	{"internal/guarding", "config fencing/guard holding internal/background internal/boottime internal/executor node node/settings vrrp/vip"},
-	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate node node/settings vrrp/vip"},
+	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/runstate internal/wait node node/settings status vrrp/vip witness"},
+	{"internal/guarding", "config fencing/guard holding internal/background internal/boottime internal/executor internal/wait node node/settings vrrp/vip"},
+	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate internal/wait node node/settings vrrp/vip"},
 	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
-	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet node vrrp/vip"},
+	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
 	{"internal/notify", "arbiter config config/reading internal/background internal/boottime internal/bus internal/durable internal/executor internal/fifo internal/format internal/mail internal/member internal/script node node/settings status"},
-	{"internal/records", "arbiter fencing fencing/ledger internal/background internal/boottime internal/member internal/runstate node permission status status/history"},
+	{"internal/records", "arbiter fencing fencing/ledger internal/background internal/boottime internal/member internal/runstate internal/wait node permission status status/history"},
 	{"internal/peering", "arbiter config internal/background internal/durable internal/executor internal/member mesh node node/settings status witness witness/etcd"},
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
-	{"internal/loader", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/peering internal/recovery internal/script node node/settings permission status vrrp/vip"},
+	{"internal/loader", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/peering internal/recovery internal/script internal/wait node node/settings permission status vrrp/vip"},
 	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history"},
 	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/fifo internal/guarding internal/hostnet internal/mail internal/member mesh node/settings vrrp/vip witness witness/etcd"},
-	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
-	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/durable mesh node/settings status"},
+	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
+	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/durable internal/wait mesh node/settings status"},
 
 	// The shell: it connects everything above.
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
-	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script lvs lvs/ipvs lvs/settings status vrrp/vip"},
-	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages lvs/daemon node/guardian"},
-	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/track internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
+	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
+	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
+	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -159,7 +161,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

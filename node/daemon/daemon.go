@@ -22,6 +22,7 @@ import (
 	"github.com/solovip/solovip/internal/records"
 	"github.com/solovip/solovip/internal/recovery"
 	"github.com/solovip/solovip/internal/track"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 )
 
@@ -140,7 +141,7 @@ func CleanUp(ctx context.Context, opt Options, kill bool) error {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			return fmt.Errorf("kill process %d: %w", pid, err)
 		}
-		for err == nil && background.Pause(ctx, 10*time.Millisecond) {
+		for err == nil && wait.Pause(ctx, 10*time.Millisecond) {
 			_, err = control.Owner(opt.RunDir)
 		}
 	}
