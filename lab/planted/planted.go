@@ -54,8 +54,8 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	{"the address is added although the gate could not be armed", sim.GateFirst, []Edit{
 		{"internal/executor/resource.go", "		return c.ungated\n", "		_ = c.ungated\n"},
 	}, ""},
-	{"a resource that cannot be released counts as gone", sim.TrueWord, []Edit{
-		{"internal/executor/resource.go", "if err := r.Release(c); err != nil {", "if err := r.Release(c); false {"},
+	{"an address that cannot be removed counts as gone", sim.GuardsFirst, []Edit{
+		{"internal/executor/addresses.go", "		return err\n", "		off = c.Settings.Addresses\n"},
 	}, ""},
 	{"the claim is released before the guard has stopped", sim.GuardsFirst, []Edit{
 		{"node/leaving.go", "if !l.off || s.held.state != guardsOff ||", "if !l.off ||"},
