@@ -14,11 +14,15 @@ import (
 // lastFound has the seeds at which the bugs were found that take long. They are tried first. One that is out of date only costs
 // time: `make mutants` prints the new one.
 var lastFound = map[string]string{
-	"the hold is counted from the reply":                               "49",
-	"a lost reply is taken for a failure":                              "76",
+	"the hold is counted from the reply":                               "57",
+	"a lost reply is taken for a failure":                              "245",
+	"a promise is given while a swap is in flight":                     "245",
+	"no wait after the start":                                          "114",
 	"a node record is renewed without noticing that a claim was taken": "88",
-	"a token is used again after the witness was wiped":                "63",
-	"a service whose main process has ended counts as stopped":         "37",
+	"the address is added although the gate could not be armed":        "469",
+	"an address that cannot be removed counts as gone":                 "31",
+	"a token is used again after the witness was wiped":                "27",
+	"what was recorded in the mesh counts":                             "40",
 }
 
 // TestPlantedBugs plants one bug after the other, and plays stories until one of the first 3,000 breaks the expected
