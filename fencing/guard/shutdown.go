@@ -46,7 +46,7 @@ func (u *unit) closeLatch(ctx context.Context, c Units, s *service) {
 	if e := new(godbus.Error); errors.As(err, e) && e.Name == "org.freedesktop.systemd1.UnitExists" {
 		_, err = c.StartUnitContext(ctx, u.latch(), unordered, nil)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, context.Canceled) { // a start that is canceled is followed by a stop
 		u.cfg.Logger.Warn("a shutdown of this host will stop the guarded unit out of turn", "unit", u.cfg.Systemd, "err", err)
 	}
 }
