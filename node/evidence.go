@@ -312,11 +312,12 @@ func (s sight) wish() permission.Wish {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
 		cr, ok := p.report.Claim(s.cfg.Name)
-		able := ok && !cr.Holds && cr.Barred == "" && cr.State == vrrp.StateBackup.String()
-		if !able || p.alive == arbiter.No || !p.heard(s.now, s.n.keeper.Fresh()) {
+		if !ok || cr.Holds || p.alive == arbiter.No || !p.heard(s.now, s.n.keeper.Fresh()) {
 			continue
 		}
-		if permission.ComesFirst(arbiter.Request{From: name, Priority: cr.Priority}, w.Priority, s.n.cfg.Name) {
+		w.Stopping = w.Stopping || cr.Guards
+		able := cr.Barred == "" && cr.State == vrrp.StateBackup.String()
+		if able && permission.ComesFirst(arbiter.Request{From: name, Priority: cr.Priority}, w.Priority, s.n.cfg.Name) {
 			w.Before++
 		}
 	}

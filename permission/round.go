@@ -16,6 +16,7 @@ type Wish struct {
 	Priority uint8
 	Before   int  // how many other nodes would take it, too, and go first
 	Offered  bool // the last holder has let go in favour of this node, so nobody else asks
+	Stopping bool // another node is still stopping the claim's guarded services
 }
 
 const (
@@ -45,6 +46,9 @@ func (c *Claim) Obtain(now time.Time, w Wish) {
 	}
 	if k.lease != nil && !k.roll.Settled(now) {
 		return // a node that was removed just now may hold by a lease a little longer
+	}
+	if k.lease != nil && w.Stopping && !w.Offered {
+		return // that node would refuse, and needs the promises of all others itself to finish its stop
 	}
 	if c.itsTurn(now, w) && !c.ballot.Running() {
 		c.bidAbove(now, w.Priority)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,4 +47,40 @@ func TestLivenessAllowsAHandoverToFinish(t *testing.T) {
 			t.Errorf("got %v, want a breach of %v\n%s", p, Live, w.Timeline(40))
 		}
 	})
+}
+
+// TestSimWitnessFailsDuringASlowStop: the holder then needs the promises of all other nodes to finish its stop. The nodes that wait for the
+// claim must not compete for them.
+func TestSimWitnessFailsDuringASlowStop(t *testing.T) {
+	shape := Plain(arbiter.ModeLease, 3)
+	shape.Grace = 20 * time.Second
+	for seed := range uint64(5) {
+		w := NewWorld(seed, shape)
+		w.Trace = true
+		for _, h := range w.Hosts {
+			h.Start()
+		}
+		w.Run(10 * time.Second)
+		w.Host("n1").Stop()
+		w.Host("n2").Stop()
+		w.Run(60 * time.Second)
+		holder := w.Host("n3")
+		holder.trouble.guardSlow = true
+		w.Host("n1").Start() // both have a higher priority
+		w.Host("n2").Start()
+		if !w.RunUntil(20*time.Second, func() bool { return holder.guards[0].stop.patient }) {
+			t.Fatalf("seed %d: there is no handover\n%s", seed, w.Timeline(40))
+		}
+		w.Run(2 * time.Second)
+		w.Store.ReadOnly = true
+		if w.Run(12 * time.Second); !holder.runsGuard(0) {
+			t.Fatalf("seed %d: the service is killed\n%s", seed, w.Timeline(40))
+		}
+		if text := w.Timeline(1000); strings.Contains(text, "this node holds it") { // it loses only if they ask at the same instant
+			t.Fatalf("seed %d: others ask for promises\n%s", seed, text)
+		}
+		if !w.RunUntil(15*time.Second, func() bool { return len(w.Holders(0)) == 1 }) || !w.Check.Fine() {
+			t.Fatalf("seed %d: nobody takes over: %v\n%s", seed, w.Check.Problems, w.Timeline(40))
+		}
+	}
 }
