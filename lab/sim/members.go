@@ -332,7 +332,7 @@ func (w *World) tend(since time.Duration, next func()) {
 		w.moved = false
 		next()
 		return
-	case w.Now-since > w.patience() && !w.anyLeft():
+	case w.Now-max(since, w.stranger.counts) > w.patience() && !w.anyLeft(): // trust-witness is refused while forged adverts count
 		w.problem(Live, "the members do not agree on %v, %v after the last fault: %s", w.plan, w.Now-since, why)
 		return
 	case w.behind():
