@@ -15,8 +15,13 @@ func TestHeartbeatsDuringLongWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var beats []time.Duration
 		began := time.Now()
-		h := Heart{Tell: func() { beats = append(beats, time.Since(began)) }}
-		h.After(time.Second, func() { time.Sleep(2 * time.Second) })
+		heard := make(chan time.Time)
+		h := Heart{Tell: func() { heard <- time.Now() }}
+		h.After(time.Second, func() {
+			for range 3 {
+				beats = append(beats, (<-heard).Sub(began))
+			}
+		})
 		if want := []time.Duration{time.Second, time.Second + BeatEvery, time.Second + 2*BeatEvery}; !slices.Equal(beats, want) {
 			t.Errorf("heartbeats after %v, want %v", beats, want)
 		}
