@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/status"
@@ -380,7 +379,7 @@ func (h *Host) edit() {
 	w := h.world
 	claim := w.Rand.IntN(len(h.kernel))
 	switch {
-	case w.Shape.Renames && w.Shape.Mode == arbiter.ModeLease && w.chance(3): // with promises this is open case 1 of docs/limits.md
+	case w.Shape.Regroups && (!w.Shape.Renames || w.chance(3)):
 		h.slim = !h.slim
 	case w.Shape.Renames:
 		h.renamed = !h.renamed

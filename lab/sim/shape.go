@@ -33,9 +33,10 @@ type Shape struct {
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,
 	// and nobody has to take over a claim that another node holds under another name. Only a second holder is an error.
 	Names bool
-	// Renames says that reloads rename the sync groups, and add and remove an instance. The groups have no guards then.
-	// Only OneHolder can be judged, as with Names.
+	// Renames says that reloads rename the sync groups, which have no guards then. Only OneHolder can be judged, as with Names.
 	Renames bool
+	// Regroups says that reloads add an instance to the sync groups, and remove it. With Renames that shows open cases of docs/limits.md.
+	Regroups bool
 }
 
 // Setting is the part of the configuration that may differ between the files of two hosts.

@@ -107,11 +107,24 @@ func TestSimNamesDiffer(t *testing.T) {
 // TestSimGroupsAreRenamed plays stories in which reloads rename the sync groups again and again, while all else may fail. A holder has
 // its addresses under both names for a moment. An address still has at most one holder.
 func TestSimGroupsAreRenamed(t *testing.T) {
-	moved := 0
+	moved := playGroups(t, true, *regroup)
+	if t.Logf("%d instances stayed master through a reload", moved); moved == 0 && *seeds >= 100 {
+		t.Error("the stories show nothing")
+	}
+}
+
+var regroup = flag.Bool("regroup", false, "TestSimGroupsAreRenamed also changes the instances of groups, which shows open cases")
+
+// TestSimGroupsChangeTheirInstances: the files of the nodes differ in the instances of a group, and reloads change that.
+func TestSimGroupsChangeTheirInstances(t *testing.T) { playGroups(t, false, true) }
+
+// playGroups plays stories in which reloads change sync groups. It returns how many instances have moved to another claim.
+func playGroups(t *testing.T, renames, regroups bool) (moved int) {
+	t.Helper()
 	for i := range uint64(*seeds) / 4 {
 		seed := *first + i
 		shape := sim.ShapeOf(seed)
-		if shape.Renames = true; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
+		if shape.Renames, shape.Regroups = renames, regroups; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
 			continue
 		}
 		for i := range shape.Claims {
@@ -125,9 +138,7 @@ func TestSimGroupsAreRenamed(t *testing.T) {
 		}
 		moved += w.Moved
 	}
-	if t.Logf("%d instances stayed master through a reload", moved); moved == 0 && *seeds >= 100 {
-		t.Error("the stories show nothing")
-	}
+	return moved
 }
 
 // TestSimTimingFollows plays stories in mode lease in which the timing of each node follows how long its renewals take, down

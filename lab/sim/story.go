@@ -29,7 +29,7 @@ func (w *World) act() {
 	for range 1 + w.Rand.IntN(10) {
 		w.After(w.upTo(length), w.fault)
 	}
-	if w.Shape.Renames {
+	if w.Shape.Renames || w.Shape.Regroups {
 		for range 4 {
 			w.After(w.upTo(length), func() { w.faultReload(w.Hosts[w.Rand.IntN(w.Shape.Nodes)]) })
 		}
