@@ -24,34 +24,34 @@ const clusterConf = `vrrp_instance VI_1 {
 `
 
 // host boots a host with the package's files in /srv, and connects it to the bench. Its changes are in dir.
-func (b *bench) host(t *testing.T, name, addr, dir string) *systemd {
-	t.Helper()
-	s := boot(t, "set -e\nip link set lo up\nhostname "+name+"\nmount --make-rprivate /\n"+hostScript, dir)
+func (b *bench) host(tb testing.TB, name, addr, dir string) *systemd {
+	tb.Helper()
+	s := boot(tb, "set -e\nip link set lo up\nhostname "+name+"\nmount --make-rprivate /\n"+hostScript, dir)
 	_ = exec.Command("ip", "-n", b.ns("sw"), "link", "del", "p"+name).Run() // the kernel takes its time to remove that of an earlier boot
 	b.run("ip", "-n", b.ns("sw"), "link", "add", "p"+name, "type", "veth", "peer", "name", "eth0", "netns", strconv.Itoa(s.pid))
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "p"+name, "master", "br0", "up")
 	s.must("ip", "addr", "add", addr+"/24", "dev", "eth0")
 	s.must("ip", "link", "set", "eth0", "up")
-	t.Cleanup(func() {
-		if t.Failed() {
+	tb.Cleanup(func() {
+		if tb.Failed() {
 			log, _ := s.in("journalctl", "-o", "short-precise", "--no-pager", "-n", "100", "-u", "solovip*")
-			t.Logf("log of %s:\n%s", name, log)
+			tb.Logf("log of %s:\n%s", name, log)
 		}
 	})
 	return s
 }
 
 // disk returns a directory for host that outlasts it, with the package's files.
-func disk(t *testing.T) string {
-	t.Helper()
-	dir := withPackages(t)
+func disk(tb testing.TB) string {
+	tb.Helper()
+	dir := withPackages(tb)
 	layer := filepath.Join(dir, "layer")
 	for _, args := range [][]string{{"mkdir", layer}, {"mount", "-t", "tmpfs", "tmpfs", layer}, {"mkdir", layer + "/changes", layer + "/work"}} {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v: %s", args, err, out)
+			tb.Fatalf("%v: %v: %s", args, err, out)
 		}
 	}
-	t.Cleanup(func() { _ = exec.Command("umount", "-l", layer).Run() })
+	tb.Cleanup(func() { _ = exec.Command("umount", "-l", layer).Run() })
 	return dir
 }
 
@@ -86,14 +86,14 @@ func (m *machine) watch(addr string) *outage {
 }
 
 // most fails the test if nobody answered for longer than limit since the last call.
-func (o *outage) most(t *testing.T, what string, limit time.Duration) {
-	t.Helper()
+func (o *outage) most(tb testing.TB, what string, limit time.Duration) {
+	tb.Helper()
 	before := o.answers.Load()
 	o.b.await(10*time.Second, "somebody answers", func() bool { return o.answers.Load() > before+1 })
 	longest := time.Duration(o.longest.Swap(0)).Round(time.Millisecond)
-	t.Logf("%s: nobody answered for %v", what, longest)
+	tb.Logf("%s: nobody answered for %v", what, longest)
 	if longest > limit {
-		t.Errorf("%s: nobody answered for %v, at most %v is expected", what, longest, limit)
+		tb.Errorf("%s: nobody answered for %v, at most %v is expected", what, longest, limit)
 	}
 }
 

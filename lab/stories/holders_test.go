@@ -14,22 +14,22 @@ import (
 
 // oneHolder asks by ARP, a hundred times a second until the test ends, who has the address. The test fails if two hosts answer the same
 // question.
-func (m *machine) oneHolder(t *testing.T, addr string) {
-	t.Helper()
+func (m *machine) oneHolder(tb testing.TB, addr string) {
+	tb.Helper()
 	stop, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		if err := m.askWhoHas(t, net.ParseIP(addr).To4(), stop); err != nil {
-			t.Errorf("ask on %s who has %s: %v", m.name, addr, err)
+		if err := m.askWhoHas(tb, net.ParseIP(addr).To4(), stop); err != nil {
+			tb.Errorf("ask on %s who has %s: %v", m.name, addr, err)
 		}
 	}()
-	t.Cleanup(func() { close(stop); <-ended })
+	tb.Cleanup(func() { close(stop); <-ended })
 }
 
 // askWhoHas does the work of oneHolder, until stop is closed.
-func (m *machine) askWhoHas(t *testing.T, ip net.IP, stop chan struct{}) error {
-	t.Helper()
+func (m *machine) askWhoHas(tb testing.TB, ip net.IP, stop chan struct{}) error {
+	tb.Helper()
 	ns, err := os.Open("/run/netns/" + m.b.ns(m.name))
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (m *machine) askWhoHas(t *testing.T, ip net.IP, stop chan struct{}) error {
 			}
 		}
 		if len(answered) > 1 {
-			t.Errorf("%s: two holders of %v: %v", time.Now().Format("15:04:05.000"), ip, answered)
+			tb.Errorf("%s: two holders of %v: %v", time.Now().Format("15:04:05.000"), ip, answered)
 		}
 	}
 }

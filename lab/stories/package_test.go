@@ -32,6 +32,7 @@ mount -t proc proc $root/proc
 mount -t tmpfs tmpfs $root/run
 mount -t cgroup2 cgroup2 $root/sys/fs/cgroup 2>/dev/null || { mount -t sysfs sysfs $root/sys; mount -t cgroup2 cgroup2 $root/sys/fs/cgroup; }
 mount --rbind /dev $root/dev
+mount -t tmpfs tmpfs $root/dev/shm
 if [ ! -e $root/etc/systemd/system/lab.target ]; then # this is the first boot
     rm -rf $root/etc/systemd/system/*.wants
     printf '[Unit]\nDefaultDependencies=no\n' >$root/etc/systemd/system/lab.target
@@ -143,16 +144,16 @@ func (m manager) installs(version string) []string {
 }
 
 // withPackages returns a new directory with them.
-func withPackages(t *testing.T) string {
-	t.Helper()
+func withPackages(tb testing.TB) string {
+	tb.Helper()
 	all, err := packages()
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	dir := t.TempDir()
+	dir := tb.TempDir()
 	for name, text := range all {
 		if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 	}
 	return dir

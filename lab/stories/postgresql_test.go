@@ -24,7 +24,6 @@ pg_createcluster --locale C -d /var/lib/postgresql/data -l /var/log/postgresql/s
 cat >/etc/postgresql/$version/main/conf.d/story.conf <<E
 ssl = off
 shared_buffers = 8MB
-dynamic_shared_memory_type = sysv # /dev/shm is that of this machine
 log_timezone = UTC
 archive_mode = on
 archive_command = 'if rm ../slow-stop 2>/dev/null; then sleep $0; fi'
@@ -43,7 +42,7 @@ func newDatabaseSite(t *testing.T) *databaseSite {
 	t.Helper()
 	need(t, "pg_createcluster")
 	s := &databaseSite{newBootedSite(t, "", databaseGuard), watchServers(t)}
-	for name := range s.disks {
+	for _, name := range siteNodes {
 		s.node(name).must("sh", "-ec", createDatabase, fmt.Sprint(slowStop.Seconds()), fmt.Sprint(slowRecovery.Seconds()))
 	}
 	t.Cleanup(s.judgeLogs)

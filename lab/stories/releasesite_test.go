@@ -40,11 +40,11 @@ type program struct {
 	release *release.Release // nil: the one under test
 }
 
-func underTest(t *testing.T) program {
-	t.Helper()
+func underTest(tb testing.TB) program {
+	tb.Helper()
 	path, err := binary()
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return program{path: path}
 }
@@ -85,7 +85,7 @@ type siteHost interface {
 
 // mixedSite is the nodes n1 and n2, of which n1 is preferred, the witness w1, and a client.
 type mixedSite struct {
-	t     *testing.T
+	t     testing.TB
 	b     *bench
 	mode  arbiter.Mode
 	hosts map[string]siteHost
@@ -108,15 +108,12 @@ func eachMode(t *testing.T, story func(t *testing.T, mode arbiter.Mode)) {
 
 // siteFiles returns the files of each host by their names: solovip.conf, with @DIR@ for their directory, and the certificates.
 // domain is added to the names in those, fencing is that block's content, and more is added on the nodes.
-func siteFiles(t *testing.T, mode arbiter.Mode, domain, fencing, more string) map[string]map[string]string {
-	t.Helper()
-	ca := authority.New(t, t.TempDir())
+func siteFiles(tb testing.TB, mode arbiter.Mode, domain, fencing, more string) map[string]map[string]string {
+	tb.Helper()
+	ca := authority.New(tb, tb.TempDir())
 	all := map[string]map[string]string{}
 	for name, octet := range siteOctets {
-		cert, key := ca.Issue(t, name, &x509.Certificate{
-			Subject: pkix.Name{CommonName: name + domain}, IPAddresses: []net.IP{net.ParseIP(fmt.Sprintf("%s.%d", siteNet, octet))},
-			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		})
+		cert, key := ca.Issue(tb, name, hostCertificate(name+domain, fmt.Sprintf("%s.%d", siteNet, octet)))
 		conf := fmt.Sprintf("cluster edge {\n node n1 %[1]s.11\n node n2 %[1]s.12\n witness w1 %[1]s.13\n key_file @DIR@/mesh.key\n}\nfencing {\n %s\n}\n", siteNet, fencing)
 		if mode == arbiter.ModeLease {
 			conf += "witness {\n endpoints https://" + siteNet + ".13:2379\n ca_file @DIR@/ca.pem\n cert_file @DIR@/host.pem\n cert_key_file @DIR@/host-key.pem\n}\n"
@@ -125,11 +122,19 @@ func siteFiles(t *testing.T, mode arbiter.Mode, domain, fencing, more string) ma
 			conf += siteInstance("VI_1", 100, priority) + more
 		}
 		all[name] = map[string]string{
-			"solovip.conf": conf, "ca.pem": textOf(t, ca.File), "host.pem": textOf(t, cert), "host-key.pem": textOf(t, key),
+			"solovip.conf": conf, "ca.pem": textOf(tb, ca.File), "host.pem": textOf(tb, cert), "host-key.pem": textOf(tb, key),
 			"mesh.key": "c29sb3ZpcDogdGhlIG1lc2gga2V5IG9mIGEgdGVzdC4=\n", // frozen records at the witness are found by it
 		}
 	}
 	return all
+}
+
+// hostCertificate returns the template for the certificate of a member.
+func hostCertificate(commonName, addr string) *x509.Certificate {
+	return &x509.Certificate{
+		Subject: pkix.Name{CommonName: commonName}, IPAddresses: []net.IP{net.ParseIP(addr)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
 }
 
 // siteInstance returns an instance whose router ID is the last octet of its address.
@@ -137,11 +142,11 @@ func siteInstance(name string, octet, priority int) string {
 	return fmt.Sprintf("vrrp_instance %s {\n interface eth0\n virtual_router_id %d\n priority %d\n virtual_ipaddress {\n  %s.%[2]d/24 dev eth0\n }\n}\n", name, octet, priority, siteNet)
 }
 
-func textOf(t *testing.T, path string) string {
-	t.Helper()
+func textOf(tb testing.TB, path string) string {
+	tb.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return string(text)
 }
@@ -242,15 +247,20 @@ func (s *mixedSite) snapshot(name string) (snap status.Snapshot) {
 // await waits for a condition, and looks less often than bench.await, because each look starts programs.
 func (s *mixedSite) await(what string, is func() bool) {
 	s.t.Helper()
+	s.awaitWithin(siteWait, what, is)
+}
+
+func (s *mixedSite) awaitWithin(limit time.Duration, what string, is func() bool) {
+	s.t.Helper()
 	look := time.NewTicker(250 * time.Millisecond)
 	defer look.Stop()
-	for end := time.Now().Add(siteWait); !is(); <-look.C {
+	for end := time.Now().Add(limit); !is(); <-look.C {
 		if time.Now().After(end) {
 			for name, h := range s.hosts {
 				out, _ := h.solovip("status")
 				s.t.Logf("%s says:\n%s", name, out)
 			}
-			s.t.Fatalf("%s: not within %v", what, siteWait)
+			s.t.Fatalf("%s: not within %v", what, limit)
 		}
 	}
 }

@@ -24,21 +24,21 @@ type serverWatch struct {
 }
 
 // watchServers starts a serverWatch. At the end the test fails if both hosts had a server at once, or one never had any.
-func watchServers(t *testing.T) *serverWatch {
-	t.Helper()
+func watchServers(tb testing.TB) *serverWatch {
+	tb.Helper()
 	w := &serverWatch{procs: map[string]*os.Root{}, seen: map[string]bool{}}
 	stop, ended := make(chan struct{}), make(chan error, 1)
 	go func() { ended <- w.run(stop) }()
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		close(stop)
 		if err := <-ended; err != nil {
-			t.Errorf("the processes of a host cannot be read: %v", err)
+			tb.Errorf("the processes of a host cannot be read: %v", err)
 		}
 		if len(w.both) > 0 {
-			t.Errorf("both hosts had a server, %d times from %s to %s", len(w.both), clock(w.both[0]), clock(w.both[len(w.both)-1]))
+			tb.Errorf("both hosts had a server, %d times from %s to %s", len(w.both), clock(w.both[0]), clock(w.both[len(w.both)-1]))
 		}
-		if !t.Failed() && len(w.seen) < 2 {
-			t.Errorf("servers were seen only on %v", w.seen)
+		if !tb.Failed() && len(w.seen) < 2 {
+			tb.Errorf("servers were seen only on %v", w.seen)
 		}
 		for _, proc := range w.procs {
 			_ = proc.Close() // it was only read
@@ -169,12 +169,12 @@ func (r serverRun) between(from, to string) (took time.Duration, ok bool) {
 }
 
 // oneAfterTheOther fails the test if a server has logged anything after the next one had started.
-func oneAfterTheOther(t *testing.T, runs []serverRun) {
-	t.Helper()
+func oneAfterTheOther(tb testing.TB, runs []serverRun) {
+	tb.Helper()
 	slices.SortFunc(runs, func(a, b serverRun) int { return a.first().Compare(b.first()) })
 	for i := 1; i < len(runs); i++ {
 		if earlier, next := runs[i-1], runs[i]; earlier.last().After(next.first()) {
-			t.Errorf("the server on %s started at %s, and that on %s logged until %s", next.host, clock(next.first()), earlier.host, clock(earlier.last()))
+			tb.Errorf("the server on %s started at %s, and that on %s logged until %s", next.host, clock(next.first()), earlier.host, clock(earlier.last()))
 		}
 	}
 }

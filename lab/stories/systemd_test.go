@@ -87,14 +87,14 @@ func bootSystemdWith(t *testing.T, conf string) *systemd {
 
 // boot starts a systemd by a script, in namespaces of its own. If that is impossible here, the test is skipped, except
 // in CI.
-func boot(t *testing.T, script, arg string) *systemd {
-	t.Helper()
-	need(t, "ip", "nsenter", "systemctl", "/lib/systemd/systemd")
+func boot(tb testing.TB, script, arg string) *systemd {
+	tb.Helper()
+	need(tb, "ip", "nsenter", "systemctl", "/lib/systemd/systemd")
 	if os.Geteuid() != 0 && os.Getenv("CI") != "true" {
-		t.Skip("this story wants root")
+		tb.Skip("this story wants root")
 	}
-	b := &bench{t: t, dir: t.TempDir()}
-	group := controlGroup(t)
+	b := &bench{t: tb, dir: tb.TempDir()}
+	group := controlGroup(tb)
 	var said bytes.Buffer
 	cmd := exec.Command("/bin/sh", "-c", script, "boot", arg)
 	cmd.Stdout, cmd.Stderr = &said, &said
@@ -103,13 +103,13 @@ func boot(t *testing.T, script, arg string) *systemd {
 		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWIPC | syscall.CLONE_NEWUTS | syscall.CLONE_NEWCGROUP | syscall.CLONE_NEWNET,
 	}
 	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		_ = cmd.Process.Kill() // this also ends everything in its namespaces
 		_ = cmd.Wait()
-		if t.Failed() {
-			t.Logf("systemd says:\n%s", said.String())
+		if tb.Failed() {
+			tb.Logf("systemd says:\n%s", said.String())
 		}
 	})
 	s := &systemd{b, cmd.Process.Pid}
@@ -135,11 +135,11 @@ func shippedUnit(t *testing.T, bin, conf, state string) string {
 
 // controlGroup creates a cgroup (version 2). When the test ends, it removes the cgroup with everything that systemd has
 // created in it.
-func controlGroup(t *testing.T) *os.File {
-	t.Helper()
+func controlGroup(tb testing.TB) *os.File {
+	tb.Helper()
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	for line := range strings.Lines(string(mounts)) {
 		words := strings.Fields(line)
@@ -148,20 +148,20 @@ func controlGroup(t *testing.T) *os.File {
 		}
 		path := filepath.Join(words[1], "stories-"+rand.Text())
 		if err := os.Mkdir(path, 0o755); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
-		t.Cleanup(func() { _ = exec.Command("find", path, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";").Run() })
+		tb.Cleanup(func() { _ = exec.Command("find", path, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";").Run() })
 		dir, err := os.Open(path)
 		if err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
-		t.Cleanup(func() { dir.Close() })
+		tb.Cleanup(func() { dir.Close() })
 		return dir
 	}
 	if os.Getenv("CI") == "true" {
-		t.Fatal("no control groups of version 2 are mounted")
+		tb.Fatal("no control groups of version 2 are mounted")
 	}
-	t.Skip("no control groups of version 2 are mounted")
+	tb.Skip("no control groups of version 2 are mounted")
 	return nil
 }
 

@@ -127,6 +127,7 @@ func TestFaultsWhileMixed(t *testing.T) {
 type packageHost struct {
 	*systemd
 	unit string
+	vip  string
 }
 
 func (h packageHost) install(p program) {
@@ -147,7 +148,7 @@ func (h packageHost) solovip(args ...string) (string, error) {
 
 func (h packageHost) holds() bool {
 	out, _ := h.in("ip", "-o", "addr", "show", "eth0") // without an answer it is not seen to hold
-	return strings.Contains(out, " "+siteVIP+"/")
+	return strings.Contains(out, " "+h.vip+"/")
 }
 
 // releasePackage holds the text of the newest release's .deb, which is built once.
@@ -193,7 +194,7 @@ func TestUpgradeByPackage(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, "release.deb"), deb, 0o644); err != nil {
 				t.Fatal(err)
 			}
-			h := packageHost{s.b.host(t, name, fmt.Sprintf("%s.%d", siteNet, siteOctets[name]), dir), "solovip"}
+			h := packageHost{s.b.host(t, name, fmt.Sprintf("%s.%d", siteNet, siteOctets[name]), dir), "solovip", siteVIP}
 			if name == "w1" {
 				h.unit = "solovip-witness"
 			}
