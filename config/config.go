@@ -132,7 +132,9 @@ type Instance struct {
 	SkipAddrs      bool
 	// NoAccept (no_accept) drops packets to the virtual addresses, which are then only used for routing.
 	NoAccept bool
-	Conduct  Conduct
+	// ResetConnections (reset_connections) resets the TCP connections with the virtual addresses at an orderly release.
+	ResetConnections bool
+	Conduct          Conduct
 	// Doubt is an error in the configuration, because of which the instance may lack an address or a peer. So it yields
 	// to every other node; empty: there is none.
 	Doubt string

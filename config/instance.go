@@ -385,6 +385,8 @@ func (l *loader) readHooks(to *Notify, n *syntax.Node) bool {
 // readLists reads the keywords with lists, and the others that remain.
 func (l *loader) readLists(d *draft, n *syntax.Node) {
 	switch n.Keyword() {
+	case "reset_connections":
+		d.ResetConnections, _ = l.Boolean(n) // off after a wrong value
 	case "virtual_ipaddress":
 		l.readAddresses(n, &d.Addresses, d)
 		d.noVIP = d.noVIP || len(n.Children) > 0

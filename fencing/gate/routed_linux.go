@@ -31,6 +31,7 @@ type RoutedConfig struct {
 	Table    string // the table's name
 	Priority int    // the priority of its chains
 	Counters bool   // add counters to the rules that drop packets
+	Sends    bool   // only incoming packets are dropped: this host may still send from the VIPs
 }
 
 // OpenRouted replaces the table that a previous run may have left by one with the VIPs of these claims.
@@ -136,7 +137,9 @@ func (r *Routed) install() error {
 	}
 	priority := nftables.ChainPriority(r.cfg.Priority)
 	r.chain(baseChain(r.table, "input", nftables.ChainHookInput, priority), expr.MetaKeyIIFNAME, ip4Dest, ip6Dest)
-	r.chain(baseChain(r.table, "output", nftables.ChainHookOutput, priority), expr.MetaKeyOIFNAME, ip4Source, ip6Source)
+	if !r.cfg.Sends {
+		r.chain(baseChain(r.table, "output", nftables.ChainHookOutput, priority), expr.MetaKeyOIFNAME, ip4Source, ip6Source)
+	}
 	var all []netip.Addr // a message for each claim would bring more answers than the socket has room for
 	for _, claim := range slices.Sorted(maps.Keys(r.claims)) {
 		all = append(all, r.claims[claim]...)

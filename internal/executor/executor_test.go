@@ -102,6 +102,26 @@ func (r resource) Acquire(*executor.Claim) error { return r.h.call("+" + r.name)
 func (r resource) Release(*executor.Claim) error { return r.h.call("-" + r.name) }
 func (r resource) Verify(*executor.Claim) error  { return r.h.fails["?"+r.name] }
 
+func (r resource) Part(*executor.Claim, []holding.Address) { _ = r.h.call("part " + r.name) }
+
+// TestLastWord: resources get it before the gate is shut, and not after the permission has ended.
+func TestLastWord(t *testing.T) {
+	for stalls, want := range map[string]string{
+		"":              "part last, part first, shut",
+		"part last":     "part last, shut",
+		"node.Announce": "shut",
+	} {
+		h, until := newHost(conftest.Settings(t, "", "A")), time.Unix(103, 0)
+		h.stalls = stalls
+		h.do(node.ArmGate{Claim: "A", Until: until}, node.AddAddresses{Claim: "A", Until: until}, node.Announce{Instance: "A"})
+		h.calls = nil
+		h.do(node.ShutGate{Claim: "A"})
+		if got := strings.Join(h.calls, ", "); got != want {
+			t.Errorf("frozen in %q: got %s, want %s", stalls, got, want)
+		}
+	}
+}
+
 // TestOrderOfEffects: nothing is on the host before its record and its gate, nothing is added after a failure or after the permission,
 // and the node learns of a release only when all is gone.
 func TestOrderOfEffects(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -23,6 +24,13 @@ type Resource interface {
 	// KernelEnds reports whether the kernel ends it by itself, also while this process is frozen. Then it is extended only once a
 	// second. Otherwise it has to know the exact deadline, and is also extended at each renewal of the permission.
 	KernelEnds() bool
+}
+
+// Parting is a Resource that has a last word for the clients of a claim.
+type Parting interface {
+	// Part is called before the gate is shut, and only while the permission lasts. The gate still shuts by itself at the claim's
+	// deadline. Release follows. addrs are the addresses that leave this host.
+	Part(c *Claim, addrs []holding.Address)
 }
 
 // Untimed completes a Resource that is harmless without permission, and is gone when Release returns.
@@ -145,6 +153,15 @@ func (x *Executor) renew(gates []node.ArmGate) {
 		if !r.KernelEnds() {
 			now := x.Clock.Now()
 			renewed = r.Extend(slices.DeleteFunc(renewed, func(c *Claim) bool { return Late(c.Until, now) }))
+		}
+	}
+}
+
+// part gives the resources of a claim their last word.
+func (x *Executor) part(c *Claim) {
+	for _, r := range slices.Backward(x.resources) {
+		if p, is := r.(Parting); is && c.Permitted(x.Clock.Now()) {
+			p.Part(c, x.Placer.Answers(c.Name, c.Addresses()))
 		}
 	}
 }

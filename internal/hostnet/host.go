@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/resets"
 	"github.com/solovip/solovip/internal/runstate"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -28,6 +29,7 @@ type Host struct {
 	Run         *runstate.State
 	Repairs     Repairs
 	NoAccept    NoAccept
+	Resets      *resets.Resets
 	Clock       Clock
 	Changes     chan vip.Event // of interfaces and addresses, except those that this process has caused
 	OwnAddrLost bool           // the host has lost the address by which it is a member
@@ -45,6 +47,7 @@ type Host struct {
 func New(bg *background.Group, claims *executor.Claims, runDir string) *Host {
 	h := &Host{bg: bg, claims: claims, runDir: runDir, Repairs: Repairs{log: bg.Limited}, Changes: make(chan vip.Event), unrouted: map[string]bool{}}
 	h.NoAccept = NoAccept{bg: bg, claims: claims, repairs: &h.Repairs}
+	h.Resets = resets.New(bg, claims)
 	_, suspended := boottime.Read()
 	h.Clock = Clock{h, suspension{before: suspended}}
 	return h
@@ -164,6 +167,7 @@ func (h *Host) Tidy() {
 // Close closes the sockets. It leaves addresses, routes and the gate as they are.
 func (h *Host) Close() {
 	h.NoAccept.Close()
+	h.Resets.Close()
 	if h.Routing != nil {
 		h.Routing.Close()
 	}

@@ -41,6 +41,7 @@ func (r *Recovery) Finish(ctx context.Context, read func(context.Context) (*conf
 	r.Released()
 	r.host.Links.Keep(nil)
 	r.host.NoAccept.Open(nil)
+	r.host.Resets.Open()
 	return nil
 }
 

@@ -75,10 +75,11 @@ func newDaemon(ctx context.Context, opt Options) *daemon {
 // connect creates the executor. A new kind of resource gets its place here.
 func (d *daemon) connect(commands *operator.Commands) {
 	announcer := neighbour.NewAnnouncer(d.bg, d.claims, d.host.Kernel)
+	d.host.Resets.Open()
 	d.exec = executor.New(executor.Config{
 		Node: d.node, Claims: d.claims, Clock: &d.host.Clock, Gate: d.host.Armer(), Placer: d.host.Placer, Log: d.bg.Log,
 		Journal:   hostnet.Journal{Host: d.host, Token: d.records.Store.Token},
-		Before:    []executor.Resource{&d.host.NoAccept},
+		Before:    []executor.Resource{&d.host.NoAccept, d.host.Resets},
 		After:     []executor.Resource{hostnet.Routes{Host: d.host}, &d.notifier.Scripts, announcer},
 		Followers: []executor.Follower{d.sockets, d.notifier, d.prober, d.host, d.guards},
 		Effects:   effects{d, announcer, power.NewAgents(d.bg, d.claims), commands},

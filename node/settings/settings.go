@@ -65,6 +65,7 @@ type Claim struct {
 	Lifetime  time.Duration  // of addresses that are held without a deadline
 	Patience  time.Duration  // the shortest time that backups wait for an advert
 	Routed    []vip.Address  // addresses of the claim that are for routing only
+	Reset     []vip.Address  // addresses of the claim whose connections are reset at an orderly release
 }
 
 // Scripts are the notify scripts of an instance or a sync group. They take much memory, unless there are none.
@@ -270,6 +271,9 @@ func (s *Settings) claim(name string, group bool, notify config.Notify, members 
 		set.Addresses = append(set.Addresses, is.Addresses...)
 		if in.NoAccept {
 			set.Routed = append(set.Routed, is.Addresses...)
+		}
+		if in.ResetConnections && !is.Owner { // an owner keeps its addresses, and is administered by them
+			set.Reset = append(set.Reset, is.Addresses...)
 		}
 		set.Extras = set.Extras.Join(in.Extras)
 		set.Lifetime = max(set.Lifetime, node.FreeLifetime(in.AdvertInt, in.DownAdverts))

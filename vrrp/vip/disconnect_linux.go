@@ -26,6 +26,12 @@ const (
 // programs get an error at once. Otherwise a service that stops in an orderly way would wait for clients that cannot reach it
 // any more. The error wraps errors.ErrUnsupported if the kernel cannot do it (CONFIG_INET_DIAG_DESTROY).
 func Disconnect(addrs []netip.Addr) (int, error) {
+	return DisconnectWhile(addrs, func() bool { return true })
+}
+
+// DisconnectWhile is Disconnect, but asks goOn before each connection, and leaves the rest as soon as that returns false. The
+// kernel sends each client a reset if this host still has the address.
+func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 	conn, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, nil)
 	if err != nil {
 		return 0, fmt.Errorf("look for connections: %w", err)
@@ -43,6 +49,9 @@ func Disconnect(addrs []netip.Addr) (int, error) {
 		for _, m := range all {
 			if len(m.Data) < sockIDAt+sockIDBytes || !isOneOf(addrs, family, m.Data[sockIDAt:]) {
 				continue
+			}
+			if !goOn() {
+				return ended, nil
 			}
 			_, err := conn.Execute(netlink.Message{
 				Header: netlink.Header{Type: sockDestroy, Flags: netlink.Request | netlink.Acknowledge},
