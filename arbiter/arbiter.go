@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/succession"
 )
 
 // Token is the fencing token of a claim: a number that grows with each change of holder. Zero is no token.
@@ -77,6 +78,8 @@ type Report struct {
 	Claims []ClaimReport `json:"claims,omitempty"`
 	// Format is the newest format that the member understands; 0: format 2, whose release does not say.
 	Format format.Version `json:"format,omitempty"`
+	// Runs says who last ran the guarded services, as far as the member has that on its disk.
+	Runs succession.List `json:"runs,omitempty"`
 
 	// The fields below are for people. No decision depends on them.
 
@@ -110,11 +113,23 @@ type ClaimReport struct {
 	// Addresses are the addresses that the node holds with the claim, and the guarded services that may run,
 	// separated by spaces. They are reported only while another node's Layout is different. "-": none.
 	Addresses string `json:"addresses,omitempty"`
+	// Role is that of the claim's services with roles, while the node has not promoted them.
+	Role Role `json:"role,omitempty"`
 	// Always says that the claim has guarded services that run on every node. It is for people only.
 	Always bool `json:"always,omitempty"`
 	// Since is when the claim was taken, on the clock of Report.Clock; 0: it is not held. It is for people only.
 	Since int64 `json:"since,omitempty"`
 }
+
+// Role is the role of a service that runs on all nodes, and is promoted on one.
+type Role string
+
+// The roles. Treat one that is not listed as RoleUnknown.
+const (
+	RoleUnknown Role = ""
+	RoleStandby Role = "standby" // shown not to be a primary; it may be stopped
+	RolePrimary Role = "primary"
+)
 
 // Newer reports whether r replaces old.
 func (r Report) Newer(old Report) bool {
@@ -128,7 +143,7 @@ func (r Report) Newer(old Report) bool {
 func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
 		r.Leaving == other.Leaving && r.Left == other.Left && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
-		r.Format == other.Format && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems)
+		r.Format == other.Format && r.Runs == other.Runs && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems)
 }
 
 // SameClaims reports whether two lists say the same. That is quick if they are one list.
@@ -169,7 +184,11 @@ const (
 	RequestHandover                        // hand this claim over to me: my priority is higher
 	RequestReleased                        // a notice: I have released this claim, in favour of For
 	RequestMembers                         // which list of members do you use? With a Proposal: do you accept it as the next one?
+	RequestRuns                            // who last ran the guarded services? Store what I know of that
 )
+
+// AboutRuns stands in place of a claim in RequestRuns and its answer. No claim can have this name.
+const AboutRuns = "(who last ran)"
 
 // Request is a question or notice from one member to another, mostly about one claim.
 type Request struct {
@@ -196,6 +215,8 @@ type Request struct {
 	Ordered bool `json:"ordered,omitempty"`
 	// Unsettled, with RequestReleased, says that guarded services of a holder before From may still be stopping.
 	Unsettled bool `json:"unsettled,omitempty"`
+	// Runs, with RequestRuns, is as in a Report.
+	Runs succession.List `json:"runs,omitempty"`
 }
 
 // Answer is the answer to a Request.
@@ -215,6 +236,9 @@ type Answer struct {
 	Members *Members `json:"members,omitempty"`
 	// Proposal, with RequestMembers, is the proposal that the answering member has accepted so far.
 	Proposal *Proposal `json:"proposal,omitempty"`
+	// Runs, with RequestRuns, is as in a Report. Whole says that the answering member cannot have lost a part of it.
+	Runs  succession.List `json:"runs,omitempty"`
+	Whole bool            `json:"whole,omitempty"`
 	// Takes, with RequestHolds, says that the answering node is about to take the claim.
 	Takes bool `json:"takes,omitempty"`
 	// Guards, with RequestHolds, says that a guarded service of the claim runs there, or may run.

@@ -8,9 +8,12 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/internal/ocf"
 )
 
 // Guard is a guarded service: one that may run only where its claim is held.
+//
+// Large: a field for each keyword.
 type Guard struct {
 	Name         string
 	Protects     string // the claim: a sync group, or an instance that is in none
@@ -31,6 +34,9 @@ type Guard struct {
 	HealthTimeout  time.Duration   // default: HealthInterval
 	HealthFall     int             // failures in a row until the service is unhealthy; default 2
 	Restarts       int             // failures in a row after which the service is still restarted here; default 2; -1: any number
+
+	OCF      ocf.Agent // instead of a unit or commands; zero: none
+	Stateful Stateful
 
 	Pos syntax.Pos
 }
@@ -54,12 +60,18 @@ func (l *loader) readGuard(block *syntax.Node) {
 		Name: name.Text, StopTimeout: defaultStopTimeout, StartTimeout: defaultStartTimeout, KillTimeout: defaultStopTimeout,
 		HealthInterval: defaultHealth, HealthFall: defaultHealthFall, Restarts: defaultRestarts, Pos: name.Pos,
 	}
+	has := func(keyword string) bool {
+		return slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return n.Keyword() == keyword })
+	}
+	if has("ocf") {
+		g.HealthInterval, g.HealthTimeout, g.KillTimeout = defaultOCFHealth, defaultOCFTimeout, defaultOCFKill
+	}
 	l.plainName(name, "guard")
 	if slices.ContainsFunc(l.cfg.Guards, func(o Guard) bool { return o.Name == g.Name }) {
 		l.Fail(name, "give each guard a name of its own", "guard %s is given twice", quote(g.Name))
 	}
 	var replaced []syntax.Word
-	l.fields(block, []string{"replaces"}, []string{"start", "stop", "status", "health", "replaces"}, func(n *syntax.Node, w syntax.Word) {
+	l.fields(block, []string{"replaces"}, []string{"start", "stop", "status", "health", "replaces", "promote", "demote", "role", "rejoin"}, func(n *syntax.Node, w syntax.Word) {
 		switch n.Keyword() {
 		case "protects":
 			g.Protects = w.Text
@@ -86,11 +98,14 @@ func (l *loader) readGuard(block *syntax.Node) {
 		case "replaces":
 			replaced = append(replaced, n.Args()...)
 		default:
-			l.readGuardCare(&g, n, w)
+			if !l.readStateful(&g, n, w) {
+				l.readGuardCare(&g, n, w)
+			}
 		}
 	})
 	g.HealthTimeout = cmp.Or(g.HealthTimeout, g.HealthInterval)
-	l.guardComplete(block, name, g)
+	l.guardComplete(block, name, g, has)
+	l.statefulComplete(name, g, has)
 	for _, w := range replaced {
 		l.replace(g, w)
 	}
@@ -150,15 +165,15 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 }
 
 // guardComplete checks that a guard has everything it needs.
-func (l *loader) guardComplete(block *syntax.Node, name syntax.Word, g Guard) {
-	has := func(keyword string) bool {
-		return slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return n.Keyword() == keyword })
-	}
+func (l *loader) guardComplete(block *syntax.Node, name syntax.Word, g Guard, has func(keyword string) bool) {
 	if !has("protects") && !l.AnyBad(block, "protects") {
 		l.Fail(name, "write protects and the name of an instance or a sync group", "guard %s protects nothing", quote(g.Name))
 	}
 	commands := has("start") || has("stop") || has("status") && !has("systemd") || has("pid_file")
 	switch {
+	case has("ocf") && (commands || has("systemd")):
+		l.Fail(name, "write one of the two", "guard %s has both an ocf agent and a unit or commands", quote(g.Name))
+	case has("ocf"):
 	case has("systemd") && commands:
 		l.Fail(name, "write one of the two", "guard %s has both a systemd unit and commands", quote(g.Name))
 	case !has("systemd") && !commands && !l.AnyBad(block, "systemd", "start", "stop"):

@@ -50,6 +50,11 @@ type PauseRequest struct {
 	ForMS int64  `json:"for_ms"` // how long the pause lasts; 0: end it now
 }
 
+// GuardRequest is the body of POST /v1/guard/clear and /v1/guard/exclude.
+type GuardRequest struct {
+	Name string `json:"name"` // a claim or one of its guarded services
+}
+
 // FenceRequest is the body of POST /v1/fence and /v1/fence/clear.
 type FenceRequest struct {
 	Claim string `json:"claim"` // empty, for clear only: all claims
@@ -121,6 +126,16 @@ func (c *Client) Take(ctx context.Context, r TakeRequest) (string, error) {
 // PauseGuards asks the daemon to pause the guarded services of a claim, or to end that. It returns what happens now.
 func (c *Client) PauseGuards(ctx context.Context, r PauseRequest) (string, error) {
 	return c.command(ctx, "/v1/guard/pause", r)
+}
+
+// ClearGuard tells the daemon that its node has the newest data of a guarded service. It returns what happens now.
+func (c *Client) ClearGuard(ctx context.Context, r GuardRequest) (string, error) {
+	return c.command(ctx, "/v1/guard/clear", r)
+}
+
+// ExcludeOthers asks the holder to put all other nodes out of a guarded service. It returns when that is recorded.
+func (c *Client) ExcludeOthers(ctx context.Context, r GuardRequest) (string, error) {
+	return c.command(ctx, "/v1/guard/exclude", r)
 }
 
 // Members asks for a change of the cluster's members. It returns what happens now.

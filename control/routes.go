@@ -65,6 +65,8 @@ func (s *Server) routes() []Route {
 		}),
 		order("/v1/take", "Take a claim on an operator's word that other members are off", s.Take != nil, s.Take),
 		order("/v1/guard/pause", "Pause the guarded services of a claim, or end that", s.PauseGuards != nil, s.PauseGuards),
+		order("/v1/guard/clear", "Let this node run a guarded service again, with the data that it has", s.ClearGuard != nil, s.ClearGuard),
+		order("/v1/guard/exclude", "Put all other nodes out of a guarded service until they are cleared", s.ExcludeOthers != nil, s.ExcludeOthers),
 		order("/v1/members", "Change the list of the cluster's members", s.Members != nil, s.Members),
 		order("/v1/fence", "Release a claim by force, and stay out of it", s.Fence != nil, func(ctx context.Context, r FenceRequest) (string, error) {
 			return s.Fence(ctx, r.Claim)

@@ -59,6 +59,8 @@ type Server struct {
 	ClearFence func(ctx context.Context, claim string) (string, error)
 	// PauseGuards pauses the guarded services of a claim, or ends that.
 	PauseGuards func(ctx context.Context, r PauseRequest) (string, error)
+	// ClearGuard lets the node run a guarded service again. ExcludeOthers puts all other nodes out of one.
+	ClearGuard, ExcludeOthers func(ctx context.Context, r GuardRequest) (string, error)
 	// LVS returns the status of the virtual servers. It is called like Snapshot.
 	LVS func() lvs.Snapshot
 	// Outages returns why virtual servers serve nobody. It costs little, however many there are.

@@ -94,6 +94,8 @@ type (
 		// Until is the end of the permission; zero if none is needed. Nothing may be started after it, even if the
 		// daemon was delayed.
 		Until time.Time
+		// Before limits this to the guards that come before the address.
+		Before bool
 	}
 	// StopGuards stops them, with Kill at once, and verifies it. GuardsDone follows.
 	StopGuards struct {
@@ -102,6 +104,8 @@ type (
 		Kill   bool
 		// Permitted says that they may take their time, until HurryGuards.
 		Permitted bool
+		// After limits this to the guards that come after the address. A HurryGuards kills the others, too.
+		After bool
 	}
 	// HurryGuards says that the permission has ended during a StopGuards. Those services that may take longer than GuardLimit are
 	// killed at once; with All, every one is. The GuardsDone of that StopGuards follows.

@@ -92,7 +92,7 @@ type given struct {
 
 func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
 	c := &claim{n: n, cfg: cfg, address: cfg.address(), turn: turn{place: -1}, since: n.started, phase: &idle{}, asking: asking{answers: map[string]answer{}}}
-	c.services.c, c.link.c = c, c
+	c.services.c, c.services.roles.c, c.services.succession.c, c.link.c = c, c, c, c
 	for _, ic := range cfg.Instances {
 		in, err := newInstance(c, ic)
 		if err != nil {
@@ -116,6 +116,7 @@ func (c ClaimConfig) Same(other ClaimConfig) bool {
 	}
 	if len(c.GuardVersions) < len(other.GuardVersions) && inOrder(c.GuardVersions, other.GuardVersions) {
 		c.Guarded, c.GuardedAlways, c.Services, c.Guards, c.GuardVersions = other.Guarded, other.GuardedAlways, other.Services, other.Guards, other.GuardVersions
+		c.Stateful = other.Stateful
 	}
 	return reflect.DeepEqual(c.fixed(), other.fixed())
 }

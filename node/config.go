@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
@@ -66,6 +67,8 @@ type Restored struct {
 	Fenced []fencing.Record
 	// Holders has, for each claim, the last event about its holder that the previous runs have noted.
 	Holders map[string]status.Event
+	// Runs says who last ran the guarded services.
+	Runs succession.Kept
 }
 
 // ClaimConfig is one claim: an instance, or a sync group of several.
@@ -97,9 +100,20 @@ type ClaimConfig struct {
 	// GuardTries is how many times in a row the guarded services may fail to start, or end by themselves, before this
 	// node gives the claim up to another one; 0: it never does.
 	GuardTries int
+	Stateful   Stateful
 	// Version changes whenever something about the claim changes that only the daemon knows, such as
 	// commands. A reload then replaces the claim.
 	Version string
+}
+
+// Stateful says what the guards of a claim need because their services have data.
+type Stateful struct {
+	Early bool // some guards start before the address
+	Roles bool // some services run on every node, and are promoted on the holder
+	// Guard is the name under which the cluster records who last ran them; empty: it does not. It is set with Roles and with StayOut.
+	Guard   string
+	StayOut bool // a node that another one has succeeded takes nothing until it is cleared
+	Rejoin  bool // with StayOut: the guard has a command that clears it
 }
 
 // InstanceConfig is one VRRP instance and the trackers that change its priority.

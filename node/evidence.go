@@ -135,6 +135,9 @@ func (s sight) unable() arbiter.Reason {
 	if why := s.n.fencings.bans(s.cfg.Name); why != "" {
 		return arbiter.Because(arbiter.ReasonFenced, why)
 	}
+	if why := s.services.succession.bars(s); why.Code != "" {
+		return why
+	}
 	return s.unfit()
 }
 

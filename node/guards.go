@@ -17,13 +17,14 @@ const (
 	guardsStarting
 	guardsOn
 	guardsStopping
-	guardsFailed // one did not start or has ended: all are stopped, and then started again
-	guardsStuck  // they could not be verified to be stopped
+	guardsFailed   // one did not start or has ended: all are stopped, and then started again
+	guardsStuck    // they could not be verified to be stopped
+	guardsPrepared // only those that come before the address run
 )
 
 // String returns the state as the status shows it.
 func (s guardState) String() string {
-	names := [...]string{"stopped", "starting", status.GuardsRunning, status.GuardsStopping, "failed", "cannot be shown to be stopped"}
+	names := [...]string{"stopped", "starting", status.GuardsRunning, status.GuardsStopping, "failed", "cannot be shown to be stopped", "starting"}
 	if int(s) < len(names) {
 		return names[s]
 	}
@@ -39,7 +40,8 @@ type guards struct {
 	why    string    // reason of the last failure; for services that run only where the claim is held, since it is held
 	strays int       // how often they were found running although this node had not started them
 	unseen string    // the guards that were started, but cannot see their services
-	added  bool      // a reload has added a guard since they were last started
+	added  bool      // some may not run that should: a reload has added a guard, or a demotion may have stopped a service
+	part   bool      // the start or stop that is under way ends in guardsPrepared
 	grace  grace
 }
 
@@ -48,39 +50,46 @@ func (g *guards) steady(now time.Time) bool {
 	return g.state == guardsOn && now.Sub(g.on) >= steadyAfter
 }
 
+// course is what is wanted of guarded services.
+type course struct {
+	start StartGuards
+	run   bool // they may run
+	wait  bool // with run: none is started yet
+	kill  bool // without run: they get no time to stop
+}
+
 // steer starts or stops the services as needed. A stop does not wait for a start that is under way: the daemon aborts
-// the start.
-func (g *guards) steer(c *claim, now time.Time, start StartGuards, run, kill bool) {
+// the start. A restart on the holder leaves the guards alone that come before the address.
+func (g *guards) steer(c *claim, now time.Time, to course) {
+	always := to.start.Always
+	start := func() {
+		g.state, g.added, g.part = guardsStarting, false, to.start.Before
+		c.n.emit(to.start)
+	}
 	stop := func(kill bool) {
-		a := StopGuards{Claim: start.Claim, Always: start.Always, Kill: kill, Permitted: !kill && (start.Always || c.is(Held, Leaving))}
-		if g.state, g.grace = guardsStopping, (grace{}); a.Permitted {
+		g.part = to.run && !always && !prepares(c) && comesEarly(c)
+		a := StopGuards{Claim: to.start.Claim, Always: always, Kill: kill, Permitted: !kill && (always || c.is(Adding, Held, Leaving)), After: g.part}
+		if g.state, g.grace.began = guardsStopping, (time.Time{}); a.Permitted {
 			g.grace.began = now
 		}
 		c.n.emit(a)
 	}
-	switch g.state {
-	case guardsOff:
-		if run && !c.early(now, g.retry) {
-			g.state, g.added = guardsStarting, false
-			c.n.emit(start)
-		}
-	case guardsStarting, guardsOn:
-		if !run {
-			stop(kill)
-		} else if g.added && g.state == guardsOn { // a start leaves alone what runs already
-			g.state, g.added = guardsStarting, false
-			c.n.emit(start)
-		}
-	case guardsFailed:
-		if !run || !c.early(now, g.retry) {
-			stop(kill && !run) // a restart may take its time
-		}
-	case guardsStuck:
+	switch {
+	case g.state == guardsStopping:
+	case g.state == guardsStuck:
 		if !c.early(now, g.retry) {
-			g.state, g.grace.began = guardsStopping, time.Time{}
-			c.n.emit(StopGuards{Claim: start.Claim, Always: start.Always, Kill: true})
+			stop(true)
 		}
-	case guardsStopping:
+	case g.state == guardsFailed && (!to.run || !c.early(now, g.retry)), g.state != guardsOff && !to.run:
+		g.grace = grace{}
+		stop(to.kill && !to.run) // a restart may take its time
+	case !to.run || to.wait:
+	case g.state == guardsOn && g.added: // a start leaves alone what runs already
+		start()
+	case g.state == guardsOff, g.state == guardsPrepared && !to.start.Before:
+		if !c.early(now, g.retry) {
+			start()
+		}
 	}
 }
 
@@ -91,9 +100,11 @@ func (g *guards) done(now time.Time, ev GuardsDone) (text string) {
 		g.strays++
 		g.state, g.retry = guardsFailed, now // stop them in an orderly way, and start them if they are to run here
 	case ev.Stray:
+	case ev.Err == nil && g.part && (ev.On && g.state == guardsStarting || !ev.On && g.state == guardsStopping):
+		g.state = guardsPrepared
 	case ev.On && g.state == guardsStarting && ev.Err == nil:
 		g.state, g.on, g.unseen = guardsOn, now, ev.Unseen
-	case ev.On && ev.Err != nil && g.state == guardsOn:
+	case ev.On && ev.Err != nil && (g.state == guardsOn || g.state == guardsPrepared):
 		text = "a guarded service has ended by itself, or is not healthy"
 		if g.steady(now) {
 			g.failed = 0
@@ -132,7 +143,9 @@ type services struct {
 	ill    backoff // this node has given the claim up because the services failed
 	illFor time.Duration
 
-	pause pause
+	pause      pause
+	roles      roles
+	succession line
 }
 
 // settle starts and stops the guarded services as the phase of the claim requires.
@@ -145,30 +158,45 @@ func (s *services) settle(now time.Time) {
 		s.c.letGo(now, farewell{to: s.c.at(now).successor(), why: why}, "") // possible if the nodes did not hear each other before
 	}
 	if s.c.cfg.Guarded {
-		// Once started they keep running, even if the answers that allowed an early start are no longer fresh.
-		started, overlap := s.held.state != guardsOff, s.c.cfg.Overlap
-		former := s.c.is(Held) && (!started || overlap) && s.wait(now)
-		run := s.c.is(Held) && (started || (!former || overlap) && !s.elsewhere(now))
-		if !run {
-			s.held.why = "" // it says nothing about the next holding
-		} else if !former {
-			s.forgetFormer()
-		}
-		l, leaves := s.c.phase.(*leaving)
-		if !run || !now.Before(s.pause.until) {
-			s.held.steer(s.c, now, StartGuards{Claim: s.c.cfg.Name, Token: s.c.token, Until: s.c.verdict.Until}, run, leaves && l.forced)
-		}
-		s.watchGrace(now)
+		s.settleHeld(now)
 	}
 	if s.c.cfg.GuardedAlways {
 		run := s.c.n.fencings.open[s.c.cfg.Name] == nil
 		if !run || !now.Before(s.pause.until) {
-			s.always.steer(s.c, now, StartGuards{Claim: s.c.cfg.Name, Always: true, Token: s.c.token}, run, true)
+			s.always.steer(s.c, now, course{start: StartGuards{Claim: s.c.cfg.Name, Always: true, Token: s.c.token}, run: run, wait: s.c.cfg.Stateful.Roles && s.c.n.stopping, kill: true})
 		}
 		if g := &s.always; !run && g.state == guardsStopping && !g.grace.began.IsZero() { // a fencing does not wait for a restart
 			g.grace = grace{}
 			s.c.n.emit(HurryGuards{Claim: s.c.cfg.Name, Always: true})
 		}
+	}
+}
+
+// settleHeld starts and stops the services that run only where the claim is held.
+func (s *services) settleHeld(now time.Time) {
+	c := s.c
+	// Once started they keep running, even if the answers that allowed an early start are no longer fresh.
+	started, overlap := s.held.state != guardsOff, c.cfg.Overlap
+	former := serves(c) && (!started || overlap) && s.wait(now)
+	to := course{start: StartGuards{Claim: c.cfg.Name, Token: c.token, Until: c.verdict.Until, Before: prepares(c)}}
+	if to.run = serves(c) && (started || (!former || overlap) && !s.elsewhere(now)); !to.run {
+		s.held.why = "" // it says nothing about the next holding
+	} else if !former {
+		s.forgetFormer()
+	}
+	if prepares(c) {
+		to.wait = !s.succession.read(now)
+	} else {
+		to.wait = !to.run || !c.is(Held) || !s.succession.recorded(now)
+	}
+	l, leaves := c.phase.(*leaving)
+	if to.kill = leaves && (l.forced || !c.permission.Permitted(now)); !to.run || !now.Before(s.pause.until) {
+		s.held.steer(c, now, to)
+	}
+	s.watchGrace(now)
+	if c.cfg.Stateful.Guard != "" {
+		s.roles.settle(now)
+		s.succession.settle(now)
 	}
 }
 
@@ -202,15 +230,19 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 	if s.pauses(now, g, ev) || ev.Stray && g.added && s.c.is(Held) { // the latter ran here before it got its guard
 		return
 	}
+	if ev.Stray && s.roles.spares(s.c.at(now)) {
+		return
+	}
 	switch {
-	case !ev.On || ev.Err != nil || g.state != guardsStarting:
+	case !ev.On || ev.Err != nil || g.state != guardsStarting || g.part:
 	case ev.Unseen != "":
 		s.c.n.tell(Warning, s.c.cfg.Name, "the guarded services are started, but their end would not be noticed", unseenWhy(ev.Unseen))
 	case !ev.Always:
 		s.c.n.tell(Info, s.c.cfg.Name, "the guarded services are started", strings.Join(s.c.cfg.Guards, ", "))
 	}
 	strays := g.strays
-	switch text := g.done(now, ev); {
+	text := g.done(now, ev)
+	switch {
 	case text == "":
 	case ev.On && g.failed == 1: // an outage begins: that is never summed up with an earlier one
 		s.c.n.tell(Warning, s.c.cfg.Name, text, ev.Err.Error())
@@ -224,10 +256,33 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 		return
 	}
 	if !ev.On {
-		s.c.n.fencings.step(now, s.c, what, ev.Err)
+		s.stopped(now, g, what, ev.Err)
 	}
-	if ev.On && ev.Err != nil && s.c.is(Held) && g.failed >= s.c.cfg.GuardTries && s.c.cfg.GuardTries > 0 && s.c.at(now).elsewhere() {
+	if ev.On && ev.Err != nil && serves(s.c) {
+		s.failed(now, g, text != "" && ev.Before && s.c.is(Held) && comesEarly(s.c))
+	}
+}
+
+// stopped handles the result of a stop.
+func (s *services) stopped(now time.Time, g *guards, what string, err error) {
+	if g.part {
+		return // some still run
+	}
+	s.c.n.fencings.step(now, s.c, what, err)
+	if g == &s.held && g.state == guardsOff && s.c.cfg.Stateful.Roles {
+		s.always.added = true
+		s.roles.see(now, arbiter.RoleStandby)
+	}
+}
+
+// failed leaves the claim to another node if its services have failed too often. A guard that comes before the address (early) is not
+// restarted while clients can reach this host, so its failure always ends the holding.
+func (s *services) failed(now time.Time, g *guards, early bool) {
+	if tries := s.c.cfg.GuardTries; tries > 0 && (early || g.failed >= tries) && s.c.at(now).elsewhere() {
 		s.giveUp(now, g)
+	}
+	if early {
+		s.c.failed.backoff = backoff{arbiter.Because(arbiter.ReasonOther, "a guard that comes before the address has failed: "+g.why), now.Add(retryEvery)}
 	}
 }
 

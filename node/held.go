@@ -25,15 +25,22 @@ func shownSince(c *claim) time.Time {
 	return c.since
 }
 
-func (h *held) settle(now time.Time, c *claim) {
+// keeps reports whether the verdict lets this node go on holding the claim. If not, it lets go.
+func keeps(now time.Time, c *claim) bool {
 	switch {
 	case c.verdict.Do == arbiter.Hold:
+		return true
 	case c.at(now).barred().Code != "" || c.n.cfg.Mode.ByEvidence() && c.verdict.Peer == "" && c.rival.dares(now):
 		planned := c.n.stopping || c.n.kept.Standby || c.replaced
 		c.letGo(now, farewell{to: c.at(now).successor(), why: c.verdict.Why, planned: planned}, "")
-		return
 	default:
 		c.letGo(now, farewell{why: c.verdict.Why}, c.at(now).cause())
+	}
+	return false
+}
+
+func (h *held) settle(now time.Time, c *claim) {
+	if !keeps(now, c) {
 		return
 	}
 	until := deadline(c)

@@ -76,7 +76,7 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 	}
 	c.token, c.services.from = 0, now
 	if !slices.ContainsFunc(c.instances, func(in *instance) bool { return in.preempts }) {
-		c.add(now)
+		prepare(now, c)
 		return
 	}
 	if c.early(now, c.failed.respect.until) {

@@ -48,7 +48,7 @@ func New(cfg Config, kept Restored) (*Node, error) {
 		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing,
 	}, permission.Restored{
 		Enrolled: kept.Enrolled, Incarnation: kept.Incarnation, Before: kept.Before, Lost: kept.Lost, Beat: kept.Beat, Tokens: kept.Tokens, Bind: kept.Bind, Left: kept.Left, Owed: kept.Owed, Trusted: kept.Trusted,
-		Held: kept.grants(), Settled: kept.settled(),
+		Held: kept.grants(), Settled: kept.settled(), Runs: kept.Runs,
 	}, n.carry)
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.reconfigure(now, ev)
 	case MembersWritten:
 		n.keeper.Written(ev.Members)
-	case Handover, TakeClaim, Standby, TrustWitness, ChangeMembers, FenceNow, ClearFence, PauseGuards:
+	case Handover, TakeClaim, Standby, TrustWitness, ChangeMembers, FenceNow, ClearFence, PauseGuards, ClearGuard, ExcludeOthers:
 		n.obey(now, ev)
 	case Advert:
 		if in := n.instance(ev.Instance); in != nil {
@@ -154,13 +154,15 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.keeper.MembersStored(now, ev.Enrolled, ev.Err)
 	case LeftStored:
 		n.keeper.LeftStored(ev.Err)
+	case RunsStored:
+		n.keeper.Runs.Stored(now, ev.Kept, ev.Err)
 	case StoreTried:
 		n.storeTried(ev.Err)
 	case FencingWritten:
 		n.fencings.written(ev.Err)
 	case WatchdogDone:
 		n.watchdog.done(now, ev)
-	case TokenStored, TokensStored, AddressesDone, AddressesExtended, GuardsDone, AddressesProbed, AddressSeen:
+	case TokenStored, TokensStored, AddressesDone, AddressesExtended, GuardsDone, RoleSeen, RejoinDone, AddressesProbed, AddressSeen:
 		n.applyResult(now, ev)
 	}
 }
@@ -203,6 +205,14 @@ func (n *Node) applyResult(now time.Time, ev Event) {
 	case GuardsDone:
 		if c := n.claims[ev.Claim]; c != nil {
 			c.services.done(now, ev)
+		}
+	case RoleSeen:
+		if c := n.claims[ev.Claim]; c != nil {
+			c.services.roles.see(now, ev.Role)
+		}
+	case RejoinDone:
+		if c := n.claims[ev.Claim]; c != nil {
+			c.services.succession.rejoin.done(now, &c.services.succession, ev.Err)
 		}
 	case AddressesProbed:
 		if c := n.claims[ev.Claim]; c != nil {
@@ -377,6 +387,8 @@ func (n *Node) carry(a permission.Action) {
 		n.emit(AskWitness{a.Operation})
 	case permission.StoreToken:
 		n.emit(StoreToken(a))
+	case permission.StoreRuns:
+		n.emit(StoreRuns(a))
 	case permission.StoreLeft:
 		n.emit(StoreLeft(a))
 	case permission.StoreWitness:

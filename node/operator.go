@@ -50,6 +50,13 @@ func (n *Node) obey(now time.Time, ev Event) {
 	case PauseGuards:
 		r.ID = ev.ID
 		r.Text, r.Err = o.pause(ev)
+	case ClearGuard:
+		r.ID = ev.ID
+		r.Text, r.Err = clearGuard(o, ev.Name)
+	case ExcludeOthers:
+		if r.ID, r.Err = ev.ID, excludeOthers(o, ev); r.Err == nil {
+			return // the response has to wait
+		}
 	default: // not a command
 		return
 	}

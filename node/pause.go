@@ -49,14 +49,20 @@ func (p *pause) values(present trackers, cfg InstanceConfig) trackers {
 	return values
 }
 
-// pause pauses guarded services, or ends that.
-func (o order) pause(ev PauseGuards) (text string, err error) {
-	c := o.n.claims[ev.Name]
-	for _, other := range o.n.inOrder() {
-		if c == nil && (slices.Contains(other.cfg.Services, ev.Name) || slices.Contains(other.cfg.Services, ev.Name+".service") || slices.Contains(other.cfg.Guards, ev.Name)) {
+// guardedBy returns the claim with this name, or else the one that has such a guarded service or guard; nil: there is none.
+func guardedBy(n *Node, name string) *claim {
+	c := n.claims[name]
+	for _, other := range n.inOrder() {
+		if c == nil && (slices.Contains(other.cfg.Services, name) || slices.Contains(other.cfg.Services, name+".service") || slices.Contains(other.cfg.Guards, name)) {
 			c = other
 		}
 	}
+	return c
+}
+
+// pause pauses guarded services, or ends that.
+func (o order) pause(ev PauseGuards) (text string, err error) {
+	c := guardedBy(o.n, ev.Name)
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Name)

@@ -191,6 +191,10 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 		n.keeper.AskedMembers(now, r)
 		return
 	}
+	if r.Kind == arbiter.RequestRuns {
+		n.keeper.Runs.Asked(r)
+		return
+	}
 	a := arbiter.Answer{ID: r.ID, From: n.cfg.Name, To: r.From, Claim: r.Claim}
 	c := n.claims[r.Claim]
 	switch {

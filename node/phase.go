@@ -14,7 +14,7 @@ type Phase uint8
 const (
 	Idle      Phase = iota // not held; nothing of the claim is on this host
 	Storing                // permission granted; the token is being stored. In plain VRRP a preempted master lets go
-	Adding                 // gate armed; addresses are being added
+	Adding                 // guards that come before the address are being started; then the gate is armed, and addresses are added
 	Held                   // addresses are on, adverts are sent
 	Leaving                // gate shut; addresses are being removed, guarded services stopped
 	Releasing              // all verified off; waiting for the witness to confirm the release
@@ -32,9 +32,9 @@ func (p Phase) String() string {
 // phase is the present phase of a claim, with the state that matters in this phase only. Each entry creates a new
 // one.
 //
-//	idle -> storing -> adding -> held -> leaving -> releasing -> idle
+//	idle -> storing -> (preparing ->) adding -> held -> leaving -> releasing -> idle
 //
-// idle.go, taking.go, held.go and leaving.go have one or two phases each, and the transitions out of them.
+// idle.go, taking.go, preparing.go, held.go and leaving.go have one or two phases each, and the transitions out of them.
 type phase interface {
 	is() Phase
 	// settle acts on the claim's verdict.

@@ -3,8 +3,10 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/status"
 )
 
@@ -23,6 +25,16 @@ func Formats(n *Node) status.Formats {
 		others = append(others, h)
 	}
 	return status.AgreeOnFormat(n.cfg.Name, others)
+}
+
+// Lagging returns the members that were last heard with a release of format 2, which knows neither guards before the address, nor roles,
+// nor who last ran a service; empty: there is none.
+func Lagging(n *Node) string {
+	names := slices.DeleteFunc(slices.Concat(n.peers.nodes, n.peers.witnesses), func(name string) bool {
+		r := &n.peers.by[name].report
+		return r.Incarnation == 0 || r.Format > format.Unnumbered
+	})
+	return strings.Join(names, ", ")
 }
 
 // mismatch says whether the member runs a release that cannot talk to this one. Its own reports outweigh packets that may be forged.

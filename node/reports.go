@@ -119,7 +119,7 @@ func (r *reports) report(now time.Time) arbiter.Report {
 	next := arbiter.Report{
 		Node: n.cfg.Name, Incarnation: n.kept.Incarnation, Mode: n.cfg.Mode, Leaving: n.stopped, Left: n.keeper.LeftForGood(), Store: n.keeper.Store(),
 	}
-	next.Layout, next.Disk = r.layout, n.disk
+	next.Layout, next.Disk, next.Runs = r.layout, n.disk, n.keeper.Runs.List()
 	r.compare(now)
 	if members, digest := n.keeper.Members(); n.keeper.Needed() {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)
@@ -162,7 +162,7 @@ func (s sight) report() arbiter.ClaimReport {
 	r := arbiter.ClaimReport{
 		Claim: s.cfg.Name, State: s.state().String(), Holds: s.holds(), Guards: s.services.held.state != guardsOff,
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
-		Always: s.cfg.GuardedAlways,
+		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s),
 	}
 	if s.is(Held) {
 		r.Since = shownSince(s.claim).UnixMilli()

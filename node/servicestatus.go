@@ -27,6 +27,12 @@ func servicesOf(s sight) status.Services {
 			is.Guards += fmt.Sprintf(": those of the former holder may still run; they start here in %v at the latest", left.Round(100*time.Millisecond))
 		}
 	}
+	if line := &s.services.succession; line.guard() != "" {
+		is.LastRan, is.StaysOut = line.last().Node, line.keepsOut()
+	}
+	if is.Role = string(s.services.roles.seen); s.cfg.Stateful.Roles && s.services.held.state == guardsOn {
+		is.Role = string(arbiter.RolePrimary)
+	}
 	if s.early(s.services.pause.until) {
 		is.PausedMS = s.services.pause.until.Sub(s.now).Milliseconds()
 		if len(s.services.pause.failed) > 0 {
@@ -63,7 +69,10 @@ func serviceFacts(s sight) diagnose.Services {
 	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
 		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
-	down := s.cfg.Guarded && s.is(Held) && only.state != guardsOn
+	down := s.cfg.Guarded && serves(s.claim) && only.state != guardsOn
+	if f := successionFacts(s); f.Problem != (diagnose.Row{}) {
+		return f
+	}
 	fails := s.cfg.GuardedAlways && (always.state == guardsFailed || always.state == guardsStuck)
 	switch paused := s.early(s.services.pause.until); {
 	case !s.cfg.Guarded && !s.cfg.GuardedAlways:
@@ -71,7 +80,7 @@ func serviceFacts(s sight) diagnose.Services {
 		return is(diagnose.ServicePausedDown, "", "")
 	case paused:
 		return is(diagnose.ServicePaused, "", "")
-	case down && only.state == guardsStarting && only.why == "":
+	case down && (only.state == guardsStarting || only.state == guardsPrepared) && only.why == "":
 		return is(diagnose.ServiceStarting, called(s.cfg), "")
 	case servicesWait(s):
 		f := is(diagnose.ServiceWaiting, called(s.cfg), cmp.Or(s.services.told, startsWhen(s)))
@@ -93,6 +102,30 @@ func serviceFacts(s sight) diagnose.Services {
 		return is(diagnose.ServiceRecovering, "", again)
 	case s.services.illFor > 0 && !s.is(Held) && (s.cfg.Guarded || !always.steady(s.now)): // until they have run well here, or an operator says that they would
 		return is(diagnose.ServiceFailedBefore, "", s.services.ill.why.Text)
+	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
+		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}
 	return diagnose.Services{}
+}
+
+// successionFacts returns why the record of who last ran the service keeps this node from running it.
+func successionFacts(s sight) diagnose.Services {
+	line := &s.services.succession
+	f := diagnose.Services{Names: line.guard(), IDs: s.cfg.Services}
+	switch why, unread := line.waits(s); {
+	case line.keepsOut() && line.rejoin.why != "":
+		f.Problem, f.Detail = diagnose.ServiceRejoinFails, line.rejoin.why
+	case line.keepsOut() && s.cfg.Stateful.Rejoin:
+		f.Problem, f.Detail = diagnose.ServiceRejoins, line.whyOut()
+	case line.keepsOut():
+		f.Problem, f.Detail = diagnose.ServiceStaysOut, line.whyOut()
+	case why == "" || !serves(s.claim) || servicesWait(s):
+	case unread && !s.early(s.since.Add(slowAfter)):
+		f.Problem, f.Detail = diagnose.ServiceUnsure, why
+	case unread:
+		f.Problem = diagnose.ServiceStarting
+	default:
+		f.Problem, f.Detail = diagnose.ServiceDown, why
+	}
+	return f
 }

@@ -122,7 +122,7 @@ func (s *services) wait(now time.Time) bool {
 
 // servicesWait reports whether the claim is held here, and its services wait for those of an earlier holder.
 func servicesWait(s sight) bool {
-	return s.cfg.Guarded && s.is(Held) && s.services.held.state == guardsOff && !s.guardsMayStart()
+	return s.cfg.Guarded && serves(s.claim) && s.services.held.state == guardsOff && !s.guardsMayStart()
 }
 
 // startsWhen says when the wait ends, and for whom it is.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -34,12 +35,15 @@ type Restored struct {
 	Held map[string]witness.Grant
 	// Settled are the claims of which nothing was left on any other node, as far as the previous run knew.
 	Settled map[string]bool
+	Runs    succession.Kept // who last ran the guarded services
 }
 
 // Keeper keeps one node's permission to hold claims. It is not safe for concurrent use.
 //
 // Large: what a member says concerns the lease, the promises and the list of members alike.
 type Keeper struct {
+	Runs *Runs
+
 	set       Settings
 	roll      *Roll
 	nodes     []string // other nodes, sorted
@@ -111,6 +115,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	if kept.untouched(set.Witness) {
 		kept.Enrolled = Enrolled{Revision: kept.Enrolled.Revision, Apart: kept.Enrolled.Apart} // as at a first start
 	}
+	k.Runs = newRuns(k, kept.Runs)
 	k.roll = NewRoll(set.Name, set.Members, kept.Enrolled, k.NewRequest, emit)
 	k.enrol()
 	if kept.Left {
@@ -133,6 +138,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 		k.lease = witness.NewLease(witness.Config{
 			Node: set.Name, Incarnation: kept.Incarnation, Timing: set.Timing, Held: kept.Held, Settled: kept.Settled, Trusted: kept.Trusted, ByMembers: true,
 		})
+		witness.TellRuns(k.lease, k.Runs.list)
 	}
 	return k, nil
 }
@@ -292,6 +298,7 @@ func (k *Keeper) Heard(now time.Time, r arbiter.Report, by arbiter.Path) {
 			o.claims = r.Claims
 		}
 	}
+	k.Runs.learnFrom(k.Runs.heard, r.Node, r.Runs)
 	if k.Needed() { // also from a witness: it may be the only one that knows a newer list
 		k.roll.Hears(now, r, by.Via)
 		k.roll.Heard(now, r.Node, r.Epoch, r.Members, r.Founding)
@@ -352,6 +359,10 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 		k.roll.Answered(now, a)
 		return
 	}
+	if a.Claim == arbiter.AboutRuns {
+		k.Runs.answered(a)
+		return
+	}
 	c := k.claims[a.Claim]
 	if c == nil {
 		k.Learn(a.Claim, a.Token) // a reload has removed the claim, and another reload may bring it back
@@ -379,6 +390,7 @@ func (k *Keeper) Settle(now time.Time) {
 	k.settleTrust(now)
 	k.settleReturn(now)
 	k.settleMembers(now)
+	k.Runs.settle(now)
 }
 
 // Send sends the witness what is due.

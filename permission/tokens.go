@@ -50,6 +50,7 @@ func (k *Keeper) Learn(claim string, token arbiter.Token) {
 func (k *Keeper) learnAll(o witness.Observation, known bool) {
 	for name, v := range o.Nodes {
 		k.starts[name] = v.Record.Incarnation
+		k.Runs.learnFrom(k.Runs.recorded, name, v.Record.Runs)
 	}
 	if known {
 		return

@@ -18,6 +18,9 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 	case arbiter.RequestMembers:
 		k.AskedMembers(now, r)
 		return
+	case arbiter.RequestRuns:
+		k.Runs.Asked(r)
+		return
 	case arbiter.RequestPromise:
 		c := k.claims[r.Claim]
 		if c == nil && len(k.claims) >= maxNames {

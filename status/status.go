@@ -266,7 +266,10 @@ type Services struct {
 	Strays   int    `json:"strays,omitempty"`    // how often they had to be stopped because somebody else had started them here
 	PausedMS int64  `json:"paused_ms,omitempty"` // for how long an operator's pause still lasts
 	// StartsInMS is how long this holder may still wait for the services of the former one before it starts its own.
-	StartsInMS int64 `json:"starts_in_ms,omitempty"`
+	StartsInMS int64  `json:"starts_in_ms,omitempty"`
+	Role       string `json:"role,omitempty"`      // of services with roles on this node: primary or standby; empty: not known, or there are none
+	LastRan    string `json:"last_ran,omitempty"`  // the node that last ran them, if they have roles or stay_out
+	StaysOut   bool   `json:"stays_out,omitempty"` // another node has run them since, and this one is not cleared
 }
 
 // Values of Services.Guards that other packages use.

@@ -1,12 +1,14 @@
 package witness
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/succession"
 )
 
 // Config says whom a Lease belongs to.
@@ -74,6 +76,7 @@ type Lease struct {
 	from    map[string]string        // by claim: the holder from which it was last taken without a release
 	guards  map[string]time.Duration // by claim: see Guards
 	things  things
+	runs    succession.List // see TellRuns
 	wishes  map[string]wish
 	next    time.Time     // when the next renewal is due
 	brisk   time.Duration // the time between renewals until one with a new timing has succeeded; zero: Timing.Renew
@@ -83,6 +86,7 @@ type Lease struct {
 	clashes int      // consecutive swaps whose conditions failed
 
 	answered time.Time
+	read     time.Time     // when the Swap was sent that was answered then
 	slower   time.Duration // the Wait when it last answered, if Retime has shortened it since: see stale
 	err      error
 	nextID   uint64
@@ -341,6 +345,8 @@ func (l *Lease) build(now time.Time, f *flight) Swap {
 			Node: l.cfg.Node, Incarnation: l.cfg.Incarnation, Beat: l.beat,
 			HoldMS: l.cfg.Timing.Hold.Milliseconds(), LateMS: l.cfg.Timing.Late.Milliseconds(),
 			Taken: me.Record.Taken, Epoch: l.goBy.epoch, OutlastMS: l.pace.stored.Milliseconds(),
+			Runs: cmp.Or(l.runs, me.Record.Runs), // a node with a new disk keeps what it has said before
+
 		}},
 	}
 	if l.cfg.ByMembers {
@@ -487,7 +493,7 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		l.flight, l.rest = nil, now.Add(l.renew()/4)
 		return
 	}
-	l.err, l.answered, l.slower = nil, now, 0
+	l.err, l.answered, l.read, l.slower = nil, now, f.sent, 0
 	if out.Done && f.renews || f.first && l.took > l.renew() {
 		l.pace.took(now, now.Sub(f.due))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/succession"
 )
 
 // NodeRecord is what a node stores at the witness about itself. Only the node itself writes it, except for Taken.
@@ -22,6 +23,8 @@ type NodeRecord struct {
 	Epoch uint64 `json:"epoch,omitempty"`
 	// OutlastMS is how long the node would wait for others after a restart, even if the store has lost their records by then.
 	OutlastMS int64 `json:"outlast_ms,omitempty"`
+	// Runs says who last ran the guarded services, as far as the node has that on its disk.
+	Runs succession.List `json:"runs,omitempty"`
 }
 
 // ClaimRecord is what the witness stores about a claim.

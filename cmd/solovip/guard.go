@@ -17,7 +17,7 @@ const pauseFor = time.Hour
 func guardCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "guard",
-		Usage: "pause guarded services while you work on them",
+		Usage: "pause guarded services while you work on them, and say which nodes have their data",
 		Subcommands: []*cli.Command{
 			{
 				Name:      "pause",
@@ -38,6 +38,22 @@ func guardCommand() *cli.Command {
 				Flags:     []cli.Flag{launch.RunDirFlag()},
 				Action:    func(c *cli.Context) error { return pauseGuards(c, 0) },
 			},
+			guardOrder("clear", "end stay_out on this node: you say that it has the newest data, or follows the holder. If it has not, a failover loses what it lacks",
+				(*control.Client).ClearGuard),
+			guardOrder("exclude", "on the holder: put all other nodes out until they are cleared, before the service goes on without its standbys. It succeeds when the cluster has recorded that",
+				(*control.Client).ExcludeOthers),
+		},
+	}
+}
+
+// guardOrder returns a command that gives the daemon the name of a claim or service.
+func guardOrder(name, usage string, do func(*control.Client, context.Context, control.GuardRequest) (string, error)) *cli.Command {
+	return &cli.Command{
+		Name: name, Usage: usage, ArgsUsage: "CLAIM|SERVICE", Flags: []cli.Flag{launch.RunDirFlag()},
+		Action: func(c *cli.Context) error {
+			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
+				return do(client, ctx, control.GuardRequest{Name: c.Args().First()})
+			}, func(status.Snapshot) (string, bool) { return "", true })
 		},
 	}
 }

@@ -262,6 +262,15 @@ func standing(c status.Claim, now time.Time, equals []string) string {
 		if c.PausedMS > 0 {
 			parts = append(parts, "paused for another "+span(c.PausedMS))
 		}
+		if c.Role != "" {
+			parts = append(parts, c.Role+" here")
+		}
+		if c.LastRan != "" && c.Phase != status.Held {
+			parts = append(parts, "last run by "+c.LastRan)
+		}
+		if c.StaysOut {
+			parts = append(parts, "this node STAYS OUT")
+		}
 	}
 	return strings.Join(parts, ", ")
 }

@@ -173,6 +173,9 @@ func (c *commands) wasStopped() bool {
 
 // status runs the status command.
 func (c *commands) status(ctx context.Context) (State, error) {
+	if c.cfg.isAgent() {
+		return agent{c}.monitored(ctx)
+	}
 	return stateBy(run(ctx, c.cfg.Status.Args, c.env(), c.output("status")))
 }
 
@@ -197,6 +200,8 @@ func (c *commands) start(ctx context.Context, env []string) error {
 		return err
 	}
 	switch s, err := c.state(ctx); {
+	case errors.Is(err, errPartly): // a stop has to clean up first
+		return err
 	case s == Running, errors.Is(err, errNoStatus) && c.startedBefore():
 		c.watchAdopted()
 		return c.take(rec)
@@ -237,7 +242,7 @@ func (c *commands) take(rec *record) error {
 // error, the command was not run.
 func (c *commands) spawn(ctx context.Context, rec *record) error {
 	rec.Mark, rec.Phase = markOf(c.file)+rand.Text(), phaseStarting
-	ch, err := startGated(ctx, c.cfg.Start.Args, environment(rec), outputOf(c.file), c.output(starts), func(pid int) error {
+	ch, err := startGated(ctx, c.cfg.Start.Args, c.cfg.timed(ctx, environment(rec), 0), outputOf(c.file), c.output(starts), func(pid int) error {
 		p, err := stat(pid)
 		if err != nil {
 			return err
@@ -261,6 +266,9 @@ func (c *commands) spawn(ctx context.Context, rec *record) error {
 
 // awaitUp waits until the service is up or has failed to start.
 func (c *commands) awaitUp(ctx context.Context) error {
+	if c.cfg.isAgent() {
+		return agent{c}.awaitStart(ctx)
+	}
 	settled := time.NewTimer(settle)
 	defer settled.Stop()
 	done := c.child.done

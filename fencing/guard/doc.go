@@ -17,6 +17,9 @@
 //
 // With a unit, its member units, its containers and the processes that outlive it belong to the service too: see members.go.
 //
+// An OCF resource agent is a service with commands whose exit codes mean more: see agent_linux.go. A service with roles has a second
+// guard, which promotes and demotes it: see role_linux.go.
+//
 // A stop has two times. [Set.StopWhile] gives a service its Grace while the node has permission. Stop and Kill end within StopTimeout.
 //
 // The zero State is Unknown. Unknown is never treated as stopped. An error from Stop or Kill
@@ -32,5 +35,5 @@
 // control groups, it cannot track a process that has left its session; such a service needs a stop command, a
 // pid file or a systemd unit.
 //
-// Start reading at Guard. Its two drivers are in commands_linux.go (with stop_linux.go) and units.go.
+// Start reading at Guard. Its drivers are in commands_linux.go (with stop_linux.go), units.go and role_linux.go.
 package guard

@@ -42,6 +42,8 @@ type Command struct {
 func (c Command) isSet() bool { return len(c.Args) > 0 }
 
 // Config describes one guarded service.
+//
+// Large: a field for each keyword of a guard.
 type Config struct {
 	Name string // of the guard, used for its run file and in log messages
 
@@ -86,6 +88,8 @@ type Config struct {
 	// the guard and must neither block nor call the guard. It may be nil.
 	Exited func(error)
 
+	Stateful Stateful
+
 	noCgroup bool // for tests of the case without control groups
 }
 
@@ -112,6 +116,11 @@ type driver interface { //nolint:interfacebloat // everything that differs betwe
 	close()
 }
 
+// prober is a driver with a health check of its own, which is repeated at that interval.
+type prober interface {
+	probe(ctx context.Context, interval time.Duration) error
+}
+
 // rank is the priority of an operation. An operation interrupts those of a lower rank.
 type rank int
 
@@ -135,6 +144,9 @@ type Guard struct {
 	turn chan struct{} // holds one token; its owner may operate the driver
 
 	byHand atomic.Bool // Await has found the service outside of its unit, and it may stay there until the next start
+
+	standing atomic.Uint32 // a standing
+	left     string        // from Adopt: the promotedMark, which a kill removes
 
 	// mu guards the fields below.
 	mu      sync.Mutex
@@ -163,23 +175,39 @@ func New(cfg Config) (*Guard, error) {
 // adopt returns the guard for a record. The record may be all that is known about the
 // service. rec is nil if there is none.
 func adopt(given Config, rec *record) (*Guard, error) {
-	cfg := tuned{given, new(atomic.Pointer[times])}
-	if cfg.Systemd != "" && cfg.Units == nil {
-		return nil, fmt.Errorf("guard %s: there is no connection to systemd", cfg.Name)
+	if given.Systemd != "" && given.Units == nil {
+		return nil, fmt.Errorf("guard %s: there is no connection to systemd", given.Name)
 	}
-	cfg.fill()
-	file := runFile(cfg.RunDir, cfg.Name)
-	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
-	cfg.times.Store(timesOf(given))
-	g := &Guard{name: cfg.Name, cfg: cfg, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
-	g.health.Store(healthOf(given))
-	g.turn <- struct{}{}
-	if cfg.Systemd != "" {
-		g.driver = &unit{cfg: cfg, file: file, out: g.out}
-	} else {
-		g.driver = newCommands(cfg, file, rec)
+	g, file := blank(given), runFile(given.RunDir, given.Name)
+	switch {
+	case given.Systemd != "":
+		g.driver = &unit{cfg: g.cfg, file: file, out: g.out}
+	case given.isAgent():
+		g.driver = agent{newCommands(g.cfg, file, rec)}
+	default:
+		g.driver = newCommands(g.cfg, file, rec)
 	}
 	return g, nil
+}
+
+// blank returns a guard that has no driver yet.
+func blank(given Config) *Guard {
+	cfg := tuned{given, new(atomic.Pointer[times])}
+	cfg.fill()
+	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
+	cfg.times.Store(timesOf(given))
+	g := &Guard{name: cfg.Name, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
+	if given.Exited != nil {
+		cfg.Exited = func(how error) {
+			if !g.excused() {
+				given.Exited(how)
+			}
+		}
+	}
+	g.cfg = cfg
+	g.health.Store(healthOf(given))
+	g.turn <- struct{}{}
+	return g
 }
 
 // Check returns the error with which New would reject the configuration. RunDir and Units are not checked.
@@ -227,6 +255,15 @@ func (g *Guard) Name() string { return g.name }
 // Always reports whether the service runs on every node.
 func (g *Guard) Always() bool { return g.cfg.Always }
 
+// Early reports whether the guard comes before the address.
+func (g *Guard) Early() bool { return g.cfg.Stateful.Early }
+
+// IsRole reports whether the guard is from NewRole.
+func (g *Guard) IsRole() bool {
+	_, is := g.driver.(*role)
+	return is
+}
+
 // Start starts the service and returns when it is up. The service is up when the status command or systemd
 // says so. Without a status command, it is up when the start command has exited with 0 or has kept running
 // for a moment. If there is a health command, it must succeed as well. A service that already runs is left
@@ -249,6 +286,7 @@ func (g *Guard) Start(ctx context.Context, env []string) error {
 	if err := g.awaitHealth(ctx); err != nil {
 		return errors.Join(fmt.Errorf("start guard %s: %w", g.name, err), abort(ctx, g.driver))
 	}
+	g.standing.Store(uint32(isUpAndWatched))
 	return nil
 }
 
@@ -260,6 +298,7 @@ func (g *Guard) Stop(ctx context.Context) error { return g.stop(ctx, g.cfg.times
 func (g *Guard) stop(ctx context.Context, l limit) error {
 	ctx, done, _ := g.begin(ctx, stopping)
 	defer done()
+	g.standing.CompareAndSwap(uint32(isUpAndWatched), uint32(isNew))
 	if err := g.driver.stop(ctx, l); err != nil {
 		return fmt.Errorf("stop guard %s: %w", g.name, err)
 	}
@@ -271,8 +310,12 @@ func (g *Guard) stop(ctx context.Context, l limit) error {
 func (g *Guard) Kill(ctx context.Context) error {
 	ctx, done, _ := g.begin(ctx, killing)
 	defer done()
+	g.standing.CompareAndSwap(uint32(isUpAndWatched), uint32(isNew))
 	if err := g.driver.kill(ctx); err != nil {
 		return fmt.Errorf("kill guard %s: %w", g.name, err)
+	}
+	if g.left != "" {
+		return unmark(g.left)
 	}
 	return nil
 }

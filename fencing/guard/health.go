@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/solovip/solovip/internal/ocf"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -76,14 +77,17 @@ func (g *Guard) Watch(ctx context.Context) error {
 			continue
 		case <-tick.C:
 		}
-		if g.ended(ctx) {
+		if g.excused() {
+			continue
+		}
+		if g.ended(ctx) && !g.excused() {
 			return fmt.Errorf("guard %s has ended", g.name)
 		}
 		err := g.healthy(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err == nil, health != g.health.Load(): // a check that was replaced meanwhile does not count
+		case err == nil, g.excused(), health != g.health.Load(): // a check that was replaced meanwhile does not count
 			failed = 0
 			continue
 		}
@@ -118,14 +122,19 @@ func (g *Guard) ended(ctx context.Context) bool {
 	return s == Stopped || errors.Is(err, errPartly) || errors.Is(err, errOutside) && !g.byHand.Load()
 }
 
-// healthy runs the health command. It returns nil if there is none.
+// healthy runs the driver's own check and the health command. It returns nil if there is neither.
 func (g *Guard) healthy(ctx context.Context) error {
 	health := g.health.Load()
-	if !health.command.isSet() {
-		return nil
-	}
 	ctx, cancel := limit{"health_timeout", health.timeout}.within(ctx)
 	defer cancel()
+	if p, has := g.driver.(prober); has {
+		if err := p.probe(ctx, health.interval); err != nil {
+			return err
+		}
+	}
+	if !health.command.isSet() || g.IsRole() { // the guard of the service runs it
+		return nil
+	}
 	follow := func(r *os.File) { g.out.follow(r, "health", slog.LevelDebug) }
 	if err := run(ctx, health.command.Args, g.driver.env(), follow); err != nil {
 		return fmt.Errorf("health command: %w", err)
@@ -135,6 +144,9 @@ func (g *Guard) healthy(ctx context.Context) error {
 
 // awaitHealth waits until a service that has just started is healthy.
 func (g *Guard) awaitHealth(ctx context.Context) error {
+	if g.IsRole() {
+		return nil // the promotion is verified
+	}
 	if u, is := g.driver.(*unit); is {
 		var cancel context.CancelFunc
 		ctx, cancel = u.toStart().within(ctx)
@@ -145,7 +157,7 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if g.ended(ctx) {
+		if g.ended(ctx) || errors.Is(err, ocf.NotRunning) {
 			return fmt.Errorf("it has ended before it was healthy: %w", err)
 		}
 		if !wait.Pause(ctx, pause) {
@@ -176,7 +188,7 @@ func (s *Set) Watch(ctx context.Context) error {
 	found := make(chan error, len(guards))
 	var wg sync.WaitGroup
 	for _, g := range guards {
-		wg.Go(func() { found <- g.Watch(ctx) })
+		wg.Go(func() { found <- g.placed(g.Watch(ctx)) })
 	}
 	first := <-found
 	cancel()

@@ -13,6 +13,9 @@ type Doubt struct{ Text, Remedy string }
 // Inspect returns the doubts about a guard on this host. It starts and stops nothing. An error means that systemd
 // could not be asked.
 func Inspect(ctx context.Context, cfg Config) ([]Doubt, error) {
+	if cfg.isAgent() {
+		return inspectAgent(ctx, cfg), nil
+	}
 	if cfg.Systemd == "" {
 		return inspectCommands(cfg), nil
 	}

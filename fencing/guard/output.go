@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -24,8 +25,9 @@ const starts = "start"
 
 // output logs the output of commands, line by line.
 type output struct {
-	log *slog.Logger
-	wg  sync.WaitGroup
+	log  *slog.Logger
+	kept string // the command whose last lines are kept
+	wg   sync.WaitGroup
 
 	// mu guards the fields below.
 	mu      sync.Mutex
@@ -39,7 +41,7 @@ type output struct {
 const saidLines = 50
 
 func newOutput(log *slog.Logger) *output {
-	return &output{log: log, readers: map[io.Closer]bool{}}
+	return &output{log: log, kept: starts, readers: map[io.Closer]bool{}}
 }
 
 // follow reads r in the background until it ends, and closes it.
@@ -52,13 +54,13 @@ func (o *output) follow(r io.ReadCloser, what string, level slog.Level) {
 	}
 	o.readers[r] = true
 	ended := make(chan struct{})
-	if what == starts {
+	if what == o.kept {
 		o.said, o.ended = nil, ended
 	}
 	o.wg.Go(func() {
 		defer close(ended)
 		copyLines(r, func(line string, dropped int) {
-			if what == starts {
+			if what == o.kept {
 				o.keep(line)
 			}
 			o.log.Log(context.Background(), level, "guard output", "command", what, "line", line, "dropped", dropped)
@@ -89,6 +91,19 @@ func (o *output) lines(ctx context.Context) []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Clone(o.said)
+}
+
+// lastWords is how long the output of a command is waited for after its end. A daemon that it has started may keep the pipe open.
+const lastWords = 100 * time.Millisecond
+
+// runSaying runs a command as run does. It logs its output, and returns the last lines.
+func runSaying(ctx context.Context, log *slog.Logger, what string, args, env []string) ([]string, error) {
+	o := newOutput(log)
+	o.kept = what
+	err := run(ctx, args, env, func(r *os.File) { o.follow(r, what, slog.LevelInfo) })
+	ctx, cancel := context.WithTimeout(ctx, lastWords)
+	defer cancel()
+	return o.lines(ctx), err
 }
 
 // close stops all reading.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/ocf"
 )
 
 // phase is the progress of a start by commands.
@@ -145,6 +146,9 @@ func Changed(cfg Config) bool {
 	if err != nil {
 		return !errors.Is(err, os.ErrNotExist)
 	}
+	if (cfg.isAgent() || ocf.IsEnv(r.Env)) && !slices.Equal(cfg.Env, slices.DeleteFunc(r.Env, func(v string) bool { return !strings.HasPrefix(v, "OCF_") })) {
+		return true
+	}
 	return r.Systemd != cfg.Systemd || r.PIDFile != cfg.PIDFile ||
 		!slices.Equal(r.Start, cfg.Start.Args) || !slices.Equal(r.Stop, cfg.Stop.Args) || !slices.Equal(r.Status, cfg.Status.Args)
 }
@@ -198,9 +202,9 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 			}
 		}
 		var g *Guard
-		if err == nil {
+		if _, standby := os.Stat(promotedMark(file)); err == nil {
 			g, err = adopt(Config{
-				Name: rec.Name, Systemd: rec.Systemd, Units: units, Always: rec.Always,
+				Name: rec.Name, Systemd: rec.Systemd, Units: units, Always: rec.Always && errors.Is(standby, os.ErrNotExist),
 				Start: Command{rec.Start}, Stop: Command{rec.Stop}, Status: Command{rec.Status},
 				Env: rec.Env, StopTimeout: rec.StopTimeout, PIDFile: rec.PIDFile, RunDir: runDir, Logger: log,
 			}, rec)
@@ -209,7 +213,7 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 			errs = append(errs, fmt.Errorf("adopt a guard: %w", err))
 			continue
 		}
-		guards = append(guards, g)
+		g.left, guards = promotedMark(file), append(guards, g)
 	}
 	return guards, errors.Join(errs...)
 }

@@ -69,7 +69,36 @@ func (s *Set) Unseen() []string {
 func (s *Set) Start(ctx context.Context, env []string) error {
 	for _, g := range s.all() {
 		if err := g.Start(ctx, env); err != nil {
-			return err
+			return g.placed(err)
+		}
+	}
+	return nil
+}
+
+// EarlyError is an error of [Set.Start] or [Set.Watch] that concerns a guard before the address.
+type EarlyError struct{ error }
+
+// Unwrap returns the guard's own error.
+func (e EarlyError) Unwrap() error { return e.error }
+
+// placed marks the error of a guard that comes before the address.
+func (g *Guard) placed(err error) error {
+	if g.Early() {
+		return EarlyError{err}
+	}
+	return err
+}
+
+// Where returns the guards for which is returns want, as a set of their own.
+func (s *Set) Where(is func(*Guard) bool, want bool) *Set {
+	return NewSet(slices.DeleteFunc(slices.Clone(s.all()), func(g *Guard) bool { return is(g) != want })...)
+}
+
+// Named returns the guard with this name; nil: there is none.
+func (s *Set) Named(name string) *Guard {
+	for _, g := range s.all() {
+		if g.name == name {
+			return g
 		}
 	}
 	return nil

@@ -24,7 +24,7 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 	}
 	ctx, cancel := l.within(ctx)
 	defer cancel()
-	if c.stoppedAlready(ctx) {
+	if (at == "" || !c.cfg.isAgent()) && c.stoppedAlready(ctx) { // an agent cleans up after a resource that has ended
 		return c.finish()
 	}
 	stopErr := c.ask(ctx)
@@ -94,13 +94,13 @@ func terminate(p process) {
 // runStop runs the stop command. Many stop commands fail if there is nothing to stop. So the exit status is
 // ignored if no service was started.
 func (c *commands) runStop(ctx context.Context) error {
-	err := run(ctx, c.cfg.Stop.Args, c.env(), c.output("stop"))
+	err := run(ctx, c.cfg.Stop.Args, c.cfg.timed(ctx, c.env(), 0), c.output("stop"))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if code, ok := exitCode(err); ok && !cannotRun(code) && c.rec == nil {
 		return nil
 	}
-	return err
+	return c.cfg.inWords(err)
 }
 
 // cannotRun reports whether a shell uses this exit status for a command that it could not run.
@@ -110,10 +110,10 @@ func cannotRun(code int) bool { return code == 126 || code == 127 }
 func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
 		s, err := c.state(ctx)
-		if shown(s, err, stopErr) {
+		if shown(c.cfg.Config, s, err, stopErr) {
 			return true
 		}
-		if stopErr != nil && errors.Is(err, errNoStatus) {
+		if stopErr != nil && (errors.Is(err, errNoStatus) || c.cfg.isAgent()) {
 			return false // nothing can ever prove it
 		}
 		if !wait.Pause(ctx, pause) {
@@ -123,8 +123,11 @@ func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 }
 
 // shown reports whether the service is verified to be stopped: by its state or, if nothing else can tell, by
-// the success of the stop command.
-func shown(s State, err, stopErr error) bool {
+// the success of the stop command. An agent has to show both.
+func shown(cfg Config, s State, err, stopErr error) bool {
+	if cfg.isAgent() {
+		return s == Stopped && stopErr == nil
+	}
 	return s == Stopped || (errors.Is(err, errNoStatus) && stopErr == nil)
 }
 
@@ -174,11 +177,13 @@ func (c *commands) verify(stopErr, killErr error) error {
 	ctx, cancel := c.cfg.times.Load().toKill().within(context.Background())
 	defer cancel()
 	s, err := c.state(ctx)
-	if shown(s, err, stopErr) {
+	if shown(c.cfg.Config, s, err, stopErr) {
 		return c.finish()
 	}
 	if s == Running {
 		err = errors.New("it still runs")
+	} else if s == Stopped {
+		err = errors.New("a part of it may be left")
 	}
 	if stopErr != nil && !errors.Is(stopErr, errNoStop) {
 		err = fmt.Errorf("%w; stop command: %w", err, stopErr)

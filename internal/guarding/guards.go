@@ -65,20 +65,28 @@ func (gs *Guards) open(claim string, set settings.Claim) *services {
 
 // grow creates the drivers that the set lacks.
 func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
-	var failed error
-	for always, configs := range map[bool][]guard.Config{false: set.Guards, true: set.Always} {
-		failed = errors.Join(failed, g.kind(always).Grow(configs, func(cfg guard.Config) (*guard.Guard, error) {
+	open := func(always bool) func(guard.Config) (*guard.Guard, error) {
+		return func(cfg guard.Config) (*guard.Guard, error) {
 			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = gs.runDir, gs.bg.Log, SystemdUnits, always
 			cfg.Exited = func(err error) {
+				err = fmt.Errorf("guard %s has ended: %w", cfg.Name, cmp.Or(err, errEnded))
 				// Not in the guard's own goroutine: it must not wait for the loop.
-				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: fmt.Errorf("guard %s has ended: %w", cfg.Name, cmp.Or(err, errEnded))})
+				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early && !always})
 			}
-			return guard.New(cfg)
-		}))
+			if always || !cfg.Stateful.HasRoles() {
+				return guard.New(cfg)
+			}
+			if service := g.always.Named(cfg.Name); service != nil {
+				return guard.NewRole(cfg, service)
+			}
+			return nil, fmt.Errorf("guard %s has no service to promote", cfg.Name)
+		}
 	}
+	failed := g.always.Grow(set.Always, open(true))
+	failed = errors.Join(failed, g.only.Grow(set.Guards, open(false)))
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.err = failed
+	g.err, g.strayEvery = failed, strayPause(set.Guards)
 }
 
 // Reload gives the claims the guards that a reload has added, and the guards their present health checks and timeouts.
@@ -112,22 +120,27 @@ func (gs *Guards) Start(a node.StartGuards) {
 	g.mu.Unlock()
 	env := []string{"SOLOVIP_CLAIM=" + a.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", a.Token)}
 	gs.bg.Lanes.Run(guardLane(a.Claim, a.Always), func(context.Context) {
-		broken := g.broken()
+		set, broken := g.kind(a.Always), g.broken()
+		if a.Before {
+			set = set.Where((*guard.Guard).Early, true)
+		}
 		err := broken
 		if err == nil && executor.Late(a.Until, boottime.Now()) {
 			err = errTooLate
 		}
 		if err == nil {
-			err = g.kind(a.Always).Start(ctx, env)
+			err = set.Start(ctx, env)
 		}
-		gs.bg.Post(node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Unseen: strings.Join(g.kind(a.Always).Unseen(), ", ")})
+		done := started(a, err)
+		done.Unseen = strings.Join(set.Unseen(), ", ")
+		gs.bg.Post(done)
 		if broken != nil {
 			cancel(nil)
 			return
 		}
 		gs.bg.Go(func() {
 			defer cancel(nil)
-			gs.watchGuards(ctx, a, g.kind(a.Always), err == nil)
+			gs.watchGuards(ctx, a, set, err == nil)
 		})
 	})
 }
@@ -144,8 +157,13 @@ func (gs *Guards) watchGuards(ctx context.Context, a node.StartGuards, set *guar
 		if ctx.Err() != nil {
 			return
 		}
-		gs.bg.Post(node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err})
+		gs.bg.Post(started(a, err))
 	}
+}
+
+// started returns the event that says whether the services of a start run.
+func started(a node.StartGuards, err error) node.GuardsDone {
+	return node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Before: !a.Always && errors.As(err, new(guard.EarlyError))}
 }
 
 // Stop stops the services in reverse order. It first cancels a start that is under way.
@@ -156,6 +174,9 @@ func (gs *Guards) Stop(a node.StopGuards) {
 	if cancel := g.cancel[a.Always]; cancel != nil {
 		cancel(guard.ErrStopFollows)
 	}
+	if g.endRejoin != nil && a.Kill {
+		g.endRejoin()
+	}
 	g.mu.Unlock()
 	stop := g.stopper(a)
 	if c := gs.claims.Claim(a.Claim); !c.Held && !a.Always {
@@ -164,7 +185,7 @@ func (gs *Guards) Stop(a node.StopGuards) {
 	gs.bg.Lanes.Run(guardLane(a.Claim, a.Always), func(ctx context.Context) {
 		err := stop(ctx)
 		g.mu.Lock()
-		g.off = g.off || err == nil && !a.Always && g.turn == turn
+		g.off = g.off || err == nil && !a.Always && !a.After && g.turn == turn
 		g.mu.Unlock()
 		gs.bg.Post(node.GuardsDone{Claim: a.Claim, Always: a.Always, Err: err})
 	})

@@ -3,6 +3,7 @@ package guarding
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/node"
@@ -16,6 +17,8 @@ type services struct {
 	err         error                            // why a service could not be set up; then none can be started
 	turn        int                              // counts the starts and stops of the services in only
 	off         bool                             // the services in only are stopped, as far as this node knows
+	strayEvery  time.Duration                    // how often lookForStrays looks
+	endRejoin   context.CancelFunc               // kills the last rejoin command
 	stopLooking context.CancelFunc               // stops lookForStrays
 	cancel      map[bool]context.CancelCauseFunc // by kind (true: always): stops a start that is under way, and the monitoring that follows it
 	stops       map[bool]*orderlyStop            // by kind: the stop with permission that is under way
@@ -43,6 +46,9 @@ func (g *services) close() {
 	if g.stopLooking != nil {
 		g.stopLooking()
 	}
+	if g.endRejoin != nil {
+		g.endRejoin()
+	}
 	g.mu.Unlock()
 	g.only.Close()
 	g.always.Close()
@@ -57,7 +63,10 @@ func (g *services) kind(always bool) *guard.Set {
 
 // stopper returns the function that carries out the stop. From now on the stop can be hurried.
 func (g *services) stopper(a node.StopGuards) func(context.Context) error {
-	set := g.kind(a.Always)
+	set, spared := g.kind(a.Always), guard.NewSet()
+	if a.After {
+		set, spared = set.Where((*guard.Guard).Early, false), set.Where((*guard.Guard).Early, true)
+	}
 	switch {
 	case a.Kill:
 		return set.Kill
@@ -72,6 +81,8 @@ func (g *services) stopper(a node.StopGuards) func(context.Context) error {
 	return func(ctx context.Context) error {
 		defer context.AfterFunc(ctx, cut)()
 		defer cut()
+		// The next holder waits for one kill, not for two in a row. The stop that follows verifies this one.
+		defer context.AfterFunc(permitted, func() { _ = spared.Kill(ctx) })()
 		err := set.StopWhile(lasts, permitted)
 		g.mu.Lock()
 		defer g.mu.Unlock()

@@ -88,7 +88,7 @@ func (l *Loader) Awaited(r latest.Result[Configuration]) bool {
 // Finish ends a reload, and reports whether the node is to use what was read. err is the result of Verify.
 func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node.Node) (accepted bool) {
 	if err == nil {
-		err = cmp.Or(r.Value.newUnusableHealth(l.claims.Settings().Config), l.endsPause(r.Value.Next, running))
+		err = cmp.Or(r.Value.newUnusableHealth(l.claims.Settings().Config), l.endsPause(r.Value.Next, running), l.tooEarly(r.Value.Next, running))
 	}
 	l.Done, l.At, l.Why = r.Asked, boottime.Now(), ""
 	if err != nil {
@@ -104,6 +104,21 @@ func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node
 	l.opt.Notify("STATUS=")
 	l.KeepCopy(r.Value)
 	return true
+}
+
+// tooEarly returns an error if the next settings give a claim guards that some member's release cannot go along with.
+func (l *Loader) tooEarly(next *settings.Settings, running *node.Node) error {
+	names := node.Lagging(running)
+	for _, c := range next.Node.Claims {
+		had := func(old node.ClaimConfig) bool { return old.Name == c.Name && old.Stateful == c.Stateful }
+		if names != "" && c.Stateful != (node.Stateful{}) && !slices.ContainsFunc(l.claims.Settings().Node.Claims, had) {
+			return refusalError{
+				fmt.Errorf("the guards of %s cannot use before_address, roles or stay_out while %s runs an earlier release; nothing was changed", c.Name, names),
+				"install this release on " + names + "; systemctl reload solovip",
+			}
+		}
+	}
+	return nil
 }
 
 // endsPause returns an error if the next settings would release a claim whose guarded services are paused.

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/background"
@@ -87,7 +88,7 @@ func (o Owner) moved(data Stored) string {
 // on says nothing here, and might seem newer than what the members here have. But promises that were made there still bind this
 // node, and tokens have to grow, because storage may check them.
 func (s Stored) inAnotherCluster() Stored {
-	return Stored{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Standby: s.Standby}
+	return Stored{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Standby: s.Standby, Runs: s.Runs}
 }
 
 // Stored is the file node.json.
@@ -109,6 +110,8 @@ type Stored struct {
 	Beat uint64 `json:"beat,omitempty"`
 	// Standby is set while an operator has the node in standby.
 	Standby bool `json:"standby,omitempty"`
+	// Runs says who last ran the guarded services.
+	Runs succession.Kept `json:"runs,omitzero"`
 }
 
 // startsApart is the least difference between the incarnations of two starts. It is larger than the number of
@@ -199,7 +202,7 @@ func (s *Store) Restored() node.Restored {
 	defer s.mu.Unlock()
 	d := s.data
 	return node.Restored{
-		Incarnation: d.Incarnation, Before: s.before, Lost: d.Lost, Beat: d.Beat, Enrolled: d.Enrolled, Tokens: maps.Clone(d.Tokens), Bind: d.Next(), Left: d.Left, Owed: slices.Clone(d.Owed), Trusted: d.Witness, Standby: d.Standby,
+		Incarnation: d.Incarnation, Before: s.before, Lost: d.Lost, Beat: d.Beat, Enrolled: d.Enrolled, Tokens: maps.Clone(d.Tokens), Bind: d.Next(), Left: d.Left, Owed: slices.Clone(d.Owed), Trusted: d.Witness, Standby: d.Standby, Runs: d.Runs,
 	}
 }
 

@@ -28,7 +28,7 @@ func New(bg *background.Group) *Commands {
 func (c *Commands) Server() control.Server {
 	return control.Server{
 		Handover: c.handover, Standby: c.standby, TrustWitness: c.trustWitness, Take: c.take, Members: c.changeMembers,
-		Fence: c.fence, ClearFence: c.clearFence, PauseGuards: c.pauseGuards, Logger: c.bg.Log,
+		Fence: c.fence, ClearFence: c.clearFence, PauseGuards: c.pauseGuards, ClearGuard: c.clearGuard, ExcludeOthers: c.excludeOthers, Logger: c.bg.Log,
 	}
 }
 
@@ -70,6 +70,14 @@ func (c *Commands) pauseGuards(ctx context.Context, r control.PauseRequest) (str
 	return c.command(ctx, func(id uint64) node.Event {
 		return node.PauseGuards{ID: id, Name: r.Name, For: time.Duration(r.ForMS) * time.Millisecond}
 	})
+}
+
+func (c *Commands) clearGuard(ctx context.Context, r control.GuardRequest) (string, error) {
+	return c.command(ctx, func(id uint64) node.Event { return node.ClearGuard{ID: id, Name: r.Name} })
+}
+
+func (c *Commands) excludeOthers(ctx context.Context, r control.GuardRequest) (string, error) {
+	return c.command(ctx, func(id uint64) node.Event { return node.ExcludeOthers{ID: id, Name: r.Name} })
 }
 
 func (c *Commands) changeMembers(ctx context.Context, r control.MembersRequest) (string, error) {

@@ -122,11 +122,12 @@ func checkGuards(s *settings.Settings) []config.Finding {
 			if cfg.Units = guarding.SystemdUnits; cfg.Name != g.Name {
 				continue
 			}
-			cfg.Always = g.Always || g.MayOverlap // then it may start at boot
-			doubts, _ := guard.Inspect(ctx, cfg)  // the file may be checked where no systemd runs, as in an image that is being built
+			cfg.Always = g.Always || g.MayOverlap || g.HasRoles() // then it may start at boot
+			doubts, _ := guard.Inspect(ctx, cfg)                  // the file may be checked where no systemd runs, as in an image that is being built
 			for _, b := range doubts {
 				found = append(found, config.Finding{Pos: g.Pos, Severity: config.Warning, Text: "guard " + g.Name + ": " + b.Text, Remedy: b.Remedy})
 			}
+			break // a service with roles is in both lists
 		}
 	}
 	return found

@@ -77,6 +77,8 @@ func (rec *Records) keep(a node.Action) {
 	switch a := a.(type) { //nolint:gochecksumtype // only what has to be stored
 	case node.StoreMembers:
 		rec.bg.Post(node.MembersStored{Enrolled: a.Enrolled, Err: rec.Store.Change(func(s *member.Stored) { s.Enrolled = a.Enrolled })})
+	case node.StoreRuns:
+		rec.bg.Post(node.RunsStored{Kept: a.Kept, Err: rec.Store.Change(func(s *member.Stored) { s.Runs = a.Kept })})
 	case node.StoreLeft:
 		rec.bg.Post(node.LeftStored{Err: rec.Store.Change(func(s *member.Stored) { s.Left, s.Owed = a.Left, a.Owed })})
 	case node.StoreStandby:

@@ -67,9 +67,15 @@ func (r *Recovery) insist(ctx context.Context, kill func(context.Context) error)
 func (r *Recovery) stopOthers(ctx context.Context) {
 	var all sync.WaitGroup
 	var mu sync.Mutex // guards the fields of r
+	alive := slices.Clone(r.alive)
 	for _, name := range slices.Sorted(maps.Keys(r.claims.Settings().Claims)) {
 		set := r.claims.Settings().Claims[name]
 		if _, kept := r.Adopted[name]; kept || !slices.ContainsFunc(set.Guards, func(g guard.Config) bool { return !slices.Contains(r.killed, g.Name) }) {
+			continue
+		}
+		// A primary that no run has promoted may be healthy. The node decides about it, and about what runs beside it.
+		spared := slices.ContainsFunc(set.Guards, func(g guard.Config) bool { return g.Stateful.HasRoles() })
+		if spared && !slices.ContainsFunc(set.GuardNames(), func(g string) bool { return slices.Contains(alive, g) }) {
 			continue
 		}
 		all.Go(func() {

@@ -18,6 +18,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/descriptor", ""},
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
+	{"internal/ocf", ""},
+	{"internal/succession", ""},
 	{"internal/filewatch", "internal/descriptor internal/wait"},
 	{"internal/numberfile", "internal/filewatch internal/wait"}, // reads the changed file
 	{"internal/smallpages", ""},
@@ -50,25 +52,25 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The pure core: it decides.
 	{"health", ""},
-	{"arbiter", "health internal/format"},
+	{"arbiter", "health internal/format internal/succession"},
 	{"vrrp", ""},
 	{"bfd", ""},
 	{"holding", ""},
-	{"witness", "arbiter internal/format"},
-	{"permission", "arbiter witness"},
+	{"witness", "arbiter internal/format internal/succession"},
+	{"permission", "arbiter internal/succession witness"},
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"status", "arbiter fencing health internal/format"},
 	{"internal/diagnose", "arbiter fencing health lvs permission status vrrp"},
-	{"node", "arbiter fencing health internal/diagnose permission status vrrp witness"},
+	{"node", "arbiter fencing health internal/diagnose internal/format internal/succession permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
 	{"config/virtual", "config/reading config/syntax"},
-	{"config", "arbiter config/reading config/syntax config/virtual holding internal/nearest internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
+	{"config", "arbiter config/reading config/syntax config/virtual holding internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
 	{"config/upgrade", "config config/reading config/syntax"},
 	{"status/dump", "config holding status vrrp"},
 	{"lvs/settings", "config config/reading config/virtual lvs"},
@@ -90,14 +92,14 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"witness/server", "internal/format internal/repeats internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/nftrial internal/repeats"},
-	{"fencing/guard", "internal/durable internal/format internal/own internal/script internal/wait"},
+	{"fencing/guard", "internal/durable internal/format internal/nearest internal/ocf internal/own internal/script internal/wait"},
 	{"fencing/watchdog", "internal/boottime"},
 	{"fencing/ledger", "fencing internal/format internal/linelog"},
 	{"fencing/agent", "internal/own internal/script internal/wait"},
 	{"fencing/selftest", "fencing/gate internal/boottime internal/descriptor internal/wait vrrp/vip witness"},
 
 	// A node's configuration, including what the adapters need.
-	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/numberfile node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
+	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/numberfile internal/ocf node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
 
 	// The status of a daemon: over the socket, and as text.
 	{"control", "arbiter health internal/descriptor internal/durable internal/fair lvs status"},
@@ -116,11 +118,11 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The parts of the daemons. None knows the loop.
 	{"internal/background", "internal/lanes internal/repeats internal/wait node"},
-	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script internal/wait mesh node node/settings permission status witness/etcd"},
+	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script internal/succession internal/wait mesh node node/settings permission status witness/etcd"},
 	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member node vrrp/vip"},
 	{"internal/resets", "fencing/gate holding internal/background internal/boottime internal/executor vrrp/vip"},
 	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/runstate internal/wait node node/settings status vrrp/vip witness"},
-	{"internal/guarding", "config fencing/guard holding internal/background internal/boottime internal/executor internal/wait node node/settings vrrp/vip"},
+	{"internal/guarding", "arbiter config fencing/guard holding internal/background internal/boottime internal/executor internal/ocf internal/wait node node/settings vrrp/vip"},
 	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate internal/wait node node/settings vrrp/vip"},
 	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
@@ -151,7 +153,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/split", ""},
 	{"lab/netns", "internal/boottime lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter fencing holding holding/placer internal/executor mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
+	{"lab/sim", "arbiter fencing holding holding/placer internal/executor internal/format internal/succession mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
 	{"lab/explore", "arbiter fencing holding holding/placer internal/executor lab/sim node node/settings permission vrrp witness"},                // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
@@ -196,7 +198,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 }
 
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
+var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
 
 // pureStandard has the packages of the standard library that pure packages may import.
 const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +

@@ -66,7 +66,7 @@ func newVoter(self arbiter.Member, list arbiter.Members, timing witness.Timing, 
 	v.agreed.Store(r.Enrolled.Members.Epoch > 0) // at once: until then a removed node could renew its keys
 	var err error
 	v.keeper, err = permission.New(permission.Settings{Name: self.Name, Witness: true, Mode: list.Mode, Members: list, Timing: timing}, permission.Restored{
-		Enrolled: r.Enrolled, Tokens: r.Tokens, Incarnation: r.Incarnation, Before: r.Before, Lost: r.Lost, Bind: r.Bind,
+		Enrolled: r.Enrolled, Tokens: r.Tokens, Incarnation: r.Incarnation, Before: r.Before, Lost: r.Lost, Bind: r.Bind, Runs: r.Runs,
 	}, v.do)
 	return v, err
 }
@@ -89,7 +89,7 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 		case <-tick.C:
 			v.keeper.Remember()
 			v.report.Seq++
-			v.report.Alerted = v.alerts.Alerted()
+			v.report.Alerted, v.report.Runs = v.alerts.Alerted(), v.keeper.Runs.List()
 			v.starts.Store(v.keeper.Abstains(boottime.Now()))
 			v.report.Problems = slices.Concat(v.abstention(), v.alerts.Problems(witnessUnit))
 			if ill := v.site.Load(); ill != nil {
@@ -174,6 +174,9 @@ func (v *voter) do(a permission.Action) {
 	case permission.StoreMembers:
 		err := v.store.Change(func(s *member.Stored) { s.Enrolled = a.Enrolled })
 		v.results = append(v.results, func(now time.Time) { v.keeper.MembersStored(now, a.Enrolled, err) })
+	case permission.StoreRuns:
+		err := v.store.Change(func(s *member.Stored) { s.Runs = a.Kept })
+		v.results = append(v.results, func(now time.Time) { v.keeper.Runs.Stored(now, a.Kept, err) })
 	case permission.UseMembers:
 		v.goBy = &a.Members
 	case permission.Tell:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -217,7 +218,7 @@ func (h *Host) settings() *settings.Settings {
 func (h *Host) restored() node.Restored {
 	kept := node.Restored{
 		Incarnation: h.disk.incarnation, Before: h.disk.before, Lost: h.disk.bound.Lost, Beat: h.disk.beat, Enrolled: h.disk.enrolled, Tokens: map[string]arbiter.Token{}, Left: h.disk.left, Owed: h.disk.owed,
-		Bind: h.disk.bound.Next(), Trusted: h.disk.witness, Standby: h.disk.standby, Former: h.former, Kept: h.kept, Fenced: h.openFencings(),
+		Bind: h.disk.bound.Next(), Trusted: h.disk.witness, Standby: h.disk.standby, Former: h.former, Kept: h.kept, Fenced: h.openFencings(), Runs: h.disk.runs,
 	}
 	for i, token := range h.disk.tokens {
 		if token != 0 {
@@ -376,7 +377,7 @@ func (d *daemon) rereads(a node.Action) {
 func isEffect(a node.Action) bool {
 	switch a.(type) {
 	case node.StoreToken, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.StartGuards,
-		node.StopGuards, node.HurryGuards, node.AskWitness, node.SendAdvert, node.Reply, node.StoreLeft:
+		node.StopGuards, node.HurryGuards, node.AskWitness, node.SendAdvert, node.Reply, node.StoreLeft, node.StoreRuns:
 		return true
 	default:
 		return false
@@ -474,6 +475,8 @@ func (d *daemon) poll() {
 			d.host.disk.bound.Pass(d.host.boot().Sub(d.began))
 		}
 		d.host.overstays()
+		seeRole(d)
+		tendData(d)
 		if d.host.world.tended && (d.strange || d.parted || d.host.owesTheGone()) {
 			d.host.world.words++
 			d.step(node.TrustWitness{ID: d.host.world.words})
@@ -500,7 +503,7 @@ func (h *Host) overstays() {
 		if !h.overdue(i) || !k.there(h.mono()) && !g.runs {
 			continue
 		}
-		over := h.world.Now - max(h.able, h.clock.at(k.until), h.refused+tryAgain)
+		over := h.world.Now - max(h.able, h.clock.at(cmp.Or(g.until, k.until)), h.refused+tryAgain)
 		name := h.world.Shape.Claims[i].Name
 		if k.there(h.mono()) {
 			h.world.Check.Kept(h.world.Now, name, h.Name, "address", over, t.Late)

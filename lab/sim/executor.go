@@ -142,6 +142,7 @@ func (d watcher) Step(now time.Time, ev node.Event) []node.Action {
 	if what := node.Overlooked(d.node, now); what != "" {
 		d.host.world.Check.Problem(d.host.world.Now, Attends, "%s overlooks %s", d.host.Name, what)
 	}
+	prepares(d.daemon, now, actions)
 	return actions
 }
 
@@ -155,6 +156,9 @@ func (d watcher) Acquire(c *executor.Claim) error {
 	if !d.holds[claim] {
 		d.holds[claim], d.handing[claim] = true, false
 		d.took(claim)
+		if h.world.Shape.hasData(claim) {
+			opens(h)
+		}
 		h.security[claim].taken = h.world.Now
 		h.world.look()
 	}

@@ -218,7 +218,10 @@ func (w *World) faultMemory(*Host) {
 		return
 	}
 	restore := w.Store.Backup()
-	w.during(w.spread(20*time.Second), restore)
+	w.during(w.spread(20*time.Second), func() {
+		w.data.doubted = true
+		restore()
+	})
 }
 
 // faultVoter stops the mesh witness and restarts it. This may happen more than once, without its disk, and while the

@@ -11,12 +11,15 @@ import (
 // guard is a guarded service of one claim on one host.
 type guard struct {
 	runs      bool
-	excused   bool // see Host.excuse
-	failed    bool // stopping it has failed, so its time limit no longer applies
-	life      int  // numbers the starts
-	hidden    bool // its main process has ended, and others live on where only a stop finds them
-	unwatched bool // since its start it was paused, or the program was replaced: its end may have led to no stop
-	stop      stop // the one that is under way
+	excused   bool      // see Host.excuse
+	failed    bool      // stopping it has failed, so its time limit no longer applies
+	life      int       // numbers the starts
+	hidden    bool      // its main process has ended, and others live on where only a stop finds them
+	unwatched bool      // since its start it was paused, or the program was replaced: its end may have led to no stop
+	ready     bool      // the guards that come before the address have started
+	halved    bool      // only those are left, so a stop takes half the time
+	until     time.Time // the end of the permission while no gate shows it, because the address waits for these guards
+	stop      stop      // the one that is under way
 }
 
 // running is the settings of a claim. One that a reload replaces keeps its old ones until it is released.
@@ -76,12 +79,23 @@ func (d *daemon) startGuards(a node.StartGuards) {
 	if g.hidden && !g.unwatched {
 		h.world.Check.Problem(h.world.Now, OneGuard, "%s starts the guard of %s beside the processes that are left of it", h.Name, a.Claim)
 	}
-	*g = guard{runs: true, life: g.life + 1, unwatched: g.unwatched}
+	*g = guard{runs: true, life: g.life + 1, unwatched: g.unwatched, ready: g.ready}
+	if h.world.Shape.hasData(claim) {
+		promotes(h)
+	}
+	if a.Before {
+		g.until = a.Until
+	}
 	life := g.life
 	h.world.note("%s starts the guard of %s with token %d", h.Name, a.Claim, a.Token)
 	h.world.changed(claim)
 	d.after(h.world.upTo(guardStart), func() {
-		if g.life == life {
+		switch {
+		case g.life != life:
+		case a.Before && h.trouble.promotionFails:
+			d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errNotPromoted, Before: true})
+		default:
+			g.ready = true
 			d.step(node.GuardsDone{Claim: a.Claim, On: true})
 		}
 	})
@@ -100,6 +114,11 @@ func (d *daemon) stopGuards(a node.StopGuards) {
 	longest := g.stop.limit
 	if g.stop.patient {
 		longest = d.running[claim].Grace
+	} else if a.After || g.halved {
+		longest /= 2
+	}
+	if h.world.Shape.hasData(claim) && !a.After {
+		demotes(h)
 	}
 	took := h.world.upTo(longest)
 	switch {
@@ -114,6 +133,15 @@ func (d *daemon) stopGuards(a node.StopGuards) {
 			if g.life == life {
 				g.failed, g.stop = g.runs, stop{}
 				d.step(node.GuardsDone{Claim: a.Claim, Err: errGuardStuck})
+			}
+		})
+		return
+	}
+	if life := g.life; a.After {
+		d.after(took, func() {
+			if g.life == life {
+				g.stop, g.halved, g.hidden = stop{}, true, false
+				d.step(node.GuardsDone{Claim: a.Claim})
 			}
 		})
 		return
@@ -181,7 +209,9 @@ func (h *Host) guardDies(claim int) {
 		return
 	}
 	h.world.note("%s: the guard of %s ends by itself", h.Name, h.world.Shape.Claims[claim].Name)
-	if g := &h.guards[claim]; g.life%2 == 0 || g.stop != (stop{}) {
+	data := h.world.Shape.hasData(claim) // it has two guards, of which one ends
+	early := data && h.world.chance(2)
+	if g := &h.guards[claim]; g.life%2 == 0 || g.stop != (stop{}) || data {
 		g.hidden = true
 	} else {
 		h.guardGone(claim)
@@ -189,7 +219,7 @@ func (h *Host) guardDies(claim int) {
 	if d := h.daemon; d != nil {
 		d.receive(internal, func() {
 			d.ailing[claim] = true
-			d.step(node.GuardsDone{Claim: h.claimName(claim), On: true, Err: errGuardEnded})
+			d.step(node.GuardsDone{Claim: h.claimName(claim), On: true, Err: errGuardEnded, Before: early})
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 )
@@ -18,6 +19,8 @@ import (
 // Large: it has a method for each thing that can happen to a host.
 type Host struct {
 	Name string
+	// Lags makes the host say that it runs a release of format 2.
+	Lags bool
 
 	world  *World
 	number int
@@ -37,13 +40,14 @@ type Host struct {
 	able    time.Duration // since when the daemon can act; notAble: it cannot
 	refused time.Duration // when the kernel last refused something; the daemon tries it again
 
-	kernel []kernel // by claim
-	guards []guard
-	daemon *daemon                // nil: none runs
-	lives  int                    // numbers the starts of the daemon
-	former map[string]node.Former // what an earlier daemon had when it ended
-	kept   map[string]node.Kept   // what the previous daemon has left in place for the next one
-	downed bool                   // stopped by the operator; nobody restarts it
+	kernel  []kernel // by claim
+	guards  []guard
+	replica replica
+	daemon  *daemon                // nil: none runs
+	lives   int                    // numbers the starts of the daemon
+	former  map[string]node.Former // what an earlier daemon had when it ended
+	kept    map[string]node.Kept   // what the previous daemon has left in place for the next one
+	downed  bool                   // stopped by the operator; nobody restarts it
 
 	linkDown, scriptDown bool
 	unplumbed            bool   // its interface is gone, with all addresses
@@ -71,7 +75,8 @@ type disk struct {
 	witness       uint64           // the etcd cluster that is trusted
 	fenced        []fencing.Record // by claim; no ID: there is none
 	boots         int              // the boot in which the last of them was written
-	replaced      bool             // the previous disk was lost
+	runs          succession.Kept
+	replaced      bool // the previous disk was lost
 }
 
 func newDisk(claims int) disk {
@@ -84,7 +89,7 @@ func (h *Host) Backup() func() {
 	old.tokens, old.fenced = slices.Clone(old.tokens), slices.Clone(old.fenced)
 	return func() {
 		h.world.note("%s: its disk is put back to an older state", h.Name)
-		h.disk = old
+		h.disk, h.world.data.doubted = old, true
 	}
 }
 
@@ -92,20 +97,21 @@ func (h *Host) Backup() func() {
 func (h *Host) LoseDisk() {
 	h.world.note("%s has lost its disk", h.Name)
 	h.disk = newDisk(len(h.disk.tokens))
-	h.disk.replaced = true
+	h.disk.replaced, h.world.data.doubted = true, true
 	h.world.Check.Forgot()
 }
 
 // trouble is what goes wrong on a host, apart from the network.
 type trouble struct {
-	slowStore   time.Duration // the longest time that a write to the disk takes
-	storeFails  bool
-	kernelFails bool          // netlink refuses
-	guardFails  bool          // nobody can verify that a guard has stopped
-	guardDied   bool          // a service has ended by itself
-	guardSlow   bool          // stopping a guard takes as long as it may
-	lateTimers  bool          // timers are often late, within the limit
-	skew        time.Duration // how far the wall clock is off
+	slowStore      time.Duration // the longest time that a write to the disk takes
+	storeFails     bool
+	kernelFails    bool // netlink refuses
+	guardFails     bool // nobody can verify that a guard has stopped
+	guardDied      bool // a service has ended by itself
+	guardSlow      bool // stopping a guard takes as long as it may
+	promotionFails bool
+	lateTimers     bool          // timers are often late, within the limit
+	skew           time.Duration // how far the wall clock is off
 }
 
 // notAble is the value of Host.able while the daemon cannot act.
@@ -167,7 +173,7 @@ func (h *Host) Crash() {
 	h.on, h.asleep, h.paused, h.exposed, h.later = false, false, false, false, nil
 	h.boots++
 	clear(h.former)
-	h.kept = nil
+	h.kept, h.replica.found = nil, false // a database starts as a standby
 	for i := range h.kernel {
 		h.kernel[i] = kernel{}
 		h.guards[i] = guard{life: h.guards[i].life + 1}
@@ -304,6 +310,9 @@ func (h *Host) runsGuard(claim int) bool { return h.on && !h.asleep && h.guards[
 
 // overdue reports whether the last permission for the claim has ended, or the node has given it up.
 func (h *Host) overdue(claim int) bool {
+	if until := h.guards[claim].until; !until.IsZero() {
+		return !h.boot().Before(until)
+	}
 	k := &h.kernel[claim]
 	return !k.until.IsZero() && (k.shut() || !h.boot().Before(k.until))
 }

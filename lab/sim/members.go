@@ -83,7 +83,7 @@ func (w *World) replan(fresh *Host, out string, in arbiter.Member) {
 	if len(nodes) < leastNodes || len(nodes) > w.Shape.Nodes+1 || next.Check() != nil {
 		return
 	}
-	w.plan = next
+	w.plan, w.data.doubted = next, w.data.doubted || out != "" // that member may have the only data
 	w.note("the operator wants %v", next)
 	if w.chance(3) { // the witness fails soon after, perhaps the network, too
 		w.during(w.spread(8*time.Second), func() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/mesh/fresh"
 	"github.com/solovip/solovip/node"
 )
@@ -171,6 +172,9 @@ func (w *World) party(i int) party {
 func (m *membership) publish(r arbiter.Report) {
 	m.own = stamp{max(r.Incarnation, m.floor), m.own.seq + 1}
 	r.Incarnation, r.Seq = m.own.incarnation, m.own.seq
+	if hosts := m.world.Hosts; m.self == len(hosts) || !hosts[m.self].Lags {
+		r.Format = format.Current
+	}
 	m.said = r
 	for i := range len(m.world.Hosts) + 1 {
 		if i != m.self && m.world.party(i) != nil {

@@ -8,7 +8,7 @@ import (
 // Rule is a rule that a Checker judges. The zero Rule is none.
 type Rule uint8
 
-// The rules. All but the last four are about safety.
+// The rules. KeepsHealthy, Live, NoSpin and Attends are about availability, the others about safety.
 const (
 	OneHolder    Rule = iota + 1 // at most one host answers for a claim
 	OneGuard                     // at most one host runs the guarded service of a claim
@@ -23,13 +23,15 @@ const (
 	Live                         // within a time limit after the last fault one healthy node holds
 	NoSpin                       // no node acts endlessly at one instant
 	Attends                      // no node overlooks that something new matters to a claim
+	ReadyFirst                   // the guards that come before the address run for as long as the address answers
+	FreshData                    // no database serves that another one has succeeded, or has gone on without
 )
 
 // String returns the rule's name.
 func (r Rule) String() string {
 	names := [...]string{
 		"none", "one-holder", "one-guard", "tokens-grow", "gate-first", "guards-first", "true-word", "lets-go", "bound-promise",
-		"by-the-list", "keeps-healthy", "live", "no-spin", "attends",
+		"by-the-list", "keeps-healthy", "live", "no-spin", "attends", "ready-first", "fresh-data",
 	}
 	if int(r) < len(names) {
 		return names[r]
@@ -39,7 +41,7 @@ func (r Rule) String() string {
 
 // RuleNamed returns the rule with this name; false: there is none.
 func RuleNamed(name string) (Rule, bool) {
-	for r := OneHolder; r <= Attends; r++ {
+	for r := OneHolder; r <= FreshData; r++ {
 		if r.String() == name {
 			return r, true
 		}

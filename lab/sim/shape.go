@@ -37,6 +37,8 @@ type Shape struct {
 	Renames bool
 	// Regroups says that reloads add an instance to the sync groups, and remove it. With Renames that shows open cases of docs/limits.md.
 	Regroups bool
+	// Database says that the first claim guards a database: see data.go. It needs the mode lease or quorum.
+	Database bool
 }
 
 // Setting is the part of the configuration that may differ between the files of two hosts.
@@ -261,6 +263,10 @@ func (s Shape) claimConfig(claim int, h *Host) node.ClaimConfig {
 	cfg := node.ClaimConfig{
 		Name: h.claimName(claim), Group: c.Group, Guarded: !c.Alone, GuardedAlways: c.Always, GuardLimit: h.file.GuardLimit, GuardTries: 3,
 		Version: fmt.Sprint(h.revision[claim]),
+	}
+	if s.hasData(claim) {
+		cfg.Guarded, cfg.GuardedAlways = true, true
+		cfg.Stateful = node.Stateful{Early: true, Roles: true, Guard: "db", StayOut: true, Rejoin: true}
 	}
 	if cfg.Guarded {
 		cfg.GuardKill = h.file.kill()

@@ -36,10 +36,12 @@ func (d *daemon) Do(a node.Action) node.Event {
 	case node.StoreWitness:
 		d.trusts = a.Cluster // whether or not this can be stored
 		d.persist(a)
-	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreMembers:
+	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreMembers, node.StoreRuns:
 		d.persist(a)
 	case node.StartGuards, node.StopGuards, node.HurryGuards, node.AskPower:
 		d.guard(a)
+	case node.Rejoin:
+		rejoin(d, a)
 	case node.AskWitness:
 		d.askWitness(a.Operation)
 	case node.Tell:
@@ -48,6 +50,7 @@ func (d *daemon) Do(a node.Action) node.Event {
 	case node.Respond:
 		d.parted = d.parted && (a.Err != nil || strings.Contains(a.Text, permission.SayAgain)) // the operator tries again later
 		d.host.world.note("%s answers the operator: %s %v", d.host.Name, a.Text, a.Err)
+		excluded(d.host, a)
 		d.host.world.read(a)
 	case node.ShootPeer:
 		return node.PeerShot{Peer: a.Peer, Err: errNoAgent}
@@ -126,19 +129,29 @@ func (d *daemon) persist(a node.Action) {
 			}
 			d.step(node.MembersStored{Enrolled: a.Enrolled, Err: err})
 		})
+	default:
+		d.after(wait, func() { persisted(d, a, err) })
+	}
+}
+
+// persisted completes one of the other writes.
+func persisted(d *daemon, a node.Action, err error) {
+	h := d.host
+	switch a := a.(type) {
+	case node.StoreRuns:
+		if err == nil {
+			h.disk.runs = a.Kept
+		}
+		d.step(node.RunsStored{Kept: a.Kept, Err: err})
 	case node.StoreWitness:
-		d.after(wait, func() {
-			if err == nil {
-				h.disk.witness, h.disk.beat = a.Cluster, a.Beat
-				h.world.look()
-			}
-		})
+		if err == nil {
+			h.disk.witness, h.disk.beat = a.Cluster, a.Beat
+			h.world.look()
+		}
 	case node.StoreStandby:
-		d.after(wait, func() {
-			if err == nil {
-				h.disk.standby = a.On
-			}
-		})
+		if err == nil {
+			h.disk.standby = a.On
+		}
 	default: // nothing is stored
 	}
 }

@@ -16,8 +16,12 @@ type Story struct{ Length time.Duration }
 // Tell schedules the story: first the hosts start, then one act follows the other.
 func (s Story) Tell(w *World) {
 	w.drawFaults()
-	for _, h := range w.Hosts[:w.Shape.Nodes] {
-		w.during(w.upTo(3*time.Second), h.Start)
+	if w.Shape.Database {
+		beginData(w)
+	} else {
+		for _, h := range w.Hosts[:w.Shape.Nodes] {
+			w.during(w.upTo(3*time.Second), h.Start)
+		}
 	}
 	w.After(w.upTo(20*time.Second), w.act)
 }
@@ -42,11 +46,12 @@ func (w *World) act() {
 
 // rest is the quiet part of an act. The cluster is as it should be, or has one fault.
 func (w *World) rest() {
-	if w.Shape.permits() && w.chance(16) && !w.anyLeft() {
+	lasting := !w.Shape.Database // the host that is lost may have the only data
+	if lasting && w.Shape.permits() && w.chance(16) && !w.anyLeft() {
 		w.lastOne()
 		return
 	}
-	if w.chance(2) {
+	if lasting && w.chance(2) {
 		w.oneFault()
 	}
 	bound := w.Shape.Bound()
@@ -92,6 +97,9 @@ func (w *World) untilHeld(since, bound time.Duration) {
 func (s Shape) Bound() time.Duration {
 	slow := s.most()
 	sum := longDelay + respawn + 2*slow.Timing.Wait + node.FreeLifetime(slow.Advert, downAdverts) + slow.GuardLimit + slow.Grace + node.BrokenFor + time.Second
+	if s.Database {
+		sum += 10*time.Second + 2*slow.Timing.Wait // the node that last ran it goes first
+	}
 	if s.Mode == arbiter.ModeQuorum {
 		return permission.LostBind + sum // a voter with a new disk waits that long while a node is off, and all else follows
 	}

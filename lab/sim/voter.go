@@ -71,6 +71,7 @@ func (v *voter) tick(start int) {
 	v.keeper.Remember()
 	members, digest := v.keeper.Members()
 	v.report.Epoch, v.report.Members, v.report.Founding = members.Epoch, digest, v.keeper.Founding()
+	v.report.Runs = v.keeper.Runs.List()
 	v.mesh.publish(v.report)
 	v.settle()
 	v.world.After(relayEvery, func() { v.tick(start) })
@@ -155,6 +156,9 @@ func (v *voter) do(a permission.Action) {
 	case permission.StoreMembers:
 		v.kept.Enrolled = a.Enrolled
 		v.stored = append(v.stored, func() { v.keeper.MembersStored(v.now(), a.Enrolled, nil) })
+	case permission.StoreRuns:
+		v.kept.Runs = a.Kept
+		v.stored = append(v.stored, func() { v.keeper.Runs.Stored(v.now(), a.Kept, nil) })
 	case permission.UseMembers:
 		v.goBy = &a.Members
 	case permission.Tell:

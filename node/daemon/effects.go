@@ -35,6 +35,8 @@ func (d effects) Do(a node.Action) node.Event {
 	case node.StoreMembers, node.StoreLeft, node.StoreStandby, node.StoreWitness:
 		d.cluster.Do(a)
 		d.records.Keep(a)
+	case node.StoreRuns:
+		d.records.Keep(a)
 	case node.WriteFencing:
 		d.records.WriteFencing(a)
 	case node.ShootPeer:
@@ -51,6 +53,8 @@ func (d effects) Do(a node.Action) node.Event {
 		d.guards.Stop(a)
 	case node.HurryGuards:
 		d.guards.Hurry(a)
+	case node.Rejoin:
+		d.guards.Rejoin(a)
 	case node.Notify:
 		d.notifier.Notify(a)
 	case node.Respond:

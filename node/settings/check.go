@@ -74,6 +74,7 @@ func (s *Settings) Check() []*Error {
 		for _, c := range slices.Concat(s.Claims[g.Protects].Guards, s.Claims[g.Protects].Always) {
 			if c.Name == g.Name {
 				add(g.Pos, guard.Check(c))
+				break // a service with roles is in both lists
 			}
 		}
 	}

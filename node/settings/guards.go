@@ -12,30 +12,50 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/ocf"
 	"github.com/solovip/solovip/node"
 )
 
 // guards adds a claim's guarded services.
 func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
-	for _, g := range s.Config.Guards {
-		if g.Protects != c.Name {
-			continue
-		}
+	for _, g := range inOrder(s.Config.Guards, c.Name) {
 		one := service(g)
-		c.Guards, c.GuardVersions = append(c.Guards, g.Name), append(c.GuardVersions, version(g.Always, guard.Fixed([]guard.Config{one})))
+		c.Guards, c.GuardVersions = append(c.Guards, g.Name), append(c.GuardVersions, version(g.Always, g.Stateful.StayOut, guard.Fixed([]guard.Config{one})))
 		if tries := g.Restarts + 1; tries > 0 && (c.GuardTries == 0 || tries < c.GuardTries) {
 			c.GuardTries = tries // all are restarted together, so the smallest number counts
 		}
-		if g.Always {
+		if g.Always || g.HasRoles() {
 			c.GuardedAlways = true
 			set.Always = append(set.Always, one)
+		}
+		if g.Always {
 			continue
+		}
+		is := &c.Stateful
+		is.Early, is.Roles = is.Early || g.Stateful.BeforeAddress, is.Roles || g.HasRoles()
+		if g.Stateful.StayOut || g.HasRoles() && is.Guard == "" {
+			is.Guard, is.StayOut, is.Rejoin = g.Name, g.Stateful.StayOut, len(g.Stateful.Rejoin.Args) > 0
 		}
 		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded) // they start together, so all have to allow it
 		c.Guarded, c.Services = true, append(c.Services, identity(g, s.Config.Cluster)...)
 		set.Guards = append(set.Guards, one)
 	}
 	c.GuardLimit, c.GuardKill = stopTimes(set.Guards)
+}
+
+// inOrder returns the guards of a claim in the order of their start: that of the file, but those before the address first.
+func inOrder(all []config.Guard, claim string) []config.Guard {
+	var early, late []config.Guard
+	for _, g := range all {
+		switch {
+		case g.Protects != claim:
+		case g.Stateful.BeforeAddress:
+			early = append(early, g)
+		default:
+			late = append(late, g)
+		}
+	}
+	return append(early, late...)
 }
 
 // stopTimes returns how long the services take to stop when the permission has ended, and the longest kill_timeout. Those that have
@@ -119,6 +139,18 @@ func service(g config.Guard) guard.Config {
 		Name: g.Name, Systemd: g.Systemd, StopTimeout: g.StopTimeout, StartTimeout: g.StartTimeout, PIDFile: g.PIDFile,
 		Start: guard.Command{Args: g.Start.Args}, Stop: guard.Command{Args: g.StopCmd.Args}, Status: guard.Command{Args: g.Status.Args},
 		Health: guard.Command{Args: g.Health.Args}, HealthInterval: g.HealthInterval, HealthTimeout: g.HealthTimeout, HealthFall: g.HealthFall,
+	}
+	is := g.Stateful
+	c.Stateful = guard.Stateful{
+		Early: is.BeforeAddress, Promote: guard.Command{Args: is.Promote.Args}, Demote: guard.Command{Args: is.Demote.Args},
+		Role: guard.Command{Args: is.Role.Args}, Rejoin: guard.Command{Args: is.Rejoin.Args},
+	}
+	if g.OCF.Type != "" {
+		action := func(name string) guard.Command { return guard.Command{Args: []string{g.OCF.Path(), name}} }
+		c.Start, c.Stop, c.Status, c.Env = action(ocf.Start), action(ocf.Stop), action(ocf.Monitor), g.OCF.Env(g.Name)
+		if g.OCF.Promotable {
+			c.Stateful.Promote, c.Stateful.Demote = action(ocf.Promote), action(ocf.Demote)
+		}
 	}
 	if g.KillTimeout == 0 {
 		return c // not read from a file: its maker knows one time only

@@ -1,0 +1,149 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/internal/ocf"
+)
+
+// An OCF resource agent is a service with commands: Start, Stop and Status are its actions, and Env has its parameters. So its run file
+// needs no field of its own, and its processes are found and killed like any others. What differs is here.
+
+// isAgent reports whether the service is the resource of an OCF agent.
+func (c Config) isAgent() bool { return ocf.IsEnv(c.Env) }
+
+// timed adds to the environment of an agent how long its action may take.
+func (c Config) timed(ctx context.Context, env []string, interval time.Duration) []string {
+	if !c.isAgent() {
+		return env
+	}
+	left := Patience
+	if end, limited := ctx.Deadline(); limited && time.Until(end) < NoLimit/2 {
+		left = max(time.Until(end), time.Second)
+	}
+	return slices.Concat(env, ocf.Timing(left, interval))
+}
+
+// inWords replaces the exit status of an agent by an [ocf.Code].
+func (c Config) inWords(err error) error {
+	if code, exited := exitCode(err); exited && err != nil && c.isAgent() {
+		return ocf.Code(code)
+	}
+	return err
+}
+
+// agent is the driver of such a service.
+type agent struct{ *commands }
+
+// monitor runs the agent's monitor action. Without an interval it is a probe.
+func (c agent) monitor(ctx context.Context, interval time.Duration) (ocf.Code, error) {
+	err := run(ctx, c.cfg.Status.Args, c.cfg.timed(ctx, c.env(), interval), c.output("status"))
+	code, exited := exitCode(err)
+	if !exited {
+		return ocf.Failed, fmt.Errorf("monitor: %w", err)
+	}
+	return ocf.Code(code), nil
+}
+
+// monitored returns what the agent says. Only a cleanly stopped resource is stopped. One that has failed may have left anything.
+func (c agent) monitored(ctx context.Context) (State, error) {
+	switch code, err := c.monitor(ctx, 0); {
+	case err != nil:
+		return Unknown, err
+	case code.Runs():
+		return Running, nil
+	case code == ocf.NotRunning:
+		return Stopped, nil
+	case code == ocf.Failed || code == ocf.FailedPromoted:
+		return Running, fmt.Errorf("%w: monitor: %w", errPartly, code)
+	default:
+		return Unknown, fmt.Errorf("monitor: %w", code)
+	}
+}
+
+// watched returns true, because probe notices the end of the resource.
+func (agent) watched() bool { return true }
+
+// probe is the health check of an agent.
+func (c agent) probe(ctx context.Context, interval time.Duration) error {
+	code, err := c.monitor(ctx, interval)
+	if err == nil && !code.Runs() {
+		return fmt.Errorf("monitor: %w", code)
+	}
+	return err
+}
+
+// awaitStart waits for the end of the start action, which returns only when the resource is up.
+func (c agent) awaitStart(ctx context.Context) error {
+	select {
+	case <-c.child.done:
+	case <-ctx.Done():
+		return fmt.Errorf("it is not up: %w", context.Cause(ctx))
+	}
+	if c.child.err != nil {
+		return fmt.Errorf("start: %w", c.cfg.inWords(c.child.err))
+	}
+	return c.enter(phaseBackground)
+}
+
+// inspectAgent holds the parameters against the agent's meta-data, and has the agent validate them.
+func inspectAgent(ctx context.Context, cfg Config) []Doubt {
+	program, env := cfg.Start.Args[0], cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
+	if _, err := os.Stat(program); err != nil {
+		return nil // reading the configuration has warned of it
+	}
+	ask := exec.CommandContext(ctx, program, ocf.MetaData)
+	ask.Env = env
+	text, err := ask.Output()
+	if err != nil {
+		return []Doubt{{"its agent does not describe itself: " + cfg.inWords(err).Error(), "try " + program + " " + ocf.MetaData}}
+	}
+	is, err := ocf.Describe(text)
+	if err != nil {
+		return []Doubt{{"its agent: " + err.Error(), "try " + program + " " + ocf.MetaData}}
+	}
+	all := misfits(is, cfg)
+	if len(all) > 0 || !slices.Contains(is.Actions, ocf.Validate) {
+		return all
+	}
+	said, err := runSaying(ctx, slog.New(slog.DiscardHandler), ocf.Validate, []string{program, ocf.Validate}, env)
+	if err = cfg.inWords(err); err != nil && !errors.Is(err, ocf.Unimplemented) {
+		return []Doubt{{"its agent rejects the parameters on this host: " + explain(ctx, err, said).Error(), "see man ocf_" + agentPage(program)}}
+	}
+	return nil
+}
+
+// misfits returns the parameters and actions that the agent lacks, and the parameters that it misses.
+func misfits(is ocf.Description, cfg Config) []Doubt {
+	var all []Doubt
+	given := ocf.Given(cfg.Env)
+	for _, name := range without(given, is.Parameters) {
+		remedy := "it has these: " + strings.Join(is.Parameters, ", ")
+		if meant := nearest.Word(name, is.Parameters); meant != "" {
+			remedy = fmt.Sprintf("did you mean %q?", meant)
+		}
+		all = append(all, Doubt{"its agent has no parameter " + name, remedy})
+	}
+	for _, name := range without(is.Required, given) {
+		all = append(all, Doubt{"its agent needs the parameter " + name, "write it into the ocf block"})
+	}
+	if cfg.Stateful.HasRoles() && !slices.Contains(is.Actions, ocf.Promote) {
+		all = append(all, Doubt{"its agent cannot promote", "remove promotable"})
+	}
+	return all
+}
+
+// agentPage returns provider and type as the agent's manual page has them.
+func agentPage(program string) string {
+	parts := strings.Split(program, "/")
+	return strings.Join(parts[max(0, len(parts)-2):], "_")
+}

@@ -1,0 +1,37 @@
+package guarding
+
+import (
+	"context"
+	"errors"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/node"
+)
+
+// Rejoin runs a guard's rejoin command beside the loop. A start of the service waits for it, and a kill ends it.
+func (gs *Guards) Rejoin(a node.Rejoin) {
+	g := gs.byClaim[a.Claim]
+	ctx, cancel := context.WithCancel(gs.bg.Ctx)
+	g.mu.Lock()
+	g.endRejoin = cancel
+	g.mu.Unlock()
+	env := []string{"SOLOVIP_CLAIM=" + a.Claim, "SOLOVIP_HOLDER=" + a.Holder}
+	if cluster := gs.claims.Settings().Config.Cluster; cluster != nil {
+		for _, n := range cluster.Nodes {
+			if n.Name == a.Holder {
+				env = append(env, "SOLOVIP_HOLDER_ADDRESS="+n.Addr.String())
+			}
+		}
+	}
+	gs.bg.Lanes.Run(guardLane(a.Claim, true), func(context.Context) {
+		defer cancel()
+		err := errors.Join(errors.New("the guard is not set up"), g.broken())
+		for _, set := range []*guard.Set{g.always, g.only} { // the service rather than its role
+			if one := set.Named(a.Guard); one != nil {
+				err = one.Rejoin(ctx, env)
+				break
+			}
+		}
+		gs.bg.Post(node.RejoinDone{Claim: a.Claim, Err: err})
+	})
+}

@@ -1,0 +1,54 @@
+package node
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// preparing is the part of Adding in which the guards that come before the address are started. The node renews its permission, and
+// tells the others that it holds the claim. Nothing draws a client to this host yet.
+type preparing struct{}
+
+func (*preparing) is() Phase { return Adding }
+
+// prepare begins to put the claim in place, now that its token is stored.
+func prepare(now time.Time, c *claim) {
+	if !comesEarly(c) {
+		c.add(now)
+		return
+	}
+	c.enter(now, &preparing{})
+	c.phase.settle(now, c)
+}
+
+func (*preparing) settle(now time.Time, c *claim) {
+	switch {
+	case !keeps(now, c):
+		return
+	case !c.n.cfg.Mode.Consults() && c.want == arbiter.WantNone:
+		c.letGo(now, farewell{why: "another node has become master meanwhile"}, "")
+		return
+	case c.n.keeper.Needed():
+		c.armed = c.verdict.Until // the watchdog goes by it
+		c.permission.Renew(now, c.token, c.priority())
+		c.again(renewBy(now, c))
+	}
+	if s := &c.services; s.held.state == guardsPrepared && s.succession.recorded(now) {
+		c.add(now)
+	}
+}
+
+// prepares reports whether the claim's address waits for guards.
+func prepares(c *claim) bool {
+	_, is := c.phase.(*preparing)
+	return is
+}
+
+// comesEarly reports whether some guards of the claim start before its address.
+func comesEarly(c *claim) bool { return c.cfg.Stateful.Early && Lagging(c.n) == "" }
+
+// serves reports whether this node has the claim, and its guarded services should run.
+func serves(c *claim) bool {
+	return c.is(Held) || prepares(c) || c.is(Adding) && c.services.held.state != guardsOff
+}

@@ -1,0 +1,139 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/succession"
+)
+
+type (
+	// Rejoin runs the rejoin command of a guard. Holder is the node that runs the service. RejoinDone follows.
+	Rejoin struct{ Claim, Guard, Holder string }
+	// RejoinDone is its result.
+	RejoinDone struct {
+		Claim string
+		Err   error
+	}
+	// ClearGuard is an operator's word that this node has the newest data of a guarded service. Respond follows.
+	ClearGuard struct {
+		ID   uint64 // of the Respond
+		Name string // a claim, one of its guarded services or one of its guards
+	}
+	// ExcludeOthers puts all other nodes out, because the service on this holder is about to go on without them. Respond follows when
+	// every later holder is sure to know.
+	ExcludeOthers struct {
+		ID   uint64 // of the Respond
+		Name string // as for ClearGuard
+	}
+)
+
+func (Rejoin) action()       {}
+func (RejoinDone) event()    {}
+func (ClearGuard) event()    {}
+func (ExcludeOthers) event() {}
+
+// rejoin is how a node that stays out returns by its guard's command.
+type rejoin struct {
+	runs  bool
+	upTo  succession.Mark // the record that was known when the command began: a later one is not cleared by it
+	pause time.Duration   // after the last failure; it doubles with each
+	next  time.Time
+	why   string // of the last failure
+}
+
+// rejoinAtLatest is the longest pause between two tries.
+const rejoinAtLatest = 30 * time.Second
+
+// settle runs the command while another node runs the service, so that there is one to follow.
+func (r *rejoin) settle(now time.Time, l *line) {
+	c, last := l.c, l.last()
+	if r.runs || !c.cfg.Stateful.Rejoin || !l.keepsOut() {
+		return
+	}
+	if r.upTo != last.At {
+		*r = rejoin{upTo: last.At}
+	}
+	holder := peerThat(c.at(now), func(c arbiter.ClaimReport) bool { return c.Holds && c.Guards })
+	busy := !c.is(Idle) || c.services.held.state != guardsOff || c.n.stopping || c.n.fencings.open[c.cfg.Name] != nil
+	if holder != last.Node || busy || c.early(now, c.services.pause.until) || c.early(now, r.next) {
+		return
+	}
+	r.runs = true
+	c.n.emit(Rejoin{Claim: c.cfg.Name, Guard: l.guard(), Holder: holder})
+}
+
+// done handles the command's result.
+func (r *rejoin) done(now time.Time, l *line, err error) {
+	c := l.c
+	if !r.runs {
+		return // it belongs to a claim that a reload has replaced
+	}
+	r.runs, c.services.always.added = false, true // the command may have left the service stopped
+	if err != nil {
+		r.pause = min(max(2*r.pause, retryEvery), rejoinAtLatest)
+		r.next, r.why = now.Add(r.pause), err.Error()
+		tellFailure(c.n, c.cfg.Name, "this node has not rejoined yet", err)
+		return
+	}
+	c.n.keeper.Runs.Clear(l.guard(), r.upTo)
+	if r.why = ""; !l.keepsOut() {
+		c.n.tell(Info, c.cfg.Name, "this node has rejoined", "the rejoin command of "+l.guard()+" has succeeded")
+	}
+}
+
+// lineOf returns the line of the claim that an operator means.
+func lineOf(o order, name string) (*line, error) {
+	switch c := guardedBy(o.n, name); {
+	case c == nil:
+		return nil, o.noClaim(name)
+	case c.cfg.Stateful.Guard == "":
+		return nil, fmt.Errorf("no guard of %s has roles or stay_out, so no node stays out of it", c.cfg.Name)
+	default:
+		return &c.services.succession, nil
+	}
+}
+
+// clearGuard lets this node run the service, whatever the record says. It vouches for silent nodes only if they are what it waits for now.
+func clearGuard(o order, name string) (text string, err error) {
+	l, err := lineOf(o, name)
+	if err != nil {
+		return "", err
+	}
+	c, s := l.c, l.c.at(o.now)
+	switch why, unread := l.waits(s); {
+	case l.keepsOut():
+		c.n.keeper.Runs.Clear(l.guard(), l.last().At)
+		c.services.roles.served = true
+		text = fmt.Sprintf("this node no longer stays out of %s: it may take over with the data that it has", c.cfg.Name)
+	case serves(c) && unread:
+		l.vouched = true
+		text = fmt.Sprintf("starting %s here, although %s. The other nodes stay out until they are cleared", l.guard(), why)
+	case c.cfg.Stateful.Roles && l.last().Node == "":
+		l.chosen = true
+		text = fmt.Sprintf("this node may be the first to promote %s", l.guard())
+	default:
+		return "this node does not stay out of " + c.cfg.Name, nil
+	}
+	c.n.tell(Warning, c.cfg.Name, "an operator says that this node has the newest data", text)
+	return text, nil
+}
+
+// excludeOthers writes a record that puts all other nodes out. The line responds when that counts.
+func excludeOthers(o order, ev ExcludeOthers) error {
+	l, err := lineOf(o, ev.Name)
+	switch {
+	case err != nil:
+		return err
+	case !l.c.cfg.Stateful.StayOut:
+		return errors.New("guard " + l.guard() + " lacks stay_out, so no node would stay out")
+	case !l.c.is(Adding, Held) || !l.counted:
+		return fmt.Errorf("%s does not run on this node: give the command on the holder of %s", l.guard(), l.c.cfg.Name)
+	}
+	l.write(o.now, true)
+	l.excluding = append(l.excluding, ev.ID)
+	o.n.tell(Info, l.c.cfg.Name, "putting the other nodes out", l.guard()+" goes on without them")
+	return nil
+}

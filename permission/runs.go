@@ -1,0 +1,191 @@
+package permission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/witness"
+)
+
+// The record of who last ran a service is kept by those who give permission. A holder reads it from enough of them after it has got
+// permission, and its own record counts when enough of them have stored it while that permission lasts. Any two such sets share a
+// member, so each holder reads the last record that has counted. Only what is on a member's disk leaves that member.
+
+// StoreRuns writes the records to disk. Runs.Stored has to be called with the result.
+type StoreRuns struct{ Kept succession.Kept }
+
+func (StoreRuns) action() {}
+
+// Runs keeps the records of who last ran the guarded services.
+type Runs struct {
+	k             *Keeper
+	known, stored succession.Kept
+	list          succession.List // of stored
+	dirty         bool            // known has changed since the last StoreRuns
+	storing       bool
+	retry         time.Time                  // after an error nothing is stored before
+	heard         map[string]succession.List // by member: the last report
+	recorded      map[string]succession.List // by node: its last record at the witness
+	answers       map[string]arbiter.Answer  // by member: the one to the latest request
+}
+
+func newRuns(k *Keeper, kept succession.Kept) *Runs {
+	return &Runs{
+		k: k, known: kept, stored: kept, list: kept.Book.List(),
+		heard: map[string]succession.List{}, recorded: map[string]succession.List{}, answers: map[string]arbiter.Answer{},
+	}
+}
+
+// List returns the records that are on this member's disk, for its reports.
+func (r *Runs) List() succession.List { return r.list }
+
+// Last returns the newest record of a guard that is known here.
+func (r *Runs) Last(guard string) succession.Run { return r.known.Book[guard] }
+
+// Keeps reports whether that record keeps this node out.
+func (r *Runs) Keeps(guard string) bool {
+	return r.Last(guard).Keeps(r.k.set.Name, r.known.Cleared[guard])
+}
+
+// Clear notes that this node has the data of the runs up to a mark.
+func (r *Runs) Clear(guard string, upTo succession.Mark) {
+	r.known, r.dirty = r.known.Clear(guard, upTo), true
+}
+
+// Write records that this node runs a service, and returns the record's mark. With alone it puts all other nodes out.
+func (r *Runs) Write(now time.Time, guard string, token arbiter.Token, alone bool) succession.Mark {
+	next := r.Last(guard).Next(r.k.set.Name, uint64(token), alone)
+	r.known.Book, _ = r.known.Book.With(succession.Book{guard: next})
+	r.Clear(guard, next.At)
+	r.settle(now)
+	return next.At
+}
+
+// learn notes newer records.
+func (r *Runs) learn(l succession.List) {
+	b, _ := l.Book() // it was checked when it was decoded
+	if merged, news := r.known.Book.With(b); news {
+		r.known.Book, r.dirty = merged, true
+	}
+}
+
+// learnFrom is learn for a source that mostly says the same as before.
+func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succession.List) {
+	if before, known := sources[name]; !known || before != l {
+		sources[name] = l
+		r.learn(l)
+	}
+}
+
+// settle stores what is new.
+func (r *Runs) settle(now time.Time) {
+	unheard := func(name string) bool { _, heard := r.heard[name]; return !heard }
+	if !r.known.Whole && len(r.known.Book) > 0 && !slices.ContainsFunc(r.k.nodes, unheard) {
+		r.known.Whole, r.dirty = true, true
+	}
+	if r.dirty && !r.storing && !now.Before(r.retry) {
+		r.dirty, r.storing = false, true
+		r.k.emit(StoreRuns{r.known})
+	}
+}
+
+// Stored handles the result of a StoreRuns.
+func (r *Runs) Stored(now time.Time, kept succession.Kept, err error) {
+	if r.storing = false; err != nil {
+		r.dirty, r.retry = true, now.Add(time.Second)
+		return
+	}
+	r.stored, r.list = kept, kept.Book.List()
+	if l := r.k.lease; l != nil {
+		witness.TellRuns(l, r.list)
+		l.Hasten(now)
+	}
+}
+
+// Asked answers a member's request for the records.
+func (r *Runs) Asked(req arbiter.Request) {
+	r.learn(req.Runs)
+	r.k.emit(Reply{arbiter.Answer{ID: req.ID, From: r.k.set.Name, To: req.From, Claim: req.Claim, Yes: true, Runs: r.list, Whole: r.stored.Whole}})
+}
+
+func (r *Runs) answered(a arbiter.Answer) {
+	if r.learn(a.Runs); a.Yes && a.ID > r.answers[a.From].ID { // a member of format 2 says no
+		r.answers[a.From] = a
+	}
+}
+
+// Inquiry is how one holder asks for the records. The zero Inquiry has not begun.
+type Inquiry struct {
+	first        uint64 // the number of its first request
+	began, asked time.Time
+}
+
+// The requests of an Inquiry follow each other quickly at first, because clients wait.
+const (
+	inquireSoonest = 20 * time.Millisecond
+	inquireLatest  = 200 * time.Millisecond
+)
+
+// Inquire sends this node's records to the members, and asks for theirs, if that is due. It returns when it is due again.
+func (r *Runs) Inquire(now time.Time, q *Inquiry) time.Time {
+	if q.first == 0 {
+		*q = Inquiry{first: r.k.NewRequest(), began: now}
+		if r.k.lease != nil {
+			r.k.lease.Hasten(now)
+		}
+	}
+	every := min(max(q.asked.Sub(q.began)/4, inquireSoonest), inquireLatest)
+	if q.asked.IsZero() || now.Sub(q.asked) >= every {
+		q.asked = now
+		id := r.k.NewRequest()
+		for _, name := range slices.Concat(r.k.nodes, r.k.witnesses) {
+			r.k.emit(Ask{arbiter.Request{ID: id, Kind: arbiter.RequestRuns, To: name, Claim: arbiter.AboutRuns, Runs: r.list}})
+		}
+	}
+	return q.asked.Add(every)
+}
+
+// Unread returns the nodes that may have written a newer record than is known here. There is none when enough members have answered
+// an Inquiry. A witness without the record of some node may have lost its data.
+func (r *Runs) Unread(q Inquiry) []string {
+	answered := func(name string) bool { return q.first != 0 && r.answers[name].ID > q.first }
+	missing := slices.DeleteFunc(slices.Clone(r.k.nodes), answered)
+	switch l := r.k.lease; {
+	case q.first == 0:
+	case l != nil && witness.ReadSince(l, q.began):
+		return slices.DeleteFunc(missing, l.Met)
+	case r.majority(r.stored.Whole, func(name string) bool { return answered(name) && r.answers[name].Whole }):
+		return nil
+	}
+	return missing
+}
+
+// Counts reports whether the record with this mark is stored so that every later holder reads it. With word this node's disk is enough.
+func (r *Runs) Counts(guard string, at succession.Mark, word bool) bool {
+	has := func(l succession.List) bool {
+		b, _ := l.Book() // it was checked when it was decoded
+		return b[guard].At == at
+	}
+	confirms := func(name string) bool { return has(r.answers[name].Runs) || has(r.heard[name]) }
+	switch l := r.k.lease; {
+	case r.stored.Book[guard].At != at:
+		return false
+	case word, l != nil && has(witness.ToldRuns(l)), r.majority(true, confirms):
+		return true
+	}
+	return !slices.ContainsFunc(r.k.nodes, func(name string) bool { return !confirms(name) })
+}
+
+// majority reports whether the cluster is in mode quorum, and a majority of its members counts.
+func (r *Runs) majority(self bool, counts func(name string) bool) bool {
+	if !r.k.Voting() {
+		return false
+	}
+	names, needed := r.k.voters()
+	if !self {
+		needed++
+	}
+	return len(slices.DeleteFunc(names, func(name string) bool { return !counts(name) })) >= needed
+}
