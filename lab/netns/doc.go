@@ -15,5 +15,16 @@
 // are asked whether they have the VIP, and the guarded service reports when it runs. Package verify turns these
 // observations into figures and a verdict.
 //
+// How some faults are made and seen:
+//
+//   - The default firewall does what firewalld's default zone does, at the same hook. It accepts answers, loopback, ping, SSH
+//     and the service's port, and rejects the rest. Adverts do not get through. The mesh works, because each side asks the
+//     other on the same port.
+//   - A share of packets is selected by nftables' random numbers, for each packet separately.
+//   - The fence agent speaks the protocol of ClusterLabs' agents, and asks the lab to switch a node off.
+//   - With use_vmac all nodes answer with the same hardware address, so the lab looks at the port of the switch.
+//   - For an IPv6 VIP the client uses neighbour discovery instead of ARP.
+//   - Namespaces share the wall clock, so a jump is refused unless the lab has started the kernel itself.
+//
 // Start at Run, then Stage.
 package netns

@@ -7,6 +7,26 @@
 //
 // The simulation does not test the kernel. Package lab/netns does that with the real binary.
 //
+// A story of five minutes takes about 0.14 s of processor time, four fifths of it for the nodes themselves.
+//
+// To add a fault:
+//
+//   - Write a method of World in fault.go that does it to a host, and note it on the timeline. Take all randomness from
+//     World.Rand.
+//   - Call look if it changes who is healthy. End it with ends, and do later parts of it with during.
+//   - Make sure that Host.calm ends it, and add it to the list in fault.
+//   - Run `make mutants`: all planted bugs must still be found.
+//
+// A fault that physics does not allow makes healthy nodes fail. So before you change a node because of a story, ask whether the
+// story can happen.
+//
+// To add a rule:
+//
+//   - Give it a name in rule.go.
+//   - Write its checker as a method of Checker that is told facts, and its tests in check_test.go.
+//   - Call the checker where the fact happens, with what is true and not with what a daemon says.
+//   - Plant a bug that the rule has to find.
+//
 // Start at World, then read daemon.do. Story has the faults that a seed plays, Rule has what is judged. The tests plant
 // bugs that stories have to find. docs/simulator.md says how to use the simulator.
 package sim

@@ -19,7 +19,7 @@ var forOperators = []string{
 	"README.md", "README.zh.md", "deploy/README.md", "docs/cluster.md", "docs/configuration.md", "docs/daemon.md", "docs/faq.md",
 	"docs/fencing.md", "docs/guards.md", "docs/lab.md", "docs/limits.md", "docs/migrating.md", "docs/monitoring.md", "docs/network.md",
 	"docs/modes.md", "docs/operations.md", "docs/reloading.md", "docs/scale.md", "docs/upgrading.md", "docs/virtual-servers.md",
-	"docs/reference/json.md", "docs/reference/log.md", "docs/reference/problems.md",
+	"docs/split.md", "docs/reference/json.md", "docs/reference/log.md", "docs/reference/problems.md",
 }
 
 // notTyped are the commands of these documents that TestDocuments leaves out, by how they begin.

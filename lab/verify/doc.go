@@ -14,5 +14,8 @@
 //	n1        *   *   *   .   .   .   .   .     span n1 [0, 2]
 //	n2        .   .   .   .   .   *   *   *     span n2 [5, 7], gap [3, 5]
 //
+// A run is inconclusive if a source was blind for 300 ms. So is one that fails only by a time limit, if the lab was delayed by
+// 50 ms, or some process waited for a processor during a quarter of the run (/proc/pressure/cpu).
+//
 // Start at History, then Measure.
 package verify
