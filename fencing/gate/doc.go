@@ -32,5 +32,11 @@
 // supports ARP on Ethernet only. The kernel's timeouts stop while the machine is suspended, but the boot
 // clock does not: after a resume the daemon must call Restore before anything else.
 //
+// The shared deadline is used when a lease renews 16 addresses or more. Addresses of claims with guarded services keep a
+// deadline each. So do all addresses in mode quorum and while the witness is silent: 500 of them take 3 to 5 ms.
+//
+// IPVS picks packets up in input or output, after prerouting, so it never sees what the gate drops. Answers that it translates
+// leave by postrouting. Tunnels and direct routing only carry packets that came in.
+//
 // Start reading at Gate.Arm. The rules are in rules_linux.go.
 package gate

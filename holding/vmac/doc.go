@@ -10,5 +10,17 @@
 // With IPVLAN, as configured by use_ipvlan, the interface shares the hardware address of its base, and no other
 // setting has to be changed.
 //
+// Details that operators seldom meet:
+//
+//   - Lowered ARP settings of the base, and a removed table solovip_vmac, are restored within 2 s. The old settings come back
+//     at the end, also if the base was renamed.
+//   - A strict rp_filter would drop what clients send, so it is loose on the new interface. That interface ignores router
+//     advertisements.
+//   - A reload that changes the MAC creates the interface anew.
+//   - While the interface for adverts is down or lacks its link-local address, the instance is in FAULT.
+//   - Of instances with one VRID the later ones get vrrp6.VRID (IPv6), vrrp1.VRID and so on. A reload or an upgrade renames
+//     none; after a restart the names follow the file again.
+//   - For an owner's IPv6 link-local address only the base answers.
+//
 // Start at Keeper.
 package vmac
