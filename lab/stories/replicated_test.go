@@ -1,0 +1,146 @@
+package stories_test
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"time"
+)
+
+func (s *replicatedSite) loseStandby() {
+	standby := s.standby()
+	s.fails("a power failure of the standby", s.primary, func() { s.pullPlug(standby) })
+	s.powerOn(standby)
+}
+
+func (s *replicatedSite) partition() {
+	var mend func()
+	s.fails("a partition", s.standby(), func() { mend = s.cut(s.primary) })
+	mend()
+}
+
+func (s *replicatedSite) freeze() {
+	s.fails("a frozen daemon", s.standby(), func() { s.node(s.primary).must("systemctl", "kill", "--signal=STOP", "solovip") })
+}
+
+func (s *replicatedSite) killServer() {
+	from := s.primary
+	s.fails("a killed server", s.standby(), func() { s.node(from).must("systemctl", "kill", "--signal=KILL", "postgresql@15-main") })
+	s.must(from, "guard", "resume", "db")
+}
+
+// replaceProgram upgrades both nodes, which must change no role.
+func (s *replicatedSite) replaceProgram() {
+	const started = "select pg_postmaster_start_time()"
+	for _, name := range siteNodes {
+		before := s.query(name, started)
+		s.fails("a live upgrade", s.primary, func() { s.must(name, "node", "--take-over") })
+		if s.awaitReady(); s.query(name, started) != before {
+			s.t.Errorf("a live upgrade has restarted the server on %s", name)
+		}
+	}
+}
+
+// TestReplicatedPostgreSQL runs the sample through faults. Two servers are never writable, no confirmed row is lost, and the other node
+// becomes a spare again by itself. `make test` plays only the first two steps.
+func TestReplicatedPostgreSQL(t *testing.T) {
+	t.Parallel()
+	s := newReplicatedSite(t)
+	steps := []func(){func() { s.handOver() }, func() { s.losePower() }, s.loseStandby, s.partition, s.freeze, s.killServer, s.replaceProgram}
+	if os.Getenv("SOLOVIP_TEST_ALL") == "" {
+		steps = steps[:2]
+	}
+	for _, step := range steps {
+		step()
+		s.awaitReady()
+	}
+}
+
+// blackout switches all hosts off and on. The orders have p for the primary, s for the standby and w for the witness. The client writes
+// for as long as a server takes its rows, so the data of the two nodes differ unless the witness goes first.
+func (s *replicatedSite) blackout(off, on string) {
+	s.t.Logf("%s: off %s, on %s; %s is the primary", clock(time.Now()), off, on, s.primary)
+	host := map[byte]string{'p': s.primary, 's': s.standby(), 'w': "w1"}
+	newest := s.primary
+	if off[0] == 'p' {
+		newest = s.standby()
+	}
+	s.pullPlug(host[off[0]])
+	s.awaitPrimary(newest)
+	s.pullPlug(host[off[1]])
+	s.pullPlug(host[off[2]])
+
+	first := []string{host[on[0]], host[on[1]]}
+	for _, name := range first {
+		s.powerOn(name)
+		s.await("solovip answers on "+name, func() bool { _, err := s.node(name).solovip("status", "--alive"); return err == nil })
+	}
+	switch other := otherNode(newest); {
+	case slices.Contains(first, newest):
+	case off[0] == 'w': // the standby has all rows
+		newest = other
+	default:
+		s.await(other+" stays out", func() bool { c := s.claim(other); return c.StaysOut && c.Role == "standby" })
+		s.powerOn(newest)
+		s.awaitPrimary(newest)
+		return
+	}
+	s.awaitPrimary(newest)
+	s.powerOn(host[on[2]])
+}
+
+// TestPostgreSQLAfterABlackout has each order of switching off, and each order of switching on. Both kinds of stale nodes boot first.
+func TestPostgreSQLAfterABlackout(t *testing.T) {
+	t.Parallel()
+	s := newReplicatedSite(t)
+	for _, order := range [][2]string{{"psw", "pws"}, {"spw", "swp"}, {"pws", "psw"}, {"swp", "spw"}, {"wps", "wsp"}, {"wsp", "wps"}} {
+		s.blackout(order[0], order[1])
+		s.awaitReady()
+	}
+}
+
+// BenchmarkTimeWithoutWrites measures how long a client that writes through the address gets no row confirmed: with the sample for
+// PostgreSQL, and with Patroni at its defaults. Both have advert_int 1.
+//
+//	go test ./lab/stories -run - -bench TimeWithoutWrites
+func BenchmarkTimeWithoutWrites(b *testing.B) {
+	b.Run("solovip", func(b *testing.B) {
+		s := newReplicatedSite(b)
+		ready := func(fault func() time.Duration) func() time.Duration {
+			return func() time.Duration { defer s.awaitReady(); return fault() }
+		}
+		reportGaps(b, ready(s.handOver), ready(s.losePower))
+	})
+	b.Run("patroni", func(b *testing.B) {
+		s, leader := newPatroniSite(b, patroniDefaults), "n1"
+		moves := func(cause, mend func(former string)) func() time.Duration {
+			return func() time.Duration {
+				former, begin := leader, time.Now()
+				leader = otherNode(former)
+				cause(former)
+				s.awaitLeader(leader)
+				defer mend(former)
+				return s.writer.longestGap(begin)
+			}
+		}
+		reportGaps(b, moves(func(string) { s.switchover(leader) }, s.awaitReplica), moves(s.pullPlug, s.bringBack))
+	})
+}
+
+// reportGaps plays each fault five times, and reports the median and the longest time without writes.
+func reportGaps(b *testing.B, handover, powerFailure func() time.Duration) {
+	b.Helper()
+	gaps := map[string][]time.Duration{}
+	for b.Loop() {
+		for range 5 {
+			gaps["handover"] = append(gaps["handover"], handover())
+			gaps["power-failure"] = append(gaps["power-failure"], powerFailure())
+		}
+	}
+	for fault, all := range gaps {
+		slices.Sort(all)
+		b.ReportMetric(all[len(all)/2].Seconds(), fault+"-median-s")
+		b.ReportMetric(all[len(all)-1].Seconds(), fault+"-longest-s")
+	}
+	b.ReportMetric(0, "ns/op")
+}

@@ -1,0 +1,223 @@
+package stories_test
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/status"
+)
+
+// replicatedSite runs deploy/examples/postgresql, with a client that writes through the address. Two writable servers fail the test.
+type replicatedSite struct {
+	*sampleSite
+	writer  *rowWriter
+	primary string // the node whose server was last found to take the writes
+}
+
+// aptInstall stands for `apt install postgresql`, and lets the client in.
+const aptInstall = `rm -rf /etc/postgresql/* /var/lib/postgresql/* /var/log/postgresql/*
+pg_createcluster --locale C 15 main -- --no-sync --wal-segsize=1
+cat >/etc/postgresql/15/main/conf.d/story.conf <<E
+ssl = off
+shared_buffers = 8MB
+dynamic_shared_memory_type = sysv # /dev/shm is that of this machine
+E
+echo 'host postgres app 10.0.0.200/32 scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
+systemctl daemon-reload; systemctl enable postgresql`
+
+// writableProbe is a program for startWriter. It asks each server at its own address whether it is a primary, and prints a line if so. The
+// number is that of the connection, and is odd for the second server.
+const writableProbe = `
+import itertools, socket, sys, threading, time, psycopg2
+def probe(which, host):
+    for number in itertools.count(which, 2):
+        try:
+            socket.create_connection((host, 5432), 0.1).close()
+            connection = psycopg2.connect(host=host, user="app", password="rows", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000,
+                keepalives_idle=1, keepalives_interval=1)
+            connection.autocommit = True
+            cursor = connection.cursor()
+            while True:
+                sent = time.time_ns()
+                cursor.execute("select pg_is_in_recovery()")
+                if not cursor.fetchone()[0]:
+                    sys.stdout.write(f"{number} {sent} {time.time_ns()}\n"); sys.stdout.flush()
+                time.sleep(0.025)
+        except (OSError, psycopg2.Error):
+            time.sleep(0.1)
+threading.Thread(target=probe, args=(0, sys.argv[1])).start()
+probe(1, sys.argv[2])
+`
+
+// newReplicatedSite runs the commands of the sample's README.md. It returns when n1 is the primary, and n2 could take over. The standby
+// gets solovip first, which must change no role.
+func newReplicatedSite(tb testing.TB) *replicatedSite {
+	tb.Helper()
+	need(tb, "/usr/lib/postgresql/15/bin/pg_rewind")
+	s := &replicatedSite{sampleSite: newSampleSite(tb, "postgresql", map[string]string{"n1": "db1", "n2": "db2", "w1": "w1"})}
+	tb.Cleanup(s.logServers)
+	var blocks []string
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(textOf(tb, filepath.Join(s.dir, "README.md")), -1) {
+		blocks = append(blocks, strings.NewReplacer("apt install postgresql", aptInstall, "systemctl enable --now solovip", "").Replace(block[1]))
+	}
+	if len(blocks) != 3 {
+		tb.Fatalf("the page has %d blocks of commands, want one for both nodes and one for each", len(blocks))
+	}
+	s.enable("w1")
+	for i, name := range siteNodes {
+		s.copyAll(name, "/root/sample")
+		s.node(name).must("sh", "-ec", "cd /root/sample\n"+blocks[0]+blocks[1+i])
+	}
+	s.query("n1", "create user app password 'rows'; grant create on schema public to app")
+	client := s.addClient()
+	probe := client.startWriter(writableProbe, s.addr("n1"), s.addr("n2"))
+	tb.Cleanup(func() { oneWritable(tb, probe.confirmed()) })
+	s.writer = client.writeRows(s.vip, rowLogin{"app", "rows", "postgres"})
+
+	const started = "select pg_postmaster_start_time(), pg_is_in_recovery()"
+	before := []string{s.query("n1", started), s.query("n2", started)}
+	s.enable("n2")
+	s.await("n2 waits for the primary's node", func() bool { return strings.Contains(s.claim("n2").Why, "db1 may have the primary") })
+	s.enable("n1")
+	s.awaitPrimary("n1")
+	s.awaitReady()
+	if after := []string{s.query("n1", started), s.query("n2", started)}; !slices.Equal(before, after) {
+		tb.Fatalf("starting solovip has changed the servers from %q to %q", before, after)
+	}
+	return s
+}
+
+// copyAll puts the sample's directory on a host.
+func (s *replicatedSite) copyAll(name, to string) {
+	s.t.Helper()
+	err := fs.WalkDir(os.DirFS(s.dir), ".", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			s.copy(name, path, filepath.Join(to, path))
+		}
+		return err
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *replicatedSite) logServers() {
+	for _, name := range siteNodes {
+		if s.t.Failed() {
+			lines := strings.Split(s.written(name, "/var/log/postgresql/postgresql-15-main.log"), "\n")
+			s.t.Logf("the server on %s:\n%s", name, strings.Join(lines[max(0, len(lines)-40):], "\n"))
+		}
+	}
+}
+
+// query returns what the server on a node answers.
+func (s *replicatedSite) query(name, sql string) string {
+	s.t.Helper()
+	return s.node(name).must("env", "-C", "/", "LC_ALL=C", "setpriv", "--reuid=postgres", "psql", "-XAtc", sql)
+}
+
+// claim returns what a node says about the claim; zero: it does not answer.
+func (s *replicatedSite) claim(name string) status.Claim {
+	if all := s.snapshot(name).Claims; len(all) > 0 {
+		return all[0]
+	}
+	return status.Claim{}
+}
+
+// awaitPrimary waits until the node has the address, and takes writes. It has to have each row that was ever confirmed.
+func (s *replicatedSite) awaitPrimary(name string) {
+	s.t.Helper()
+	s.await(name+" has the address", s.node(name).holds)
+	s.writer.awaitWrite(siteWait)
+	if s.primary = name; !s.node(name).holds() {
+		s.t.Fatalf("%s has lost the address again", name)
+	}
+	if lost := s.writer.lackedBy(s.node(name)); len(lost) > 0 {
+		s.t.Fatalf("%s lacks %d confirmed rows; the first was confirmed at %s", name, len(lost), clock(lost[0].confirmed))
+	}
+}
+
+// fails calls cause, waits for the node to be the primary, and returns the longest time without writes.
+func (s *replicatedSite) fails(what, to string, cause func()) time.Duration {
+	s.t.Helper()
+	begin := time.Now()
+	cause()
+	s.awaitPrimary(to)
+	gap := s.writer.longestGap(begin)
+	s.t.Logf("%s %s: no writes for %.1f s", clock(begin), what, gap.Seconds())
+	return gap
+}
+
+func (s *replicatedSite) standby() string { return otherNode(s.primary) }
+
+func (s *replicatedSite) handOver() time.Duration {
+	return s.fails("a handover", s.standby(), func() { s.must(s.primary, "handover", "primary", "--yes") })
+}
+
+func (s *replicatedSite) losePower() time.Duration {
+	from := s.primary
+	gap := s.fails("a power failure", s.standby(), func() { s.pullPlug(from) })
+	s.powerOn(from)
+	return gap
+}
+
+// primaryRun is a time for which one server is known to have been a primary.
+type primaryRun struct {
+	server   int
+	from, to time.Time
+}
+
+// primaryRuns returns the runs in the lines of writableProbe. A server that answers on one connection twice was a primary in between.
+func primaryRuns(lines []confirmedRow) map[int]primaryRun {
+	runs := map[int]primaryRun{}
+	for _, l := range lines {
+		r, known := runs[l.number]
+		if !known {
+			r = primaryRun{server: l.number % 2, from: l.confirmed}
+		}
+		r.to = l.sent
+		runs[l.number] = r
+	}
+	return runs
+}
+
+// together returns when two servers were primaries at once; zero: never.
+func together(runs map[int]primaryRun) time.Time {
+	for _, a := range runs {
+		for _, b := range runs {
+			if a.server != b.server && !b.from.Before(a.from) && b.from.Before(a.to) && b.from.Before(b.to) {
+				return b.from
+			}
+		}
+	}
+	return time.Time{}
+}
+
+func oneWritable(tb testing.TB, lines []confirmedRow) {
+	tb.Helper()
+	if at := together(primaryRuns(lines)); !at.IsZero() {
+		tb.Errorf("both servers were writable at %s", clock(at))
+	}
+	if !tb.Failed() && !slices.ContainsFunc(lines, func(l confirmedRow) bool { return l.number%2 == 1 }) {
+		tb.Error("the probe has never seen the second server as a primary")
+	}
+}
+
+func TestTwoWritableServersAreSeen(t *testing.T) {
+	line := func(number int, second int64) confirmedRow {
+		return confirmedRow{number, time.Unix(second, 0), time.Unix(second, 1)}
+	}
+	inTurn := []confirmedRow{line(0, 1), line(0, 4), line(1, 5), line(1, 8), line(2, 9), line(2, 12)}
+	if at := together(primaryRuns(inTurn)); !at.IsZero() {
+		t.Errorf("servers that take turns are seen together at %v", at)
+	}
+	if at := together(primaryRuns(append(inTurn, line(1, 10)))); at.Unix() != 9 {
+		t.Errorf("seen together at %v, want second 9", at.Unix())
+	}
+}
