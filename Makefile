@@ -10,7 +10,7 @@ GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 PACKAGES := arping curl dbus-daemon etcd-server iproute2 keepalived nftables nginx-light openssl postgresql procps psmisc rpm systemd tshark util-linux \
   ansible-core busybox-static chromium chromium-driver dnsmasq-base exim4-daemon-light ipvsadm kmod prometheus python3-apt python3-jsonschema \
   python3-yaml qemu-system-x86 tcpdump xz-utils \
-  bird2 conntrack conntrackd patroni python3-etcd redis-sentinel redis-server resource-agents
+  bird2 conntrack conntrackd patroni python3-etcd python3-psycopg2 redis-sentinel redis-server resource-agents
 # While this file is there, the package postgresql creates and starts no server. The tests make their own, on hosts of their own.
 NO_DATABASE := /etc/postgresql-common/createcluster.d/solovip-deps.conf
 

@@ -22,6 +22,7 @@ const (
 	ReasonFenced     ReasonCode = "fenced"     // the node is fenced from the claim
 	ReasonRecovering ReasonCode = "recovering" // guarded services have failed, and have not run for long enough since
 	ReasonSucceeded  ReasonCode = "succeeded"  // another node has run the guarded service since, and this one is not cleared
+	ReasonFollower   ReasonCode = "follower"   // another program chooses a leader, and has not chosen this node
 	ReasonLinkDown   ReasonCode = "link-down"  // the interface in Subject is down
 	ReasonInterface  ReasonCode = "interface"  // the instance's own interface, in Subject, is missing or lacks an address
 )

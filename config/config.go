@@ -89,6 +89,7 @@ type Script struct {
 	Rise     int           // successes in a row until the script counts as up; default 1
 	Fall     int           // failures in a row until the script counts as down; default 1
 	User     string        // "user[:group]"; empty: Global.ScriptUser
+	Leader   bool          // follows_leader
 	Pos      syntax.Pos
 }
 

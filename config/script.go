@@ -31,6 +31,8 @@ func (l *loader) readScript(block *syntax.Node) {
 		case "script":
 			command = n
 			s.Command, usable = l.scriptCommand(n)
+		case "follows_leader":
+			s.Leader = true
 		case "user":
 			var ok bool
 			if s.User, ok = l.User(n.Args(), "keepalived removes the script, and no instance tracks it"); !ok {

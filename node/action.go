@@ -58,7 +58,11 @@ type (
 		Prolongs bool
 	}
 	// ShutGate silences the claim's addresses at once.
-	ShutGate struct{ Claim string }
+	ShutGate struct {
+		Claim string
+		// Forced says that another node may have them by now, whatever the gate's deadline is. Nothing may be sent from them.
+		Forced bool
+	}
 	// AddAddresses adds the claim's addresses or extends their lifetimes. It removes the addresses in Without, which
 	// another node has in another claim. The kernel removes the addresses by itself some time after Until.
 	// AddressesDone follows.

@@ -10,8 +10,12 @@ import (
 
 // TestEffectivePriority checks the weights of trackers, as keepalived calculates them.
 func TestEffectivePriority(t *testing.T) {
-	script := func(weight int, reverse bool) Track { return Track{Tracker{Script, "check"}, weight, reverse} }
-	link := func(weight int) Track { return Track{Tracker{Interface, "eth0"}, weight, false} }
+	script := func(weight int, reverse bool) Track {
+		return Track{Tracker: Tracker{Script, "check"}, Weight: weight, Reverse: reverse}
+	}
+	link := func(weight int) Track {
+		return Track{Tracker: Tracker{Interface, "eth0"}, Weight: weight, Reverse: false}
+	}
 	for _, c := range []struct {
 		name     string
 		base     uint8

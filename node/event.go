@@ -200,7 +200,7 @@ type (
 		On     bool
 		Stray  bool // the services run, but this node has not started them; the other fields say nothing then
 		Err    error
-		Before bool   // with On and Err: the guard that has failed comes before the address
+		Before bool   // with On and Err: the guard that has failed, or its role, comes before the address
 		Unseen string // after a start: the names of the guards that cannot see whether their services run
 	}
 )

@@ -329,7 +329,7 @@ func (s sight) wish() permission.Wish {
 
 // holder returns who holds the claim, and the source of that knowledge; empty: nobody is known to.
 func (s sight) holder() (name, by string) {
-	if s.is(Held) {
+	if s.is(Held) || prepares(s.claim) {
 		return s.n.cfg.Name, "this node"
 	}
 	for _, p := range s.evidence().Peers {

@@ -29,7 +29,7 @@ func lookAhead(s sight) outlook {
 func (s outlook) candidates() []status.Candidate {
 	var all []status.Candidate
 	if name := s.n.cfg.Name; name != s.holder {
-		c := status.Candidate{Name: name, Priority: s.priority(), Barred: s.barred().Text}
+		c := status.Candidate{Name: name, Priority: s.priority(), Barred: s.barred().Text, Follower: s.barred().Code == arbiter.ReasonFollower}
 		if c.Barred == "" && !s.agreed(vrrp.StateBackup) {
 			c.Barred = "it is " + s.state().String()
 		}
@@ -41,7 +41,7 @@ func (s outlook) candidates() []status.Candidate {
 		}
 		p := s.n.peers.by[name]
 		r, known := p.report.Claim(s.cfg.Name)
-		c := status.Candidate{Name: name, Priority: r.Priority, Barred: r.Barred}
+		c := status.Candidate{Name: name, Priority: r.Priority, Barred: r.Barred, Follower: r.BarredCode == arbiter.ReasonFollower}
 		switch {
 		case p.report.Leaving:
 			c.Barred = "solovip was stopped there"

@@ -137,7 +137,7 @@ func holdingFacts(s sight) diagnose.Holding {
 		m := in.machine
 		return m.State() == vrrp.StateBackup && s.now.Sub(later(m.MasterHeard(), m.Since())) > max(pathLostAfter, 2*m.MasterDownInterval()) && len(m.Refused()) == 0
 	}
-	if t := s.n.history.tenures[h.Name]; t != nil && t.gone.IsZero() && s.now.Sub(t.from) > pathLostAfter && slices.ContainsFunc(s.instances, lost) {
+	if t := s.n.history.tenures[h.Name]; t != nil && t.gone.IsZero() && s.now.Sub(t.from) > pathLostAfter && slices.ContainsFunc(s.instances, lost) && !unprepared(s) {
 		h.AdvertsLost = t.holder
 	}
 	if h.Holder == "" {
@@ -164,7 +164,7 @@ func rescuable(s sight) bool {
 // noSpare says why no node would take the claim over from its holder, or returns the zero Reason.
 func noSpare(s sight, holder string) arbiter.Reason {
 	why := arbiter.Because(arbiter.ReasonOther, "there is no other node")
-	if !s.is(Held) {
+	if holder != s.n.cfg.Name {
 		if why = s.barred(); why.Code == "" && s.is(Idle) && !s.agreed(vrrp.StateBackup) {
 			why = arbiter.Because(arbiter.ReasonOther, "its state is "+s.state().String())
 		}
@@ -178,7 +178,7 @@ func noSpare(s sight, holder string) arbiter.Reason {
 		case name == holder:
 		case theirs.Code == "" || view{s.n, s.now}.renews(s.n.peers.by[name]): // a lease needs no mesh
 			return arbiter.Reason{}
-		case s.is(Held):
+		case holder == s.n.cfg.Name:
 			why = theirs
 		}
 	}

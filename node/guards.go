@@ -185,7 +185,7 @@ func (s *services) settleHeld(now time.Time) {
 		s.forgetFormer()
 	}
 	if prepares(c) {
-		to.wait = !s.succession.read(now)
+		to.wait = !to.run || !s.succession.read(now)
 	} else {
 		to.wait = !to.run || !c.is(Held) || !s.succession.recorded(now)
 	}

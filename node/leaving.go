@@ -40,7 +40,7 @@ func (c *claim) letGo(now time.Time, f farewell, cause fencing.Cause) {
 	l := &leaving{farewell: f, retry: now.Add(retryEvery)}
 	c.enter(now, l)
 	c.again(l.retry)
-	c.n.emit(ShutGate{Claim: c.cfg.Name})
+	c.n.emit(ShutGate{Claim: c.cfg.Name, Forced: l.forced || cause != "" && cause != fencing.Operator})
 	c.n.emit(RemoveAddresses{Claim: c.cfg.Name})
 	if cause == "" && l.forced {
 		if cause = c.at(now).cause(); cause == fencing.Permission {

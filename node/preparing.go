@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/vrrp"
 )
 
 // preparing is the part of Adding in which the guards that come before the address are started. The node renews its permission, and
@@ -43,6 +44,11 @@ func (*preparing) settle(now time.Time, c *claim) {
 func prepares(c *claim) bool {
 	_, is := c.phase.(*preparing)
 	return is
+}
+
+// unprepared reports whether the holder's address waits for guards, here or on another node. It sends no adverts meanwhile.
+func unprepared(s sight) bool {
+	return prepares(s.claim) || peerThat(s, func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
 }
 
 // comesEarly reports whether some guards of the claim start before its address.

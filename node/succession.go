@@ -36,6 +36,7 @@ type line struct {
 // tenancy is the part of a line that ends with the holding.
 type tenancy struct {
 	inquiry   permission.Inquiry
+	admitted  bool            // this holder may start the service, as far as the other nodes go
 	vouched   bool            // an operator says that no silent node has run the service since the last known record
 	mark      succession.Mark // of the last record of this holding; zero: there is none yet
 	counted   bool            // some record of this holding counts
@@ -87,7 +88,7 @@ func (l *line) unsupported() string {
 
 // waits says why this holder may not start the service yet; empty: it may. unread is set if a silent node may have run it since.
 func (l *line) waits(s sight) (why string, unread bool) {
-	if l.guard() == "" || l.mark != (succession.Mark{}) {
+	if l.guard() == "" || l.admitted {
 		return "", false
 	}
 	if Lagging(s.n) != "" {
@@ -110,6 +111,7 @@ func (l *line) read(now time.Time) bool {
 	if unread {
 		l.c.again(l.c.n.keeper.Runs.Inquire(now, &l.inquiry))
 	}
+	l.admitted = why == "" && l.guard() != "" // a reload may add the guard later
 	return why == "" && !l.keepsOut()
 }
 

@@ -69,6 +69,8 @@ type Track struct {
 	// Reverse subtracts the weight instead of adding it. With weight 0 it swaps up and down. Both are as in
 	// keepalived.
 	Reverse bool
+	// Leader says that it succeeds only on the node that another program has chosen. Its fault is then no problem.
+	Leader bool
 }
 
 // mostWeight limits what a file can add or subtract. If it would subtract more, that is a fault.
@@ -87,6 +89,8 @@ func (t Track) effect(value int) (add int, fault arbiter.Reason) {
 	}
 	up := value != 0
 	switch {
+	case t.Weight == 0 && up == t.Reverse && t.Leader:
+		return 0, arbiter.Because(arbiter.ReasonFollower, "it is not the leader, as "+t.String()+" says")
 	case t.Weight == 0 && up == t.Reverse && up:
 		return 0, arbiter.Because(arbiter.ReasonOther, t.String()+" is up")
 	case t.Weight == 0 && up == t.Reverse && t.Kind == Interface:
@@ -146,6 +150,9 @@ func (t trackers) effective(cfg InstanceConfig) (priority uint8, fault arbiter.R
 		}
 		if wrong.Code == arbiter.ReasonOther && one.Tracker == (Tracker{Interface, cfg.Interface}) {
 			wrong.Code, wrong.Subject = arbiter.ReasonInterface, cfg.Interface
+		}
+		if fault.Code == arbiter.ReasonFollower { // it must not hide a real fault
+			fault = cmp.Or(wrong, fault)
 		}
 		sum, fault = sum+add, cmp.Or(fault, wrong)
 	}

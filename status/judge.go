@@ -252,7 +252,7 @@ func Survey(all []Heard) Judgement {
 				holders[c.Claim] = h.Report.Node
 			default:
 				holders[c.Claim] = holder
-				spares[c.Claim] = spares[c.Claim] || here && c.Barred == "" && c.State == "BACKUP"
+				spares[c.Claim] = spares[c.Claim] || here && (c.Barred == "" && c.State == "BACKUP" || c.BarredCode == arbiter.ReasonFollower)
 			}
 		}
 	}

@@ -250,7 +250,8 @@ func (g *Gaps) Add(ms int64) { g.Count, g.MS = g.Count+1, g.MS+ms }
 type Candidate struct {
 	Name     string `json:"name"`
 	Priority uint8  `json:"priority"`
-	Barred   string `json:"barred,omitempty"` // why it would not take the claim; empty: it would
+	Barred   string `json:"barred,omitempty"`   // why it would not take the claim; empty: it would
+	Follower bool   `json:"follower,omitempty"` // it is barred only because it is not the leader that another program has chosen
 }
 
 // Loss says what would follow from the loss of a member.

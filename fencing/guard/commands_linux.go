@@ -289,7 +289,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 			}
 			done = nil // exited with 0; now the status command or the pid file decides
 		case <-settled.C:
-			if !c.tellable() {
+			if !c.tellable() && !c.cfg.Stateful.Early { // the address must not come while a slow mount is under way
 				return c.up(ctx)
 			}
 		case <-idle.C:

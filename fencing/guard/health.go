@@ -90,6 +90,8 @@ func (g *Guard) Watch(ctx context.Context) error {
 		case err == nil, g.excused(), health != g.health.Load(): // a check that was replaced meanwhile does not count
 			failed = 0
 			continue
+		case errors.Is(err, errDemoted), errors.Is(err, ocf.NotRunning): // there is no doubt to wait out
+			return fmt.Errorf("guard %s: %w", g.name, err)
 		}
 		if failed++; failed >= health.fall {
 			return fmt.Errorf("guard %s is not healthy, %d times in a row: %w", g.name, failed, err)

@@ -119,11 +119,13 @@ func (r *role) asked(ctx context.Context) (State, error) {
 	return Unknown, fmt.Errorf("the role command printed neither primary nor standby, but %q", telling(said))
 }
 
+var errDemoted = errors.New("it is no primary any more")
+
 // probe fails unless the service says that it is a primary.
 func (r *role) probe(ctx context.Context, _ time.Duration) error {
-	s, err := r.asked(ctx)
+	s, err := r.state(ctx)
 	if s == Stopped {
-		return errors.New("it is not a primary")
+		return errDemoted
 	}
 	return err
 }

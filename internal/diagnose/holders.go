@@ -100,7 +100,7 @@ func (n *Node) withSpares(all problems) problems {
 		nodes = append(nodes, p.Name)
 	}
 	for _, h := range n.Holdings {
-		if h.NoSpare.Code == "" || status.WithoutSpare(all, h.Name, h.Holder, except(nodes, []string{h.Holder})) {
+		if h.NoSpare.Code == "" || h.NoSpare.Code == arbiter.ReasonFollower || status.WithoutSpare(all, h.Name, h.Holder, except(nodes, []string{h.Holder})) {
 			continue
 		}
 		r := noSpare

@@ -55,7 +55,7 @@ func (all *problems) addClaim(node string, c *Claim) {
 	}
 	for _, in := range c.Instances {
 		if f := in.Fault; f.Code != "" {
-			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault}
+			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault, arbiter.ReasonFollower: follower}
 			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject)
 		}
 		for _, check := range in.Checks {

@@ -51,6 +51,7 @@ var (
 	fenced           = Row{health.Fenced, health.Degraded, "it was fenced ({1}: {2})", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT: {2}", "journalctl -u solovip --grep {1}"}
 	interfaceFault   = fault.remedy("ip address show dev {3}")
+	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
 	linkDown         = fault.remedy("ip link set {3} up; if it stays down, see to the cable and the switch")
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {2}"}
 

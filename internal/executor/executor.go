@@ -148,7 +148,9 @@ func (x *Executor) do(actions []node.Action) {
 	case node.ProbeAddresses:
 		x.Effects.Probe(as[node.ProbeAddresses](actions))
 	case node.ShutGate:
-		x.part(x.Claims.Claim(a.Claim))
+		if !a.Forced {
+			x.part(x.Claims.Claim(a.Claim))
+		}
 		x.shut(x.Claims.Claim(a.Claim))
 	case node.RemoveAddresses:
 		x.release(x.Claims.Claim(a.Claim))

@@ -71,7 +71,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 			cfg.Exited = func(err error) {
 				err = fmt.Errorf("guard %s has ended: %w", cfg.Name, cmp.Or(err, errEnded))
 				// Not in the guard's own goroutine: it must not wait for the loop.
-				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early && !always})
+				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
 			}
 			if always || !cfg.Stateful.HasRoles() {
 				return guard.New(cfg)
@@ -163,7 +163,7 @@ func (gs *Guards) watchGuards(ctx context.Context, a node.StartGuards, set *guar
 
 // started returns the event that says whether the services of a start run.
 func started(a node.StartGuards, err error) node.GuardsDone {
-	return node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Before: !a.Always && errors.As(err, new(guard.EarlyError))}
+	return node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Before: errors.As(err, new(guard.EarlyError))}
 }
 
 // Stop stops the services in reverse order. It first cancels a start that is under way.

@@ -373,7 +373,7 @@ func isolated(s status.Snapshot) bool {
 func Ineligible(s status.Snapshot) string {
 	for _, c := range s.Claims {
 		for _, next := range c.Next {
-			if next.Name == s.Node && next.Barred != "" {
+			if next.Name == s.Node && next.Barred != "" && !next.Follower {
 				return c.Name + " over: " + next.Barred
 			}
 		}

@@ -112,6 +112,18 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	{"an address is promised twice, in claims of two names", sim.OneHolder, []Edit{
 		{"permission/things.go", "return g.to, other", "return \"\", other"},
 	}, "TestSimNamesDiffer"},
+	{"the address is added while the promotion runs", sim.ReadyFirst, []Edit{
+		{"node/preparing.go", "s.held.state == guardsPrepared &&", "s.held.state != guardsOff &&"},
+	}, "TestSimDatabase"},
+	{"the first promotion does not wait to hear the other nodes", sim.OneGuard, []Edit{
+		{"node/roles.go", "case r.seen == arbiter.RolePrimary || s.services.succession.chosen:", "case r.seen != arbiter.RoleUnknown:"},
+	}, "TestSimDatabase"},
+	{"the address is added before the record counts", sim.FreshData, []Edit{
+		{"node/succession.go", "l.counted = !l.c.cfg.Stateful.StayOut || l.counts(now)", "l.counted = true"},
+	}, "TestSimFormerPrimaryIsRecordedFirst"},
+	{"a holder goes by the record on its own disk", sim.FreshData, []Edit{
+		{"node/succession.go", "!l.vouched && len(names) > 0 {", "len(names) < 0 {"},
+	}, "TestSimFormerPrimaryAtAnEmptiedWitness"},
 	{"a claim rests although its permission has changed", sim.Attends, []Edit{
 		{"node/rest.go", "return until.Equal(c.verdict.Until)", "return !until.IsZero()"},
 		{"node/rest.go", "if by == arbiter.ByLease && until.After(c.verdict.Until)", "if by != arbiter.ByLease && until.After(c.verdict.Until)"},

@@ -15,6 +15,7 @@ import (
 // database is the state of the database in the whole cluster.
 type database struct {
 	server    *Host  // the last one that clients could write to; nil: there was none
+	changes   int    // how often that has changed while the record had to be right
 	excluding uint64 // the ExcludeOthers that was not answered yet; 0: there is none
 	// doubted says that something has happened that the record of who last ran does not outlast: see docs/limits.md.
 	doubted bool
@@ -46,6 +47,14 @@ func (h *Host) FindPrimary() {
 
 // Primary reports whether the database on this host is a primary.
 func (h *Host) Primary() bool { return h.replica.found || h.guards[0].runs }
+
+// WipeWitness makes the witness's host lose its disk.
+func (w *World) WipeWitness() {
+	w.Store.Wipe()
+	w.voter.stop()
+	w.voter.forget()
+	w.voter.start()
+}
 
 // FailPromotions makes all promotions on this host fail until the next calm.
 func (h *Host) FailPromotions() { h.trouble.promotionFails = true }
@@ -112,6 +121,15 @@ func prepares(d *daemon, now time.Time, actions []node.Action) {
 	}
 }
 
+// stalled reports whether the address has waited for too long after the start of the guards before it.
+func (h *Host) stalled(claim int) bool {
+	g := &h.guards[claim]
+	return !g.until.IsZero() && g.stop == stop{} && h.world.Now-g.began > handoverLimit
+}
+
+// Served returns how often clients have got another database server.
+func (w *World) Served() int { return w.data.changes }
+
 // demotes has the checker judge the end of the guards that come before the address.
 func demotes(h *Host) {
 	w := h.world
@@ -136,6 +154,9 @@ func opens(h *Host) {
 	}
 	if last := w.data.server; last != nil && last.replica.follows != h {
 		last.replica.stale = true
+	}
+	if w.data.server != h && !w.data.doubted {
+		w.data.changes++
 	}
 	w.data.server, w.data.excluding, h.replica.stale = h, 0, false
 }

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/lab/sim"
@@ -10,7 +11,7 @@ import (
 // TestSimDatabase plays random faults on clusters that guard a database. Beside the usual rules, no client reaches a host that is not
 // promoted, the primary that was there first is left alone, and no stale copy serves.
 func TestSimDatabase(t *testing.T) {
-	failed := int64(0)
+	failed, changes := int64(0), 0
 	for i := uint64(0); i < uint64(*seeds)/5 && failed < *maxFailures; i++ {
 		seed := *first + i
 		shape := sim.ShapeOf(seed)
@@ -24,10 +25,151 @@ func TestSimDatabase(t *testing.T) {
 			w.Run(*length)
 			return w
 		}
-		if !tell(false).Check.Fine() {
+		w := tell(false)
+		if changes += w.Served(); !w.Check.Fine() {
 			failed++
-			w := tell(true)
+			w = tell(true)
 			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
 		}
 	}
+	if t.Logf("the server has changed %d times", changes); changes < *seeds/5 {
+		t.Error("that is too seldom to show anything")
+	}
+}
+
+// eachDatabase plays a story in both modes, on two nodes of which n2 has the primary, although n1 is preferred. Nothing runs yet.
+func eachDatabase(t *testing.T, story func(s stage, n1, n2 *sim.Host)) {
+	t.Helper()
+	for _, mode := range []arbiter.Mode{arbiter.ModeLease, arbiter.ModeQuorum} {
+		t.Run(mode.String(), func(t *testing.T) {
+			shape := sim.Plain(mode, 2)
+			shape.Database = true
+			s := stage{sim.NewWorld(12, shape), t}
+			s.Trace = true
+			s.Hosts[1].FindPrimary()
+			story(s, s.Hosts[0], s.Hosts[1])
+		})
+	}
+}
+
+// served starts both nodes, and waits until the preferred one has asked for the claim, and n2 has rejoined.
+func (s stage) served() {
+	s.t.Helper()
+	s.Hosts[0].Start()
+	s.Hosts[1].Start()
+	s.await(20*time.Second, "n1")
+	s.steady(10*time.Second, "n1")
+}
+
+// vacant lets time pass, and fails if the host is promoted, or anybody has the address.
+func (s stage) vacant(length time.Duration, h *sim.Host) {
+	s.t.Helper()
+	if s.RunUntil(length, func() bool { return h.Primary() || len(s.Holders(0)) > 0 }) || !s.Check.Fine() {
+		s.t.Fatalf("%s is a primary: %t; holders %v, problems %v\n%s", h.Name, h.Primary(), s.Holders(0), s.Check.Problems, s.Timeline(80))
+	}
+}
+
+func TestSimPrimaryIsFound(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		n1.Start()
+		s.vacant(2*time.Minute, n1)
+		n2.Start()
+		s.await(20*time.Second, "n1") // by a handover: else it would be a second primary
+	})
+}
+
+// A holder that could not promote has not run the service, so the claim can go back.
+func TestSimPromotionFails(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		n1.FailPromotions()
+		n1.Start()
+		n2.Start()
+		if !s.RunUntil(20*time.Second, n1.Primary) {
+			s.t.Fatalf("the preferred node does not try\n%s", s.Timeline(80))
+		}
+		s.await(20*time.Second, "n2")
+	})
+}
+
+func TestSimFormerPrimaryBootsFirst(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		s.served()
+		n1.Crash()
+		s.await(8*time.Second, "n2")
+		n2.Crash()
+		n1.Start()
+		s.vacant(2*time.Minute, n1)
+		n2.Start()
+		s.await(20*time.Second, "n2")
+		s.await(20*time.Second, "n1") // it has rejoined
+	})
+}
+
+// A successor that is cut off during its promotion cannot record that, so it must not serve.
+func TestSimFormerPrimaryIsRecordedFirst(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		s.served()
+		n1.Crash()
+		s.RunUntil(10*time.Second, n2.Primary)
+		s.CutBoth("n2", "w1", sim.All()...)
+		s.once(10 * time.Second)
+		n2.Crash()
+		n1.Start()
+		s.await(time.Minute, "n1")
+	})
+}
+
+func TestSimFormerPrimaryIsAlone(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		s.served()
+		n1.Crash()
+		s.await(8*time.Second, "n2")
+		n2.Crash()
+		s.CutBoth("n1", "w1", sim.All()...)
+		n1.Start()
+		s.vacant(20*time.Second, n1)
+		n1.ClearGuard() // too early: it must not count later
+		n1.Take()
+		s.vacant(time.Minute, n1)
+		s.Check.Only = sim.OneHolder // the operator accepts the loss
+		n1.ClearGuard()
+		s.await(5*time.Second, "n1")
+	})
+}
+
+func TestSimFormerPrimaryAtAnEmptiedWitness(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		s.served()
+		n1.Crash()
+		s.await(8*time.Second, "n2")
+		n2.Crash()
+		s.WipeWitness()
+		n1.Start()
+		s.vacant(3*time.Minute, n1)
+		n2.Start()
+		s.await(time.Minute, "n2")
+	})
+}
+
+func TestSimStandbyIsLeftBehind(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		s.served()
+		n2.Crash()
+		n1.Exclude()
+		s.steady(time.Second, "n1")
+		n1.Crash()
+		n2.Start()
+		s.vacant(2*time.Minute, n2)
+	})
+}
+
+func TestSimDatabaseBesideAnEarlierRelease(t *testing.T) {
+	eachDatabase(t, func(s stage, n1, n2 *sim.Host) {
+		n1.Lags = true
+		n1.Start()
+		n2.Start()
+		s.vacant(time.Minute, n1)
+		n1.Lags = false
+		s.await(20*time.Second, "n1")
+	})
 }

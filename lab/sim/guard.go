@@ -11,15 +11,16 @@ import (
 // guard is a guarded service of one claim on one host.
 type guard struct {
 	runs      bool
-	excused   bool      // see Host.excuse
-	failed    bool      // stopping it has failed, so its time limit no longer applies
-	life      int       // numbers the starts
-	hidden    bool      // its main process has ended, and others live on where only a stop finds them
-	unwatched bool      // since its start it was paused, or the program was replaced: its end may have led to no stop
-	ready     bool      // the guards that come before the address have started
-	halved    bool      // only those are left, so a stop takes half the time
-	until     time.Time // the end of the permission while no gate shows it, because the address waits for these guards
-	stop      stop      // the one that is under way
+	excused   bool          // see Host.excuse
+	failed    bool          // stopping it has failed, so its time limit no longer applies
+	life      int           // numbers the starts
+	hidden    bool          // its main process has ended, and others live on where only a stop finds them
+	unwatched bool          // since its start it was paused, or the program was replaced: its end may have led to no stop
+	ready     bool          // the guards that come before the address have started
+	began     time.Duration // the last start
+	halved    bool          // only those are left, so a stop takes half the time
+	until     time.Time     // the end of the permission while no gate shows it, because the address waits for these guards
+	stop      stop          // the one that is under way
 }
 
 // running is the settings of a claim. One that a reload replaces keeps its old ones until it is released.
@@ -79,7 +80,7 @@ func (d *daemon) startGuards(a node.StartGuards) {
 	if g.hidden && !g.unwatched {
 		h.world.Check.Problem(h.world.Now, OneGuard, "%s starts the guard of %s beside the processes that are left of it", h.Name, a.Claim)
 	}
-	*g = guard{runs: true, life: g.life + 1, unwatched: g.unwatched, ready: g.ready}
+	*g = guard{runs: true, life: g.life + 1, unwatched: g.unwatched, ready: g.ready, began: h.world.Now}
 	if h.world.Shape.hasData(claim) {
 		promotes(h)
 	}

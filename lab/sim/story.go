@@ -116,7 +116,7 @@ func (w *World) judge(want string, after time.Duration) {
 		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.banned(i) }) {
 			continue // only the operator can end that
 		}
-		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.runsGuard(i) }) {
+		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.runsGuard(i) && !h.stalled(i) }) {
 			continue // the claim is being handed over, and its guard is stopping
 		}
 		if len(holders) == 0 && w.Check.guardStoppedWithin(w.Now, c.Name, handoverLimit) {

@@ -76,12 +76,11 @@ func (s *bootedSite) enable(name string) {
 }
 
 // powerOn waits until a host is off, and boots it. The units that were enabled there start together; it does not wait for them.
-func (s *bootedSite) powerOn(name string) packageHost {
+func (s *bootedSite) powerOn(name string) {
 	s.t.Helper()
 	s.await(name+" is off", func() bool { return !lives(s.node(name).pid) })
 	h := s.boot(name)
 	h.must("sh", "-ec", "cd /etc/systemd/system/multi-user.target.wants; systemctl start --no-block *")
-	return h
 }
 
 // addClient adds the machine c1, which reaches all hosts in spite of a cut. From now on two holders of the address fail the test.

@@ -163,6 +163,8 @@ func TestPatroni(t *testing.T) {
 	t.Parallel()
 	s := newPatroniSite(t, patroniHurried)
 	defer s.logUnits("patroni")
+	s.awaitReady() // although the replica is in FAULT
+	s.must("n2", "status", "--ready")
 	s.switchOverInOrder()
 	s.losePower()
 	s.partition()

@@ -47,7 +47,8 @@ func (s *Settings) tracks(claim string, in config.Instance) []node.Track {
 			if of.kind != node.Interface && !s.follow(Tracker{Tracker: what}, claim) {
 				continue // not configured: keepalived ignores it too, and the configuration has a warning
 			}
-			all = append(all, node.Track{Tracker: what, Weight: t.Weight, Reverse: t.Reverse})
+			leader := func(c config.Script) bool { return of.kind == node.Script && c.Name == t.Name && c.Leader }
+			all = append(all, node.Track{Tracker: what, Weight: t.Weight, Reverse: t.Reverse, Leader: slices.ContainsFunc(s.Config.Scripts, leader)})
 		}
 	}
 	for _, group := range in.TrackStatic {

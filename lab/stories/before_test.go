@@ -1,0 +1,126 @@
+package stories_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/release"
+)
+
+// notingScript notes in a file whether the host has the address when it is called. Its start takes a second, and fails if there is a
+// file beside the notes that says so.
+const notingScript = `#!/bin/sh
+[ "$2" = stop ] || { sleep 1; [ ! -e "$1.fails" ]; } || exit 1
+ip -o address | grep -q " ` + siteVIP + `/" && has=with || has=without
+echo "$2 $has the address${SOLOVIP_TOKEN:+, by a token}" >>"$1"
+`
+
+const (
+	startedBefore = "start without the address, by a token"
+	stoppedAfter  = "stop without the address, by a token"
+)
+
+// earlyGuards stand after a guard that comes after the address.
+const earlyGuards = appGuard + `guard slow {
+ protects VI_1
+ before_address
+ start "/usr/local/bin/noting /var/log/units start"
+ stop "/usr/local/bin/noting /var/log/units stop"
+ restart 1
+}
+guard disk {
+ protects VI_1
+ before_address
+ health_interval 0.5
+ ocf heartbeat:Filesystem {
+  device none
+  directory /srv/shared
+  fstype tmpfs
+ }
+}
+`
+
+func (s *bootedSite) mounted(name string) bool {
+	_, err := s.node(name).in("mountpoint", "/srv/shared")
+	return err == nil
+}
+
+// TestBeforeTheAddress has a slow command and Debian's agent for mounts come before the address, and a unit after it.
+func TestBeforeTheAddress(t *testing.T) {
+	t.Parallel()
+	need(t, "/usr/lib/ocf/resource.d/heartbeat/Filesystem")
+	s := newBootedSite(t, "", earlyGuards)
+	for _, name := range siteNodes {
+		s.put(name, "/etc/systemd/system/noting@.service", notingUnit)
+		s.put(name, "/usr/local/bin/noting", notingScript)
+		s.node(name).must("sh", "-ec", "chmod +x /usr/local/bin/noting; mkdir -p /srv/shared; touch /var/log/units; echo 0 >/run/app")
+		s.node(name).install(program{})
+		s.node(name).must("solovip", "config", "check", "--strict")
+	}
+	s.awaitHolder("n1")
+	s.awaitReady()
+	s.node("n1").must("sh", "-ec", "touch /srv/shared/kept; : >/var/log/units; systemctl kill --signal=KILL noting@app")
+	s.await("the later guard is restarted", func() bool { return strings.Contains(s.written("n1", "/var/log/units"), "app runs") })
+	s.node("n1").must("sh", "-ec", "test -e /srv/shared/kept; ! grep address /var/log/units; : >/var/log/units")
+	s.awaitReady()
+
+	s.must("n1", "handover", "VI_1", "--yes")
+	s.awaitNoted("n1", "app stops", "app stopped", stoppedAfter)
+	s.awaitNoted("n2", startedBefore, "app runs")
+	if s.awaitReady(); s.mounted("n1") || !s.mounted("n2") {
+		t.Fatalf("after a handover n1 has the mount: %t, and n2: %t", s.mounted("n1"), s.mounted("n2"))
+	}
+
+	s.node("n2").must("umount", "/srv/shared")
+	s.awaitHolder("n1")
+	s.must("n2", "guard", "resume", "VI_1")
+	s.awaitReady()
+
+	s.node("n2").must("touch", "/var/log/units.fails")
+	_, _ = s.node("n1").solovip("handover", "VI_1", "--yes") // whether it waits for the return does not matter
+	s.await("n2 gives up, and n1 has the address again", func() bool {
+		if s.node("n2").holds() {
+			t.Fatal("n2 has the address, although its guard fails")
+		}
+		return s.node("n1").holds() && s.mounted("n1")
+	})
+}
+
+// TestGuardsForDataWhileMixed has two upgraded nodes beside a witness of format 2.
+func TestGuardsForDataWhileMixed(t *testing.T) {
+	t.Parallel()
+	const early = "guard slow {\n protects VI_1\n before_address\n start \"@DIR@/noting @DIR@/notes start\"\n stop \"@DIR@/noting @DIR@/notes stop\"\n}\n"
+	s := plainSite(t, arbiter.ModeLease, siteFiles(t, arbiter.ModeLease, "", "", early))
+	all, err := release.All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.hosts["w1"].install(released(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Format == 2 })]))
+	for _, name := range siteNodes {
+		s.plain(name).write("noting", notingScript, 0o700)
+		s.plain(name).write("notes", "", 0o600)
+		s.hosts[name].install(underTest(t))
+	}
+	notes := func(name string) string { return textOf(t, s.plain(name).path("notes")) }
+	s.await("the guard starts after the address, and the status says why", func() bool {
+		return strings.Contains(notes("n1"), "start with the address") && slices.ContainsFunc(s.snapshot("n1").Problems, func(p health.Problem) bool {
+			return p.Kind == health.Version && strings.Contains(p.Text, "while w1 runs an earlier release")
+		})
+	})
+	n2 := s.plain("n2")
+	file := textOf(t, n2.path("solovip.conf"))
+	n2.write("solovip.conf", strings.Replace(file, "before_address", "stay_out", 1), 0o600)
+	if said, err := n2.solovip("node", "--reload"); err == nil || !strings.Contains(said, "while w1 runs an earlier release") {
+		t.Errorf("a reload that adds stay_out: %v: %s", err, said)
+	}
+	n2.write("solovip.conf", file, 0o600)
+	s.must("n2", "node", "--reload")
+
+	s.hosts["w1"].install(underTest(t))
+	s.awaitWell("the upgrade of the witness")
+	s.must("n1", "standby", "on", "--yes")
+	s.await("the guard starts before the address", func() bool { return strings.Contains(notes("n2"), startedBefore) })
+}
