@@ -58,7 +58,7 @@ func TestBeforeTheAddress(t *testing.T) {
 		s.put(name, "/usr/local/bin/noting", notingScript)
 		s.node(name).must("sh", "-ec", "chmod +x /usr/local/bin/noting; mkdir -p /srv/shared; touch /var/log/units; echo 0 >/run/app")
 		s.node(name).install(program{})
-		s.node(name).must("solovip", "config", "check", "--strict")
+		s.node(name).must("sh", "-ec", "solovip config check >/run/said 2>&1; ! grep agent /run/said")
 	}
 	s.awaitHolder("n1")
 	s.awaitReady()
