@@ -45,7 +45,7 @@ func TestEffectivePriority(t *testing.T) {
 		{name: "a fault and a weight", base: 100, scripts: []Track{script(-20, false)}, links: []Track{link(0)}, priority: 80, fault: "interface eth0 is down"},
 		{name: "never above 254", base: 250, scripts: []Track{script(20, false)}, up: true, priority: 254},
 		{name: "never below 1", base: 10, scripts: []Track{script(-253, false)}, priority: 1},
-		{name: "clamped after the sum, not between", base: 250, scripts: []Track{script(20, false)}, links: []Track{{Tracker{Interface, "eth0"}, 100, true}}, up: true, priority: 170},
+		{name: "clamped after the sum, not between", base: 250, scripts: []Track{script(20, false)}, links: []Track{{Tracker: Tracker{Interface, "eth0"}, Weight: 100, Reverse: true}}, up: true, priority: 170},
 		{name: "an address owner has no weights", base: 255, scripts: []Track{script(-253, false)}, priority: 255},
 		{name: "an address owner can be at fault", base: 255, scripts: []Track{script(0, false)}, priority: 255, fault: "script check is down"},
 	} {
@@ -145,7 +145,7 @@ func TestFileWeight(t *testing.T) {
 		for number, want := range c.want {
 			file := Tracker{File, "drain"}
 			n := trackers{file: number}
-			got, why := n.effective(InstanceConfig{VRRP: vrrp.Config{Priority: 100}, Tracks: []Track{{file, c.weight, c.reverse}}})
+			got, why := n.effective(InstanceConfig{VRRP: vrrp.Config{Priority: 100}, Tracks: []Track{{Tracker: file, Weight: c.weight, Reverse: c.reverse}}})
 			if why.Code != "" {
 				got = fault
 			}
@@ -163,13 +163,13 @@ func TestWeightsInWords(t *testing.T) {
 		value int
 		want  string
 	}{
-		{Track{Tracker{Script, "check"}, -20, false}, 0, "script check is down (-20)"},
-		{Track{Tracker{Script, "check"}, -20, false}, 1, ""},
-		{Track{Tracker{Script, "check"}, 20, false}, 1, "script check is up (+20)"},
-		{Track{Tracker{Script, "check"}, 20, false}, 0, "script check is down (no +20)"},
-		{Track{Tracker{Process, "nginx"}, 20, true}, 1, "process nginx is up (-20)"},
-		{Track{Tracker{File, "load"}, -1, false}, 7, "file load says 7 (-7)"},
-		{Track{Tracker{Script, "check"}, 0, false}, 0, ""}, // that is a fault
+		{Track{Tracker: Tracker{Script, "check"}, Weight: -20, Reverse: false}, 0, "script check is down (-20)"},
+		{Track{Tracker: Tracker{Script, "check"}, Weight: -20, Reverse: false}, 1, ""},
+		{Track{Tracker: Tracker{Script, "check"}, Weight: 20, Reverse: false}, 1, "script check is up (+20)"},
+		{Track{Tracker: Tracker{Script, "check"}, Weight: 20, Reverse: false}, 0, "script check is down (no +20)"},
+		{Track{Tracker: Tracker{Process, "nginx"}, Weight: 20, Reverse: true}, 1, "process nginx is up (-20)"},
+		{Track{Tracker: Tracker{File, "load"}, Weight: -1, Reverse: false}, 7, "file load says 7 (-7)"},
+		{Track{Tracker: Tracker{Script, "check"}, Weight: 0, Reverse: false}, 0, ""}, // that is a fault
 	} {
 		if got := c.track.inWords(c.value); got != c.want {
 			t.Errorf("%+v with %d: %q, want %q", c.track, c.value, got, c.want)

@@ -14,12 +14,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 )

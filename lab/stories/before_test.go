@@ -67,6 +67,7 @@ func TestBeforeTheAddress(t *testing.T) {
 	s.node("n1").must("sh", "-ec", "test -e /srv/shared/kept; ! grep address /var/log/units; : >/var/log/units")
 	s.awaitReady()
 
+	s.node("n2").must("sh", "-c", ": >/var/log/units") // its start has stopped what it could not see
 	s.must("n1", "handover", "VI_1", "--yes")
 	s.awaitNoted("n1", "app stops", "app stopped", stoppedAfter)
 	s.awaitNoted("n2", startedBefore, "app runs")

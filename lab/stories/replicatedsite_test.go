@@ -71,8 +71,8 @@ func newReplicatedSite(tb testing.TB) *replicatedSite {
 	}
 	s.enable("w1")
 	for i, name := range siteNodes {
-		s.copyAll(name, "/root/sample")
-		s.node(name).must("sh", "-ec", "cd /root/sample\n"+blocks[0]+blocks[1+i])
+		s.copyAll(name, "/srv/sample")
+		s.node(name).must("sh", "-ec", "cd /srv/sample\n"+blocks[0]+blocks[1+i])
 	}
 	s.query("n1", "create user app password 'rows'; grant create on schema public to app")
 	client := s.addClient()
