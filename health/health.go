@@ -94,7 +94,7 @@ func (p Problem) String() string {
 }
 
 // Rank returns the problems sorted, the worst first, else in their order. It leaves out those whose Level is OK, and
-// returns equal problems of several claims as one.
+// returns equal problems of several claims as one. Each text becomes one line without control characters.
 func Rank(all []Problem) []Problem {
 	return slices.DeleteFunc(merge(all), func(p Problem) bool { return p.Level == OK })
 }
@@ -103,6 +103,7 @@ func merge(all []Problem) []Problem {
 	merged := []Problem{}
 	known := map[Problem]int{} // without their claims
 	for _, p := range all {
+		p.Text, p.Next = oneLine(p.Text), oneLine(p.Next)
 		bare := p
 		bare.Claim, bare.More = "", 0
 		i, again := known[bare]
@@ -141,7 +142,7 @@ func Told(all []Problem) []Problem {
 	}
 	all = slices.Clone(all)
 	for i := range all {
-		all[i].Text = cut(all[i].Text)
+		all[i].Text = cut(oneLine(all[i].Text))
 	}
 	all = merge(all)
 	used := 0

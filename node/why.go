@@ -7,6 +7,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/shell"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -118,7 +119,7 @@ func keepsAway(s sight) string {
 	if r, _ := p.report.Claim(s.cfg.Name); r.Priority >= s.priority() {
 		return ""
 	}
-	return fmt.Sprintf("an operator has given it away, so %s keeps it, although the priority is higher here: `solovip handover %s` there gives it back", holder, s.cfg.Name)
+	return fmt.Sprintf("an operator has given it away, so %s keeps it, although the priority is higher here: `solovip handover %s` there gives it back", holder, shell.Quote(s.cfg.Name))
 }
 
 // needs says what has to happen before the verdict changes, and which command does it.
@@ -138,7 +139,7 @@ func (s sight) needs() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, name+" runs, with another mesh key than this node: `solovip join` there or here, so that both have the same")
 	}
 	fenced := s.n.fencings.open[s.cfg.Name]
-	text := diagnose.IfOff(silent) + ": `solovip take " + s.cfg.Name + "`"
+	text := diagnose.IfOff(silent) + ": `solovip take " + shell.Quote(s.cfg.Name) + "`"
 	if fenced != nil {
 		text += ", which ends the ban too"
 	}
@@ -169,7 +170,7 @@ func (s sight) change() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, "letting go has to be shown to be complete: "+s.phase.is().String())
 	}
 	if f := s.n.fencings.open[s.cfg.Name]; f != nil {
-		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+s.cfg.Name+"` ends the ban at once")
+		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+shell.Quote(s.cfg.Name)+"` ends the ban at once")
 	}
 	if why := s.barred(); why.Code != "" {
 		why.Text = "this has to end first: " + why.Text

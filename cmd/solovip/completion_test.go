@@ -57,3 +57,21 @@ func TestCompletionInBash(t *testing.T) {
 		}
 	}
 }
+
+// TestCompletionKeepsNamesText: the Tab key does not run the name of a claim, and neither does the line that it completes.
+func TestCompletionKeepsNamesText(t *testing.T) {
+	script, err := filepath.Abs("../../deploy/package/completion.bash")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const names = "`>ran`\n$(>ran)\ntwo words\n*\nit's\n"
+	const completes = `solovip() { printf %s "$NAMES"; }; . "$1"; COMP_WORDS=(solovip handover ""); COMP_CWORD=2; _solovip; eval "printf '%s\n' ${COMPREPLY[*]}"`
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", completes, "bash", script)
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "NAMES="+names)
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != names {
+		t.Errorf("the completed words are %q (%v), want %q", out, err, names)
+	}
+	if made, err := os.ReadDir(cmd.Dir); err != nil || len(made) > 0 {
+		t.Errorf("a name was run, and has made %v (%v)", made, err)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/fencing/selftest"
+	"github.com/solovip/solovip/internal/shell"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -153,7 +154,7 @@ func fenceNowCommand() *cli.Command {
 		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			claim := c.Args().First()
-			effect := fmt.Sprintf("%s is taken off this node at once: gate shut, addresses off, guarded services stopped. This node stays out of it until 'solovip fence clear %s'.", claim, claim)
+			effect := fmt.Sprintf("%s is taken off this node at once: gate shut, addresses off, guarded services stopped. This node stays out of it until `solovip fence clear %s`.", claim, shell.Quote(claim))
 			if err := confirm(c, effect); err != nil {
 				return err
 			}
@@ -185,7 +186,7 @@ func fenceClearCommand() *cli.Command {
 		Name:      "clear",
 		Usage:     "let this node take part again in a claim that it was fenced from, or in all",
 		ArgsUsage: "[CLAIM]",
-		Flags:     []cli.Flag{launch.RunDirFlag()},
+		Flags:     []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "accepted as by 'fence now'; this command never asks"}},
 		Action: func(c *cli.Context) error {
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
 				return client.ClearFence(ctx, c.Args().First())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/shell"
 	"github.com/solovip/solovip/status"
 )
 
@@ -35,7 +36,7 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 		}
 	}
 	for _, h := range vacant {
-		name := h.Name
+		name := shell.Quote(h.Name)
 		if len(vacant) > 1 {
 			name = "CLAIM" // the same for all, so that they are told as one
 		}
@@ -47,7 +48,7 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 	}
 	if len(health.Rank(all)) > 1 { // a thousand claims with a reason each would be a thousand lines
 		for i := range all {
-			all[i].Text, all[i].Next, all[i].Cause = nobody, "solovip fence why "+all[0].Claim, health.Cause{}
+			all[i].Text, all[i].Next, all[i].Cause = nobody, "solovip fence why "+shell.Quote(all[0].Claim), health.Cause{}
 		}
 	}
 	return all
@@ -83,13 +84,19 @@ func (n *Node) vacancy(h Holding, name string, told problems) health.Problem {
 	case len(refusing) > 0:
 		return noHolder.of(claim, "on "+refusing[0].Member+": "+refusing[0].Next).Because(refusing[0])
 	case v.Needs.Manual():
-		return noHolder.of(claim, strings.ReplaceAll(v.Needs.Text, "`", "")) // remedies have no quotes around commands
+		return noHolder.of(claim, withoutMarks(v.Needs.Text, h.Name))
 	case v.Barred.Code == arbiter.ReasonWaiting:
 		return noHolderYet.of(claim, v.Barred.Text)
 	case v.Able:
 		return noHolder.of(claim, watch)
 	}
 	return noHolder.of(claim, "solovip fence why "+name)
+}
+
+// withoutMarks removes the backquotes around commands, which remedies do not have. Those in the name of the claim stay.
+func withoutMarks(text, claim string) string {
+	name := shell.Quote(claim)
+	return strings.NewReplacer(name, name, "`", "").Replace(text)
 }
 
 // withSpares adds the claims that nobody would take over if their holder failed. If a problem of a backup explains that, it is

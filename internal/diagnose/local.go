@@ -7,6 +7,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/shell"
 )
 
 // maxLocal is the number of problems at which Local stops. With a thousand claims there may be thousands.
@@ -72,14 +73,18 @@ func (all *problems) addClaim(node string, c *Claim) {
 // service unit, an error may: it quotes systemd or the service's own commands, whose output has no codes.
 func (s Services) command(claim string) string {
 	if len(s.Unheard) > 0 {
-		return IfOff(s.Unheard) + ": solovip take " + claim
+		return IfOff(s.Unheard) + ": solovip take " + shell.Quote(claim)
 	}
-	if units := strings.Join(s.IDs, " "); strings.HasSuffix(units, ".service") {
-		return "systemctl status " + units
+	if n := len(s.IDs); n > 0 && strings.HasSuffix(s.IDs[n-1], ".service") {
+		command := "systemctl status"
+		for _, unit := range s.IDs {
+			command += " " + shell.Quote(unit)
+		}
+		return command
 	}
 	for word := range strings.FieldsSeq(s.Names + " " + s.Detail) {
 		if word = strings.TrimRight(word, ":"); strings.HasSuffix(word, ".service") {
-			return "systemctl status " + word
+			return "systemctl status " + shell.Quote(word)
 		}
 	}
 	return "journalctl -u solovip"

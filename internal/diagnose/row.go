@@ -5,9 +5,11 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/shell"
 )
 
 // Row describes one problem. In text and next, {member}, {claim} and {about} stand for the subject, and {1}, {2}, ... for details.
+// In next the subject is quoted for the shell. So is a detail that is written {word 1}, and {pattern 1} is one for --grep.
 type Row struct {
 	kind       health.Kind
 	level      health.Verdict
@@ -19,12 +21,17 @@ type subject struct{ member, claim, about string }
 
 // of returns the row's problem, with its sentences filled in.
 func (r Row) of(s subject, details ...string) health.Problem {
-	pairs := []string{"{member}", s.member, "{claim}", s.claim, "{about}", s.about}
+	text := []string{"{member}", s.member, "{claim}", s.claim, "{about}", s.about}
+	next := []string{"{member}", shell.Quote(s.member), "{claim}", shell.Quote(s.claim), "{about}", shell.Quote(s.about)}
 	for i, d := range details {
-		pairs = append(pairs, "{"+strconv.Itoa(i+1)+"}", d)
+		n := strconv.Itoa(i+1) + "}"
+		text = append(text, "{"+n, d)
+		next = append(next, "{"+n, d, "{word "+n, shell.Quote(d), "{pattern "+n, shell.Pattern(d))
 	}
-	fill := strings.NewReplacer(pairs...).Replace
-	return health.Problem{Kind: r.kind, Level: r.level, Member: s.member, Claim: s.claim, About: s.about, Text: fill(r.text), Next: fill(r.next)}
+	return health.Problem{
+		Kind: r.kind, Level: r.level, Member: s.member, Claim: s.claim, About: s.about,
+		Text: strings.NewReplacer(text...).Replace(r.text), Next: strings.NewReplacer(next...).Replace(r.next),
+	}
 }
 
 // remedy returns the row with another remedy.

@@ -49,11 +49,11 @@ var (
 	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts outside this cluster, and uses {about} too, which {1} holds: clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2}), so priorities do not count", sameFiles}
 	fenced           = Row{health.Fenced, health.Degraded, "it was fenced ({1}: {2})", "solovip fence clear {claim}"}
-	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT: {2}", "journalctl -u solovip --grep {1}"}
-	interfaceFault   = fault.remedy("ip address show dev {3}")
+	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT: {2}", "journalctl -u solovip --grep {pattern 1}"}
+	interfaceFault   = fault.remedy("ip address show dev {word 3}")
 	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
-	linkDown         = fault.remedy("ip link set {3} up; if it stays down, see to the cable and the switch")
-	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {2}"}
+	linkDown         = fault.remedy("ip link set {word 3} up; if it stays down, see to the cable and the switch")
+	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {pattern 2}"}
 
 	// For witness.go.
 	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}: it could not take over from a node that dies", "nft list ruleset, and the same on {1}: something drops TCP to port 2379 of {1}; if nothing does: systemctl status solovip-witness, on {1}"}
@@ -71,8 +71,8 @@ var (
 	blockIgnored   = Row{health.Members, health.Degraded, "{1}", "solovip member list; then correct the cluster block, and: systemctl reload solovip"}
 	excluded       = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
 	blockLost      = excluded.remedy(status.Rejoin + "restart solovip")
-	notMember      = excluded.remedy("on a member: solovip member add {2} {3}")
-	wrongRole      = Row{health.Members, health.Degraded, "{1} is a witness, and the members know it as a balancer", "solovip member replace --witness {1} {1} {2}"}
+	notMember      = excluded.remedy("on a member: solovip member add {word 2} {3}")
+	wrongRole      = Row{health.Members, health.Degraded, "{1} is a witness, and the members know it as a balancer", "solovip member replace --witness {word 1} {word 1} {2}"}
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
 	// For peers.go.
@@ -83,7 +83,7 @@ var (
 	relayedOnly   = Row{health.Unheard, health.Degraded, "it hears {about} only through other members: if they fail, the two do not hear each other", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
 	advertsLost   = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here, so priorities do not count", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
 	meshBlocked   = Row{health.Unheard, health.Degraded, "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
-	advertsOnly   = Row{health.Unheard, health.Degraded, "it is not heard, and only adverts show a holder of {1}: it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {1}"}
+	advertsOnly   = Row{health.Unheard, health.Degraded, "it is not heard, and only adverts show a holder of {1}: it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {word 1}"}
 
 	// For files.go.
 	otherName     = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}

@@ -161,6 +161,7 @@ func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verd
 	if err != nil {
 		return fmt.Errorf("describe the incident: %w", err)
 	}
+	text = strings.ReplaceAll(text, "\x00", " ") // no program starts with that in its environment
 	command.Env = []string{"SOLOVIP_VERDICT=" + verdict.String(), "SOLOVIP_TEXT=" + text, "SOLOVIP_JSON=" + string(object)}
 	a.Log.Info("telling people how the cluster stands", "verdict", verdict, "command", command.Args[0])
 	return command.Run(ctx, alertLimit)

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -28,4 +29,21 @@ func TestAlertFails(t *testing.T) {
 	await.That(t, "the failure is known", a.fails.Load)
 	cancel()
 	<-ended
+}
+
+// TestAlertQuotesAnyOutput: a problem may quote what a service has printed.
+func TestAlertQuotesAnyOutput(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "told")
+	a := Alerts{Log: slog.New(slog.DiscardHandler)}
+	command := pager{Script: script.Script{Args: []string{"/bin/sh", "-c", `printf %s "$SOLOVIP_TEXT" >"$0"`, file}}}
+	var now Surroundings
+	now.Judge([]health.Problem{{Kind: health.Service, Level: health.Down, Claim: "a\x00b", Text: "db says:\x00\x1b[2Jfull\nagain"}}, "")
+	if err := a.tell(t.Context(), command, now, health.Down, now.describe("edge", health.Down)); err != nil {
+		t.Fatal(err)
+	}
+	const want = "edge: DOWN\na b: db says:  [2Jfull; again"
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("the command got %q (%v), want %q", got, err, want)
+	}
 }
