@@ -19,6 +19,7 @@ const (
 	ReasonWaiting    ReasonCode = "waiting"    // it ends by itself when a former promise expires
 	ReasonManual     ReasonCode = "manual"     // the text names a command that ends it
 	ReasonNotMember  ReasonCode = "not-member" // as ReasonManual; Subject is the address with which to add the node
+	ReasonRenamed    ReasonCode = "renamed"    // as ReasonManual; Subject is the name by which the members know the node
 	ReasonFenced     ReasonCode = "fenced"     // the node is fenced from the claim
 	ReasonRecovering ReasonCode = "recovering" // guarded services have failed, and have not run for long enough since
 	ReasonSucceeded  ReasonCode = "succeeded"  // another node has run the guarded service since, and this one is not cleared
@@ -36,7 +37,9 @@ func Because(code ReasonCode, text string) Reason {
 }
 
 // Manual reports whether the text names a command for an operator.
-func (r Reason) Manual() bool { return r.Code == ReasonManual || r.Code == ReasonNotMember }
+func (r Reason) Manual() bool {
+	return r.Code == ReasonManual || r.Code == ReasonNotMember || r.Code == ReasonRenamed
+}
 
 // Reason returns why the node would not take the claim.
 func (c ClaimReport) Reason() Reason {

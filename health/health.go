@@ -66,7 +66,7 @@ type Cause struct {
 
 // Because returns p with another member's problem as its cause.
 func (p Problem) Because(cause Problem) Problem {
-	p.Text += ": " + cause.Member + ": " + cause.Text
+	p.Text += ", because " + cause.naming()
 	p.Cause = Cause{cause.Kind, cause.Member}
 	return p
 }

@@ -18,3 +18,14 @@ func oneLine(text string) string {
 		return r
 	}, strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
 }
+
+// naming returns the text as a clause that names its member.
+func (p Problem) naming() string {
+	switch first, rest, _ := strings.Cut(p.Text, " "); first {
+	case "it":
+		return p.Member + " " + rest
+	case "its":
+		return p.Member + "'s " + rest
+	}
+	return "on " + p.Member + " " + p.Text
+}

@@ -199,7 +199,7 @@ func TestWhy(t *testing.T) {
 		{"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s", "this node is not a member of the cluster (epoch 2: node n2 10.0.0.12): run `solovip member add n1 10.0.0.11` on a node that is, or stop solovip here; if all of them are off for good: `solovip member reset` here"},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
-			"VI_1 on n2: it has the addresses, and takes no part in this cluster: two nodes can hold them at once",
+			"VI_1 on n2: it has the addresses, and takes no part in this cluster, so two nodes can hold them at once",
 		},
 		{
 			"a node has another mesh key", "node mode=lease peers=n2,n3\nstart\npeer n3\nrun 5s\npeer n3\npeer n2 other\nrun 1s",
@@ -211,7 +211,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other balancer has not joined", "node mode=lease peers=n2\nstart\nrun 10s",
-			"n2: it has never taken part in this cluster: nobody would take over from n1",
+			"n2: it has never taken part in this cluster, so nobody would take over from n1",
 		},
 		{
 			"this member's file has lost its cluster block", "node mode=vrrp agreed=lease peers=n2\nstart\nadvert n2 200\nrun 3s",
@@ -219,11 +219,11 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the files of all balancers set another mode", "node mode=quorum agreed=lease peers=n2\nstart\npeer n2 mode=quorum barred=mode\nrun 3s",
-			"VI_1: nobody is known to hold it: n1: its file sets mode quorum, and the members have agreed on lease",
+			"VI_1: nobody is known to hold it, because n1's file sets mode quorum, and the members have agreed on lease",
 		},
 		{
 			"that of this one does", "node mode=quorum agreed=lease peers=n2\nstart\npeer n2 mode=lease holds token=1\nrun 3s",
-			"n1: its file sets mode quorum, and the members have agreed on lease: nobody would take over from n2",
+			"n1: its file sets mode quorum, and the members have agreed on lease, so nobody would take over from n2",
 		},
 		{
 			"that of the witness does", "node mode=quorum peers=n2 witnesses=w1\npeer w1 mode=lease\n" + holderScene,
@@ -239,19 +239,19 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other one uses the next witness already", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 sees=77\nrun 1s",
-			"n2 uses another witness than this node: nobody can take over from a node that dies until all use the same",
+			"n2 uses another witness than this node, so nobody can take over from a node that dies until all use the same",
 		},
 		{"quorum without a third voter", "node mode=quorum peers=n2\n" + holderScene, "there are two voters, and both are needed"},
 		{"nobody holds", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\npeer n2 silent\nrun 10s", "VI_1: nobody is known to hold it, but this node hears no other member"},
 		{
 			"the other one has it under another name", "node mode=lease peers=n2\nstart\nadvert n2 100\npeer n2 claim=VI_old holds token=4 priority=100 has=10.0.0.100\nrun 10s",
-			"VI_1 on n1: n2 holds 10.0.0.100 in claim VI_old: use the same instances and groups in both configurations: nobody would take over from 10.0.0.12",
+			"VI_1 on n1: n2 holds 10.0.0.100 in claim VI_old: use the same instances and groups in both configurations, so nobody would take over from 10.0.0.12",
 		},
 		{
 			"the other one does not know the name", "node mode=lease peers=n2\nstart\npeer n2\nrun 5s\npeer n2 restarted claim=VI_new layout=another\nrun 1s",
-			"VI_1: nobody would take it over from n1: n2 does not know the claim VI_1: do the configurations differ?",
+			"VI_1: nobody would take it over from n1, because n2 does not know the claim VI_1: do the configurations differ?",
 		},
-		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s", "VI_1: nobody would take it over from n1: n2 would not take VI_1: ill"},
+		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s", "VI_1: nobody would take it over from n1, because n2 would not take VI_1: ill"},
 		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nrun 10s", "never two holders; the witness answers and every node is heard"},
 		{
 			"this node's disk is full", "node mode=lease peers=n2\n" + holderScene + "\ndisk no space left\nrun 1s",
@@ -264,28 +264,28 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"a standby's file lacks an address", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 layout=another\nrun 1s",
-			"n1: its configuration and that of n2 have different addresses or guarded services: not all would be served after a take-over",
+			"n1: its configuration and that of n2 have different addresses or guarded services, so not all would be served after a take-over",
 		},
 		{
 			"this standby's file lacks an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 has=10.0.0.103\nrun 1s",
-			"VI_1 on n1: its configuration lacks 10.0.0.103, which n2 has: that would not be served here",
+			"VI_1 on n1: its configuration lacks 10.0.0.103, which n2 has, so that would not be served here",
 		},
 		{
 			"the holder's file lacks the guard", "node mode=lease peers=n2 guarded\n" + leasedScene + "\npeer n2 state=MASTER layout=another has=10.0.0.100\nrun 1s",
-			"VI_1 on n2: its configuration lacks nginx, which n1 has: that is not served",
+			"VI_1 on n2: its configuration lacks nginx, which n1 has, so that is not served",
 		},
 		{
 			"only this standby's file has an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 layout=another has=-\nrun 1s",
-			"VI_1 on n2: its configuration lacks 10.0.0.100, which n1 has: that is not served",
+			"VI_1 on n2: its configuration lacks 10.0.0.100, which n1 has, so that is not served",
 		},
 		{
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"VI_1 on n1: 02:00:00:00:00:66 uses 10.0.0.100 too, which is held here: clients may reach either",
+			"VI_1 on n1: 02:00:00:00:00:66 uses 10.0.0.100 too, which is held here, so clients may reach either",
 		},
 		{"it has stopped that", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s", "never two holders; the witness answers and every node is heard"},
 		{
 			"this node hears the witness in the mesh, and gets no answer of its etcd", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
-			"n1: it does not reach the witness, though it hears w1: it could not take over from a node that dies",
+			"n1: it does not reach the witness, though it hears w1, so it could not take over from a node that dies",
 		},
 		{
 			"the services of this spare failed a while ago", "node mode=lease peers=n2 guarded tries=1\nstart\npeer n2\nrun 5s\nfail start exit status 1\nended\nrun 1s\n" +
@@ -301,19 +301,19 @@ func TestWhy(t *testing.T) {
 			"the other one has another advert_int", "node mode=lease peers=n2 v2\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nstart\nrun 3s\nadvert n2 100 2s\nrun 1s",
 			"VI_1 on n1: adverts of 10.0.0.12 are discarded here (advertisement interval 2s, ours is 1s), so priorities do not count",
 		},
-		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2: solovip was stopped there: nobody would take over from n1"},
-		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s", "n2: it is not heard: nobody would take over from n1"},
+		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2: solovip was stopped there, so nobody would take over from n1"},
+		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s", "n2: it is unreachable, so nobody would take over from n1"},
 		{"a spare that renews at the witness is not heard", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\npeer n2 silent\nrun 10s", "n2: it runs, and is not heard in the mesh"},
 		{
 			"a spare has just died", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\nrun 3s\nlease n2 off\npeer n2 silent\nrun 1500ms",
-			"n2: it is not heard: nobody would take over from n1",
+			"n2: it is unreachable, so nobody would take over from n1",
 		},
-		{"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s", "n2: it is not heard"},
-		{"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s", "n1: it is in standby, and takes nothing: nobody would take over from n2"},
-		{"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s", "VI_1: nobody would take it over from n1: there is no other node"},
+		{"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s", "n2: it is unreachable"},
+		{"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s", "n1: it is in standby, and takes nothing, so nobody would take over from n2"},
+		{"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s", "VI_1: nobody would take it over from n1, because there is no other node"},
 		{
 			"the files have other timings", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 wait=6s\nrun 1s",
-			"n1: its timing (advert_int, timing) differs from that of n2: after a failure others wait 3s for it, and 6s for n2",
+			"n1: its timing (advert_int, timing) differs from that of n2, so after a failure others wait 3s for it, and 6s for n2",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -342,13 +342,13 @@ func TestRemovedNodeBlamesNobody(t *testing.T) {
 func TestOthersAreTold(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{"all well", holderScene, ""},
-		{"the direct way from n2 is lost", "start\npeer n2 via=w1\nrun 15s", "it hears n2 only through other members: if they fail, the two do not hear each other"},
+		{"the direct way from n2 is lost", "start\npeer n2 via=w1\nrun 15s", "it hears n2 only through other members, and would lose contact if they failed"},
 		{"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s", "nobody is known to hold it"},
 		{
 			"adverts are lost", "start\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nrun 30s",
 			"adverts of n2 do not arrive here, so priorities do not count",
 		},
-		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "its configuration and that of n2 have different addresses or guarded services: not all would be served after a take-over"},
+		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "its configuration and that of n2 have different addresses or guarded services, so not all would be served after a take-over"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var s scriptRun
@@ -377,7 +377,7 @@ func TestRemedies(t *testing.T) {
 		},
 		{
 			"the witness's port does not answer", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
-			"nft list ruleset, and the same on w1: something drops TCP to port 2379 of w1; if nothing does: systemctl status solovip-witness, on w1",
+			"solovip status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of w1: nft list ruleset, here and there; else on w1: systemctl status solovip-witness",
 		},
 		{
 			"the direct way from n2 is lost", "node mode=lease peers=n2\nstart\npeer n2 via=w1\nrun 15s",
@@ -456,16 +456,16 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{
 			"the interface of this node is down", "node mode=lease peers=n2 witnesses=w1 interface=eth0\nstart\npeer n2 holds token=4\npeer w1\nrun 3s\npeer n2 silent\npeer w1 silent\nwitness down\nlink eth0 down\nrun 10s",
-			"VI_1: nobody is known to hold it: n1: VI_1 is in FAULT: interface eth0 is down, but this node hears no other member|VI_1 on n1: VI_1 is in FAULT: interface eth0 is down",
+			"VI_1: nobody is known to hold it, because on n1 VI_1 is in FAULT because interface eth0 is down, but this node hears no other member|VI_1 on n1: VI_1 is in FAULT because interface eth0 is down",
 		},
 		{
 			"the witness was stopped", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nrun 1s\nwitness down\npeer w1 leaving\nrun 3s",
-			"w1: solovip was stopped there: a holder stays by promises of all other nodes, and nobody can take over from a node that dies",
+			"w1: solovip was stopped there, so there is no automatic failover until it is back",
 		},
 		{
 			"keepalived was started instead of solovip on the other balancer",
 			"node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s\nadvert n2 200\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"VI_1 on n2: it sends adverts outside this cluster, and uses 10.0.0.100 too, which n1 holds: clients may reach either",
+			"VI_1 on n2: it sends adverts outside this cluster, and uses 10.0.0.100 too, which n1 holds, so clients may reach either",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -671,9 +671,9 @@ func TestServiceThatFailsSaysWhy(t *testing.T) {
 		{"run 1s", "does not run: port 80 is in use by apache2", health.Down},
 		{"run 1500ms", "does not run: port 80 is in use by apache2", health.Down},
 		{"pause VI_1 1h\nrun 2s", "paused by an operator, and do not run", health.Down},
-		{"pause VI_1 1h\nrun 2s\nmended", "paused by an operator: nobody looks after them", health.Degraded},
+		{"pause VI_1 1h\nrun 2s\nmended", "paused by an operator, so nobody looks after them", health.Degraded},
 		{"pause VI_1 1h\nrun 2s\nmended\nended", "paused by an operator, and do not run", health.Down},
-		{"pause VI_1 1h\nrun 2s\nmended\nended\nmended", "paused by an operator: nobody looks after them", health.Degraded},
+		{"pause VI_1 1h\nrun 2s\nmended\nended\nmended", "paused by an operator, so nobody looks after them", health.Degraded},
 	} {
 		if p := scene(t, fails+row.then).Problems[0]; !strings.Contains(p.Text, row.want) || p.Level != row.level {
 			t.Errorf("%s: %v, %s; want %v, %s", row.then, p.Level, p.Text, row.level, row.want)

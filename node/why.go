@@ -21,7 +21,10 @@ func (s sight) inWords() []fencing.Evidence {
 		all = append(all, fencing.Evidence{Source: "witness", AgeMS: age(s.now, w.Answered), Says: witnessSays(w, in.Lease)})
 	}
 	if at, missing := s.permission.Asked(); s.n.keeper.Needed() {
-		e := fencing.Evidence{Source: "promise", AgeMS: age(s.now, at), Says: "not enough members promise this node the claim: " + missing}
+		e := fencing.Evidence{Source: "promise", AgeMS: age(s.now, at), Says: "not enough members promise this node the claim"}
+		if missing != "" {
+			e.Says += ": " + missing
+		}
 		if in.By == arbiter.ByPromises && in.Until.After(s.now) {
 			e.Says = "enough members promise this node the claim"
 		}
@@ -166,8 +169,15 @@ func (s sight) change() arbiter.Reason {
 		}
 		return arbiter.Because(arbiter.ReasonOther, "this node lets go when an advert of a higher priority is heard, or when an operator says so")
 	}
-	if !s.is(Idle) {
-		return arbiter.Because(arbiter.ReasonOther, "letting go has to be shown to be complete: "+s.phase.is().String())
+	switch {
+	case s.is(Storing):
+		return arbiter.Because(arbiter.ReasonOther, "this node has to store its token, and then takes the claim")
+	case s.is(Leaving) && s.cfg.Guarded:
+		return arbiter.Because(arbiter.ReasonOther, "the addresses have to be removed here, and the guarded services have to stop")
+	case s.is(Leaving):
+		return arbiter.Because(arbiter.ReasonOther, "the addresses have to be removed here")
+	case s.is(Releasing):
+		return arbiter.Because(arbiter.ReasonOther, "the witness has to confirm that this node has let go")
 	}
 	if f := s.n.fencings.open[s.cfg.Name]; f != nil {
 		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+shell.Quote(s.cfg.Name)+"` ends the ban at once")

@@ -438,7 +438,7 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, "this node left while the witness was silent, and "+name+" may still rely on its absence: waiting to hear from it; if it is off, run `solovip trust-witness`, or `solovip take` while the witness is silent")
 	}
 	if now.Before(k.quietUntil) && !held {
-		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("the previous run of this node made a promise by which another node may hold: wait another %v", k.quietUntil.Sub(now).Round(time.Second)))
+		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has restarted, and has to wait another %v before it can take over", k.quietUntil.Sub(now).Round(time.Second)))
 	}
 	if why := k.membersBar(now, held); why.Code != "" {
 		return why

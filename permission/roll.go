@@ -527,7 +527,8 @@ func (r *Roll) bars() arbiter.Reason {
 	case !there && r.other != "" && mine.Epoch > 0:
 		return arbiter.Because(arbiter.ReasonOther, r.anew())
 	case !there && mine.At(said.Address) != "":
-		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("the members know this node by another name (%s): run `solovip member replace %[1]s %s %v` on another node", mine.At(said.Address), r.name, said.Address))
+		name := mine.At(said.Address)
+		return arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: name, Text: fmt.Sprintf("the members know this node by another name (%s), which it gets by `solovip join`; to keep its own, run `solovip member replace %[1]s %s %v` on another node", name, r.name, said.Address)}
 	case !there || self.Witness:
 		return arbiter.Reason{Code: arbiter.ReasonNotMember, Subject: said.Address.String(), Text: fmt.Sprintf("this node is not a member of the cluster (%v): run `solovip member add %s %v` on a node that is, or stop solovip here; if all of them are off for good: `solovip member reset` here", mine, r.name, said.Address)}
 	case r.Replaced():

@@ -144,7 +144,7 @@ const Rejoin = Join + "; or put the former file back, then: systemctl "
 // Absent returns what is wrong with a member that is not heard. leaving says that it has said goodbye, voters that the
 // cluster needs a majority of them.
 func Absent(name string, witness, leaving, voters bool) health.Problem {
-	p := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Text: "it is not heard", Next: "switch it on, or if it runs: systemctl status solovip"}
+	p := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Text: "it is unreachable", Next: "switch it on, or if it runs: systemctl status solovip"}
 	if leaving {
 		p.Text, p.Next = "solovip was stopped there", "systemctl start solovip"
 		if !witness {
@@ -154,7 +154,7 @@ func Absent(name string, witness, leaving, voters bool) health.Problem {
 	if witness {
 		p.Next += "-witness"
 		if voters {
-			p.Text += ": if one more voter fails, there is no majority"
+			p.Text += ", so one more failure would leave no majority"
 		}
 	}
 	return p
@@ -192,7 +192,7 @@ func WithoutSpare(problems []health.Problem, claim, holder string, spares []stri
 		if told = true; p.NoSpare {
 			continue
 		}
-		problems[i].Text, problems[i].NoSpare = p.Text+": nobody would take over from "+holder, true
+		problems[i].Text, problems[i].NoSpare = p.Text+", so nobody would take over from "+holder, true
 		for j, o := range problems {
 			if o.CauseIn(problems) == i {
 				problems[j].Cause = health.Cause{} // the quote lacks the addition, so both have to be shown

@@ -223,7 +223,7 @@ func TestReasonIsToldOnce(t *testing.T) {
 	down := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "nobody is known to hold it", Next: "solovip standby off"}.Because(standby)
 	other := standby
 	other.Member = "lb02"
-	const want = "DOWN: VI_1: nobody is known to hold it: lb01: it is in standby\n  next  solovip standby off\n" +
+	const want = "DOWN: VI_1: nobody is known to hold it, because lb01 is in standby\n  next  solovip standby off\n" +
 		"DEGRADED: lb02: it is in standby\n  next  on lb02: solovip standby off\n"
 	if got := Verdict(status.Judgement{Verdict: health.Down, Problems: []health.Problem{down, standby, other}}, "lb01", 200); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)

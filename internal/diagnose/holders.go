@@ -112,7 +112,7 @@ func (n *Node) withSpares(all problems) problems {
 		}
 		r := noSpare
 		if h.NoSpare.Code == arbiter.ReasonWaiting {
-			r = r.remedy(watch)
+			r = r.remedy(wait)
 		}
 		all.add(r, subject{claim: h.Name}, h.Holder, h.NoSpare.Text)
 	}

@@ -32,7 +32,7 @@ func TestHostProblems(t *testing.T) {
 		}
 	}
 	want := []string{
-		"network: the host has lost 10.0.0.11, its address in the cluster block: the mesh does not work without it",
+		"network: the host has lost 10.0.0.11, its address in the cluster block, without which the mesh does not work",
 		"certificate: it ends soon",
 		"reload: the last reload was refused: unknown word {2}", // a detail is not a template
 		"reload: VI_2 is left out, because the configuration has an error at a.conf:3",

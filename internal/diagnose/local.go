@@ -57,7 +57,8 @@ func (all *problems) addClaim(node string, c *Claim) {
 	for _, in := range c.Instances {
 		if f := in.Fault; f.Code != "" {
 			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault, arbiter.ReasonFollower: follower}
-			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject)
+			cause := shell.Pattern(in.Name, "track", "BFD") // the line that says why a check fails does not name the instance
+			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject, cause)
 		}
 		for _, check := range in.Checks {
 			r := checkDown

@@ -88,6 +88,9 @@ func (n *Node) membership() (all problems) {
 		all.add(blockLost, subject{}, why.Text)
 	case why.Code == arbiter.ReasonNotMember:
 		all.add(notMember, subject{}, why.Text, n.Name, why.Subject)
+	case why.Code == arbiter.ReasonRenamed:
+		m, _ := n.Agreed.Member(why.Subject)
+		all.add(renamed, subject{}, why.Subject, n.Name, m.Address.String())
 	case why.Code != "":
 		all.add(excluded, subject{}, why.Text)
 	case miscast >= 0 && n.Mode.Permits():

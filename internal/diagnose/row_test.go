@@ -1,10 +1,13 @@
 package diagnose
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/status"
 )
 
 // TestRemediesQuoteNames: a remedy is pasted into root's shell.
@@ -25,5 +28,33 @@ func TestRemediesQuoteNames(t *testing.T) {
 	}
 	if got, want := withoutMarks("run `solovip take "+word+"`", name), "run solovip take "+word; got != want {
 		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+// TestRenamedNode: the members have agreed on the new name, so the first advice must not be to undo that.
+func TestRenamedNode(t *testing.T) {
+	n := Node{Name: "lb02", Mode: arbiter.ModeLease, Excluded: arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: "lb05"}}
+	n.Agreed = arbiter.NewMembers(n.Mode, []arbiter.Member{{Name: "lb05", Address: netip.MustParseAddr("192.0.2.12")}})
+	const want = "if it was renamed to lb05: " + status.Join + "; else on another node: solovip member replace lb05 lb02 192.0.2.12"
+	if all := n.membership(); len(all) != 1 || all[0].Next != want {
+		t.Errorf("%#v, want the remedy %s", all, want)
+	}
+}
+
+// TestNoChainOfColons: what is added to a problem continues its sentence.
+func TestNoChainOfColons(t *testing.T) {
+	spare := problems{fault.of(subject{member: "lb02"}, "VI_1", "script chk is down"), status.Absent("lb03", false, false, false)}
+	status.WithoutSpare(spare, "web", "lb01", []string{"lb02", "lb03"})
+	vacant := noHolder.of(subject{claim: "web"}, "")
+	for want, p := range map[string]health.Problem{
+		"lb02: VI_1 is in FAULT because script chk is down, so nobody would take over from lb01":                    spare[0],
+		"lb03: it is unreachable, so nobody would take over from lb01":                                              spare[1],
+		"web: nobody is known to hold it, because lb01 is in standby, and takes nothing":                            vacant.Because(standby.of(subject{member: "lb01"})),
+		"web: nobody is known to hold it, because lb01's file sets mode veto, and the members have agreed on lease": vacant.Because(otherMode.of(subject{member: "lb01"}, "veto", "lease")),
+		"web: nobody is known to hold it, because on lb01 there are two voters, and both are needed":                vacant.Because(twoVoters.of(subject{member: "lb01"})),
+	} {
+		if got := p.String(); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
 	}
 }

@@ -8,9 +8,10 @@ import (
 // Phrases that several rows share.
 const (
 	watch     = "solovip status --watch: it should end by itself within seconds"
+	wait      = "solovip status --watch: it ends by itself when that time is over"
 	sameFiles = "make the configurations the same, then: systemctl reload solovip"
 	checkFile = "solovip config check; correct the configuration, then: systemctl reload solovip"
-	noLeases  = "a holder stays by promises of all other nodes, and nobody can take over from a node that dies"
+	noLeases  = "there is no automatic failover until it is back"
 	nobody    = "nobody is known to hold it"
 	modeText  = "its file sets mode {1}, and the members have agreed on {2}"
 	sameNames = ": use the same instances and groups in both configurations"
@@ -20,7 +21,7 @@ const (
 //
 //nolint:gochecknoglobals // a table
 var (
-	ServicePaused       = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator: nobody looks after them", "solovip guard resume {claim}"}
+	ServicePaused       = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator, so nobody looks after them", "solovip guard resume {claim}"}
 	ServicePausedDown   = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and do not run", "solovip guard resume {claim}"}
 	ServiceDown         = Row{health.Service, health.Down, "{1} does not run: {2}", "{3}"}
 	ServiceStarting     = Row{health.Service, health.Down, "{1} is being started", "{3}"}
@@ -45,26 +46,26 @@ var (
 	standby          = Row{health.Standby, health.Degraded, "it is in standby, and takes nothing", "solovip standby off"}
 	ledgerFails      = Row{health.Ledger, health.Degraded, "fencings cannot be recorded: {1}", "df -h; then free the disk, or repair the state directory"}
 	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog ({1}) would not reset this machine in time: {2}", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
-	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here: clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
-	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts outside this cluster, and uses {about} too, which {1} holds: clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
+	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here, so clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
+	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts outside this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2}), so priorities do not count", sameFiles}
 	fenced           = Row{health.Fenced, health.Degraded, "it was fenced ({1}: {2})", "solovip fence clear {claim}"}
-	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT: {2}", "journalctl -u solovip --grep {pattern 1}"}
+	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT because {2}", "journalctl -u solovip --grep {4}"}
 	interfaceFault   = fault.remedy("ip address show dev {word 3}")
 	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
 	linkDown         = fault.remedy("ip link set {word 3} up; if it stays down, see to the cable and the switch")
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {pattern 2}"}
 
 	// For witness.go.
-	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}: it could not take over from a node that dies", "nft list ruleset, and the same on {1}: something drops TCP to port 2379 of {1}; if nothing does: systemctl status solovip-witness, on {1}"}
-	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is silent: " + noLeases, "systemctl status solovip-witness, on the witness"}
-	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node: nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
+	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}, so it could not take over from a node that dies", "solovip status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, here and there; else on {1}: systemctl status solovip-witness"}
+	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is silent, so " + noLeases, "systemctl status solovip-witness, on the witness"}
+	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
 	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over yet, because it or the witness has just started", watch}
 
 	// For members.go.
 	unsafeMode     = Row{health.Mode, health.Unsafe, "{1}", "configure a cluster with a third member: `solovip init` on it, `solovip join` here"}
-	unsafePeer     = Row{health.Mode, health.Unsafe, "it runs in mode {1} and needs no permission: two nodes can hold a VIP at once", status.Join}
+	unsafePeer     = Row{health.Mode, health.Unsafe, "it runs in mode {1} and needs no permission, so two nodes can hold a VIP at once", status.Join}
 	otherMode      = Row{health.Members, health.Degraded, modeText, "{3}, then: systemctl restart {4}"}
 	allInOtherMode = otherMode.remedy("systemctl stop solovip, on all other balancers; then here: solovip member reset")
 	quorumLost     = otherMode.remedy("let the cluster block name all members ({3}), and write `mode quorum` into it; then: systemctl restart solovip")
@@ -72,39 +73,40 @@ var (
 	excluded       = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
 	blockLost      = excluded.remedy(status.Rejoin + "restart solovip")
 	notMember      = excluded.remedy("on a member: solovip member add {word 2} {3}")
+	renamed        = Row{health.Members, health.Degraded, "the members know it as {1}, and its cluster block calls it {2}", "if it was renamed to {1}: " + status.Join + "; else on another node: solovip member replace {word 1} {word 2} {3}"}
 	wrongRole      = Row{health.Members, health.Degraded, "{1} is a witness, and the members know it as a balancer", "solovip member replace --witness {word 1} {word 1} {2}"}
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
 	// For peers.go.
-	outsideHolder = Row{health.Mode, health.Unsafe, "it has the addresses, and takes no part in this cluster: two nodes can hold them at once", "{1}"}
-	foreignHolder = Row{health.Mode, health.Unsafe, "{1} has the addresses, and is no member of this cluster: two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
+	outsideHolder = Row{health.Mode, health.Unsafe, "it has the addresses, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
+	foreignHolder = Row{health.Mode, health.Unsafe, "{1} has the addresses, and is no member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
 	otherKey      = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
 	neverJoined   = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off for good, on another balancer: solovip member remove {member}"}
-	relayedOnly   = Row{health.Unheard, health.Degraded, "it hears {about} only through other members: if they fail, the two do not hear each other", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
+	relayedOnly   = Row{health.Unheard, health.Degraded, "it hears {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
 	advertsLost   = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here, so priorities do not count", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
 	meshBlocked   = Row{health.Unheard, health.Degraded, "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
-	advertsOnly   = Row{health.Unheard, health.Degraded, "it is not heard, and only adverts show a holder of {1}: it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {word 1}"}
+	advertsOnly   = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {word 1}"}
 
 	// For files.go.
 	otherName     = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
-	guardMissing  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks the guard that {about} has: nobody looks after that service here", sameFiles}
+	guardMissing  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks the guard that {about} has, so nobody looks after that service here", sameFiles}
 	groupedThere  = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in claim {2}" + sameNames, sameFiles}
 	groupedHere   = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in this claim, and here it is in claim {2}" + sameNames, sameFiles}
-	missingHere   = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has: that would not be served here", sameFiles}
-	missingThere  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has: that is not served", sameFiles}
-	layoutDiffers = Row{health.FilesDiffer, health.Degraded, "its configuration and that of {about} have different addresses or guarded services: not all would be served after a take-over", sameFiles}
-	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}: after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever is behind, and there: systemctl reload solovip"}
+	missingHere   = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so that would not be served here", sameFiles}
+	missingThere  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so that is not served", sameFiles}
+	layoutDiffers = Row{health.FilesDiffer, health.Degraded, "its configuration and that of {about} have different addresses or guarded services, so not all would be served after a take-over", sameFiles}
+	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever is behind, and there: systemctl reload solovip"}
 
 	// For holders.go.
-	forcedHold  = Row{health.Word, health.Unsafe, "it is held because an operator says that the members that are not heard are off: if one of them runs, two nodes hold it", "systemctl start solovip, on each member that is not heard; or make sure that it is off"}
+	forcedHold  = Row{health.Word, health.Unsafe, "it is held because an operator says that the members that are not heard are off, and two nodes hold it if one of them runs", "systemctl start solovip, on each member that is not heard; or make sure that it is off"}
 	noHolder    = Row{health.NoHolder, health.Down, nobody, "{1}"}
-	noHolderYet = Row{health.NoHolder, health.Down, nobody + ": {1}", watch}
+	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
-	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}: {2}", "solovip fence why {claim}"}
+	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}, because {2}", "solovip fence why {claim}"}
 
 	// For host.go.
-	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block: the mesh does not work without it", "add it again; to give the node another address, see Members in docs/cluster.md"}
-	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}: it cannot tell who runs", "ip route; then restore the host's routes"}
+	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}
+	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell who runs", "ip route; then restore the host's routes"}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}
 	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused: {1}", "{2}"}
 	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error at {1}", checkFile}

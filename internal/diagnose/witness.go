@@ -48,7 +48,7 @@ func (n *Node) mergeWitness(all problems) problems {
 	if silent < 0 || gone < 0 || !n.Witness.Silent {
 		return all
 	}
-	all[gone].Text += ": " + noLeases
+	all[gone].Text += ", so " + noLeases
 	return slices.Delete(all, silent, silent+1)
 }
 

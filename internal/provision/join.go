@@ -333,12 +333,12 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 	if now.Members != nil && now.Members.Epoch > 0 { // the block may still name one that was replaced
 		others = slices.DeleteFunc(others, func(name string) bool { return MemberNamed(now, name).Address == "" })
 	}
-	text := "It could. `solovip status` shows who holds what."
+	text := j.self.Name + " is ready to take over. `solovip status` shows who holds what."
 	if why := Ineligible(now); why != "" {
-		text = "It could not take " + why + ". `solovip status` says what to do."
+		text = j.self.Name + " cannot take " + why + ". `solovip status` says what to do."
 	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
-		text = fmt.Sprintf("It could, but the configurations differ. %s: %s.\nCompare %s with that of another balancer: guards are not copied by themselves.",
-			now.Problems[i].Member, now.Problems[i].Text, j.conf())
+		text = fmt.Sprintf("%s is ready to take over, but the configurations differ. %s: %s.\nCompare %s with that of another balancer: guards are not copied by themselves.",
+			j.self.Name, now.Problems[i].Member, now.Problems[i].Text, j.conf())
 	}
 	switch {
 	case now.Mode == arbiter.ModeQuorum.String() && len(others) > 0 && !j.got.Guest:

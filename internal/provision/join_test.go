@@ -261,7 +261,7 @@ func TestNextSteps(t *testing.T) {
 		want, not string
 	}{
 		{[]status.Member{lb01, lb02, lb03}, "Join lb02 now, too", "replace"},
-		{[]status.Member{lb01, lb03}, "It could.", "lb02"},
+		{[]status.Member{lb01, lb03}, "lb03 is ready to take over.", "lb02"},
 		{[]status.Member{lb01, lb02}, "solovip member replace lb02 lb03 192.0.2.14", "now, too"},
 	} {
 		j := joiner{cfg: &config.Config{Cluster: &config.Cluster{}}, self: balancer(t, "lb03=192.0.2.14")}

@@ -16,14 +16,19 @@ func Quote(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// Pattern returns a word for the shell that, as a regular expression of `journalctl --grep`, finds the text.
-func Pattern(text string) string {
+// Pattern returns a word for the shell that, as a regular expression of `journalctl --grep`, finds any of the texts.
+func Pattern(texts ...string) string {
 	var escaped strings.Builder
-	for _, r := range text {
-		if strings.ContainsRune(`\+*?()|[]{}^$`, r) { // a dot finds itself, too
-			escaped.WriteByte('\\')
+	for i, text := range texts {
+		if i > 0 {
+			escaped.WriteByte('|')
 		}
-		escaped.WriteRune(r)
+		for _, r := range text {
+			if strings.ContainsRune(`\+*?()|[]{}^$`, r) { // a dot finds itself, too
+				escaped.WriteByte('\\')
+			}
+			escaped.WriteRune(r)
+		}
 	}
 	return Quote(escaped.String())
 }

@@ -61,7 +61,7 @@ func TestAlert(t *testing.T) {
 	b.await(30*time.Second, "all is well again", well, n1, n2, w1)
 	b.await(60*time.Second, "people are told that it is over", pages(2), n1, n2, w1)
 	text, err := os.ReadFile(told)
-	want := "edge: DEGRADED\nn2: solovip was stopped there: nobody would take over from n1\n  next, on n2: systemctl start solovip; if it runs: solovip status\n--\nedge: OK: the incident is over\n--\n"
+	want := "edge: DEGRADED\nn2: solovip was stopped there, so nobody would take over from n1\n  next, on n2: systemctl start solovip; if it runs: solovip status\n--\nedge: OK: the incident is over\n--\n"
 	if err != nil || string(text) != want {
 		t.Errorf("people got %q (%v), want %q", text, err, want)
 	}
