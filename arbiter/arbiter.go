@@ -115,11 +115,23 @@ type ClaimReport struct {
 	Addresses string `json:"addresses,omitempty"`
 	// Role is that of the claim's services with roles, while the node has not promoted them.
 	Role Role `json:"role,omitempty"`
+	// Services says whether its guarded services run, on its holder. It is for people only.
+	Services Condition `json:"services,omitempty"`
 	// Always says that the claim has guarded services that run on every node. It is for people only.
 	Always bool `json:"always,omitempty"`
 	// Since is when the claim was taken, on the clock of Report.Clock; 0: it is not held. It is for people only.
 	Since int64 `json:"since,omitempty"`
 }
+
+// Condition says whether the guarded services of a claim run on its holder.
+type Condition string
+
+// The conditions.
+const (
+	NotServing Condition = "" // the node does not hold the claim, has not started them yet, has none, or does not say
+	Serving    Condition = "run"
+	Failing    Condition = "fail"
+)
 
 // Role is the role of a service that runs on all nodes, and is promoted on one.
 type Role string

@@ -105,7 +105,7 @@ func (c *claim) adopt(now time.Time, k Kept) {
 		in.drive(now, vrrp.Grant{})
 	}
 	if c.cfg.Guarded {
-		c.services.held.state = guardsStarting // they run already: StartGuards finds them and begins to watch them
+		c.services.held.state, c.services.held.goesOn = guardsStarting, true // they run already: StartGuards finds them and begins to watch them
 		n.emit(StartGuards{Claim: c.cfg.Name, Token: c.token, Until: c.verdict.Until})
 	}
 }

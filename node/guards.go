@@ -41,6 +41,8 @@ type guards struct {
 	strays int       // how often they were found running although this node had not started them
 	unseen string    // the guards that were started, but cannot see their services
 	added  bool      // some may not run that should: a reload has added a guard, or a demotion may have stopped a service
+	goesOn bool      // the start that is under way leaves them running: it only adds a guard, or adopts them
+	doubt  string    // why their last health check has failed, while that does not count yet
 	part   bool      // the start or stop that is under way ends in guardsPrepared
 	grace  grace
 }
@@ -63,6 +65,7 @@ type course struct {
 func (g *guards) steer(c *claim, now time.Time, to course) {
 	always := to.start.Always
 	start := func() {
+		g.goesOn, g.doubt = g.state == guardsOn, ""
 		g.state, g.added, g.part = guardsStarting, false, to.start.Before
 		c.n.emit(to.start)
 	}
@@ -95,6 +98,7 @@ func (g *guards) steer(c *claim, now time.Time, to course) {
 
 // done handles the result of a start or stop, and returns a message if it has failed.
 func (g *guards) done(now time.Time, ev GuardsDone) (text string) {
+	g.goesOn = g.goesOn && ev.Stray
 	switch {
 	case ev.Stray && g.state == guardsOff:
 		g.strays++
@@ -226,6 +230,12 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 	g, what := &s.held, stepGuards
 	if ev.Always {
 		g, what = &s.always, stepAlways
+	}
+	if ev.Doubt {
+		if g.doubt = ""; ev.Err != nil {
+			g.doubt = ev.Err.Error()
+		}
+		return
 	}
 	if s.pauses(now, g, ev) || ev.Stray && g.added && s.c.is(Held) { // the latter ran here before it got its guard
 		return

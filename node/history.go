@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -33,20 +34,24 @@ type history struct {
 
 // tenure is what this node knows of a claim's holder.
 type tenure struct {
-	holder string // the last one known; empty: none was
-	token  arbiter.Token
-	from   time.Time // when this node noticed the holder; zero: before this run
-	last   time.Time // when a previous run has noted the holder
-	sign   time.Time // the latest sign that it holds; zero: none in this run
-	gone   time.Time // since when nobody is known to hold the claim; zero: it is held
-	noted  time.Time // when this node noticed that
-	vague  bool      // gone is when this node noticed it, and nobody may have held the claim for longer
-	froze  bool      // the holder was this node, and stood still until now
-	let    bool      // the holder itself has let go, as opposed to not being heard
-	told   bool      // an event says that nobody holds it
-	why    string    // why the last holder does not hold it any more
-	both   string    // another node that holds the claim together with this one
-	met    time.Time // when another station was last seen with an address of the claim, which is held here; zero: that is over
+	holder  string // the last one known; empty: none was
+	token   arbiter.Token
+	from    time.Time // when this node noticed the holder; zero: before this run
+	last    time.Time // when a previous run has noted the holder
+	sign    time.Time // the latest sign that it holds; zero: none in this run
+	gone    time.Time // since when nobody is known to hold the claim; zero: it is held
+	noted   time.Time // when this node noticed that
+	vague   bool      // gone is when this node noticed it, and nobody may have held the claim for longer
+	froze   bool      // the holder was this node, and stood still until now
+	let     bool      // the holder itself has let go, as opposed to not being heard
+	told    bool      // an event says that nobody holds it
+	toldAt  time.Time // when this node noted that without hearing all other nodes; zero: it did not
+	orderly bool      // with let: nothing has failed
+	start   uint64    // the incarnation of the holder, if that is another node
+	service service
+	why     string    // why the last holder does not hold it any more
+	both    string    // another node that holds the claim together with this one
+	met     time.Time // when another station was last seen with an address of the claim, which is held here; zero: that is over
 }
 
 // contact is what was last noted of another member.
@@ -146,15 +151,30 @@ func (h *history) look(now time.Time, claims []*claim) {
 		case holder == "":
 			h.vacate(now, c, t, now)
 		case holder == t.holder && (t.gone.IsZero() && !t.sign.IsZero() || !t.let && !t.told && (token <= t.token || t.token == 0 && h.began(now, c, holder).Before(t.last.Add(time.Second)))):
+			if !t.gone.IsZero() && t.service.failed == "" && !t.service.down.IsZero() { // it was only not heard for a moment
+				t.service = service{on: holder}
+			}
 			t.token, t.sign, t.gone, t.let = token, later(t.sign, sign), time.Time{}, false // another source may be older
+			if p := h.n.peers.by[holder]; p != nil {
+				if r, _ := p.report.Claim(c.cfg.Name); r.Holds { // it may have replaced its program
+					t.start = p.report.Incarnation
+				}
+			}
 		default:
 			h.vacate(now, c, t, sign)
 			if t.froze && holder != self && now.Sub(t.noted) < time.Second && h.began(now, c, holder).Equal(now) {
 				continue // it has held for a while, and will say since when
 			}
 			h.moved(now, c, t, holder, token)
-			*t = tenure{holder: holder, token: token, from: now, sign: sign}
+			if t.service.ends(t.gone, !t.let); holder != t.holder {
+				t.service.unsure = t.service.unsure || token > t.token+1
+			}
+			*t = tenure{holder: holder, token: token, from: now, sign: sign, service: t.service}
 		}
+		if p := h.n.peers.by[holder]; p != nil && t.start == 0 {
+			t.start = p.report.Incarnation
+		}
+		h.watchService(now, c, t)
 	}
 }
 
@@ -175,6 +195,7 @@ func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 		h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: -1, Why: t.why, Lost: true})
 	default:
 		t.let, t.why = h.end(now, c, t.holder)
+		t.orderly = t.why == t.holder+inOrderly || t.why == wasStopped+t.holder
 		if t.gone = t.sign; t.let {
 			t.gone = h.goodbye(c.at(now), t, by)
 		}
@@ -218,6 +239,12 @@ func (h *history) lastSign(c *claim, t *tenure) time.Time {
 	return sign
 }
 
+// The reasons that say that nothing has failed.
+const (
+	inOrderly  = " let go in order"
+	wasStopped = "solovip was stopped on "
+)
+
 // end says whether the former holder has let go itself, and why it does not hold the claim any more.
 func (h *history) end(now time.Time, c *claim, former string) (let bool, why string) {
 	if former == h.n.cfg.Name {
@@ -234,7 +261,7 @@ func (h *history) end(now time.Time, c *claim, former string) (let bool, why str
 		switch from, _ := stationed(c.at(now), m.MasterAddr()); {
 		case from != former:
 		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
-			return true, former + " let go in order"
+			return true, former + inOrderly
 		case c.is(Held) && !h.n.cfg.Mode.Consults() && m.MasterPriority() != 0 && now.Sub(m.MasterHeard()) < m.MasterDownInterval()/2:
 			return true, fmt.Sprintf("preempted: %s has priority %d, this node %d", former, m.MasterPriority(), m.Priority())
 		}
@@ -244,21 +271,24 @@ func (h *history) end(now time.Time, c *claim, former string) (let bool, why str
 	case p == nil:
 		return false, "adverts of " + former + " were not heard any more"
 	case p.report.Leaving:
-		return true, "solovip was stopped on " + former
+		return true, wasStopped + former
 	case !p.heard(now, h.n.keeper.Fresh()), c.at(now).peer(p).Holds == arbiter.Unknown: // its last report says that it holds
 		return false, former + " was not heard any more"
 	}
 	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Reason().Code == arbiter.ReasonStopping {
-		return true, "solovip was stopped on " + former
+		return true, wasStopped + former
 	} else if ok && r.Barred != "" {
 		return true, status.Named(r.Barred, former)
 	}
-	return true, former + " let go in order"
+	return true, former + inOrderly
 }
 
 // moved notes a new holder.
 func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token arbiter.Token) {
 	began := h.began(now, c, holder)
+	if p := h.n.peers.by[t.holder]; p != nil && t.why == t.holder+inOrderly && t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start {
+		t.why, t.orderly = "solovip was restarted on "+t.holder+", and has released what its former run held", false
+	}
 	e := status.Event{What: status.Holds, Claim: c.cfg.Name, Member: holder, Former: t.holder, Token: token, GapMS: -1, Why: t.why}
 	if holder != t.holder && token == t.token && holder != h.n.cfg.Name {
 		e.Token = 0 // that of the new holder is not known yet
@@ -268,7 +298,7 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 	switch {
 	case !t.sign.IsZero(), !t.vague && t.holder != "" && token <= t.token+1: // else others may have held it meanwhile
 		e.GapMS = max(0, began.Sub(t.gone).Milliseconds())
-		e.Lost = !t.let
+		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || !t.toldAt.IsZero() || token > t.token+1 && t.token != 0 && t.told, t.orderly
 	case here && t.vague && longer > 0:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}
@@ -278,7 +308,13 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 	case here && t.sign.IsZero() && t.vague:
 		e.Why = "nobody was heard to hold it since solovip started on " + h.n.cfg.Name
 	}
-	h.add(began, e)
+	if wrong := began.Before(t.toldAt); !wrong || holder != t.holder || began.After(t.gone) { // else the holding has never ended
+		h.add(began, e)
+	}
+	if began.Before(t.toldAt) {
+		h.add(now, status.Event{What: status.Corrected, Claim: c.cfg.Name, Member: holder, Token: token, GapMS: -1, Why: "this node could not reach it"})
+		t.service.down = time.Time{}
+	}
 }
 
 // began returns when the holder took the claim, by what it says itself; else now.
@@ -302,7 +338,11 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	if barred := c.at(now).barred().Text; barred != "" && barred != t.why {
 		why += "; " + h.n.cfg.Name + " does not take it: " + barred
 	}
-	h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: now.Sub(t.gone).Milliseconds(), Why: why})
+	unsure := slices.ContainsFunc(h.n.peers.unheard(now, h.n.keeper.Fresh()), h.n.peers.isNode) || t.holder != "" && !t.let
+	if unsure {
+		t.toldAt = now
+	}
+	h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: now.Sub(t.gone).Milliseconds(), Unsure: unsure, Why: why})
 }
 
 // compare notes that another node holds a claim that this node holds, or has held until this very Step. Where permission
@@ -428,7 +468,7 @@ func tenant(s sight) (name string, token arbiter.Token, sign time.Time) {
 	if m == nil {
 		return "", 0, time.Time{}
 	}
-	holder, known := stationed(s, m.MasterAddr())
+	holder, known := advertiser(s, m)
 	if denies(holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
 		return "", 0, time.Time{} // an old advert, or a forged one
 	}
@@ -449,6 +489,27 @@ func underOtherName(s sight) *peer {
 		}
 	}
 	return nil
+}
+
+// advertiser returns who sends the adverts that a machine hears. Those of IPv6 come from a link-local address, which nobody knows by heart.
+// So the other instances of the claim are asked, and then the only node is meant that does not run solovip yet.
+func advertiser(s sight, m *vrrp.Machine) (name string, known bool) {
+	if name, known = stationed(s, m.MasterAddr()); known || !m.MasterAddr().IsLinkLocalUnicast() {
+		return name, known
+	}
+	for _, in := range s.instances {
+		if o := in.machine; o.MasterAddr().Is4() && m.MasterHeard().Sub(o.MasterHeard()).Abs() < m.MasterDownInterval() {
+			return stationed(s, o.MasterAddr())
+		}
+	}
+	switch unmet := slices.DeleteFunc(slices.Clone(s.n.peers.nodes), func(name string) bool { return !s.n.peers.by[name].seen.IsZero() }); len(unmet) {
+	case 0:
+		return name, false
+	case 1:
+		return unmet[0], true
+	default:
+		return strings.Join(unmet, " or "), false
+	}
 }
 
 // stationed returns the name of the node that sends adverts from an address, or else the address.

@@ -96,6 +96,8 @@ func serviceFacts(s sight) diagnose.Services {
 		return is(diagnose.ServiceStopping, called(s.cfg), cmp.Or(s.goesTo(), "another node"))
 	case fails && s.is(Held):
 		return is(diagnose.ServiceAlwaysDown, "", always.why)
+	case s.is(Held) && only.doubt+always.doubt != "":
+		return is(diagnose.ServiceDoubted, called(s.cfg), cmp.Or(only.doubt, always.doubt))
 	case fails:
 		return is(diagnose.ServiceDownOnBackup, "", always.why)
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:

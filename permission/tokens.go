@@ -63,6 +63,9 @@ func (k *Keeper) learnAll(o witness.Observation, known bool) {
 	}
 }
 
+// LastStart returns the newest incarnation of a node that the witness has shown; 0: none.
+func LastStart(k *Keeper, node string) uint64 { return k.starts[node] }
+
 // Known returns the highest token of any holding that was ever heard of.
 func (c *Claim) Known() arbiter.Token { return c.tokens.known }
 

@@ -17,7 +17,11 @@ type Event struct {
 	Token  arbiter.Token `json:"token,omitempty"`
 	GapMS  int64         `json:"gap_ms"` // how long nobody held the claim; -1: not known, or the event is about something else
 	// AtLeast says that nobody may have held the claim for longer than GapMS: this node did not run all the time.
-	AtLeast bool   `json:"gap_at_least,omitempty"`
+	AtLeast bool `json:"gap_at_least,omitempty"`
+	// Unsure says that a holder which this node did not hear may have served for a part of the time, or all of it.
+	Unsure bool `json:"unsure,omitempty"`
+	// InOrder says that the holder before has let go by itself, and had not failed.
+	InOrder bool   `json:"in_order,omitempty"`
 	Why     string `json:"why,omitempty"`
 
 	// At is the time on the boot clock. The daemon derives Time from it.
@@ -32,24 +36,27 @@ type What string
 
 // The events.
 const (
-	Holds        What = "holds"           // Member has taken Claim
-	Nobody       What = "nobody"          // nobody holds Claim, and nobody has taken it for as long as a take-over needs
-	TwoHolders   What = "two holders"     // Member and Former hold Claim at the same time
-	OneHolder    What = "one holder"      // Member alone holds Claim again
-	Started      What = "started"         // solovip has started on Member
-	Stopping     What = "stopping"        // solovip stops on Member in order
-	StandbyOn    What = "standby on"      // an operator has put Member into standby
-	StandbyOff   What = "standby off"     // and has ended that
-	NotHeard     What = "lost"            // Member was not heard any more
-	HeardAgain   What = "heard"           // Member is heard again
-	MembersNew   What = "members"         // the list of members has changed
-	NoReload     What = "reload refused"  // Member goes on with its former configuration
-	WitnessQuiet What = "witness silent"  // the etcd witness does not answer Member
-	WitnessBack  What = "witness answers" // it answers again
-	WasFenced    What = "fenced"          // Member had to let go of Claim by force; from the ledger
-	WasCleared   What = "cleared"         // it takes part again
-	WasShot      What = "switched off"    // Member was to be switched off by a fence agent
-	TookOnWord   What = "taken on word"   // an operator had Member take Claim without permission; from the ledger
+	Holds         What = "holds"           // Member has taken Claim
+	Nobody        What = "nobody"          // nobody holds Claim, and nobody has taken it for as long as a take-over needs
+	Corrected     What = "corrected"       // the last Nobody was wrong: Member held Claim, and this node did not hear it
+	ServiceFailed What = "service failed"  // a guarded service of Claim has ended or is not healthy on Member, or does not start there
+	ServiceRuns   What = "service runs"    // all of them run on Member; GapMS is for how long they did not
+	TwoHolders    What = "two holders"     // Member and Former hold Claim at the same time
+	OneHolder     What = "one holder"      // Member alone holds Claim again
+	Started       What = "started"         // solovip has started on Member
+	Stopping      What = "stopping"        // solovip stops on Member in order
+	StandbyOn     What = "standby on"      // an operator has put Member into standby
+	StandbyOff    What = "standby off"     // and has ended that
+	NotHeard      What = "lost"            // Member was not heard any more
+	HeardAgain    What = "heard"           // Member is heard again
+	MembersNew    What = "members"         // the list of members has changed
+	NoReload      What = "reload refused"  // Member goes on with its former configuration
+	WitnessQuiet  What = "witness silent"  // the etcd witness does not answer Member
+	WitnessBack   What = "witness answers" // it answers again
+	WasFenced     What = "fenced"          // Member had to let go of Claim by force; from the ledger
+	WasCleared    What = "cleared"         // it takes part again
+	WasShot       What = "switched off"    // Member was to be switched off by a fence agent
+	TookOnWord    What = "taken on word"   // an operator had Member take Claim without permission; from the ledger
 )
 
 // Named replaces "this node" in a node's own words by its name, for readers on other nodes.

@@ -37,24 +37,39 @@ func EventsColumn(events []status.Event) int {
 // happened returns an event in words.
 func happened(e status.Event) string {
 	var text string
-	switch e.What {
+	switch e.What { //nolint:exhaustive // happenedToMember has the others
 	case status.Holds:
 		text = e.Member + " holds it"
 		if e.Token > 0 {
 			text += fmt.Sprintf(" (token %d)", e.Token)
 		}
-		if e.GapMS > 0 {
-			text += "; nobody held it for " + gap(e.GapMS)
-			if e.AtLeast {
-				text += " or longer"
-			}
-		}
+		text += lasted("nobody held it", e)
 	case status.Nobody:
-		text = "NOBODY holds it"
+		if text = "NOBODY holds it"; e.Unsure {
+			text = "NO HOLDER IS KNOWN"
+		}
+	case status.Corrected:
+		text = "correction: " + e.Member + " held it"
+	case status.ServiceFailed:
+		text = "its guarded services FAILED on " + e.Member
+	case status.ServiceRuns:
+		text = "its guarded services run on " + e.Member + lasted("there was no service", e)
 	case status.TwoHolders:
 		text = "TWO HOLDERS: " + e.Member + " and " + e.Former
 	case status.OneHolder:
 		text = e.Member + " alone holds it again"
+	default:
+		text = happenedToMember(e)
+	}
+	if e.Why != "" {
+		text += ": " + e.Why
+	}
+	return text
+}
+
+// happenedToMember returns the other events in words, without their reasons.
+func happenedToMember(e status.Event) (text string) {
+	switch e.What { //nolint:exhaustive // happened has the others
 	case status.Started:
 		text = "solovip started on " + e.Member
 	case status.Stopping:
@@ -86,10 +101,20 @@ func happened(e status.Event) string {
 	default: // of a newer version
 		text = strings.TrimSpace(string(e.What) + " " + e.Member)
 	}
-	if e.Why != "" {
-		text += ": " + e.Why
-	}
 	return text
+}
+
+// lasted says for how long something was so before an event; empty: not at all, or that is not known.
+func lasted(what string, e status.Event) string {
+	switch {
+	case e.GapMS <= 0:
+		return ""
+	case e.Unsure:
+		return "; " + what + " for up to " + gap(e.GapMS)
+	case e.AtLeast:
+		return "; " + what + " for " + gap(e.GapMS) + " or longer"
+	}
+	return "; " + what + " for " + gap(e.GapMS)
 }
 
 // gap returns how long nobody held a claim.

@@ -88,6 +88,9 @@ type Config struct {
 	// the guard and must neither block nor call the guard. It may be nil.
 	Exited func(error)
 
+	// Doubted is called by Watch when the health check fails, before that counts, and with nil when it passes again. It may be nil.
+	Doubted func(error)
+
 	Stateful Stateful
 
 	noCgroup bool // for tests of the case without control groups

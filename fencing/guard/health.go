@@ -72,6 +72,9 @@ func (g *Guard) Watch(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-health.replaced:
+			if failed > 0 {
+				g.doubt(nil)
+			}
 			health, failed = g.health.Load(), 0
 			tick.Reset(health.interval)
 			continue
@@ -88,6 +91,9 @@ func (g *Guard) Watch(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil, g.excused(), health != g.health.Load(): // a check that was replaced meanwhile does not count
+			if failed > 0 {
+				g.doubt(nil)
+			}
 			failed = 0
 			continue
 		case errors.Is(err, errDemoted), errors.Is(err, ocf.NotRunning): // there is no doubt to wait out
@@ -96,6 +102,13 @@ func (g *Guard) Watch(ctx context.Context) error {
 		if failed++; failed >= health.fall {
 			return fmt.Errorf("guard %s is not healthy, %d times in a row: %w", g.name, failed, err)
 		}
+		g.doubt(fmt.Errorf("guard %s: %w", g.name, err))
+	}
+}
+
+func (g *Guard) doubt(err error) {
+	if g.cfg.Doubted != nil {
+		g.cfg.Doubted(err)
 	}
 }
 

@@ -30,6 +30,7 @@ var (
 	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service does not run: {2}", "{3}"}
 	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service does not run here: {2}", "{3}"}
 	ServiceRecovering   = Row{health.SpareService, health.Degraded, "its guarded services have failed here: it takes the claim {2}", watch}
+	ServiceDoubted      = Row{health.Service, health.Degraded, "its last health check has failed ({2})", "{3}"}
 	ServiceStaysOut     = Row{health.SpareService, health.Degraded, "it stays out, because its data may be stale: {2}", "when it has the holder's data: solovip guard clear {1}"}
 	ServiceRejoins      = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined: {2}", watch}
 	ServiceRejoinFails  = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin: {2}", "journalctl -u solovip --grep rejoin; when it has the holder's data: solovip guard clear {1}"}

@@ -73,6 +73,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 				// Not in the guard's own goroutine: it must not wait for the loop.
 				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
 			}
+			cfg.Doubted = func(err error) { gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, Doubt: true, Err: err}) }
 			if always || !cfg.Stateful.HasRoles() {
 				return guard.New(cfg)
 			}

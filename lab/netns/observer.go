@@ -20,10 +20,11 @@ type observer struct {
 
 	vips []string // the names of the claims whose VIPs are observed
 
-	mu   sync.Mutex          // guards recs, runs and said
-	recs []*verify.Recorder  // by VIP
-	runs map[string]lifetime // by host: the state of its daemon
-	said []Said
+	mu      sync.Mutex          // guards recs, runs, said and assured
+	recs    []*verify.Recorder  // by VIP
+	runs    map[string]lifetime // by host: the state of its daemon
+	said    []Said
+	assured []verify.Assured
 }
 
 // lifetime says whether a daemon runs, and since when.

@@ -163,6 +163,9 @@ func (p *player) watch(ctx context.Context) (context.Context, error) {
 	for _, h := range nodes {
 		go p.seen.hear(ctx, h)
 	}
+	for _, m := range slices.Concat(s.Named(scenario.Node), s.Named(scenario.Witness)) {
+		go p.seen.askVerdicts(ctx, p.net.hosts[m.Name], p.rarely(verdictEvery))
+	}
 	p.watching.Go(func() error { return web.work(ctx, client.ns, s.VIP().Addr()) })
 	for _, a := range append(voices, asker{source: verify.HTTP, voice: web, every: httpEvery, patience: httpWaitLong}) {
 		p.watching.Go(func() error { return a.run(ctx, p.seen) })

@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
-	"net"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -53,12 +51,7 @@ func (o *observer) hear(ctx context.Context, h *host) {
 
 // hearOnce listens as long as the daemon lives, and reports whether it said anything.
 func (o *observer) hearOnce(ctx context.Context, h *host) (said bool) {
-	client := http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(h.runDir(), "control.sock"))
-		},
-	}}
+	client := controlClient(h)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/v1/snapshot?watch=1", nil)
 	if err != nil {
 		return false

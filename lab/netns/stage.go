@@ -158,6 +158,9 @@ func play(ctx context.Context, job Job, progress func(verify.Mark)) (result Resu
 	if history.Ledger, err = p.ledgers(); err != nil {
 		return Result{}, err
 	}
+	if history.Told, err = p.told(); err != nil {
+		return Result{}, err
+	}
 	result = Result{History: history, Said: p.seen.hearsay(), Logs: p.logs()}
 	if !job.Keep {
 		return result, nil

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -78,7 +79,8 @@ func (p *player) step(ctx context.Context, step scenario.Step) (met bool, err er
 		p.seen.mark(kind, step.Host, step.String())
 	case scenario.Kill, scenario.Freeze, scenario.KillWorker, scenario.FreezeWorker, scenario.KillGuardian, scenario.EndService, scenario.HangService, scenario.BreakService, scenario.FlushRules, scenario.Assign, scenario.Fill, scenario.PowerOff, scenario.Unplug, scenario.Cut, scenario.Drop, scenario.Wipe, scenario.Forge,
 		scenario.DeleteInterface, scenario.RenameInterface, scenario.LoseAddresses, scenario.ChangeAddress, scenario.LinkDown, scenario.Flap, scenario.SlowDisk, scenario.Load, scenario.Block, scenario.Clock:
-		p.seen.mark(verify.Fault, step.Host, step.String())
+		kills := slices.Contains([]scenario.Verb{scenario.Kill, scenario.KillWorker, scenario.FreezeWorker, scenario.PowerOff}, step.Do)
+		p.seen.note(verify.Mark{At: p.seen.now(), Kind: verify.Fault, Node: step.Host, Text: step.String(), Kills: kills})
 	}
 	return true, p.change(ctx, step)
 }

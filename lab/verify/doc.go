@@ -1,7 +1,7 @@
 // Package verify judges a run of the lab by what was recorded from outside: who answered ARP for the VIP, whose kernel
 // had the address, whose service answered.
 //
-// It does not know the system under test, and ignores what a daemon says about itself. It is pure: a Recorder turns
+// It does not know the system under test, and believes nothing that a daemon says: told.go holds that against the rest. It is pure: a Recorder turns
 // single observations into a History, and Measure and Judge turn a History into figures and a verdict. The History may
 // also come from a file.
 //

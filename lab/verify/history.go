@@ -52,11 +52,12 @@ const (
 
 // Mark records something that the lab did, waited for, or noticed.
 type Mark struct {
-	At   time.Duration `json:"at_ns"`
-	Kind Kind          `json:"kind"`
-	Node string        `json:"node,omitempty"`
-	Text string        `json:"text"`
-	Late bool          `json:"late,omitempty"` // Missed: only a deadline was exceeded
+	At    time.Duration `json:"at_ns"`
+	Kind  Kind          `json:"kind"`
+	Node  string        `json:"node,omitempty"`
+	Text  string        `json:"text"`
+	Late  bool          `json:"late,omitempty"`  // Missed: only a deadline was exceeded
+	Kills bool          `json:"kills,omitempty"` // Fault: the node's daemon has ended without a word
 }
 
 // History is the record of one run. It can be judged again at any time.
@@ -74,6 +75,8 @@ type History struct {
 	Waiting time.Duration `json:"waiting_ns,omitempty"`
 	// Ledger has the entries in the nodes' ledgers of fencings at the end, each as "NODE:CAUSE", sorted.
 	Ledger []string `json:"ledger,omitempty"`
+	// Told is what the members have told their operator. Only the first history has it.
+	Told Told `json:"told,omitzero"`
 	// Others are the histories of the run's further VIPs. Only the first history has what all of them share: see Parts.
 	Others []History `json:"others,omitempty"`
 }

@@ -112,6 +112,10 @@ func Judge(h History, e Expect) Verdict {
 		v.Inconclusive = v.Inconclusive || one.Inconclusive
 		v.Split, v.Lost = v.Split || one.Split, v.Lost || one.Lost
 	}
+	for _, lie := range lies(h) {
+		fail("%s", lie)
+		times++ // a member that gets no processor is late with the truth
+	}
 	if is := cmp.Or(strings.Join(h.Ledger, ","), "none"); e.Ledger != "" && is != e.Ledger {
 		fail("the ledgers of fencings hold %s, %s expected", is, e.Ledger)
 	}

@@ -118,7 +118,7 @@ func Holders(stateDir string) (map[string]status.Event, error) {
 	last := map[string]status.Event{}
 	for _, e := range events {
 		switch e.What { //nolint:exhaustive // the others say nothing about holders
-		case status.Holds:
+		case status.Holds, status.Corrected:
 			last[e.Claim] = e
 		case status.Nobody:
 			e.Token = last[e.Claim].Token

@@ -1,0 +1,131 @@
+package netns
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/lab/scenario"
+	"github.com/solovip/solovip/lab/verify"
+)
+
+// verdictEvery is how often each member is asked for its verdict. An answer that takes longer is of no certain instant, and does not count.
+const verdictEvery = 250 * time.Millisecond
+
+// controlClient returns a client for the control socket of the host's daemon.
+func controlClient(h *host) *http.Client {
+	return &http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(h.runDir(), "control.sock"))
+		},
+	}}
+}
+
+// askVerdicts records when the host's solovip says OK, until ctx is done.
+func (o *observer) askVerdicts(ctx context.Context, h *host, every time.Duration) {
+	client, run := controlClient(h), -1     // run is the index of the assurance that goes on
+	_ = steadily(ctx, every, func() error { //nolint:contextcheck // it ends with ctx, and never fails
+		asked := o.now()
+		ok := saysOK(ctx, client, h.Role)
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		switch {
+		case !ok:
+			run = -1
+		case run < 0:
+			run, o.assured = len(o.assured), append(o.assured, verify.Assured{Member: h.Name, From: o.now(), To: asked})
+		default:
+			o.assured[run].To = asked
+		}
+		return nil
+	})
+}
+
+// saysOK reports whether a daemon answers in time, and with the verdict OK.
+func saysOK(ctx context.Context, client *http.Client, role scenario.Role) bool {
+	ctx, cancel := context.WithTimeout(ctx, verdictEvery)
+	defer cancel()
+	path := "snapshot"
+	if role != scenario.Node {
+		path = "witness"
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://member/v1/"+path, nil)
+	if err != nil {
+		return false
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return false // the daemon does not run, or is frozen
+	}
+	defer response.Body.Close()
+	type judged struct {
+		Verdict string `json:"verdict"`
+	}
+	var said struct {
+		judged
+		Clusters []judged `json:"clusters"`
+	}
+	return json.NewDecoder(response.Body).Decode(&said) == nil && slices.Contains(append(said.Clusters, said.judged), judged{"OK"})
+}
+
+// told returns the verdicts and the nodes' events. It is empty if the scenario makes them incomparable with what the client saw: the
+// members cannot see a fault of the client, and events go by the wall clock.
+func (p *player) told() (verify.Told, error) {
+	s := p.job.Scenario
+	client := s.Named(scenario.Client)[0].Name
+	if slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Host == client || step.Peer == client }) {
+		return verify.Told{}, nil
+	}
+	p.seen.mu.Lock()
+	told := verify.Told{Service: p.seen.service, Assured: slices.Clone(p.seen.assured)}
+	p.seen.mu.Unlock()
+	if slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Do == scenario.Clock }) {
+		return told, nil
+	}
+	begin := time.Now().Add(-p.seen.now())
+	for _, n := range s.Named(scenario.Node) {
+		events, err := eventsOf(p.net.hosts[n.Name], begin)
+		if err != nil {
+			return told, fmt.Errorf("read the events of %s: %w", n.Name, err)
+		}
+		told.Events = append(told.Events, events...)
+	}
+	return told, nil
+}
+
+// eventsOf returns the events about claims that a node has stored. Without a cluster nodes have no names, and their events are left out.
+func eventsOf(h *host, begin time.Time) ([]verify.Event, error) {
+	text, err := os.ReadFile(filepath.Join(h.stateDir(), "events", "events.jsonl"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil // no solovip has run there, or its disk was full
+	}
+	var all []verify.Event
+	named := false
+	for line := range bytes.Lines(text) {
+		var e struct {
+			verify.Event
+			Time  time.Time `json:"time"`
+			GapMS int64     `json:"gap_ms"`
+		}
+		if json.Unmarshal(line, &e) != nil { // its writer has lost power
+			continue
+		}
+		if e.What == "started" {
+			named = e.Member == h.Name
+		}
+		if e.Teller, e.At, e.Gap = h.Name, e.Time.Sub(begin), time.Duration(max(0, e.GapMS))*time.Millisecond; named && e.Claim != "" {
+			all = append(all, e.Event)
+		}
+	}
+	return all, err
+}

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/status"
+)
+
+// service is what the history knows of a claim's guarded services.
+type service struct {
+	on     string    // the node on which they run; empty: none is known to
+	down   time.Time // since when they have run nowhere; zero: that is not known
+	failed string    // the holder on which they have failed since they last ran
+	unsure bool      // they may have run on a node that was not heard
+}
+
+// condition returns whether the claim's guarded services run on this node as its holder.
+func condition(s sight) arbiter.Condition {
+	only, always := &s.services.held, &s.services.always
+	switch {
+	case !s.is(Held) || !s.cfg.Guarded && !s.cfg.GuardedAlways:
+		return arbiter.NotServing
+	case always.failed > 0 && always.state != guardsOn, len(s.services.pause.failed) > 0, only.why != "" && only.state != guardsOn && !only.goesOn:
+		return arbiter.Failing
+	case s.cfg.Guarded && only.state != guardsOn && !only.goesOn:
+		return arbiter.NotServing
+	}
+	return arbiter.Serving
+}
+
+// conditionOn returns the same for any holder, and why its services fail.
+func conditionOn(s sight, holder string) (is arbiter.Condition, why string) {
+	if holder == s.n.cfg.Name {
+		return condition(s), cmp.Or(s.services.held.why, s.services.always.why)
+	}
+	p := s.n.peers.by[holder]
+	if p == nil {
+		return arbiter.NotServing, ""
+	}
+	r, _ := p.report.Claim(s.cfg.Name)
+	if i := slices.IndexFunc(p.report.Problems, func(p health.Problem) bool { return p.Kind == health.Service && p.Claim == s.cfg.Name }); i >= 0 {
+		why = p.report.Problems[i].Text
+	}
+	return r.Services, why
+}
+
+// watchService notes when the guarded services of a claim fail, and when they run again or on a new holder. t is up to date.
+func (h *history) watchService(now time.Time, c *claim, t *tenure) {
+	v := &t.service
+	if !t.gone.IsZero() {
+		v.ends(t.gone, !t.let)
+		return
+	}
+	e := status.Event{Claim: c.cfg.Name, Member: t.holder, GapMS: -1}
+	switch is, why := conditionOn(c.at(now), t.holder); {
+	case is == arbiter.Failing && v.failed != t.holder:
+		v.ends(now, false)
+		v.failed, e.What, e.Why = t.holder, status.ServiceFailed, why
+		h.add(now, e)
+	case is == arbiter.Serving && v.on != t.holder:
+		if e.What = status.ServiceRuns; v.failed == t.holder {
+			e.Why = "they were restarted"
+		}
+		if !v.down.IsZero() { // else this node has just started, and they may have run for long
+			e.GapMS, e.Unsure, e.AtLeast = now.Sub(v.down).Milliseconds(), v.unsure, v.failed != "" && !v.unsure
+			h.add(now, e)
+		} else if t.holder == h.n.cfg.Name && shownSince(c).Equal(c.since) {
+			h.add(now, e)
+		}
+		*v = service{on: t.holder}
+	}
+}
+
+// ends notes that the services run nowhere any more, as far as this node can tell.
+func (v *service) ends(at time.Time, unsure bool) {
+	if v.on != "" {
+		v.on, v.down = "", at
+	}
+	v.unsure = v.unsure || unsure
+}
