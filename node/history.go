@@ -338,7 +338,7 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	if barred := c.at(now).barred().Text; barred != "" && barred != t.why {
 		why += "; " + h.n.cfg.Name + " does not take it: " + barred
 	}
-	unsure := slices.ContainsFunc(h.n.peers.unheard(now, h.n.keeper.Fresh()), h.n.peers.isNode) || t.holder != "" && !t.let
+	unsure := missesNodes(h.n, now) || t.holder != "" && !t.let
 	if unsure {
 		t.toldAt = now
 	}

@@ -51,8 +51,15 @@ func conditionOn(s sight, holder string) (is arbiter.Condition, why string) {
 // watchService notes when the guarded services of a claim fail, and when they run again or on a new holder. t is up to date.
 func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	v := &t.service
+	if !c.cfg.Guarded && !c.cfg.GuardedAlways {
+		return
+	}
 	if !t.gone.IsZero() {
-		v.ends(t.gone, !t.let)
+		v.ends(t.gone, !t.let || missesNodes(h.n, now))
+		return
+	}
+	if p := h.n.peers.by[t.holder]; p != nil && !p.heard(now, h.n.keeper.Fresh()) { // its last report says nothing about now
+		v.unsure = v.unsure || v.on != t.holder
 		return
 	}
 	e := status.Event{Claim: c.cfg.Name, Member: t.holder, GapMS: -1}
@@ -73,6 +80,14 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 		}
 		*v = service{on: t.holder}
 	}
+}
+
+// missesNodes reports whether another node is not heard that has not said goodbye. It may hold anything.
+func missesNodes(n *Node, now time.Time) bool {
+	return slices.ContainsFunc(n.peers.nodes, func(name string) bool {
+		p := n.peers.by[name]
+		return !p.heard(now, n.keeper.Fresh()) && !p.report.Leaving
+	})
 }
 
 // ends notes that the services run nowhere any more, as far as this node can tell.

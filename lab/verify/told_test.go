@@ -1,0 +1,53 @@
+package verify_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/lab/verify"
+)
+
+// n1 serves until it loses power at 10 s, and n2 from 14 s on.
+func powerFailure() verify.History {
+	const s = time.Second
+	h := verify.History{
+		Nodes: []string{"n1", "n2"}, End: 30 * s, Told: verify.Told{Service: verify.UDP},
+		Marks: []verify.Mark{{At: 2 * s, Kind: verify.Ready}, {At: 10 * s, Kind: verify.Fault, Node: "n1", Kills: true}},
+	}
+	for _, source := range []verify.Source{verify.ARP, verify.Address, verify.UDP} {
+		h.Spans = append(h.Spans, verify.Span{Source: source, Node: "n1", From: s, To: 10 * s}, verify.Span{Source: source, Node: "n2", From: 14 * s, To: 30 * s})
+		h.Gaps = append(h.Gaps, verify.Gap{Source: source, From: 10 * s, To: 14 * s})
+	}
+	return h
+}
+
+func TestWhatMembersTellIsJudged(t *testing.T) {
+	const s = time.Second
+	ok := func(from, to time.Duration) []verify.Assured { return []verify.Assured{{Member: "w1", From: from, To: to}} }
+	nobody := verify.Event{Teller: "w1", What: verify.Nobody, At: 15 * s, Gap: 6 * s, Unsure: true}
+	for name, c := range map[string]struct {
+		assured []verify.Assured
+		events  []verify.Event
+		lie     string
+	}{
+		"OK while it finds out":       {ok(0, 11*s), nil, ""},
+		"OK for too long":             {ok(0, 13*s), nil, "w1 says OK at 13.0 s"},
+		"OK too early":                {ok(13*s, 20*s), nil, "w1 says OK"},
+		"the true holder and gap":     {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", Gap: 4 * s}}, ""},
+		"a holder that never was":     {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "fe80::1"}}, "that fe80::1 holds it"},
+		"a gap that is too long":      {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s}}, "nobody held it for 7s"},
+		"the same as an upper limit":  {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s, Unsure: true}}, ""},
+		"a power failure in order":    {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", InOrder: true}}, "n1 let go in order"},
+		"an outage that never was":    {nil, []verify.Event{{What: verify.ServiceRuns, At: 25 * s, Member: "n2", Gap: 5 * s}}, "no service for 5s"},
+		"nobody, while it is cut off": {nil, []verify.Event{nobody}, ""},
+		"nobody, and later OK":        {ok(25*s, 30*s), []verify.Event{nobody}, "do not correct that"},
+		"nobody, and corrected":       {ok(25*s, 30*s), []verify.Event{nobody, {Teller: "w1", What: verify.Corrected, At: 25 * s, Member: "n2"}}, ""},
+	} {
+		h := powerFailure()
+		h.Told.Assured, h.Told.Events = c.assured, c.events
+		if got := strings.Join(verify.Judge(h, verify.Expect{}).Failures, "; "); (got == "") != (c.lie == "") || !strings.Contains(got, c.lie) {
+			t.Errorf("%s: %q, want %q", name, got, c.lie)
+		}
+	}
+}
