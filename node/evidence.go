@@ -135,6 +135,9 @@ func (s sight) unable() arbiter.Reason {
 	if why := s.n.fencings.bans(s.cfg.Name); why != "" {
 		return arbiter.Because(arbiter.ReasonFenced, why)
 	}
+	if s.cfg.Guarded && !s.is(Held) && !s.services.pause.holder && s.early(s.services.pause.until) {
+		return arbiter.Because(arbiter.ReasonManual, "its guarded services are paused here: `solovip guard resume "+s.cfg.Name+"` ends that")
+	}
 	if why := s.services.succession.bars(s); why.Code != "" {
 		return why
 	}

@@ -29,6 +29,7 @@ type pause struct {
 	// checks has what scripts and processes said when the pause began. They usually check the paused service, so a held claim
 	// goes by these values. nil: the claim follows its trackers.
 	checks trackers
+	holder bool // this node has held the claim during the pause
 }
 
 // pausable reports whether the tracker usually checks a guarded service.
@@ -68,7 +69,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return "", o.noClaim(ev.Name)
 	case !c.cfg.Guarded && !c.cfg.GuardedAlways:
 		return "", fmt.Errorf("%s has no guarded services", c.cfg.Name)
-	case ev.For == 0 && c.services.illFor > 0 && !c.is(Held):
+	case ev.For == 0 && c.services.illFor > 0 && !c.is(Held) && c.services.pause.until.IsZero():
 		c.services.ill.until, c.services.illFor = o.now, 0
 		if why := c.at(o.now).unfit().Text; why != "" {
 			return fmt.Sprintf("this node takes %s %s", c.cfg.Name, again), nil
@@ -81,6 +82,8 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return fmt.Sprintf("the guarded services of %s are looked after again", c.cfg.Name), nil
 	case ev.For < 0 || ev.For > MaxPause:
 		return "", fmt.Errorf("a pause lasts at most %v", MaxPause)
+	case c.cfg.Guarded && !c.is(Idle, Held):
+		return "", errors.New(c.cfg.Name + " is on its way to or from this node: try again when it has arrived")
 	case !c.is(Held) && !c.cfg.GuardedAlways:
 		holder, _ := c.at(o.now).holder()
 		if holder == "" {
@@ -88,12 +91,15 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		}
 		return "", fmt.Errorf("the guarded services of %s run on %s: pause them there", c.cfg.Name, holder)
 	}
-	c.services.pause.until = o.now.Add(ev.For)
+	c.services.pause.until, c.services.pause.holder = o.now.Add(ev.For), c.is(Held)
 	if c.is(Held) && c.services.pause.checks == nil {
 		c.services.pause.checks = maps.Clone(o.n.tracked)
 		maps.DeleteFunc(c.services.pause.checks, func(t Tracker, _ int) bool { return !t.pausable() })
 	}
 	o.n.tell(Info, c.cfg.Name, "an operator pauses the guarded services", fmt.Sprintf("for %v", ev.For))
+	if c.cfg.Guarded && !c.is(Held) {
+		return fmt.Sprintf("the guarded services of %s are paused for %v: this node does not start them, and does not take the claim", c.cfg.Name, ev.For), nil
+	}
 	return fmt.Sprintf("the guarded services of %s are paused for %v: this node neither starts nor stops them while it holds the claim", c.cfg.Name, ev.For), nil
 }
 
@@ -117,7 +123,8 @@ func (s *services) pauses(now time.Time, g *guards, ev GuardsDone) bool {
 // Services that have ended meanwhile are started again; those that run are not touched by that.
 func (s *services) endPause(now time.Time) {
 	p := &s.pause
-	leaves := s.c.cfg.Guarded && !s.c.is(Held)
+	p.holder = !p.until.IsZero() && (p.holder || s.c.is(Held))
+	leaves := s.c.cfg.Guarded && p.holder && !s.c.is(Held)
 	if p.checks != nil && (!s.c.is(Held) || !now.Before(p.until)) {
 		p.checks = nil
 		s.c.n.trackClaim(now, s.c)

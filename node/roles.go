@@ -103,7 +103,7 @@ func (r *roles) firstRun(s sight) arbiter.Reason {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
 		if c, _ := p.report.Claim(s.cfg.Name); c.Role != arbiter.RoleStandby || !p.heard(s.now, s.n.keeper.Fresh()) {
-			return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("%s may have the primary of %s: start solovip with this guard there. If it is off, run `solovip guard clear %[2]s` here", name, guard))
+			return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("%s may have the primary of %s: give it this guard, and run solovip there. Only if %[1]s is off, run `solovip guard clear %[2]s` on %[3]s", name, guard, s.n.cfg.Name))
 		}
 	}
 	if s.cfg.Stateful.StayOut {

@@ -70,7 +70,7 @@ func serviceFacts(s sight) diagnose.Services {
 		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
 	down := s.cfg.Guarded && serves(s.claim) && only.state != guardsOn
-	if f := successionFacts(s); f.Problem != (diagnose.Row{}) {
+	if f := successionFacts(s); f.Problem != (diagnose.Row{}) && !s.early(s.services.pause.until) {
 		return f
 	}
 	fails := s.cfg.GuardedAlways && (always.state == guardsFailed || always.state == guardsStuck)
@@ -113,6 +113,8 @@ func successionFacts(s sight) diagnose.Services {
 	line := &s.services.succession
 	f := diagnose.Services{Names: line.guard(), IDs: s.cfg.Services}
 	switch why, unread := line.waits(s); {
+	case line.keepsOut() && peerThat(s, func(c arbiter.ClaimReport) bool { return c.Barred == "" || c.Holds }) == "":
+		f.Problem, f.Detail = diagnose.ServiceOrphaned, line.whyOut()
 	case line.keepsOut() && line.rejoin.why != "":
 		f.Problem, f.Detail = diagnose.ServiceRejoinFails, line.rejoin.why
 	case line.keepsOut() && s.cfg.Stateful.Rejoin:
@@ -125,7 +127,7 @@ func successionFacts(s sight) diagnose.Services {
 	case unread:
 		f.Problem = diagnose.ServiceStarting
 	default:
-		f.Problem, f.Detail = diagnose.ServiceDown, why
+		f.Problem, f.Detail = diagnose.ServiceUnpromoted, strings.ReplaceAll(why, "`", "")
 	}
 	return f
 }

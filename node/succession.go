@@ -94,10 +94,8 @@ func (l *line) waits(s sight) (why string, unread bool) {
 	if Lagging(s.n) != "" {
 		return l.unsupported(), false
 	}
-	if s.cfg.Stateful.Roles && l.last().Node == "" {
-		if why := s.services.roles.firstRun(s).Text; why != "" {
-			return why, false
-		}
+	if s.cfg.Stateful.Roles && l.last().Node == "" { // it has heard all nodes, has the primary already, or has an operator's word
+		return s.services.roles.firstRun(s).Text, false
 	}
 	if names := s.n.keeper.Runs.Unread(l.inquiry); s.cfg.Stateful.StayOut && !l.vouched && len(names) > 0 {
 		return fmt.Sprintf("%s may have run %s since this node did", strings.Join(names, " or "), l.guard()), true

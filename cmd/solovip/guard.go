@@ -39,18 +39,27 @@ func guardCommand() *cli.Command {
 				Action:    func(c *cli.Context) error { return pauseGuards(c, 0) },
 			},
 			guardOrder("clear", "end stay_out on this node: you say that it has the newest data, or follows the holder. If it has not, a failover loses what it lacks",
-				(*control.Client).ClearGuard),
+				"This node may take over with the data that it has. What only another node has is lost then.", (*control.Client).ClearGuard),
 			guardOrder("exclude", "on the holder: put all other nodes out until they are cleared, before the service goes on without its standbys. It succeeds when the cluster has recorded that",
-				(*control.Client).ExcludeOthers),
+				"", (*control.Client).ExcludeOthers),
 		},
 	}
 }
 
-// guardOrder returns a command that gives the daemon the name of a claim or service.
-func guardOrder(name, usage string, do func(*control.Client, context.Context, control.GuardRequest) (string, error)) *cli.Command {
+// guardOrder returns a command that gives the daemon the name of a claim or service. If it has a risk, it asks first.
+func guardOrder(name, usage, risk string, do func(*control.Client, context.Context, control.GuardRequest) (string, error)) *cli.Command {
+	flags := []cli.Flag{launch.RunDirFlag()}
+	if risk != "" {
+		flags = append(flags, yesFlag())
+	}
 	return &cli.Command{
-		Name: name, Usage: usage, ArgsUsage: "CLAIM|SERVICE", Flags: []cli.Flag{launch.RunDirFlag()},
+		Name: name, Usage: usage, ArgsUsage: "CLAIM|SERVICE", Flags: flags,
 		Action: func(c *cli.Context) error {
+			if risk != "" {
+				if err := confirm(c, risk); err != nil {
+					return err
+				}
+			}
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
 				return do(client, ctx, control.GuardRequest{Name: c.Args().First()})
 			}, func(status.Snapshot) (string, bool) { return "", true })

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -50,9 +52,19 @@ func handoverCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
+			var back error
+			left := false
+			err = operate(c, func(ctx context.Context, client *control.Client) (string, error) {
 				return client.Handover(ctx, claim, to)
-			}, func(s status.Snapshot) (string, bool) { return moved(s, claim) })
+			}, func(s status.Snapshot) (string, bool) {
+				held := slices.ContainsFunc(s.Claims, func(of status.Claim) bool { return of.Name == claim && of.Phase == status.Held })
+				if left = left || !held; left && held {
+					back = fmt.Errorf("%s has come back to this node: 'solovip status' says why", claim)
+					return "", true
+				}
+				return moved(s, claim)
+			})
+			return cmp.Or(err, back)
 		},
 	}
 }
@@ -63,11 +75,21 @@ func moved(s status.Snapshot, claim string) (string, bool) {
 		if _, err := netip.ParseAddr(c.Holder); err == nil {
 			continue // only an advert is known, which may be the last one of a former holder
 		}
-		if c.Name == claim && c.Phase == status.Idle && c.Holder != "" && c.Holder != s.Node {
+		if c.Name == claim && c.Phase == status.Idle && c.Holder != "" && c.Holder != s.Node && !prepares(s, c) {
 			return fmt.Sprintf("%s is held by %s", claim, c.Holder), true
 		}
 	}
 	return "", false
+}
+
+// prepares reports whether the holder of a claim has no address yet, because guards come before it.
+func prepares(s status.Snapshot, c status.Claim) bool {
+	for _, p := range s.Peers {
+		if p.Name == c.Holder && p.Alive == "yes" && slices.ContainsFunc(p.Claims, func(r arbiter.ClaimReport) bool { return r.Claim == c.Name && r.State == "BACKUP" }) {
+			return true
+		}
+	}
+	return false
 }
 
 func standbyCommand() *cli.Command {

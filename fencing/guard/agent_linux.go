@@ -70,6 +70,19 @@ func (c agent) monitored(ctx context.Context) (State, error) {
 	}
 }
 
+// shown reports whether the resource is verified to be stopped: the agent's stop has succeeded, and its monitor agrees. An agent that
+// refuses to work at all cannot say both. Then it is enough that it was never started, or that the monitor says stopped.
+func (c agent) shown(s State, err, stopErr error) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return s == Stopped && (stopErr == nil || refuses(stopErr)) || c.rec == nil && refuses(err)
+}
+
+// refuses reports whether an agent lacks a program or a parameter, or is missing itself.
+func refuses(err error) bool {
+	return errors.Is(err, ocf.BadArguments) || errors.Is(err, ocf.NotInstalled) || errors.Is(err, ocf.NotConfigured) || errors.Is(err, os.ErrNotExist)
+}
+
 // watched returns true, because probe notices the end of the resource.
 func (agent) watched() bool { return true }
 
@@ -95,26 +108,41 @@ func (c agent) awaitStart(ctx context.Context) error {
 	return c.enter(phaseBackground)
 }
 
-// inspectAgent holds the parameters against the agent's meta-data, and has the agent validate them.
-func inspectAgent(ctx context.Context, cfg Config) []Doubt {
-	program, env := cfg.Start.Args[0], cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
-	if _, err := os.Stat(program); err != nil {
-		return nil // reading the configuration has warned of it
-	}
-	ask := exec.CommandContext(ctx, program, ocf.MetaData)
-	ask.Env = env
+// describe runs the agent's action meta-data.
+func describe(ctx context.Context, cfg Config) (ocf.Description, error) {
+	ask := exec.CommandContext(ctx, cfg.Start.Args[0], ocf.MetaData)
+	ask.Env = cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
 	text, err := ask.Output()
 	if err != nil {
-		return []Doubt{{"its agent does not describe itself: " + cfg.inWords(err).Error(), "try " + program + " " + ocf.MetaData}}
+		return ocf.Description{}, cfg.inWords(err)
 	}
-	is, err := ocf.Describe(text)
-	if err != nil {
-		return []Doubt{{"its agent: " + err.Error(), "try " + program + " " + ocf.MetaData}}
+	return ocf.Describe(text)
+}
+
+// Misfits returns why the guard's OCF agent cannot work on this host, as far as that is certain. It starts and stops nothing.
+func Misfits(ctx context.Context, cfg Config) []Doubt {
+	is, err := describe(ctx, cfg)
+	if errors.Is(err, os.ErrNotExist) {
+		return []Doubt{{"its agent " + cfg.Start.Args[0] + " does not exist", "install the package resource-agents"}}
+	} else if err != nil {
+		return nil
 	}
-	all := misfits(is, cfg)
-	if len(all) > 0 || !slices.Contains(is.Actions, ocf.Validate) {
+	return misfits(is, cfg)
+}
+
+// inspectAgent holds the parameters against the agent's meta-data, and has the agent validate them.
+func inspectAgent(ctx context.Context, cfg Config) []Doubt {
+	program := cfg.Start.Args[0]
+	is, err := describe(ctx, cfg)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // reading the configuration has warned of it
+	} else if err != nil {
+		return []Doubt{{"its agent does not describe itself: " + err.Error(), "try " + program + " " + ocf.MetaData}}
+	}
+	if all := misfits(is, cfg); len(all) > 0 || !slices.Contains(is.Actions, ocf.Validate) {
 		return all
 	}
+	env := cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
 	said, err := runSaying(ctx, slog.New(slog.DiscardHandler), ocf.Validate, []string{program, ocf.Validate}, env)
 	if err = cfg.inWords(err); err != nil && !errors.Is(err, ocf.Unimplemented) {
 		return []Doubt{{"its agent rejects the parameters on this host: " + explain(ctx, err, said).Error(), "see man ocf_" + agentPage(program)}}

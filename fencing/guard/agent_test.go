@@ -92,6 +92,25 @@ func TestAgentCleansUpAfterAFailedStart(t *testing.T) {
 	}
 }
 
+// An agent that refuses its parameters has started nothing, and must not keep the claim from being released.
+func TestAgentThatRefusesBlocksNothing(t *testing.T) {
+	for _, cases := range []string{"*) exit 6;;", "monitor) exit 7;; *) exit 5;;"} {
+		cfg, _ := scripted(t, false, cases)
+		g := newGuard(t, cfg)
+		if err := g.Start(t.Context(), nil); err == nil {
+			t.Errorf("%s: it has started", cases)
+		}
+		if err := g.Stop(t.Context()); err != nil {
+			t.Errorf("%s: %v", cases, err)
+		}
+	}
+	cfg, _ := scripted(t, false, "start) touch @DIR@/on;; stop) touch @DIR@/broken; exit 5;; monitor) test -e @DIR@/broken && exit 5; test -e @DIR@/on || exit 7;;")
+	g := newGuard(t, cfg)
+	if start(t, g); g.Stop(t.Context()) == nil {
+		t.Error("a resource that was started counts as stopped, because its agent has broken")
+	}
+}
+
 func TestAgentHasRoles(t *testing.T) {
 	cfg, dir := scripted(t, true, `start|demote) echo 0 >@DIR@/code;; stop) rm -f @DIR@/code;; monitor) exit $(cat @DIR@/code || echo 7);;
 promote) test "$OCF_RESKEY_CRM_meta_promotable" = true && echo 8 >@DIR@/code;;`)

@@ -110,7 +110,7 @@ func cannotRun(code int) bool { return code == 126 || code == 127 }
 func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
 		s, err := c.state(ctx)
-		if shown(c.cfg.Config, s, err, stopErr) {
+		if shown(c, s, err, stopErr) {
 			return true
 		}
 		if stopErr != nil && (errors.Is(err, errNoStatus) || c.cfg.isAgent()) {
@@ -123,10 +123,10 @@ func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 }
 
 // shown reports whether the service is verified to be stopped: by its state or, if nothing else can tell, by
-// the success of the stop command. An agent has to show both.
-func shown(cfg Config, s State, err, stopErr error) bool {
-	if cfg.isAgent() {
-		return s == Stopped && stopErr == nil
+// the success of the stop command.
+func shown(c *commands, s State, err, stopErr error) bool {
+	if c.cfg.isAgent() {
+		return agent{c}.shown(s, err, stopErr)
 	}
 	return s == Stopped || (errors.Is(err, errNoStatus) && stopErr == nil)
 }
@@ -177,7 +177,7 @@ func (c *commands) verify(stopErr, killErr error) error {
 	ctx, cancel := c.cfg.times.Load().toKill().within(context.Background())
 	defer cancel()
 	s, err := c.state(ctx)
-	if shown(c.cfg.Config, s, err, stopErr) {
+	if shown(c, s, err, stopErr) {
 		return c.finish()
 	}
 	if s == Running {

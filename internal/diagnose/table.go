@@ -29,10 +29,12 @@ var (
 	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service does not run: {2}", "{3}"}
 	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service does not run here: {2}", "{3}"}
 	ServiceRecovering   = Row{health.SpareService, health.Degraded, "its guarded services have failed here: it takes the claim {2}", watch}
-	ServiceStaysOut     = Row{health.SpareService, health.Degraded, "it stays out, because its data may be stale: {2}", "when it has the holder's data: solovip guard clear {1}"}
-	ServiceRejoins      = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined: {2}", watch}
-	ServiceRejoinFails  = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin: {2}", "journalctl -u solovip --grep rejoin; when it has the holder's data: solovip guard clear {1}"}
-	ServiceUnsure       = Row{health.Service, health.Down, "{1} is not started: {2}", "start solovip there; if this node has the newest data: solovip guard clear {1}"}
+	ServiceStaysOut     = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "when it has the holder's data: solovip guard clear {1}"}
+	ServiceRejoins      = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
+	ServiceOrphaned     = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "bring the node with the newest data back; only if that is lost for good: solovip guard clear {1}"}
+	ServiceUnpromoted   = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
+	ServiceRejoinFails  = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin: {2}", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
+	ServiceUnsure       = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
 	ServiceNotUpgraded  = Row{health.Version, health.Degraded, "its guards cannot use before_address, roles or stay_out while {1} runs an earlier release", "install this release on {1}"}
 	ServiceFailedBefore = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the claim: {2}", "{3}; when it is repaired: solovip guard resume {claim}"}
 )

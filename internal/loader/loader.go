@@ -10,6 +10,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/internal/adverts"
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
@@ -66,9 +67,10 @@ func New(bg *background.Group, claims *executor.Claims, opt member.Options, part
 // Configuration is one that was read beside the loop.
 type Configuration struct {
 	Config   *config.Config
-	Next     *settings.Settings // the settings made from it; nil at the start
-	read     *member.Files      // nil: it is the copy of the previous run
-	unusable map[string]error   // the health programs that cannot be run, with the reason; nil at the start
+	Next     *settings.Settings     // the settings made from it; nil at the start
+	read     *member.Files          // nil: it is the copy of the previous run
+	misfits  map[string]guard.Doubt // by guard: why its OCF agent cannot work; nil at the start
+	unusable map[string]error       // the health programs that cannot be run, with the reason; nil at the start
 }
 
 // readConfig reads the configuration and logs its findings.

@@ -46,7 +46,7 @@ func (l *Loader) planReload(ctx context.Context) (Configuration, error) {
 		return r, err
 	}
 	l.parts.Sockets.SetSources(r.Next)
-	r.unusable = unusableHealth(ctx, r.Config)
+	r.unusable, r.misfits = unusableHealth(ctx, r.Config), misfitAgents(ctx, r.Next)
 	return r, r.Next.Err() // the same checks as at a start
 }
 
@@ -88,7 +88,8 @@ func (l *Loader) Awaited(r latest.Result[Configuration]) bool {
 // Finish ends a reload, and reports whether the node is to use what was read. err is the result of Verify.
 func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node.Node) (accepted bool) {
 	if err == nil {
-		err = cmp.Or(r.Value.newUnusableHealth(l.claims.Settings().Config), l.endsPause(r.Value.Next, running), l.tooEarly(r.Value.Next, running))
+		old := l.claims.Settings().Config
+		err = cmp.Or(r.Value.newUnusableHealth(old), r.Value.newMisfitAgent(old), l.endsPause(r.Value.Next, running), l.tooEarly(r.Value.Next, running))
 	}
 	l.Done, l.At, l.Why = r.Asked, boottime.Now(), ""
 	if err != nil {

@@ -125,7 +125,11 @@ func checkGuards(s *settings.Settings) []config.Finding {
 			cfg.Always = g.Always || g.MayOverlap || g.HasRoles() // then it may start at boot
 			doubts, _ := guard.Inspect(ctx, cfg)                  // the file may be checked where no systemd runs, as in an image that is being built
 			for _, b := range doubts {
-				found = append(found, config.Finding{Pos: g.Pos, Severity: config.Warning, Text: "guard " + g.Name + ": " + b.Text, Remedy: b.Remedy})
+				severity := config.Warning
+				if g.OCF.Type != "" && slices.Contains(guard.Misfits(ctx, cfg), b) {
+					severity = config.Error
+				}
+				found = append(found, config.Finding{Pos: g.Pos, Severity: severity, Text: "guard " + g.Name + ": " + b.Text, Remedy: b.Remedy})
 			}
 			break // a service with roles is in both lists
 		}

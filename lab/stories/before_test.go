@@ -62,6 +62,8 @@ func TestBeforeTheAddress(t *testing.T) {
 	}
 	s.awaitHolder("n1")
 	s.awaitReady()
+	s.node("n1").must("sh", "-ec", `cd /etc/solovip; cp solovip.conf /run; sed -i s/directory/directroy/ solovip.conf
+solovip config check && exit 1; solovip node --reload 2>&1 | grep 'did you mean "directory"'; cp /run/solovip.conf .; solovip node --reload`)
 	s.node("n1").must("sh", "-ec", "touch /srv/shared/kept; : >/var/log/units; systemctl kill --signal=KILL noting@app")
 	s.await("the later guard is restarted", func() bool { return strings.Contains(s.written("n1", "/var/log/units"), "app runs") })
 	s.node("n1").must("sh", "-ec", "test -e /srv/shared/kept; ! grep address /var/log/units; : >/var/log/units")
@@ -81,13 +83,12 @@ func TestBeforeTheAddress(t *testing.T) {
 	s.awaitReady()
 
 	s.node("n2").must("touch", "/var/log/units.fails")
-	_, _ = s.node("n1").solovip("handover", "VI_1", "--yes") // whether it waits for the return does not matter
-	s.await("n2 gives up, and n1 has the address again", func() bool {
-		if s.node("n2").holds() {
-			t.Fatal("n2 has the address, although its guard fails")
-		}
-		return s.node("n1").holds() && s.mounted("n1")
-	})
+	if said, err := s.node("n1").solovip("handover", "VI_1", "--yes"); err == nil || !strings.Contains(said, "has come back") {
+		t.Errorf("a handover to a node whose guard fails: %v: %s", err, said)
+	}
+	if held := strings.Count(s.node("n2").must("journalctl", "-u", "solovip"), "-> MASTER"); held != 1 || !s.node("n1").holds() || !s.mounted("n1") {
+		t.Errorf("n2 had the address %d times, want once; n1 has it: %t", held, s.node("n1").holds())
+	}
 }
 
 // TestGuardsForDataWhileMixed has two upgraded nodes beside a witness of format 2.

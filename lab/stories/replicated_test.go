@@ -3,8 +3,11 @@ package stories_test
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/health"
 )
 
 func (s *replicatedSite) loseStandby() {
@@ -97,6 +100,29 @@ func TestPostgreSQLAfterABlackout(t *testing.T) {
 		s.blackout(order[0], order[1])
 		s.awaitReady()
 	}
+}
+
+// TestPostgreSQLAfterAnAcceptedLoss promotes a stale node on an operator's word. The other one returns with the same timeline, and would
+// seem to follow. It has to stay out until it is cloned, as the sample's page says.
+func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
+	t.Parallel()
+	s := newReplicatedSite(t)
+	s.fails("a power failure", "n2", func() { s.pullPlug("n1") })
+	s.pullPlug("n2")
+	s.powerOn("n1")
+	s.await("n1 stays out", func() bool { c := s.claim("n1"); return c.StaysOut && c.Role == "standby" })
+	s.must("n1", "guard", "clear", "db", "--yes")
+	s.writer.awaitWrite(siteWait)
+	s.writer.forget()
+	s.powerOn("n2")
+	s.await("n2 says that it cannot rejoin", func() bool {
+		return slices.ContainsFunc(s.snapshot("n2").Problems, func(p health.Problem) bool { return strings.Contains(p.Text, "primaries of one timeline") })
+	})
+	s.node("n2").must("sh", "-ec", `solovip guard pause db; systemctl stop postgresql@15-main
+/etc/solovip/scripts/postgresql 15-main clone "$0"; solovip guard resume db`, s.addr("n1"))
+	s.awaitReady()
+	s.primary = "n1"
+	s.losePower()
 }
 
 // BenchmarkTimeWithoutWrites measures how long a client that writes through the address gets no row confirmed: with the sample for

@@ -125,6 +125,13 @@ func (w *rowWriter) confirmed() []confirmedRow {
 	return slices.Clip(w.rows)
 }
 
+// forget drops the rows that were confirmed so far, after an operator has accepted their loss.
+func (w *rowWriter) forget() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rows = nil
+}
+
 // wroteAfter reports whether a row was confirmed that was sent after the instant.
 func (w *rowWriter) wroteAfter(at time.Time) bool {
 	rows := w.confirmed()

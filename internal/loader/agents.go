@@ -1,0 +1,47 @@
+package loader
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// agentsAnswer is how long a reload waits for all OCF agents to describe themselves.
+const agentsAnswer = 5 * time.Second
+
+// misfitAgents returns, by guard, why its OCF agent cannot work. It runs the agents, so the loop must not call it.
+func misfitAgents(ctx context.Context, s *settings.Settings) map[string]guard.Doubt {
+	ctx, cancel := context.WithTimeout(ctx, agentsAnswer)
+	defer cancel()
+	all := map[string]guard.Doubt{}
+	for _, c := range s.Claims {
+		for _, g := range slices.Concat(c.Guards, c.Always) {
+			if !ocf.IsEnv(g.Env) {
+				continue
+			}
+			if misfits := guard.Misfits(ctx, g); len(misfits) > 0 {
+				all[g.Name] = misfits[0]
+			}
+		}
+	}
+	return all
+}
+
+// newMisfitAgent returns an error if a guard would get an agent or parameters that cannot work. A typing error would otherwise take the
+// address away. What a guard has already is no reason to refuse a reload.
+func (c Configuration) newMisfitAgent(running *config.Config) error {
+	for _, g := range c.Config.Guards {
+		had := func(old config.Guard) bool { return old.Name == g.Name && reflect.DeepEqual(old.OCF, g.OCF) }
+		if d, misfit := c.misfits[g.Name]; misfit && !slices.ContainsFunc(running.Guards, had) {
+			return fmt.Errorf("%v: guard %s: %s (%s); nothing was changed", g.Pos, g.Name, d.Text, d.Remedy)
+		}
+	}
+	return nil
+}
