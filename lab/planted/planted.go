@@ -133,6 +133,15 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 // Build builds the tests of the package in the present directory, which is two levels below the root, with the bug. It
 // puts the binary and what else it needs into dir, and returns the path of the binary.
 func (b Bug) Build(ctx context.Context, dir string) (string, error) {
+	return b.build(ctx, dir, []string{"test", "-c", "-vet=off"}, ".")
+}
+
+// Program builds solovip with the bug, in the same way.
+func (b Bug) Program(ctx context.Context, dir string) (string, error) {
+	return b.build(ctx, dir, []string{"build"}, "../../cmd/solovip")
+}
+
+func (b Bug) build(ctx context.Context, dir string, command []string, pkg string) (string, error) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		return "", err
@@ -165,7 +174,7 @@ func (b Bug) Build(ctx context.Context, dir string) (string, error) {
 	if err := os.WriteFile(file, list, 0o600); err != nil {
 		return "", err
 	}
-	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", file, "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "go", append(command, "-ldflags=-s -w", "-overlay", file, "-o", binary, pkg)...).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build with the planted bug: %w\n%s", err, out)
 	}
 	return binary, nil
