@@ -182,7 +182,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 	"fencing/guard":      "lab/vm lab/vmtest",                                           // the oldest kernel
 	"lab/sim":            "lab/planted",                                                 // proves that it finds bugs
 	"lab/explore":        "lab/planted",                                                 // as the line above
-	"lab/netns":          "lab/turns",                                                   // plays several at the same time
+	"lab/netns":          "lab/planted lab/turns",                                                   // plays several at the same time
 	"lab/vm":             "lab/vmtest",                                                  // skips tests under the same conditions
 	"lab/stories":        "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
 	"fencing/watchdog":   "lab/vm lab/vmtest",                                           // a machine to be reset
