@@ -101,7 +101,9 @@ func (s WitnessSnapshot) Own() []health.Problem {
 		all = append(all, health.Problem{Kind: health.Reload, Level: health.Degraded, Text: why, Next: "solovip config check; correct the configuration, then: systemctl reload solovip-witness"})
 	}
 	for _, c := range s.Certificates {
-		if c.Ends.Sub(s.At) < EndsSoon {
+		if p, invalid := c.Invalid(s.At, "the nodes refuse this witness", "solovip renew"); invalid {
+			all = append(all, p)
+		} else if c.Ends.Sub(s.At) < EndsSoon {
 			text := fmt.Sprintf("its certificate %s ends on %s, and from then on the nodes refuse it", c.File, c.Ends.UTC().Format(time.DateOnly))
 			next := "solovip renew"
 			if c.Authority {

@@ -18,3 +18,12 @@ func TestWitnessNamesItsCertificate(t *testing.T) {
 		}
 	}
 }
+
+// TestEndedCertificateIsTheCause: the balancers see only that they do not reach the witness, and suspect a firewall.
+func TestEndedCertificateIsTheCause(t *testing.T) {
+	s := WitnessSnapshot{At: time.Now(), Certificates: []status.Certificate{{File: "host.pem", Ends: time.Now().Add(-time.Hour)}}, Clusters: make([]WitnessCluster, 1)}
+	s.Clusters[0].Problems = []health.Problem{{Kind: health.Witness, Level: health.Degraded, Member: "lb01", About: "w1"}}
+	if all := s.Sum().Problems; len(all) != 1 || all[0].Kind != health.Certificate || all[0].Next != "solovip renew" {
+		t.Errorf("%#v, want only the certificate", all)
+	}
+}

@@ -54,6 +54,8 @@ type Problem struct {
 	Next   string `json:"next,omitempty"`  // the command to type on Member, or what to do
 	// Cause identifies another problem that Text quotes as the cause of this one.
 	Cause Cause `json:"cause,omitzero"`
+	// Explains is the kind of the problems that merely follow from this one, if they are on Member or about it. Rank leaves them out.
+	Explains Kind `json:"explains,omitempty"`
 	// NoSpare is set once Text says that nobody would take over because of this problem.
 	NoSpare bool `json:"-"`
 }
@@ -93,10 +95,17 @@ func (p Problem) String() string {
 	return p.Text
 }
 
-// Rank returns the problems sorted, the worst first, else in their order. It leaves out those whose Level is OK, and
-// returns equal problems of several claims as one. Each text becomes one line without control characters.
+// Rank returns the problems sorted, the worst first, else in their order. It leaves out those whose Level is OK or that another one
+// explains, and returns equal problems of several claims as one. Each text becomes one line without control characters.
 func Rank(all []Problem) []Problem {
-	return slices.DeleteFunc(merge(all), func(p Problem) bool { return p.Level == OK })
+	causes := slices.DeleteFunc(slices.Clone(all), func(p Problem) bool { return p.Explains == "" })
+	return slices.DeleteFunc(merge(all), func(p Problem) bool {
+		return p.Level == OK || slices.ContainsFunc(causes, func(cause Problem) bool { return cause.explains(p) })
+	})
+}
+
+func (p Problem) explains(o Problem) bool {
+	return p.Explains == o.Kind && (p.Member == o.Member || p.Member == o.About || p.Member == "" && o.About != "") // a witness does not name itself
 }
 
 func merge(all []Problem) []Problem {

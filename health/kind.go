@@ -29,7 +29,7 @@ const (
 	Paused       Kind = "paused"       // guarded services are paused by an operator
 	Reload       Kind = "reload"       // the last reload was refused, or the configuration had errors at the start
 	Program      Kind = "program"      // the former version of the program still runs
-	Certificate  Kind = "certificate"  // a certificate ends soon
+	Certificate  Kind = "certificate"  // a certificate ends soon, has ended, or is not valid yet
 	Ledger       Kind = "ledger"       // fencings cannot be written to the ledger
 	Network      Kind = "network"      // a configured route, rule or address is missing, or adverts cannot be sent
 	FIFO         Kind = "fifo"         // nobody reads a notify FIFO

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,21 +15,39 @@ import (
 type outlook struct {
 	sight
 	holder string             // empty: nobody is known to hold it
+	giver  string             // without a holder: the node that has let go of the addresses, and waits for its guarded services to stop
 	next   []status.Candidate // the other nodes
 }
 
 func lookAhead(s sight) outlook {
 	o := outlook{sight: s}
 	o.holder, _, _ = tenant(s)
+	if o.holder == "" {
+		o.giver = lettingGo(s)
+	}
 	o.next = o.candidates()
 	return o
+}
+
+// lettingGo returns the node that keeps the claim only until its guarded services have stopped; empty: there is none.
+func lettingGo(s sight) string {
+	if s.is(Leaving) && s.cfg.Guarded {
+		return s.n.cfg.Name
+	}
+	for _, name := range s.n.peers.nodes {
+		p := s.n.peers.by[name]
+		if r, _ := p.report.Claim(s.cfg.Name); p.heard(s.now, s.n.keeper.Fresh()) && r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() {
+			return name
+		}
+	}
+	return ""
 }
 
 // candidates returns the nodes other than the holder in the order in which they would take the claim; those that would
 // not come last, with the reason.
 func (s outlook) candidates() []status.Candidate {
 	var all []status.Candidate
-	if name := s.n.cfg.Name; name != s.holder {
+	if name := s.n.cfg.Name; name != s.holder && name != s.giver {
 		c := status.Candidate{Name: name, Priority: s.priority(), Barred: s.barred().Text, Follower: s.barred().Code == arbiter.ReasonFollower}
 		if c.Barred == "" && !s.agreed(vrrp.StateBackup) {
 			c.Barred = "it is " + s.state().String()
@@ -36,7 +55,7 @@ func (s outlook) candidates() []status.Candidate {
 		all = append(all, c)
 	}
 	for _, name := range s.n.peers.nodes {
-		if name == s.holder {
+		if name == s.holder || name == s.giver {
 			continue
 		}
 		p := s.n.peers.by[name]
@@ -96,7 +115,7 @@ func (s outlook) ifOneWitnessLost(name string) string {
 
 // ifNodeLost says what would follow if a node lost power now.
 func (s outlook) ifNodeLost(name string) string {
-	taker, holder := "", s.holder
+	taker, holder := "", cmp.Or(s.holder, s.giver)
 	for _, c := range s.next {
 		if c.Name != name && c.Barred == "" {
 			taker = c.Name
@@ -110,6 +129,10 @@ func (s outlook) ifNodeLost(name string) string {
 		return "this node is not a member, and cannot tell: ask a member"
 	case holder == "":
 		return "nobody holds the claim now"
+	case s.giver != "" && name != holder && taker == "":
+		return "no other node would be ready to take the claim from " + holder
+	case s.giver != "" && name != holder && votes:
+		return taker + " takes the claim when the guarded services have stopped on " + holder
 	case name != holder && !votes:
 		return fmt.Sprintf("%s lets go within %v: no majority of voters would answer", holder, s.n.cfg.Timing.Hold)
 	case name != holder && silent:

@@ -12,7 +12,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -158,7 +158,7 @@ func (o order) trust() (text string, err error) {
 			return "", fmt.Errorf("%s: %w", c.cfg.Name, err)
 		}
 		if from, _ := c.advertises(o.now); from != "" {
-			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if it is off, and somebody forges them: `solovip take --forged %s`", from, c.cfg.Name, shell.Quote(c.cfg.Name))
+			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if it is off, and somebody forges them: `solovip take --forged %s`", from, c.cfg.Name, shellword.Quote(c.cfg.Name))
 		}
 	}
 	return o.n.keeper.Trust(o.now), nil
@@ -178,7 +178,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 		return "", errors.New("in mode vrrp nobody needs permission: the claim is taken when no master is heard")
 	}
 	if err := runsOtherRelease(view(o)); err != nil && !ev.Forged {
-		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, shell.Quote(ev.Claim))
+		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
 	}
 	holder, by := c.at(o.now).holder()
 	// A forger may use another address for each advert, so any address among those that are off says that adverts are forged.
@@ -186,9 +186,9 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	switch address, _ := c.advertises(o.now); {
 	case holder == "" || forged && holder == address:
 	case holder == address:
-		return "", fmt.Errorf("%s holds %s (%s): if it is off, and somebody else makes its adverts: `solovip take --forged %s`", holder, ev.Claim, by, shell.Quote(ev.Claim))
+		return "", fmt.Errorf("%s holds %s (%s): if it is off, and somebody else makes its adverts: `solovip take --forged %s`", holder, ev.Claim, by, shellword.Quote(ev.Claim))
 	default:
-		return "", fmt.Errorf("%s holds %s (%s): `solovip handover %s` there gives it away", holder, ev.Claim, by, shell.Quote(ev.Claim))
+		return "", fmt.Errorf("%s holds %s (%s): `solovip handover %s` there gives it away", holder, ev.Claim, by, shellword.Quote(ev.Claim))
 	}
 	if err := o.served(c); err != nil {
 		return "", err
@@ -196,7 +196,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	off := n.peers.unheard(o.now, n.keeper.Fresh())
 	for _, name := range off {
 		if err := o.elsewhere(name); err != nil && !ev.Forged {
-			return "", fmt.Errorf("%w; if it is off, and somebody forges these packets: `solovip take --forged %s`", err, shell.Quote(ev.Claim))
+			return "", fmt.Errorf("%w; if it is off, and somebody forges these packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
 		}
 		if !slices.Contains(ev.Off, name) {
 			return "", fmt.Errorf("%s is not heard either, and you have not said that it is off", name)
@@ -352,7 +352,7 @@ func (o order) clearFences(claim string) (text string, err error) {
 		case claim != "" && claim != name:
 			continue
 		case l.open[name].record.Result != fencing.Done:
-			return "", fmt.Errorf("%s is still being let go of: `solovip fence why %s` shows what is missing", name, shell.Quote(name))
+			return "", fmt.Errorf("%s is still being let go of: `solovip fence why %s` shows what is missing", name, shellword.Quote(name))
 		}
 		l.clear(o.now, name, "operator", "an operator cleared it")
 		cleared = append(cleared, name)

@@ -100,7 +100,7 @@ func (v view) claim(c *claim) status.Claim {
 	s.HolderMS = v.heldFor(c, s.Holder)
 	if len(v.n.peers.by) > 0 {
 		o := lookAhead(at)
-		s.Next, s.IfLost = o.next, o.losses()
+		s.Next, s.IfLost, s.LettingGo = o.next, o.losses(), o.giver
 	}
 	if c.is(Held) {
 		s.Token = c.token

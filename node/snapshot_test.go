@@ -380,6 +380,10 @@ func TestRemedies(t *testing.T) {
 			"solovip status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of w1: nft list ruleset, here and there; else on w1: systemctl status solovip-witness",
 		},
 		{
+			"the other balancer has left", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s",
+			"add a balancer: solovip invite NAME=ADDRESS, on the witness; see Members in docs/cluster.md",
+		},
+		{
 			"the direct way from n2 is lost", "node mode=lease peers=n2\nstart\npeer n2 via=w1\nrun 15s",
 			"nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between n2 and n1",
 		},

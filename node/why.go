@@ -1,13 +1,15 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/diagnose"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -122,7 +124,7 @@ func keepsAway(s sight) string {
 	if r, _ := p.report.Claim(s.cfg.Name); r.Priority >= s.priority() {
 		return ""
 	}
-	return fmt.Sprintf("an operator has given it away, so %s keeps it, although the priority is higher here: `solovip handover %s` there gives it back", holder, shell.Quote(s.cfg.Name))
+	return fmt.Sprintf("an operator has given it away, so %s keeps it, although the priority is higher here: `solovip handover %s` there gives it back", holder, shellword.Quote(s.cfg.Name))
 }
 
 // needs says what has to happen before the verdict changes, and which command does it.
@@ -131,10 +133,10 @@ func (s sight) needs() arbiter.Reason {
 	if !s.is(Idle) || faulty || s.n.keeper.Excluded() != "" || s.n.outOfReach(s.now) == "" {
 		return s.change()
 	}
-	if state, station := s.link.Stands(s.now); state == arbiter.Yes {
-		return arbiter.Because(arbiter.ReasonManual, station+": "+notOff)
-	}
 	silent := s.n.peers.unheard(s.now, s.n.keeper.Fresh())
+	if state, station := s.link.Stands(s.now); state == arbiter.Yes {
+		return arbiter.Because(arbiter.ReasonManual, station+". "+probablyTheHolder(silent))
+	}
 	switch name := s.n.keeper.Stranger(s.now); {
 	case slices.Contains(s.n.peers.witnesses, name): // it holds nothing, and was installed anew
 		return arbiter.Because(arbiter.ReasonManual, name+" runs, with another mesh key than this node: `solovip join` here")
@@ -142,7 +144,7 @@ func (s sight) needs() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, name+" runs, with another mesh key than this node: `solovip join` there or here, so that both have the same")
 	}
 	fenced := s.n.fencings.open[s.cfg.Name]
-	text := diagnose.IfOff(silent) + ": `solovip take " + shell.Quote(s.cfg.Name) + "`"
+	text := diagnose.IfOff(silent) + ": `solovip take " + shellword.Quote(s.cfg.Name) + "`"
 	if fenced != nil {
 		text += ", which ends the ban too"
 	}
@@ -156,6 +158,12 @@ func (s sight) needs() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, text+"; else this node waits for "+fenced.ban.Waits())
 	}
 	return arbiter.Because(arbiter.ReasonManual, text+"; else: "+s.change().Text)
+}
+
+// probablyTheHolder is what to do about a station that has the addresses while this node reaches nobody who could say who holds them.
+func probablyTheHolder(silent []string) string {
+	return "That is probably the rightful holder: restore the connection to " + cmp.Or(strings.Join(silent, " and "), "the other members") +
+		". If the network is in order, `solovip member list` there shows whether this node is still a member. If that station is no member, remove the address from it"
 }
 
 func (s sight) change() arbiter.Reason {
@@ -180,7 +188,7 @@ func (s sight) change() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, "the witness has to confirm that this node has let go")
 	}
 	if f := s.n.fencings.open[s.cfg.Name]; f != nil {
-		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+shell.Quote(s.cfg.Name)+"` ends the ban at once")
+		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+shellword.Quote(s.cfg.Name)+"` ends the ban at once")
 	}
 	if why := s.barred(); why.Code != "" {
 		why.Text = "this has to end first: " + why.Text

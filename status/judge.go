@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 )
 
 // Judgement says how the cluster stands.
@@ -108,7 +108,7 @@ func Meet(all []Heard) []health.Problem {
 		if names := holders[claim]; len(names) > 1 {
 			met = append(met, health.Problem{
 				Kind: health.TwoHold, Level: health.TwoHolders, Claim: claim, Text: strings.Join(names, " and ") + " hold it at the same time",
-				Next: "solovip fence now " + shell.Quote(claim) + ", on the one that should not have it",
+				Next: "solovip fence now " + shellword.Quote(claim) + ", on the one that should not have it",
 			})
 		}
 	}

@@ -61,6 +61,8 @@ type Certificate struct {
 	Ends time.Time `json:"ends"`
 	// Authority means that it is the one of the authority, which ends before this host's own.
 	Authority bool `json:"authority,omitempty"`
+	// Begins is when it becomes valid, if that is still to come by this host's clock.
+	Begins time.Time `json:"begins,omitzero"`
 }
 
 // Port is an address at which a daemon serves HTTP.
@@ -222,6 +224,8 @@ type Claim struct {
 	Needs       string             `json:"needs"` // in words: what has to happen before this changes
 	WitnessLost string             `json:"if_witness_lost"`
 	PeersLost   string             `json:"if_peers_lost"`
+	// LettingGo is the node that has removed the addresses, and releases the claim when its guarded services have stopped.
+	LettingGo string `json:"letting_go,omitempty"`
 	// Next has the other nodes in the order in which they would take the claim from its holder; those that would not
 	// come last.
 	Next []Candidate `json:"next,omitempty"`

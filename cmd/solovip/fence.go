@@ -17,7 +17,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/fencing/selftest"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -154,7 +154,7 @@ func fenceNowCommand() *cli.Command {
 		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			claim := c.Args().First()
-			effect := fmt.Sprintf("%s is taken off this node at once: gate shut, addresses off, guarded services stopped. This node stays out of it until `solovip fence clear %s`.", claim, shell.Quote(claim))
+			effect := fmt.Sprintf("%s is taken off this node at once: gate shut, addresses off, guarded services stopped. This node stays out of it until `solovip fence clear %s`.", claim, shellword.Quote(claim))
 			if err := confirm(c, effect); err != nil {
 				return err
 			}

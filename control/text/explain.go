@@ -26,6 +26,8 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 		p.gap()
 	}
 	switch {
+	case c.LettingGo != "":
+		p.line("", fmt.Sprintf("%s is letting go of %s. Nobody has the addresses until the guarded services have stopped there.", c.LettingGo, c.Name))
 	case held(c):
 		p.line("", fmt.Sprintf("%s holds %s: %s.", s.Node, c.Name, c.Permission))
 	case c.Holder != "":

@@ -163,7 +163,11 @@ func (p *page) claim(s status.Snapshot, c status.Claim, now time.Time) {
 		p.line("  change      ", c.Needs)
 	}
 	for _, other := range c.Conflicts {
-		p.line("  conflict    ", conflict(other))
+		if held(c) {
+			p.line("  conflict    ", conflict(other))
+		} else { // it may be the holder, which this node cannot reach
+			p.line("  answers     ", fmt.Sprintf("%s has %s, last seen %s ago", other.Station, other.Address, span(other.LastMS)))
+		}
 	}
 	p.ifLost(s, c)
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/status"
 )
 
@@ -36,7 +36,7 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 		}
 	}
 	for _, h := range vacant {
-		name := shell.Quote(h.Name)
+		name := shellword.Quote(h.Name)
 		if len(vacant) > 1 {
 			name = "CLAIM" // the same for all, so that they are told as one
 		}
@@ -48,7 +48,7 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 	}
 	if len(health.Rank(all)) > 1 { // a thousand claims with a reason each would be a thousand lines
 		for i := range all {
-			all[i].Text, all[i].Next, all[i].Cause = nobody, "solovip fence why "+shell.Quote(all[0].Claim), health.Cause{}
+			all[i].Text, all[i].Next, all[i].Cause = nobody, "solovip fence why "+shellword.Quote(all[0].Claim), health.Cause{}
 		}
 	}
 	return all
@@ -95,7 +95,7 @@ func (n *Node) vacancy(h Holding, name string, told problems) health.Problem {
 
 // withoutMarks removes the backquotes around commands, which remedies do not have. Those in the name of the claim stay.
 func withoutMarks(text, claim string) string {
-	name := shell.Quote(claim)
+	name := shellword.Quote(claim)
 	return strings.NewReplacer(name, name, "`", "").Replace(text)
 }
 
@@ -113,6 +113,8 @@ func (n *Node) withSpares(all problems) problems {
 		r := noSpare
 		if h.NoSpare.Code == arbiter.ReasonWaiting {
 			r = r.remedy(wait)
+		} else if len(nodes) == 1 {
+			r = r.remedy("add a balancer: solovip invite NAME=ADDRESS, on the witness; see Members in docs/cluster.md")
 		}
 		all.add(r, subject{claim: h.Name}, h.Holder, h.NoSpare.Text)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 )
 
 // maxLocal is the number of problems at which Local stops. With a thousand claims there may be thousands.
@@ -57,7 +57,7 @@ func (all *problems) addClaim(node string, c *Claim) {
 	for _, in := range c.Instances {
 		if f := in.Fault; f.Code != "" {
 			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault, arbiter.ReasonFollower: follower}
-			cause := shell.Pattern(in.Name, "track", "BFD") // the line that says why a check fails does not name the instance
+			cause := shellword.Pattern(in.Name, "track", "BFD") // the line that says why a check fails does not name the instance
 			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject, cause)
 		}
 		for _, check := range in.Checks {
@@ -74,18 +74,18 @@ func (all *problems) addClaim(node string, c *Claim) {
 // service unit, an error may: it quotes systemd or the service's own commands, whose output has no codes.
 func (s Services) command(claim string) string {
 	if len(s.Unheard) > 0 {
-		return IfOff(s.Unheard) + ": solovip take " + shell.Quote(claim)
+		return IfOff(s.Unheard) + ": solovip take " + shellword.Quote(claim)
 	}
 	if n := len(s.IDs); n > 0 && strings.HasSuffix(s.IDs[n-1], ".service") {
 		command := "systemctl status"
 		for _, unit := range s.IDs {
-			command += " " + shell.Quote(unit)
+			command += " " + shellword.Quote(unit)
 		}
 		return command
 	}
 	for word := range strings.FieldsSeq(s.Names + " " + s.Detail) {
 		if word = strings.TrimRight(word, ":"); strings.HasSuffix(word, ".service") {
-			return "systemctl status " + shell.Quote(word)
+			return "systemctl status " + shellword.Quote(word)
 		}
 	}
 	return "journalctl -u solovip"

@@ -21,6 +21,7 @@ func (n *Node) outsiders() problems {
 			all.add(otherKey.remedy("solovip invite; then on each balancer what it prints"), subject{member: p.Name}, n.Name)
 		case p.Stranger:
 			all.add(otherKey, subject{member: p.Name}, n.Name)
+		case n.Excluded.Code == arbiter.ReasonRenamed && n.Excluded.Subject == p.Name: // that is this node
 		case p.Outside && p.AgeMS < 0:
 			all.add(neverJoined, subject{member: p.Name})
 		}

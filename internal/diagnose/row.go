@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 )
 
 // Row describes one problem. In text and next, {member}, {claim} and {about} stand for the subject, and {1}, {2}, ... for details.
@@ -22,11 +22,11 @@ type subject struct{ member, claim, about string }
 // of returns the row's problem, with its sentences filled in.
 func (r Row) of(s subject, details ...string) health.Problem {
 	text := []string{"{member}", s.member, "{claim}", s.claim, "{about}", s.about}
-	next := []string{"{member}", shell.Quote(s.member), "{claim}", shell.Quote(s.claim), "{about}", shell.Quote(s.about)}
+	next := []string{"{member}", shellword.Quote(s.member), "{claim}", shellword.Quote(s.claim), "{about}", shellword.Quote(s.about)}
 	for i, d := range details {
 		n := strconv.Itoa(i+1) + "}"
 		text = append(text, "{"+n, d)
-		next = append(next, "{"+n, d, "{word "+n, shell.Quote(d), "{pattern "+n, shell.Pattern(d))
+		next = append(next, "{"+n, d, "{word "+n, shellword.Quote(d), "{pattern "+n, shellword.Pattern(d))
 	}
 	return health.Problem{
 		Kind: r.kind, Level: r.level, Member: s.member, Claim: s.claim, About: s.about,

@@ -15,7 +15,7 @@ func (n *Node) blockedWitness() problems {
 	if i < 0 || n.Mode != arbiter.ModeLease || !n.Witness.Silent || n.Witness.FormerHolder != "" {
 		return nil
 	}
-	return problems{witnessBlocked.of(subject{}, n.Peers[i].Name)}
+	return problems{witnessBlocked.of(subject{about: n.Peers[i].Name}, n.Peers[i].Name)}
 }
 
 // witnessFailures finds why the witness gives no leases.

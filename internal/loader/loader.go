@@ -76,7 +76,7 @@ func (l *Loader) readConfig(from fs.FS) (*config.Config, error) {
 	cfg, report := config.Load(l.opt.File, config.Options{ConfigID: l.opt.ConfigID, FS: from, Running: l.parts.Host.Linked()})
 	member.LogFindings(l.bg.Log, report)
 	if err := cfg.Start(); err != nil {
-		return nil, l.opt.Broken()
+		return nil, l.opt.BrokenBy(report)
 	}
 	for i := range cfg.Virtual.Servers {
 		cfg.Virtual.Servers[i].RealServers = nil // they belong to the other worker, and may take more memory than everything else

@@ -14,7 +14,7 @@ import (
 	"github.com/solovip/solovip/internal/guarding"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/member"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
@@ -137,8 +137,8 @@ func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
 	for _, c := range running.Snapshot(boottime.Now()).Claims {
 		if c.PausedMS > 0 && slices.Contains(changed, c.Name) {
 			return refusalError{
-				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that: run `solovip guard resume %s` first; nothing was changed", c.Name, shell.Quote(c.Name)),
-				"solovip guard resume " + shell.Quote(c.Name) + "; systemctl reload solovip",
+				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that: run `solovip guard resume %s` first; nothing was changed", c.Name, shellword.Quote(c.Name)),
+				"solovip guard resume " + shellword.Quote(c.Name) + "; systemctl reload solovip",
 			}
 		}
 	}

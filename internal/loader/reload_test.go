@@ -1,6 +1,7 @@
 package loader
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,5 +30,17 @@ func TestAReloadDuringWriting(t *testing.T) {
 		if _, err := d.planReload(t.Context()); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: a reload: %v, want %q", text, err, want)
 		}
+	}
+}
+
+// TestRefusedReloadNamesTheError: the status shows this error, and whoever reads it may not see the log.
+func TestRefusedReloadNamesTheError(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "x.conf")
+	if err := os.WriteFile(file, []byte("cluster edge {\nnode lb01 nowhere\n}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d := New(background.New(t.Context(), new(await.Log).Logger(), nil), nil, member.Options{File: file}, Parts{Host: &hostnet.Host{}, Sockets: &adverts.Sockets{}})
+	if _, err := d.planReload(t.Context()); !errors.Is(err, member.ErrConfig) || !strings.Contains(err.Error(), "the first at "+file+":") {
+		t.Error(err)
 	}
 }

@@ -29,6 +29,16 @@ func (o Options) Broken() error {
 	return fmt.Errorf("%s: %w: `solovip config check %s` shows them", o.File, ErrConfig, o.File)
 }
 
+// BrokenBy is Broken with the first error of the report, for those who do not read the log.
+func (o Options) BrokenBy(report *config.Report) error {
+	for _, f := range report.Findings {
+		if f.Severity == config.Error {
+			return fmt.Errorf("%w, the first at %s: %s (`solovip config check %s` shows all)", ErrConfig, f.Pos, f.Text, o.File)
+		}
+	}
+	return o.Broken()
+}
+
 // ErrConfig says that the configuration cannot be used. Its findings have been logged.
 var ErrConfig = errors.New("the configuration has errors")
 

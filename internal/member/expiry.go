@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/status"
 )
@@ -33,10 +34,7 @@ func (e *Expiry) Watch(ctx context.Context, log *slog.Logger) {
 	var logged time.Time
 	background.Every(ctx, expiryEvery, func() {
 		now := time.Now()
-		e.Certificate.Store(nil)
-		if file, ends := endOf(e.File, e.CA); !ends.IsZero() {
-			e.Certificate.Store(&status.Certificate{File: file, Ends: ends, Authority: file == e.CA})
-		}
+		e.Certificate.Store(certificateOf(e.File, e.CA, now))
 		err := Expires(e.File, e.CA, e.Then, now)
 		if err == nil {
 			e.Warning.Store(nil)
@@ -57,25 +55,48 @@ const (
 	WitnessRefused = "the nodes refuse this witness"
 )
 
-// Expires returns an error if the certificate in the file ends soon, or that of the authority ca that has signed it.
-func Expires(file, ca, then string, now time.Time) error {
-	first, ends := endOf(file, ca)
-	if ends.IsZero() || now.Add(control.EndsSoon).Before(ends) {
-		return nil
+// replaceInvalid is how a node gets another certificate when it has no valid one to show.
+const replaceInvalid = status.Join + "; or install another certificate"
+
+// Invalid returns the problem that a node's certificate has ended or is not valid yet, if it has that.
+func (e *Expiry) Invalid(now time.Time) []health.Problem {
+	if c := e.Certificate.Load(); c != nil {
+		if p, invalid := c.Invalid(now, e.Then, replaceInvalid); invalid {
+			return []health.Problem{p}
+		}
 	}
-	remedy := "run `solovip renew`, or install another one"
-	if first != file {
-		remedy = status.AnotherAuthority
-	}
-	return fmt.Errorf("the certificate %s ends on %s, and from then on %s: %s", first, ends.UTC().Format(time.DateOnly), then, remedy)
+	return nil
 }
 
-// endOf returns which ends first, the certificate in the file or that of the authority that has signed it, and when; zero: the file cannot be
-// read. Then the connection to the witness says why.
-func endOf(file, ca string) (first string, ends time.Time) {
+// Expires returns an error if the certificate in the file is not valid or ends soon, or that of the authority ca that has signed it.
+func Expires(file, ca, then string, now time.Time) error {
+	c := certificateOf(file, ca, now)
+	if c == nil {
+		return nil
+	}
+	const renew = "run `solovip renew`, or install another one"
+	if p, invalid := c.Invalid(now, then, renew); invalid {
+		return fmt.Errorf("%s: %s", p.Text, p.Next)
+	}
+	if now.Add(control.EndsSoon).Before(c.Ends) {
+		return nil
+	}
+	remedy := renew
+	if c.Authority {
+		remedy = status.AnotherAuthority
+	}
+	return fmt.Errorf("the certificate %s ends on %s, and from then on %s: %s", c.File, c.Ends.UTC().Format(time.DateOnly), then, remedy)
+}
+
+// certificateOf returns the certificate in the file, or that of the authority that has signed it if that ends first; nil: the file cannot
+// be read. Then the connection to the witness says why.
+func certificateOf(file, ca string, now time.Time) *status.Certificate {
 	own := certificates(file)
 	if len(own) == 0 {
-		return "", time.Time{}
+		return nil
+	}
+	if now.Before(own[0].NotBefore) {
+		return &status.Certificate{File: file, Begins: own[0].NotBefore, Ends: own[0].NotAfter}
 	}
 	var signer time.Time
 	for _, c := range certificates(ca) {
@@ -84,9 +105,9 @@ func endOf(file, ca string) (first string, ends time.Time) {
 		}
 	}
 	if !signer.IsZero() && signer.Before(own[0].NotAfter) {
-		return ca, signer
+		return &status.Certificate{File: ca, Ends: signer, Authority: true}
 	}
-	return file, own[0].NotAfter
+	return &status.Certificate{File: file, Ends: own[0].NotAfter}
 }
 
 // certificates returns those in a PEM file that can be read.

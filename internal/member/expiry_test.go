@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/authority"
 	"github.com/solovip/solovip/internal/await"
 )
@@ -49,5 +50,30 @@ func TestAuthorityEndsSoon(t *testing.T) {
 	other := authority.New(t, t.TempDir())
 	if err := Expires(long, other.File, NodeRefused, now.AddDate(0, 11, 10)); err != nil {
 		t.Errorf("another authority, which has signed nothing here, ends soon: %v", err)
+	}
+}
+
+// TestInvalidCertificate: `solovip renew` needs a valid certificate, and no firewall is to blame.
+func TestInvalidCertificate(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	ca := authority.New(t, t.TempDir())
+	file, _ := ca.Issue(t, "lb02", &x509.Certificate{NotAfter: now.AddDate(0, 2, 0)})
+	for _, c := range []struct {
+		at         time.Time
+		text, next string
+	}{
+		{now.AddDate(0, 3, 0), " ended on ", "solovip join TOKEN"},
+		{now.AddDate(0, -3, 0), " is not valid before ", "timedatectl"},
+	} {
+		e := Expiry{Then: NodeRefused}
+		e.Certificate.Store(certificateOf(file, ca.File, c.at))
+		all := append(e.Invalid(c.at), health.Problem{Kind: health.Witness, Level: health.Degraded, Next: "nft list ruleset"})
+		for i := range all {
+			all[i].Member = "lb02"
+		}
+		if all = health.Rank(all); len(all) != 1 || !strings.Contains(all[0].Text, file+c.text) || !strings.HasPrefix(all[0].Next, c.next) {
+			t.Errorf("%#v, want only that it%s..., and %s", all, c.text, c.next)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
@@ -28,7 +29,9 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	if m.Host.OwnAddrLost {
 		h.LostAddress = s.Self.Addr
 	}
-	if why, c := m.Cluster.Expiry.Warning.Load(), m.Cluster.Expiry.Certificate.Load(); why != nil {
+	if invalid := m.Cluster.Expiry.Invalid(time.Now()); invalid != nil {
+		h.Other = append(invalid, h.Other...)
+	} else if why, c := m.Cluster.Expiry.Warning.Load(), m.Cluster.Expiry.Certificate.Load(); why != nil {
 		h.CertificateWarning, h.AuthorityEnds = *why, c != nil && c.Authority
 	}
 	for _, name := range s.Config.LeftOut {

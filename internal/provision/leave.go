@@ -69,7 +69,8 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 	if err := errors.Join(os.RemoveAll(h.tls()), os.Remove(h.meshKey())); err != nil {
 		return err
 	}
-	return h.report("%s has left. The cluster blocks of the others follow by themselves, except where the members were written or edited by hand.", node)
+	return h.report("%s has left. The cluster blocks of the others follow by themselves, except where the members were written or edited by hand.\n"+
+		"solovip cannot start here without its keys. To come back, run `solovip invite %[1]s=ADDRESS` on the witness's host, and here the `solovip join` that it prints.", node)
 }
 
 // manualLeave returns the commands that stop solovip for good and remove its keys.

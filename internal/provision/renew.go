@@ -41,7 +41,7 @@ func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := h.renewCertificate(limited, site, id, opt.Certificate); err != nil {
+	if id.Cert, err = h.renewCertificate(limited, site, id, opt.Certificate); err != nil {
 		return err
 	}
 	switch onWitness := enrol.Exists(h.enrolment()); {
@@ -73,16 +73,51 @@ func (h Host) revokeToken() error {
 	return err
 }
 
-func (d Dir) renewCertificate(ctx context.Context, site *config.Site, id enrol.Identity, force bool) error {
-	due, err := enrol.Due(id.Cert, time.Now())
-	if err != nil || !due && !force {
-		return err
+// renewCertificate renews the certificate if it is due or not valid, says what it did, and returns the one that the host has now.
+func (h Host) renewCertificate(ctx context.Context, site *config.Site, id enrol.Identity, force bool) ([]byte, error) {
+	now := time.Now()
+	from, until, err := enrol.Validity(id.Cert)
+	due, dueErr := enrol.Due(id.Cert, now)
+	if err := cmp.Or(err, dueErr); err != nil {
+		return nil, err
 	}
-	next, err := enrol.Renew(ctx, enrolmentAddr(site), id)
+	const join = "run `solovip invite` on the witness's host, and here the `solovip join` that it prints"
+	var next []byte
+	switch onWitness := enrol.Exists(h.enrolment()); {
+	case now.Before(from) && (!force || !onWitness): // a wrong clock must not replace a good certificate
+		other := join
+		if onWitness {
+			other = "run `solovip renew --force`"
+		}
+		return nil, fmt.Errorf("the certificate %s is not valid before %s: set the clock of this host; if it is right, %s", h.cert(), from.UTC().Format("2006-01-02 15:04 MST"), other)
+	case now.After(until) && !onWitness:
+		return nil, fmt.Errorf("the certificate %s ended on %s, and only a valid one can be renewed: %s", h.cert(), until.UTC().Format(time.DateOnly), join)
+	case now.Before(from) || now.After(until):
+		next, err = h.signOwn(id, now)
+	case !due && !force:
+		return id.Cert, h.report("The certificate %s is valid until %s, and needs no renewal yet.", h.cert(), until.UTC().Format(time.DateOnly))
+	default:
+		next, err = enrol.Renew(ctx, enrolmentAddr(site), id)
+	}
+	if err == nil {
+		_, until, err = enrol.Validity(next)
+	}
 	if err != nil {
-		return fmt.Errorf("the certificate %s cannot be renewed: %w", d.cert(), err)
+		return nil, fmt.Errorf("the certificate %s cannot be renewed: %w", h.cert(), err)
 	}
-	return writeSecrets(map[string][]byte{d.cert(): next})
+	if err := writeSecrets(map[string][]byte{h.cert(): next}); err != nil {
+		return nil, err
+	}
+	return next, h.report("The certificate %s is renewed, and valid until %s.", h.cert(), until.UTC().Format(time.DateOnly))
+}
+
+// signOwn returns another certificate for the witness's host, straight from its authority.
+func (d Dir) signOwn(id enrol.Identity, now time.Time) ([]byte, error) {
+	a, err := enrol.OpenAuthority(d.enrolment())
+	if err != nil {
+		return nil, err
+	}
+	return a.Renew(id, now)
 }
 
 // fetchMeshKey gets the current mesh key from the witness's host. No answer is no error: the key does not rotate meanwhile.

@@ -2,7 +2,10 @@ package provision
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
+	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/status"
 )
@@ -127,6 +131,47 @@ func TestWishForAMeshKeyIsKept(t *testing.T) {
 		})
 		if err != nil || !strings.Contains(said, step.says) || (said == "") != (step.says == "") {
 			t.Fatalf("run %d says %q, want %q; %v", i+1, said, step.says, err)
+		}
+	}
+}
+
+// TestRenewSaysWhatItDid: an invalid certificate is replaced where the authority is. Elsewhere the command says how to go on.
+func TestRenewSaysWhatItDid(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	for _, c := range []struct {
+		name           string
+		made           time.Time
+		witness, valid bool
+		want           string
+	}{
+		{"fresh", now, false, true, "needs no renewal yet"},
+		{"ended", now.AddDate(-3, 0, 0), false, false, "solovip invite"},
+		{"ended on the witness", now.AddDate(-3, 0, 0), true, true, "is renewed, and valid until"},
+		{"not valid yet", now.AddDate(0, 1, 0), true, false, "set the clock"},
+	} {
+		var said bytes.Buffer
+		h := Host{Dir: Dir(t.TempDir()), Out: &said}
+		dir := filepath.Join(t.TempDir(), "authority")
+		if c.witness {
+			dir = h.enrolment()
+		}
+		a, err := enrol.NewAuthority(dir, "edge", now.AddDate(-3, 0, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cert, key, err := a.Issue("w1", netip.MustParseAddr("192.0.2.13"), c.made)
+		if err = errors.Join(err, os.MkdirAll(h.tls(), 0o700), os.WriteFile(h.cert(), cert, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		_, err = h.renewCertificate(t.Context(), nil, enrol.Identity{CA: a.Certificate(), Cert: cert, Key: key}, false)
+		if got := fmt.Sprint(&said, err); !strings.Contains(got, c.want) || (err == nil) != c.valid {
+			t.Errorf("%s: %s, want %q", c.name, got, c.want)
+		}
+		cert, _ = os.ReadFile(h.cert()) // without it there is no pair
+		pair, err := tls.X509KeyPair(cert, key)
+		if err != nil || (now.After(pair.Leaf.NotBefore) && now.Before(pair.Leaf.NotAfter)) != c.valid {
+			t.Errorf("%s: afterwards the certificate should be valid: %v (%v)", c.name, c.valid, err)
 		}
 	}
 }

@@ -19,7 +19,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
 	{"internal/ocf", ""},
-	{"internal/shell", ""},
+	{"internal/shellword", ""},
 	{"internal/succession", ""},
 	{"internal/filewatch", "internal/descriptor internal/wait"},
 	{"internal/numberfile", "internal/filewatch internal/wait"}, // reads the changed file
@@ -62,9 +62,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
-	{"status", "arbiter fencing health internal/format internal/shell"},
-	{"internal/diagnose", "arbiter fencing health internal/shell lvs permission status vrrp"},
-	{"node", "arbiter fencing health internal/diagnose internal/format internal/shell internal/succession permission status vrrp witness"},
+	{"status", "arbiter fencing health internal/format internal/shellword"},
+	{"internal/diagnose", "arbiter fencing health internal/shellword lvs permission status vrrp"},
+	{"node", "arbiter fencing health internal/diagnose internal/format internal/shellword internal/succession permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
@@ -86,7 +86,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime internal/netwatch"},
 	{"holding/vmac", "holding internal/netwatch internal/nftrial internal/wait"},
-	{"lvs/ipvs", "lvs"},
+	{"lvs/ipvs", "internal/wait lvs"},
 	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"witness/etcd", "internal/format internal/wait witness"},
@@ -133,7 +133,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
-	{"internal/loader", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/peering internal/recovery internal/script internal/shell internal/wait node node/settings permission status vrrp/vip"},
+	{"internal/loader", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
 	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history"},
 	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/fifo internal/guarding internal/hostnet internal/mail internal/member mesh node/settings vrrp/vip witness witness/etcd"},
 	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
@@ -143,7 +143,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
-	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shell internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
+	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -165,7 +165,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision internal/shell internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.
@@ -199,7 +199,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 }
 
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
+var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "internal/shellword", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
 
 // pureStandard has the packages of the standard library that pure packages may import.
 const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +

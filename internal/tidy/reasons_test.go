@@ -15,6 +15,7 @@ var maySearch = map[string]string{
 	"arbiter/reason.go":             "older members send no code",
 	"checks/probe/tls.go":           "types of PEM blocks",
 	"fencing/selftest/run_linux.go": "the output of a child process",
+	"health/line.go":                "puts a name in the place of a pronoun, and decides nothing",
 	"node/launch/exit.go":           "leaves out a hint that the error has already",
 	"witness/server/damage.go":      "etcd's messages",
 }

@@ -139,7 +139,7 @@ func (s *site) read(context.Context) (*config.Site, error) {
 	found, report := config.LoadSite(s.opt.File, config.Options{ConfigID: s.opt.ConfigID, FS: member.NewFiles()})
 	member.LogFindings(s.log, report)
 	if !found.Sound {
-		return nil, s.opt.Broken()
+		return nil, s.opt.BrokenBy(report)
 	}
 	return found, nil
 }

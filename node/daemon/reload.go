@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/loader"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/status"
@@ -72,7 +72,7 @@ func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	claims := d.node.Snapshot(now).Claims
 	for _, c := range claims {
 		if c.PausedMS > 0 { // a successor would start the services on which somebody is working
-			return fmt.Errorf("the guarded services of %s are paused by an operator: `solovip guard resume %s` ends that", c.Name, shell.Quote(c.Name))
+			return fmt.Errorf("the guarded services of %s are paused by an operator: `solovip guard resume %s` ends that", c.Name, shellword.Quote(c.Name))
 		}
 	}
 	kept, err := d.node.Keep(now)

@@ -1,4 +1,4 @@
-package shell
+package shellword
 
 import (
 	"os/exec"

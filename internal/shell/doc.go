@@ -1,4 +1,0 @@
-// Package shell writes names into the commands that solovip suggests, so that they work when they are typed, and stay text.
-//
-// It runs nothing. Start reading at [Quote].
-package shell
