@@ -79,7 +79,7 @@ func command[C any](w http.ResponseWriter, r *http.Request, do func(context.Cont
 		refuse(w, http.StatusBadRequest, "read command: "+err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
+	ctx, cancel := context.WithTimeoutCause(r.Context(), answerWithin, fmt.Errorf("the limit of %v for a command is over", answerWithin))
 	defer cancel()
 	text, err := do(ctx, c)
 	switch {

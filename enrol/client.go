@@ -181,5 +181,8 @@ func unanswered(server netip.AddrPort, err error) error {
 		return fmt.Errorf("the clock of this host and that of the witness's host differ by more than a day: here it is %s. Set the wrong one, and run this again: %w",
 			time.Now().UTC().Format("2006-01-02 15:04 MST"), cert)
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the witness's host has not answered within %v: see `journalctl -u solovip-enrolment` there", patience)
+	}
 	return fmt.Errorf("ask the witness's host: %w", err)
 }

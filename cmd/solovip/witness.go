@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 )
@@ -63,11 +63,11 @@ func setUpWitness(c *cli.Context) error {
 		return cli.Exit(c.String("use-file")+" has no witness block, which would name the etcd", exitUsage)
 	}
 	user, password, _ := strings.Cut(c.String("user"), ":")
-	ctx, cancel := context.WithTimeout(c.Context, setupLimit)
+	ctx, cancel := wait.Limit{Name: "the time for the setup", Time: setupLimit}.Within(c.Context)
 	defer cancel()
-	return daemon.SetupWitness(ctx, cfg, daemon.SetupOptions{
+	return wait.Named(ctx, daemon.SetupWitness(ctx, cfg, daemon.SetupOptions{
 		User: user, Password: password, CertFile: c.String("cert"), KeyFile: c.String("key"),
 		Enable: c.Bool("enable-auth"), DryRun: c.Bool("dry-run"),
 		Say: func(text string) { _, _ = fmt.Fprintln(c.App.Writer, text) }, // there is nowhere else to report an error
-	})
+	}))
 }

@@ -74,7 +74,7 @@ func (a *Agent) Off(ctx context.Context) error {
 
 // verify queries the status until it is off or the time for verification is over. switched is as for status.
 func (a *Agent) verify(ctx context.Context, switched *output) error {
-	ctx, cancel := context.WithTimeout(ctx, a.cfg.Verify+a.cfg.Timeout)
+	ctx, cancel := wait.Limit{Name: "the time to verify", Time: a.cfg.Verify + a.cfg.Timeout}.Within(ctx)
 	defer cancel()
 	end := time.Now().Add(a.cfg.Verify)
 	for {
@@ -88,7 +88,7 @@ func (a *Agent) verify(ctx context.Context, switched *output) error {
 			return fmt.Errorf("after %v its status is %v", a.cfg.Verify, state)
 		}
 		if !wait.Pause(ctx, verifyEvery) {
-			return errors.Join(ctx.Err(), err)
+			return errors.Join(context.Cause(ctx), err)
 		}
 	}
 }

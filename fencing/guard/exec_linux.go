@@ -14,6 +14,7 @@ import (
 
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // child is a command that we started, as the leader of its own session.
@@ -126,8 +127,8 @@ func startGated(ctx context.Context, args, env []string, named string, follow fu
 // run runs a command until it exits or ctx ends. In the second case the command and its process group are
 // killed, and the error wraps that of ctx.
 func run(ctx context.Context, args, env []string, follow func(*os.File)) error {
-	if err := ctx.Err(); err != nil {
-		return err
+	if ctx.Err() != nil {
+		return wait.Named(ctx, ctx.Err())
 	}
 	program, err := script.Find(ctx, args[0])
 	if err != nil {

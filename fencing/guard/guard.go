@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // State is what is known about whether a service runs.
@@ -349,7 +351,7 @@ func (g *Guard) begin(ctx context.Context, r rank) (context.Context, func(), err
 		select {
 		case <-g.turn:
 		case <-ctx.Done():
-			return nil, nil, ctx.Err()
+			return nil, nil, wait.Named(ctx, ctx.Err())
 		}
 	} else {
 		<-g.turn

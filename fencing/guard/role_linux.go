@@ -196,7 +196,7 @@ func (r *role) stop(ctx context.Context, l limit) error {
 
 // demoted reports whether the service is no primary. It uses only a part of the time, because the service may hang.
 func (r *role) demoted(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.times.Load().stop/4)
+	ctx, cancel := limit{"a quarter of stop_timeout", r.cfg.times.Load().stop / 4}.within(ctx)
 	defer cancel()
 	s, _ := r.state(ctx)
 	return s == Stopped

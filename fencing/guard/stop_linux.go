@@ -32,7 +32,7 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 		ctx, cancel = limit{"the time for what the stop command has left", leftoverLimit}.within(ctx)
 		defer cancel()
 	}
-	short, cancel := context.WithTimeout(ctx, c.cfg.times.Load().stop)
+	short, cancel := limit{"stop_timeout", c.cfg.times.Load().stop}.within(ctx)
 	defer cancel()
 	if c.awaitStopped(short, stopErr) || ctx.Err() == nil && remind(c, stopErr) && c.awaitStopped(ctx, stopErr) {
 		return c.finish()
@@ -44,7 +44,7 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 // stoppedAlready checks the state before the stop command runs. The check gets only a part of the time, so
 // that a hanging status command leaves enough for the stop command.
 func (c *commands) stoppedAlready(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.times.Load().stop/4)
+	ctx, cancel := limit{"a quarter of stop_timeout", c.cfg.times.Load().stop / 4}.within(ctx)
 	defer cancel()
 	s, _ := c.state(ctx)
 	return s == Stopped

@@ -108,10 +108,10 @@ func (u *unit) toStart() limit {
 func (u *unit) with(ctx context.Context, do func(Units) error) error {
 	c, err := u.cfg.Units(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to systemd: %w", err)
+		return fmt.Errorf("connect to systemd: %w", wait.Named(ctx, err))
 	}
 	defer c.Close()
-	return do(c)
+	return wait.Named(ctx, do(c))
 }
 
 // survey returns what the service consists of. It asks systemd unless the last answer is younger than age.

@@ -68,7 +68,7 @@ func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) 
 
 // stateOf returns whether one of the services runs.
 func stateOf(ctx context.Context, set *guard.Set) guard.State {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second) // a status command may be slow, or hang
+	ctx, cancel := wait.Limit{Name: "the time to ask for its state", Time: 15 * time.Second}.Within(ctx) // a status command may be slow, or hang
 	defer cancel()
 	state, _ := set.Running(ctx)
 	return state

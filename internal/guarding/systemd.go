@@ -10,12 +10,13 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // NameUnits replaces aliases of guarded units by what systemd calls the units. Otherwise two files that name the same unit in
 // different ways would have two services.
 func NameUnits(ctx context.Context, cfg *config.Config, log *slog.Logger) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second) // the start must not wait for long
+	ctx, cancel := wait.Limit{Name: "the time to ask systemd", Time: time.Second}.Within(ctx) // the start must not wait for long
 	defer cancel()
 	for i := range cfg.Guards {
 		if g := &cfg.Guards[i]; g.Systemd != "" {

@@ -107,13 +107,13 @@ func (c *Commands) command(ctx context.Context, event func(id uint64) node.Event
 	select {
 	case c.bg.Events <- event(id):
 	case <-ctx.Done():
-		return "", fmt.Errorf("the node's loop accepts no command: %w", ctx.Err())
+		return "", fmt.Errorf("the node's loop accepts no command: %w", context.Cause(ctx))
 	}
 	select {
 	case r := <-reply:
 		return r.text, r.err
 	case <-ctx.Done():
-		return "", fmt.Errorf("the node's loop does not answer: %w", ctx.Err())
+		return "", fmt.Errorf("the node's loop does not answer: %w", context.Cause(ctx))
 	case <-c.bg.Ctx.Done():
 		return "", fmt.Errorf("the node has stopped: %w", c.bg.Ctx.Err())
 	}

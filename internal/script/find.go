@@ -76,7 +76,7 @@ func Find(ctx context.Context, name string) (path string, err error) {
 	case f := <-ended:
 		return f.path, f.err
 	case <-ctx.Done():
-		return "", fmt.Errorf("%s: %w: %w", name, ErrNoAnswer, ctx.Err())
+		return "", fmt.Errorf("%s: %w: %w", name, ErrNoAnswer, context.Cause(ctx))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // Script is a program to run, without input and output.
@@ -33,7 +34,7 @@ const grace = time.Second
 // kernel, Run waits another second and returns. A nil error means exit status 0. For another exit status the error
 // wraps an *exec.ExitError.
 func (s Script) Run(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := wait.Limit{Name: "its timeout", Time: limit}.Within(ctx)
 	defer cancel()
 	cmd, err := s.command(ctx)
 	if err != nil {

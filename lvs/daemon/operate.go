@@ -32,13 +32,13 @@ func (d *daemon) operate(ctx context.Context, said control.OperateRequest) (stri
 	select {
 	case d.operations <- op:
 	case <-ctx.Done():
-		return "", fmt.Errorf("the worker does not accept commands: %w", ctx.Err())
+		return "", fmt.Errorf("the worker does not accept commands: %w", context.Cause(ctx))
 	}
 	select {
 	case r := <-op.reply:
 		return r.text, r.err
 	case <-ctx.Done():
-		return "", fmt.Errorf("there is no answer: %w", ctx.Err())
+		return "", fmt.Errorf("there is no answer: %w", context.Cause(ctx))
 	case <-d.workCtx.Done():
 		return "", errStopping
 	}

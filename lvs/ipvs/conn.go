@@ -19,6 +19,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/lvs"
 )
 
@@ -110,13 +111,13 @@ var prepared = sync.OnceValue(func() <-chan struct{} { //nolint:gochecknoglobals
 
 // prepare waits until moby/ipvs has been initialised.
 func prepare(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, loadLimit)
+	ctx, cancel := wait.Limit{Name: "the time to load it", Time: loadLimit}.Within(ctx)
 	defer cancel()
 	select {
 	case <-prepared():
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("modprobe ip_vs does not end: %w", ctx.Err())
+		return fmt.Errorf("modprobe ip_vs does not end: %w", context.Cause(ctx))
 	}
 }
 

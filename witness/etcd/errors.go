@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -21,12 +22,12 @@ import (
 // before carrying it out.
 var ErrRefused = errors.New("nothing was done")
 
-// errDoubt is the text for all other errors.
-var errDoubt = errors.New("it may have been done all the same")
-
 // hungUp explains a connection that the witness closed without a reason. It often means a rejected certificate:
 // with TLS 1.3 the reason arrives after the handshake, often too late to be read.
 const hungUp = "the witness closed the connection: with https it may not accept this node's certificate: see the witness's log"
+
+// noAnswer stands for the words of gRPC about a deadline.
+const noAnswer = "no answer in time"
 
 // remedies says what to do about an error whose text contains has. The first match counts.
 var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
@@ -53,7 +54,7 @@ var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
 	{"connection reset by peer", hungUp},
 	{"no answer to connecting", "is the witness's host up, and does a firewall drop the packets?"},
 	{"i/o timeout", "is the witness's host up, and does a firewall drop the packets?"},
-	{"context deadline exceeded", "is the witness's host up, and does a firewall drop the packets?"},
+	{noAnswer, "is the witness's host up, and does a firewall drop the packets?"},
 	{"no leader", "etcd has lost its majority: start its other members"},
 	{"unknown service", "there is no etcd there: check endpoints"},
 }
@@ -105,19 +106,18 @@ func firstCertificate(path string) (*x509.Certificate, error) {
 // explain builds the error of Do. It says which endpoint failed, what happened, what to do, and whether the
 // transaction may have taken effect.
 func (m self) explain(endpoint string, err error, sent bool, after time.Duration) error {
-	doubt := errDoubt
-	if !sent || refused(err) {
-		doubt = ErrRefused
-	}
 	text := plain(err)
-	if sent && status.Code(err) == codes.DeadlineExceeded {
-		return fmt.Errorf("witness %s did not answer within %v: is it overloaded, or does a firewall drop the packets? (%w)",
-			endpoint, after.Round(time.Millisecond), doubt)
+	said := fmt.Sprintf("witness %s: %s%s", endpoint, text, remedy(text))
+	switch code := status.Code(err); {
+	case code == codes.DeadlineExceeded && sent:
+		said = fmt.Sprintf("witness %s did not answer within %v: is it overloaded, or does a firewall drop the packets?", endpoint, after.Round(time.Millisecond))
+	case code == codes.PermissionDenied:
+		said = fmt.Sprintf("witness %s: %s: %s", endpoint, text, m.stranger())
 	}
-	if status.Code(err) == codes.PermissionDenied {
-		return fmt.Errorf("witness %s: %s: %s (%w)", endpoint, text, m.stranger(), doubt)
+	if !sent || refused(err) {
+		return fmt.Errorf("%s (%w)", said, ErrRefused)
 	}
-	return fmt.Errorf("witness %s: %s%s (%w)", endpoint, text, remedy(text), doubt)
+	return errors.New(said)
 }
 
 // remedy returns what to do about an error with the given text, after a colon; empty: unknown.
@@ -161,5 +161,13 @@ func plain(err error) string {
 			text = text[i+len(wrapping):]
 		}
 	}
-	return strings.ReplaceAll(strings.TrimSuffix(text, `"`), `\"`, `"`)
+	return strings.NewReplacer(`\"`, `"`, context.DeadlineExceeded.Error(), noAnswer).Replace(strings.TrimSuffix(text, `"`))
+}
+
+// namedDeadline returns err, or says for how long there was no answer if that is all that err says.
+func namedDeadline(err error, after time.Duration) error {
+	if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
+		return fmt.Errorf("no answer within %v", after.Round(time.Millisecond))
+	}
+	return err
 }
