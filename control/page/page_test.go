@@ -217,3 +217,32 @@ func TestPageInABrowser(t *testing.T) {
 	b.Eval(nil, `const now = Date.now; Date.now = () => now() + 60000`)
 	await.That(t, "the page to say that it is old", func() bool { return strings.HasPrefix(title(), "NO ANSWER, was DOWN") })
 }
+
+// TestCardsAgreeWithTheVerdict: green means that clients are served, and a healthy page does not alarm.
+func TestCardsAgreeWithTheVerdict(t *testing.T) {
+	dead := fine()
+	dead.Peers[0].Heard = false
+	dead.Judge([]health.Problem{status.Absent("lb02", false, false, false)}, "")
+	both := fine()
+	both.Claims[0].Holder, both.Claims[1].Holder = "lb01", "lb01"
+	down := health.Problem{Kind: health.Service, Level: health.Down, Member: "lb01", Claim: "web", More: 1}
+	both.Judge([]health.Problem{down}, "")
+	for _, c := range []struct {
+		name        string
+		of          status.Snapshot
+		group, card int
+		want, not   string
+	}{
+		{"healthy", fine(), 0, 0, "held by lb01 ok", "ends in"},
+		{"its service is down", broken(), 0, 0, "down, held by lb01 down", " ok "},
+		{"the service of another claim is down", broken(), 0, 1, "held by lb02 ok", "down"},
+		{"one problem stands for two claims", both, 0, 1, "held by lb01", " ok "},
+		{"the holder is dead", dead, 0, 1, "last held by lb02 degraded", " ok "},
+		{"a dead member", dead, 1, 1, "not heard down", "holds"},
+	} {
+		got := fmt.Sprint(ofNode(c.of, "edge", time.Now()).Groups[c.group].Cards[c.card])
+		if !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+			t.Errorf("%s: %s, want %q and not %q", c.name, got, c.want, c.not)
+		}
+	}
+}

@@ -120,7 +120,7 @@ func ofNode(s status.Snapshot, cluster string, now time.Time) view {
 	v := newView(s.Judgement, about, now)
 	var claims []card
 	for _, c := range s.Claims {
-		claims = append(claims, claim(c, s.Node, now))
+		claims = append(claims, claim(c, s.Node, now).judged(s.Problems, c.Name, c.Holder))
 	}
 	members := []card{self(s)}
 	for _, p := range s.Peers {
@@ -146,7 +146,7 @@ func claim(c status.Claim, here string, now time.Time) card {
 	case c.Phase == status.Held:
 		show.Mark, show.Class = "held by "+here, "ok"
 		add("since", since(now, c.HolderMS))
-		add("permission", permission(c))
+		add("permission", c.Permission)
 	case c.Holder != "":
 		show.Mark, show.Class = "held by "+c.Holder, "ok"
 		add("since", since(now, c.HolderMS))
@@ -166,11 +166,24 @@ func claim(c status.Claim, here string, now time.Time) card {
 	return show
 }
 
-func permission(c status.Claim) string {
-	if c.RemainingMS < 0 {
-		return c.Permission
+// judged returns the card of a claim with a mark that agrees with the problems: to be held does not mean to be served.
+func (c card) judged(problems []health.Problem, claim, holder string) card {
+	if c.Class != "ok" {
+		return c
 	}
-	return fmt.Sprintf("%s; ends in %d s unless it is renewed", c.Permission, (c.RemainingMS+999)/1000)
+	for _, p := range problems { // the worst come first
+		switch {
+		case p.Level >= health.Unsafe && p.Claim == claim:
+			c.Mark, c.Class = p.Level.String()+", "+c.Mark, class(p.Level)
+			return c
+		case p.Level >= health.Down && p.Kind != health.NoHolder && (p.More > 0 || p.Claim == "") && p.Member == holder:
+			c.Class = "" // the problem does not name all claims that it concerns
+		case p.Kind == health.Unheard && p.About == "" && p.Member == holder:
+			c.Mark, c.Class = "last "+c.Mark, "degraded"
+			return c
+		}
+	}
+	return c
 }
 
 // next returns who would take the claim from its holder.
@@ -218,7 +231,7 @@ func member(p status.Peer) card {
 		heard = ago(p.AgeMS) + ", " + p.Path
 	}
 	show.Lines = []line{{"version", cmp.Or(p.Version, "unknown")}, {"heard", heard}}
-	if p.Witness || p.AgeMS < 0 {
+	if p.Witness || !p.Heard { // what it said last may no longer be so
 		return show
 	}
 	var holds []string
@@ -283,7 +296,7 @@ func ofWitness(s control.WitnessSnapshot, events []status.Event, now time.Time) 
 			default:
 				show.Class = "down"
 			}
-			claims = append(claims, show)
+			claims = append(claims, show.judged(cluster.Problems, c.Name, strings.Join(c.Holders, "")))
 		}
 		for _, m := range cluster.Members {
 			show := card{Name: m.Name, Mark: "heard", Class: "ok", Lines: []line{{"version", cmp.Or(m.Version, "unknown")}, {"address", m.Address.String()}}}
