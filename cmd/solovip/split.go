@@ -115,7 +115,12 @@ func cutOf(c *cli.Context) (split.Cut, error) {
 		peers = append(peers, found...)
 	}
 	for _, p := range peers {
+		more, err := split.OtherFamily(p)
+		if err != nil {
+			return cut, err
+		}
 		cut.Peers = append(cut.Peers, p.WithZone(""))
+		cut.Peers = append(cut.Peers, slices.DeleteFunc(more, func(a netip.Addr) bool { return mayBeVirtual(cfg, a) })...)
 	}
 	slices.SortFunc(cut.Peers, netip.Addr.Compare)
 	cut.Peers = slices.Compact(cut.Peers)
@@ -133,6 +138,19 @@ func cutOf(c *cli.Context) (split.Cut, error) {
 		return cut, err
 	}
 	return cut, ssh.Survives(cut)
+}
+
+// mayBeVirtual reports whether an address of the peer may move to this host, which must not be cut off from it.
+func mayBeVirtual(cfg *config.Config, addr netip.Addr) bool {
+	if cfg == nil {
+		return !addr.IsLinkLocalUnicast()
+	}
+	for _, in := range cfg.Instances {
+		if slices.ContainsFunc(slices.Concat(in.Addresses, in.Excluded), func(a config.Address) bool { return a.Prefix.Addr() == addr }) {
+			return true
+		}
+	}
+	return false
 }
 
 // splitConfig returns the configuration; nil if the default file does not exist, as on a host that runs keepalived.
@@ -255,14 +273,19 @@ func performSplit(c *cli.Context, cut split.Cut) error {
 	if err := f.follow(after, func(now string) bool { return now == before }); err != nil {
 		return err
 	}
-	return f.say("after")
+	if err := f.say("after"); err != nil || before == "" {
+		return err
+	}
+	_, err = fmt.Fprint(c.App.Writer, f.course.summary(time.Now(), f.last == before))
+	return err
 }
 
-// follower prints the output of fence status whenever the node's state changes.
+// follower prints the output of fence status before and after a cut, and some lines whenever the node's state changes.
 type follower struct {
-	c     *cli.Context
-	begun time.Time
-	last  string // summary of the last output; empty: no node answers
+	c      *cli.Context
+	begun  time.Time
+	course course
+	last   string // summary of the last output; empty: no node answers
 }
 
 // say prints the present state of the node.
@@ -273,16 +296,22 @@ func (f *follower) say(when string) error {
 		snap, err = client.Snapshot(f.c.Context)
 	}
 	if err != nil {
+		f.last = ""
 		_, err := fmt.Fprintf(f.c.App.Writer, "--- %s: %v\n", when, err)
 		return err
 	}
-	return f.print(when, snap)
+	f.last = inShort(snap)
+	f.course.note(time.Now(), snap)
+	width, _ := terminalWidth(f.c.App.Writer)
+	_, err = fmt.Fprintf(f.c.App.Writer, "--- %s\n%s\n", when, text.Fence(snap, width))
+	return err
 }
 
-func (f *follower) print(when string, snap status.Snapshot) error {
+// changed prints the verdict, and the claims that have another holder.
+func (f *follower) changed(when string, snap status.Snapshot) error {
 	f.last = inShort(snap)
-	width, _ := terminalWidth(f.c.App.Writer)
-	_, err := fmt.Fprintf(f.c.App.Writer, "--- %s\n%s\n", when, text.Fence(snap, width))
+	moved := f.course.note(time.Now(), snap)
+	_, err := fmt.Fprintf(f.c.App.Writer, "--- %s\n%s: %s\n%s", when, strings.ToUpper(snap.Verdict.String()), snap.Why, moved)
 	return err
 }
 
@@ -298,7 +327,7 @@ func (f *follower) follow(ctx context.Context, enough func(string) bool) error {
 	_ = client.Watch(ctx, func(snap status.Snapshot) error { // say reports at the end that the node is gone
 		now := inShort(snap)
 		if now != f.last {
-			if failed = f.print("after "+time.Since(f.begun).Round(100*time.Millisecond).String(), snap); failed != nil {
+			if failed = f.changed("after "+time.Since(f.begun).Round(100*time.Millisecond).String(), snap); failed != nil {
 				return failed
 			}
 		}

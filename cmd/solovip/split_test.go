@@ -1,8 +1,11 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -159,7 +162,7 @@ func TestSplitTellsWhatTheNodeMakesOfIt(t *testing.T) {
 		t.Errorf("exit code %d, stderr %q", code, &errOut)
 	}
 	out := said.String()
-	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "s\nDEGRADED", "\nover after 2", "s\nOK", "--- after\nOK"} {
+	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "s\nDEGRADED", "\nover after 2", "s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before."} {
 		at := strings.Index(out, want)
 		if at < 0 {
 			t.Fatalf("%q does not come, or not in its place, in what is left of the output:\n%s", want, out)
@@ -208,4 +211,51 @@ func noticing(t *testing.T, said *await.Log) (dir string) {
 	dir = t.TempDir()
 	serveAs(t, dir, s)
 	return dir
+}
+
+func TestSplitSummary(t *testing.T) {
+	var c course
+	at := time.Now()
+	for _, holder := range []string{"lb01", "lb01", "", "", "lb02"} {
+		c.note(at, status.Snapshot{Claims: []status.Claim{{Name: "web", Holder: holder}, {Name: "db", Holder: "lb02"}}})
+		at = at.Add(time.Second)
+	}
+	const want = "--- summary, as this node saw it\ndb: lb02 all the time\nweb: lb01, then no known holder for 2s, then lb02\n" +
+		"The worst verdict was OK, and the state is not the one before the cut.\n"
+	if got := c.summary(at, false); got != want {
+		t.Errorf("%s\nwant\n%s", got, want)
+	}
+}
+
+// Adverts over IPv6 come from a link-local address, which the operator does not name.
+func TestSplitCutsBothFamilies(t *testing.T) {
+	alone(t)
+	here, err := netns.Get()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer here.Close()
+	there, err := netns.New()
+	if err = errors.Join(err, netns.Set(here)); err != nil {
+		t.Fatal(err)
+	}
+	defer there.Close()
+	ip := func(in netns.NsHandle, commands string) {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "ip", "-batch", "-")
+		cmd.Stdin = strings.NewReader(commands)
+		if err := netns.Set(in); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	ip(here, fmt.Sprintf("link set far netns /proc/%d/fd/%d\naddress add fe80::1/64 dev eth0 nodad\n", os.Getpid(), int(there)))
+	ip(there, "link set far addrgenmode none\nlink set far up\naddress add 192.0.2.2/24 dev far\naddress add fe80::77/64 dev far nodad\n")
+	ip(here, "")
+	await.That(t, "the link is up, and the cut has both addresses", func() bool {
+		_, out, _ := solovip(t, strings.Fields("split --block vrrp --peer 192.0.2.2 --for 5s --dry-run")...)
+		return strings.Contains(out, "{ 192.0.2.2 timeout 5s }") && strings.Contains(out, "{ fe80::77 timeout 5s }")
+	})
 }

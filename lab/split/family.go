@@ -1,0 +1,67 @@
+package split
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vishvananda/netlink"
+)
+
+// answerWithin is how long neighbours have to answer.
+const answerWithin = 300 * time.Millisecond
+
+// OtherFamily returns the addresses of the other family that a host on one of this host's links has, as far as the kernel knows them by
+// its MAC address. Adverts over IPv6 come from a link-local address, which no configuration names. For a host behind a router there are none.
+func OtherFamily(peer netip.Addr) ([]netip.Addr, error) {
+	links, err := LinksTo([]netip.Addr{peer})
+	if err != nil || len(links) == 0 {
+		return nil, nil //nolint:nilerr // a host without a route is on no link
+	}
+	link, err := netlink.LinkByName(links[0])
+	if err != nil {
+		return nil, fmt.Errorf("find the interface to %s: %w", peer, err)
+	}
+	meet(peer, links[0])
+	known, err := netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL)
+	if err != nil {
+		return nil, fmt.Errorf("list the neighbours on %s: %w", links[0], err)
+	}
+	i := slices.IndexFunc(known, func(n netlink.Neigh) bool { return n.IP.Equal(peer.AsSlice()) && len(n.HardwareAddr) > 0 })
+	if i < 0 {
+		return nil, nil
+	}
+	var all []netip.Addr
+	for _, n := range known {
+		a, _ := netip.AddrFromSlice(n.IP)
+		if a = a.Unmap(); a.IsValid() && a.Is4() != peer.Is4() && bytes.Equal(n.HardwareAddr, known[i].HardwareAddr) {
+			all = append(all, a)
+		}
+	}
+	return all, nil
+}
+
+// meet fills the kernel's table of neighbours: it sends one datagram to the peer, and one IPv6 echo request to the link. Errors only mean
+// that the table stays as it is.
+func meet(peer netip.Addr, link string) {
+	const discard, echoRequest = 9, 128
+	if conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(peer, discard))); err == nil {
+		_, _ = conn.Write(nil)
+		_ = conn.Close()
+	}
+	conn, err := net.ListenIP("ip6:ipv6-icmp", nil)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	if _, err := conn.WriteToIP([]byte{echoRequest, 0, 0, 0, 0, 0, 0, 0}, &net.IPAddr{IP: net.IPv6linklocalallnodes, Zone: link}); err != nil {
+		return
+	}
+	err = conn.SetReadDeadline(time.Now().Add(answerWithin))
+	for answer := make([]byte, 64); err == nil; { // nobody knows how many will answer
+		_, _, err = conn.ReadFromIP(answer)
+	}
+}
