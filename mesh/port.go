@@ -184,6 +184,7 @@ func (p *Port) find(b []byte, from netip.Addr) (*Mesh, []byte) {
 	cluster, id, sealed, why := readAddress(b)
 	p.mu.RLock()
 	m, named := p.meshes[id], p.names[string(cluster)] > 0
+	vacant := len(p.meshes) == 0
 	var all []*Mesh
 	if m == nil && p.members[from] > 0 {
 		all = slices.Collect(maps.Values(p.meshes))
@@ -192,6 +193,8 @@ func (p *Port) find(b []byte, from netip.Addr) (*Mesh, []byte) {
 	switch {
 	case why == nil && m != nil:
 		return m, sealed
+	case why == nil && vacant: // the sockets are open a moment before the mesh runs, and after it
+		return nil, nil
 	case why == nil && named:
 		why = errWrongKey
 	case why == nil:

@@ -143,3 +143,20 @@ func TestMemberWithAnotherKeyIsNoticed(t *testing.T) {
 		m.await(t, 0, "the other one's key", func(e Event) bool { return e == OtherCluster{peers[1-i].Name} })
 	}
 }
+
+// A member that has just started gets packets before its mesh runs. They are not those of another cluster.
+func TestNoWarningBeforeTheMeshRuns(t *testing.T) {
+	log, from := &await.Log{}, netip.MustParseAddr("127.0.0.2")
+	p, err := NewPort(netip.MustParseAddrPort("127.0.0.1:7946"), log.Logger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	packet := append([]byte{envelopeMagic, envelopeVersion, 4, 'e', 'd', 'g', 'e'}, make([]byte, len(meshID{}))...)
+	if p.find(packet, from); log.String() != "" {
+		t.Error(log)
+	}
+	p.meshes[meshID{1}] = &Mesh{}
+	if p.find(packet, from); !strings.Contains(log.String(), "of another cluster") {
+		t.Errorf("beside a mesh that runs, the log has: %s", log)
+	}
+}

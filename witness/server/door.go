@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -197,7 +198,8 @@ func (p proof) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, er
 	c, _ := raw.(*conn)
 	secured, info, err := p.TransportCredentials.ServerHandshake(raw)
 	if err != nil {
-		if c != nil && !errors.Is(err, net.ErrClosed) { // ErrClosed: the door has closed it
+		// ErrClosed: the door has closed it. EOF: somebody has looked whether the port is open, as `solovip join` does.
+		if c != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF) {
 			p.s.door.note("connections without a valid certificate", c.from, err.Error())
 		}
 		return nil, nil, err

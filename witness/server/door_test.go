@@ -162,3 +162,26 @@ func TestAcceptFails(t *testing.T) {
 		}
 	}
 }
+
+// `solovip join` looks whether the port is open, and sends nothing. That is no attempt without a certificate.
+func TestProbeIsNoWarning(t *testing.T) {
+	l, ca := &await.Log{}, authority.New(t, t.TempDir())
+	cfg := config(t, l)
+	own := issue(t, ca, "w1")
+	cfg.CertFile, cfg.KeyFile, cfg.CAFile = own.CertFile, own.KeyFile, ca.File
+	cfg.ListenClient[0] = strings.Replace(cfg.ListenClient[0], "http", "https", 1)
+	run(t, cfg).waitReady(t)
+	for _, sent := range []string{"", "this is not TLS"} {
+		c, err := new(net.Dialer).DialContext(within(t), "tcp", strings.TrimPrefix(cfg.ListenClient[0], "https://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.WriteString(c, sent)
+		_ = c.(*net.TCPConn).CloseWrite()
+		_, _ = io.ReadAll(c) // until the witness has given up
+		_ = c.Close()
+		if warned := strings.Contains(l.String(), "without a valid certificate"); warned != (sent != "") {
+			t.Errorf("after %q the log has: %s", sent, l)
+		}
+	}
+}
