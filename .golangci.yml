@@ -89,6 +89,7 @@ linters:
             - "**/checks/*.go"
             - "**/node/*.go"
             - "**/internal/diagnose/*.go"
+            - "**/internal/shellword/*.go"
             - "!$test"
           allow:
             - bytes
@@ -115,6 +116,7 @@ linters:
             - github.com/solovip/solovip/arbiter
             - github.com/solovip/solovip/health$
             - github.com/solovip/solovip/internal/diagnose$
+            - github.com/solovip/solovip/internal/shellword$
             - github.com/solovip/solovip/internal/format$
             - github.com/solovip/solovip/vrrp$
             - github.com/solovip/solovip/witness$

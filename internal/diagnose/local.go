@@ -77,11 +77,11 @@ func (s Services) command(claim string) string {
 		return IfOff(s.Unheard) + ": solovip take " + shellword.Quote(claim)
 	}
 	if n := len(s.IDs); n > 0 && strings.HasSuffix(s.IDs[n-1], ".service") {
-		command := "systemctl status"
+		words := []string{"systemctl status"}
 		for _, unit := range s.IDs {
-			command += " " + shellword.Quote(unit)
+			words = append(words, shellword.Quote(unit))
 		}
-		return command
+		return strings.Join(words, " ")
 	}
 	for word := range strings.FieldsSeq(s.Names + " " + s.Detail) {
 		if word = strings.TrimRight(word, ":"); strings.HasSuffix(word, ".service") {

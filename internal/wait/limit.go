@@ -9,7 +9,7 @@ import (
 
 // Limit is a timeout with the name by which an operator knows it. As an error it says that this time is over, and it is a
 // context.DeadlineExceeded.
-type Limit struct {
+type Limit struct { //nolint:errname // it is an error only once it is over
 	Name string
 	Time time.Duration
 }
