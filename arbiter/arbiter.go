@@ -115,6 +115,10 @@ type ClaimReport struct {
 	Addresses string `json:"addresses,omitempty"`
 	// Role is that of the claim's services with roles, while the node has not promoted them.
 	Role Role `json:"role,omitempty"`
+	// Lacks says that an address, route or rule of the claim is missing on the node, or would be if it took the claim.
+	Lacks bool `json:"lacks,omitempty"`
+	// Lowered says that a tracker lowers Priority.
+	Lowered bool `json:"lowered,omitempty"`
 	// Always says that the claim has guarded services that run on every node. It is for people only.
 	Always bool `json:"always,omitempty"`
 	// Since is when the claim was taken, on the clock of Report.Clock; 0: it is not held. It is for people only.

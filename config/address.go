@@ -181,7 +181,7 @@ func maskBits(mask netip.Addr) int {
 func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 	switch name.Text {
 	case "dev":
-		if len(value.Text) > maxLabel {
+		if value.Text = l.InterfaceName(value.Text); len(value.Text) > maxLabel {
 			l.Fail(value, "write at most 15 characters", "%s is not a valid interface name: keepalived drops the address %s", quote(value.Text), a.Prefix.Addr())
 			return false
 		}

@@ -30,7 +30,7 @@ type garp struct {
 // globalDefaults sets the defaults for a configuration without global_defs.
 func (l *loader) globalDefaults() {
 	l.cfg.Global = Global{
-		RouterID: l.opt.Hostname, Version: defaultVersion, DefaultIface: defaultIface,
+		RouterID: l.opt.Hostname, Version: defaultVersion, DefaultIface: l.InterfaceName(defaultIface),
 		McastGroup:  netip.MustParseAddr("224.0.0.18"),
 		McastGroup6: netip.MustParseAddr("ff02::12"),
 		Firewall:    Firewall{Priority: -1},

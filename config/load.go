@@ -63,6 +63,9 @@ type Options struct {
 	// Interface reports whether the host has an interface of that name that neither solovip nor keepalived creates. Default:
 	// the interfaces of this host.
 	Interface func(name string) bool
+	// InterfaceName returns the name of the interface that has this altname, and any other name as it is. Default: the
+	// interfaces of this host.
+	InterfaceName func(name string) string
 	// Running are the interfaces with a virtual MAC that the node has now. They keep their names, whatever comes before their
 	// instances in the file. Default: none.
 	Running []holding.Link
@@ -87,6 +90,9 @@ func (o Options) filled() Options {
 	if o.Interface == nil {
 		o.Interface = hasInterface
 	}
+	if o.InterfaceName == nil {
+		o.InterfaceName = lookAltnames()
+	}
 	if o.Safe == nil {
 		o.Safe = script.Safe
 	}
@@ -95,7 +101,7 @@ func (o Options) filled() Options {
 
 // host returns the functions that look up what a configuration names on the host.
 func (o Options) host() reading.Host {
-	return reading.Host{Program: o.Program, User: o.User, Safe: o.Safe}
+	return reading.Host{Program: o.Program, User: o.User, Safe: o.Safe, InterfaceName: o.InterfaceName}
 }
 
 // hasInterface is the default of Options.Interface. A macvlan or ipvlan stands above another interface.

@@ -88,7 +88,7 @@ func (l *loader) readNames(table string) map[string]int {
 
 // interfaceName reads the name of an interface. As in keepalived, a name that is too long is ignored.
 func (l *loader) interfaceName(keyword string, w syntax.Word, to *string) {
-	if len(w.Text) > maxLabel {
+	if w.Text = l.InterfaceName(w.Text); len(w.Text) > maxLabel {
 		l.Warn(w, "write at most 15 characters", "%s is not a valid interface name: %s is ignored", quote(w.Text), keyword)
 		return
 	}

@@ -168,7 +168,7 @@ func (l *loader) routeOption(r *routeDraft, name string, w *words) bool {
 	case "via", "gw", "or", "src":
 		return l.routeAddress(r, name, w)
 	case "dev", "oif":
-		r.hop().Interface = w.Text
+		r.hop().Interface = l.InterfaceName(w.Text)
 	case "weight":
 		return number(&r.hop().Weight, "", 256)
 	case "scope":

@@ -123,9 +123,9 @@ func (l *loader) ruleOption(r *ruleDraft, name string, w syntax.Word) bool {
 		}
 		return !r.From.IsValid() || !r.To.IsValid() || r.From.Addr().Is6() == r.To.Addr().Is6()
 	case "iif", "dev":
-		r.In = w.Text
+		r.In = l.InterfaceName(w.Text)
 	case "oif":
-		r.Out = w.Text
+		r.Out = l.InterfaceName(w.Text)
 	case "tos", "dsfield":
 		return number(&r.TOS, "rt_dsfield", 255)
 	case "fwmark":

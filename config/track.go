@@ -55,6 +55,9 @@ func (l *loader) readTracks(to *tracks, block *syntax.Node) bool {
 	for _, n := range l.Good(block) {
 		t := trackDraft{word: n.Words[0]}
 		t.Name, t.Pos = t.word.Text, t.word.Pos
+		if list == &to.ifaces {
+			t.Name = l.InterfaceName(t.Name)
+		}
 		if slices.ContainsFunc(*list, func(o trackDraft) bool { return o.Name == t.Name }) {
 			if len(n.Args()) > 0 {
 				l.Warn(t.word, "remove one of the two", "%s %s is given twice: the first one is used", what, quote(t.Name))

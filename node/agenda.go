@@ -292,6 +292,8 @@ func (a *agenda) concern(n *Node, ev Event) reach {
 		a.note(n.claims[ev.Claim])
 	case AddressSeen:
 		a.note(n.claims[ev.Claim])
+	case Lacking:
+		a.note(n.claims[ev.Claim])
 	default:
 		return allNow
 	}

@@ -64,6 +64,7 @@ type backoff struct {
 type failure struct {
 	backoff
 	respect respect
+	lack    lack
 }
 
 // respect is for how long this node does not take the claim away from a live holder after failures here. It doubles with each failure.

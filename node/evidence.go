@@ -199,6 +199,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		case !in.machine.Wants():
 		case in.preempts && s.given.ordered:
 			// An operator gave the claim away, so it is not preempted.
+		case in.preempts && leavesForLack(s) != "":
 		case in.preempts:
 			want = max(want, arbiter.WantPreempt)
 		default:

@@ -40,7 +40,7 @@ func keeps(now time.Time, c *claim) bool {
 }
 
 func (h *held) settle(now time.Time, c *claim) {
-	if !keeps(now, c) {
+	if !keeps(now, c) || handsOverForLack(now, c) {
 		return
 	}
 	until := deadline(c)

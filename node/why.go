@@ -114,8 +114,12 @@ func (s sight) why() string {
 	return s.verdict.Why
 }
 
-// keepsAway says that this node does not take the claim back, because an operator has given it away; empty: it would.
+// keepsAway says that this node does not take the claim back, because an operator has given it away or the host lacks a part of it;
+// empty: it would.
 func keepsAway(s sight) string {
+	if holder := leavesForLack(s); holder != "" {
+		return fmt.Sprintf("%s would be missing here, so %s keeps it", s.failed.lack.what, holder)
+	}
 	holder, _, _ := tenant(s)
 	p := s.n.peers.by[holder]
 	if p == nil || !s.given.ordered {

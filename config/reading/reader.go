@@ -17,6 +17,8 @@ type Host struct {
 	User func(name, group string) (root bool, err error)
 	// Safe returns an error if other users than root could change what a command runs.
 	Safe func(args []string) error
+	// InterfaceName returns the name of the interface that has this altname, and any other name as it is. It may be nil.
+	InterfaceName func(name string) string
 }
 
 // Reader reads the values of statements, and adds a finding to Report for each value that is wrong.
@@ -32,6 +34,14 @@ type Reader struct {
 // New returns a reader that adds its findings to a report.
 func New(report *syntax.Report, host Host) *Reader {
 	return &Reader{Report: report, Bad: make(map[*syntax.Node]bool), Through: make(map[*syntax.Node]bool), host: host}
+}
+
+// InterfaceName returns the name of the interface that the configuration calls so, which may be an altname.
+func (r *Reader) InterfaceName(written string) string {
+	if r.host.InterfaceName == nil {
+		return written
+	}
+	return r.host.InterfaceName(written)
 }
 
 // Each calls f for every statement with that keyword that has no errors.

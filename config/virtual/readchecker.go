@@ -124,7 +124,7 @@ func (l *loader) readConnection(c *checkerDraft, n *syntax.Node) bool {
 		port(&p)
 		c.Bind = netip.AddrPortFrom(c.Bind.Addr(), p)
 	case "bind_if":
-		c.Iface = n.Args()[0].Text
+		c.Iface = l.InterfaceName(n.Args()[0].Text)
 	case "fwmark":
 		if v, ok := l.Number(syntax.Warning, "fwmark", n.Args()[0], 0, maxMark, "it is ignored"); ok {
 			c.FWMark = uint32(v)

@@ -85,7 +85,7 @@ func (l *loader) readSync(n *syntax.Node) {
 		l.Warn(n.Head(), "remove one of the two", "lvs_sync_daemon is given twice: the last one is used")
 	}
 	d := &syncDraft{SyncDaemon: SyncDaemon{
-		Interface: args[0].Text, Port: syncPort, TTL: 1,
+		Interface: l.InterfaceName(args[0].Text), Port: syncPort, TTL: 1,
 		Group: netip.MustParseAddr("224.0.0.81"), Pos: args[0].Pos,
 	}}
 	l.sync = d
@@ -148,7 +148,7 @@ func (l *loader) oldSync(s InstanceSync) {
 		return
 	}
 	l.sync = &syncDraft{instance: s.Instance, SyncDaemon: SyncDaemon{
-		Interface: w.Text, Port: syncPort, TTL: 1, Group: netip.MustParseAddr("224.0.0.81"), Pos: w.Pos,
+		Interface: l.InterfaceName(w.Text), Port: syncPort, TTL: 1, Group: netip.MustParseAddr("224.0.0.81"), Pos: w.Pos,
 	}}
 }
 

@@ -185,6 +185,17 @@ func (pl *Placer) without(claim string, h *held, missing []holding.Address, why 
 	return nil
 }
 
+// Holds reports whether Hold was called for the claim, and Drop has not succeeded since.
+func (pl *Placer) Holds(claim string) bool { return pl.held[claim] != nil }
+
+// Missing returns the addresses of a held claim that the last Hold could not add. The caller must not change them.
+func (pl *Placer) Missing(claim string) []holding.Address {
+	if h := pl.held[claim]; h != nil {
+		return h.missing
+	}
+	return nil
+}
+
 // union returns a, followed by what only b has.
 func union(a, b []holding.Address) []holding.Address {
 	all := slices.Clone(a)

@@ -62,6 +62,8 @@ type kept struct {
 	leaving map[holding.Place]bool
 	// sourceless has the texts of IPv6 routes whose source address was removed. See noteSourceless.
 	sourceless map[string]bool
+	// shaken has the texts of routes with no_track that the kernel may have removed by itself. See noteShaken.
+	shaken map[string]bool
 }
 
 // errComing is why a route is missing that needs one of the coming addresses.
@@ -75,7 +77,7 @@ func (h *kept) needsComing(r holding.Route) bool {
 }
 
 func newKept(e holding.Extras) *kept {
-	return &kept{Extras: e, lost: map[string]error{}, undo: map[string]func() error{}, sourceless: map[string]bool{}}
+	return &kept{Extras: e, lost: map[string]error{}, undo: map[string]func() error{}, sourceless: map[string]bool{}, shaken: map[string]bool{}}
 }
 
 // New returns a Keeper that takes over what the previous run has recorded. It needs CAP_NET_ADMIN.
@@ -382,7 +384,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 	}
 	k.noteBeside(h.Addresses)
 	for _, r := range h.Routes {
-		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) {
+		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked && !h.shaken[r.String()], func() (func() error, error) {
 			undo, err := k.addRoute(h, r)
 			if err != nil && !errors.Is(err, errThere) && h.needsComing(r) {
 				err = errComing
@@ -390,6 +392,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 			return undo, err
 		})
 	}
+	clear(h.shaken)
 	for _, r := range h.Rules {
 		on(r.String(), r.Protocol == holding.ProtocolKeepalived, r.Untracked, func() (func() error, error) { return nil, k.addRule(r) })
 	}

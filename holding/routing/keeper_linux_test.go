@@ -135,7 +135,6 @@ func TestWhatOthersTakeOff(t *testing.T) {
 	all := "10.20.0.0/16 via 10.9.0.2 dev veth0\n10.21.0.0/16 via 10.9.0.2 dev veth0 src 10.9.0.100\n" + untracked +
 		"fd20::/32 via fd00::2 dev veth0 metric 1024 pref medium\n308:\tfrom all fwmark 0x9 lookup 100 proto keepalived\n"
 	h.until("all is on", all)
-	all = strings.Replace(all, untracked, "", 1) // no_track: it is not restored
 	for _, act := range []string{
 		"route del 10.22.0.0/16", "route del 10.20.0.0/16", "-6 route del fd20::/32", "-6 rule del priority 308", "address del 10.9.0.100/32 dev veth0|address add 10.9.0.100/32 dev veth0",
 		"link set veth0 down|link set veth0 up|address replace fd00::1/64 dev veth0 nodad",
@@ -143,7 +142,11 @@ func TestWhatOthersTakeOff(t *testing.T) {
 		for command := range strings.SplitSeq(act, "|") {
 			h.ip(command)
 		}
-		h.until("all is on again after "+act, all)
+		want := all
+		if !strings.HasPrefix(act, "link") { // no_track: it returns only with its interface
+			want = strings.Replace(all, untracked, "", 1)
+		}
+		h.until("all is on again after "+act, want)
 	}
 	h.ip("route replace 10.20.0.0/16 via 10.9.0.7")
 	await.That(t, "ours comes before what somebody put in its place", func() bool {

@@ -79,6 +79,7 @@ func (k *Keeper) listen(stream *netwatch.Stream, look chan<- struct{}) error {
 		}
 		for _, m := range messages {
 			k.noteSourceless(m)
+			k.noteShaken(m)
 		}
 		if len(look) == 0 && slices.ContainsFunc(messages, k.matters) {
 			look <- struct{}{} // nobody else fills it

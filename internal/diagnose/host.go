@@ -24,12 +24,13 @@ type Host struct {
 	TakeOverError             string        // why the former program still runs
 	NewerRecord               error         // about a record of a newer release at the witness
 	Missing                   []status.Missing
-	ARPFilter                 bool // arp_filter hides addresses with use_vmac
-	FIFOs                     []status.FIFO
-	Ports                     []status.Port
-	Other                     []health.Problem // from parts that describe their own: alerts, unsent adverts
-	Outages                   []lvs.Outage
-	Holds                     bool // it holds a claim, so clients come to it
+	Gaps
+	ARPFilter bool // arp_filter hides addresses with use_vmac
+	FIFOs     []status.FIFO
+	Ports     []status.Port
+	Other     []health.Problem // from parts that describe their own: alerts, unsent adverts
+	Outages   []lvs.Outage
+	Holds     bool // it holds a claim, so clients come to it
 }
 
 // ConfigError names a block of the configuration, and the place of the error that affects it.
@@ -62,6 +63,7 @@ func (h Host) Problems() []health.Problem {
 	if h.NewerRecord != nil {
 		all.add(newerRecord, subject{about: "witness"}, h.NewerRecord.Error())
 	}
+	all = append(all, h.problems()...)
 	for _, m := range h.Missing {
 		all.add(routeMissing, subject{"", m.Claim, m.What}, m.Why)
 	}

@@ -26,8 +26,8 @@ func (h *Host) greet(a holding.Address) {
 // AnnounceTogether is how many addresses are announced between two heartbeats.
 const AnnounceTogether = 64
 
-// greetAgain announces the addresses that are held on an interface whose MAC address has changed. Otherwise their clients would
-// send to the old one until their entries expire.
+// greetAgain announces the addresses that are held on an interface that has come up, or whose MAC address has changed. Otherwise
+// their clients would send to the old MAC address until their entries expire.
 func (h *Host) greetAgain(iface string) {
 	var all []netip.Addr
 	for c := range h.claims.Held() {
@@ -78,9 +78,7 @@ func (h *Host) Changed(ev vip.Event, repair func(claims []string)) (sources stri
 	var place holding.Place
 	switch ev := ev.(type) {
 	case vip.LinkEvent:
-		if ev.Readdressed {
-			h.greetAgain(ev.Interface)
-		}
+		h.relinked(ev, repair)
 	case vip.AddressEvent:
 		h.noteOwnAddress(ev)
 		place, sources = holding.Place{Interface: ev.Interface, Addr: ev.Prefix.Addr()}, ev.Interface

@@ -3,7 +3,7 @@ package hostnet
 import (
 	"io"
 	"net/netip"
-	"sync/atomic"
+	"time"
 
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/holding"
@@ -34,18 +34,21 @@ type Host struct {
 	Changes     chan vip.Event // of interfaces and addresses, except those that this process has caused
 	OwnAddrLost bool           // the host has lost the address by which it is a member
 
-	bg       *background.Group
-	claims   *executor.Claims
-	runDir   string
-	linked   atomic.Pointer[[]holding.Link] // what Links keeps
-	unrouted map[string]bool                // the claims whose routes and rules have to be added again
-	gateLock io.Closer                      // keeps other daemons away from the gate
-	measured bool                           // how late the gate shuts is measured, or being measured
+	bg         *background.Group
+	claims     *executor.Claims
+	runDir     string
+	unrouted   map[string]bool // the claims whose routes and rules have to be added again
+	interfaces interfaces
+	returns    returns
+	gateLock   io.Closer // keeps other daemons away from the gate
+	measured   bool      // how late the gate shuts is measured, or being measured
 }
 
 // New returns a Host that has opened nothing yet.
 func New(bg *background.Group, claims *executor.Claims, runDir string) *Host {
 	h := &Host{bg: bg, claims: claims, runDir: runDir, Repairs: Repairs{log: bg.Limited}, Changes: make(chan vip.Event), unrouted: map[string]bool{}}
+	h.interfaces.up, h.interfaces.greet = map[string]bool{}, map[string]time.Time{}
+	h.returns.last = map[string]holding.Extras{}
 	h.NoAccept = NoAccept{bg: bg, claims: claims, repairs: &h.Repairs}
 	h.Resets = resets.New(bg, claims)
 	_, suspended := boottime.Read()
@@ -74,7 +77,7 @@ func (h *Host) Open() (err error) {
 	}, h.Run.Data.Extras); err != nil {
 		return err
 	}
-	h.linked.Store(new(h.Run.Data.Links.Links))
+	h.interfaces.linked.Store(new(h.Run.Data.Links.Links))
 	h.Links, err = vmac.New(vmac.Config{Log: h.bg.Log, Record: h.Run.SetLinks, Beat: h.bg.Heart.Tell, Mended: repaired("interface")}, h.Run.Data.Links)
 	return err
 }
@@ -83,6 +86,7 @@ func (h *Host) Open() (err error) {
 func (h *Host) Watch() {
 	h.bg.Work.Go(func() error { return h.Kernel.Watch(h.bg.Ctx, h.linkChanged) })
 	h.bg.Go(h.keepSubnets)
+	h.bg.Go(h.watchFilters)
 	h.bg.Work.Go(func() error { return h.Routing.Watch(h.bg.Ctx) })
 	h.bg.Work.Go(func() error { return h.Links.Watch(h.bg.Ctx) })
 	if h.Gate != nil {
@@ -138,13 +142,13 @@ func (h *Host) Reload() {
 // keepLinks keeps the interfaces of all instances on this host.
 func (h *Host) keepLinks() {
 	all := h.claims.Links()
-	h.linked.Store(&all)
+	h.interfaces.linked.Store(&all)
 	h.Links.Keep(all)
 }
 
 // Linked returns the interfaces that are kept. Any goroutine may call it.
 func (h *Host) Linked() []holding.Link {
-	if links := h.linked.Load(); links != nil {
+	if links := h.interfaces.linked.Load(); links != nil {
 		return *links
 	}
 	return nil

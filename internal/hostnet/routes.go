@@ -25,7 +25,7 @@ func (r Routes) Acquire(c *executor.Claim) error {
 // Extend moves their end. It never waits for the keeper, which may be busy with repairs.
 func (r Routes) Extend(all []*executor.Claim) []*executor.Claim {
 	for _, c := range all {
-		if !c.Settings.Extras.Empty() {
+		if r.routed(c) {
 			r.limit(c)
 		}
 	}
@@ -35,6 +35,7 @@ func (r Routes) Extend(all []*executor.Claim) []*executor.Claim {
 // Release removes them.
 func (r Routes) Release(c *executor.Claim) error {
 	delete(r.unrouted, c.Name)
+	delete(r.returns.last, c.Name)
 	r.Routing.Drop(c.Name)
 	r.Run.ListExtras(c.Name, holding.Extras{}) // they are listed even if it never came to adding them
 	return nil
@@ -54,16 +55,21 @@ func (r Routes) add(c *executor.Claim, coming ...holding.Address) {
 		}
 	}
 	r.limit(c)
-	err := r.Routing.Hold(c.Name, c.Settings.Extras, coming...)
+	err := r.Routing.Hold(c.Name, r.extras(c), coming...)
 	if r.unrouted[c.Name] = err != nil; err != nil {
 		r.bg.Log.Error("the routes and rules of a claim cannot be added", "claim", c.Name, "err", err)
 	}
 }
 
+// routed reports whether a claim may have routes or rules.
+func (r Routes) routed(c *executor.Claim) bool {
+	return !c.Settings.Extras.Empty() || len(r.Filtered()) > 0
+}
+
 // limit makes the routes and rules of a held claim end when its addresses do.
 func (r Routes) limit(c *executor.Claim) {
 	var end time.Time // a daemon without routes and rules is never woken
-	if !c.Settings.Extras.Empty() {
+	if r.routed(c) {
 		if end = c.Until; end.IsZero() {
 			now := boottime.Now()
 			end = now.Add(c.Lifetime(now))

@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/internal/fifo"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/hostnet"
+	"github.com/solovip/solovip/internal/lacks"
 	"github.com/solovip/solovip/internal/loader"
 	"github.com/solovip/solovip/internal/member"
 	"github.com/solovip/solovip/internal/peering"
@@ -30,6 +31,7 @@ import (
 type Parts struct {
 	Node     *node.Node
 	Host     *hostnet.Host
+	Lacks    *lacks.Survey
 	Sockets  *adverts.Sockets
 	Cluster  *peering.Cluster
 	Records  *records.Records

@@ -26,6 +26,8 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		ARPFilter: m.Host.Links.Filtered(), Ports: slices.Concat(m.metrics.Status(), m.api.Status()),
 		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent()), Outages: m.balancing.current(), Holds: m.holds(),
 	}
+	h.Lacks, h.Altnames, h.Filters = m.Lacks.All(), m.Lacks.Altnames, m.filters()
+	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0
 	if m.Host.OwnAddrLost {
 		h.LostAddress = s.Self.Addr
 	}

@@ -68,10 +68,11 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
+	{"internal/altname", ""},
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
 	{"config/virtual", "config/reading config/syntax"},
-	{"config", "arbiter config/reading config/syntax config/virtual holding internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
+	{"config", "arbiter config/reading config/syntax config/virtual holding internal/altname internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
 	{"config/upgrade", "config config/reading config/syntax"},
 	{"status/dump", "config holding status vrrp"},
 	{"lvs/settings", "config config/reading config/virtual lvs"},
@@ -85,6 +86,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"vrrp/speaker", "internal/wait vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime internal/netwatch"},
+	{"internal/rpfilter", "holding"},
 	{"holding/vmac", "holding internal/netwatch internal/nftrial internal/wait"},
 	{"lvs/ipvs", "internal/wait lvs"},
 	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
@@ -122,8 +124,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script internal/succession internal/wait mesh node node/settings permission status witness/etcd"},
 	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member node vrrp/vip"},
 	{"internal/resets", "fencing/gate holding internal/background internal/boottime internal/executor vrrp/vip"},
-	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/runstate internal/wait node node/settings status vrrp/vip witness"},
+	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/rpfilter internal/runstate internal/wait node node/settings status vrrp/vip witness"},
 	{"internal/guarding", "arbiter config fencing/guard holding internal/background internal/boottime internal/executor internal/ocf internal/wait node node/settings vrrp/vip"},
+	{"internal/lacks", "holding internal/altname internal/diagnose internal/executor internal/hostnet node node/settings"},
 	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate internal/wait node node/settings vrrp/vip"},
 	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
@@ -134,7 +137,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
 	{"internal/loader", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
-	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history"},
+	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history vrrp/vip"},
 	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/fifo internal/guarding internal/hostnet internal/mail internal/member mesh node/settings vrrp/vip witness witness/etcd"},
 	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
 	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/durable internal/wait mesh node/settings status"},
@@ -143,7 +146,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
-	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
+	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lacks internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},

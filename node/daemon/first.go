@@ -126,6 +126,7 @@ func (d *daemon) startDelay() time.Duration {
 // takePart starts the node, and then handles the changes of the host that had to wait for that.
 func (d *daemon) takePart(early []vip.Event) {
 	d.step(node.Start{})
+	d.survey(boottime.Now())
 	for _, ev := range early {
 		d.changed(ev)
 	}

@@ -104,12 +104,20 @@ func (d *daemon) changed(ev vip.Event) {
 	if link, is := ev.(vip.LinkEvent); is {
 		d.sockets.Relink(link, d.step)
 	}
+	d.monitor.Lacks.Changed()
 	sources := d.host.Changed(ev, d.exec.Repair)
 	if d.exec.Busy() {
 		d.settle()
 	}
 	if sources != "" {
 		d.sockets.Recheck(sources)
+	}
+}
+
+// survey tells the node what this host lacks of the claims.
+func (d *daemon) survey(now time.Time) {
+	for _, ev := range d.monitor.Lacks.Look(now, d.node) {
+		d.step(ev)
 	}
 }
 

@@ -55,6 +55,7 @@ func (d *daemon) apply(next *settings.Settings) {
 	d.notifier.Configure()
 	d.monitor.Configure()
 	d.settle()
+	d.survey(boottime.Now())
 }
 
 // leave ends this run, and leaves what is held in place for a successor with the next settings. It returns only if that cannot be

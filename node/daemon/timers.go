@@ -74,6 +74,9 @@ func (d *daemon) housekeep() {
 	d.host.Tidy()
 	d.host.Run.Restore()
 	d.host.NoAccept.Restore()
+	d.host.GreetAgain(now)
+	d.host.KeepReturns()
+	d.survey(now)
 }
 
 const (

@@ -1,0 +1,38 @@
+package diagnose
+
+import (
+	"fmt"
+
+	"github.com/solovip/solovip/health"
+)
+
+// Filter is a strict reverse-path rule of the firewall that drops packets for an interface with a virtual MAC.
+type Filter struct {
+	Interface            string
+	Family, Table, Chain string // as nft writes them
+	Handle               uint64
+	Why                  string // why answers cannot leave by the interface; empty: they can, and only forwarded packets are dropped
+	Held                 bool   // a claim that is held here has an address on the interface
+}
+
+// The problems of filters. {1} is the table, {2} Filter.Why and {3} the remedy.
+//
+//nolint:gochecknoglobals // a table
+var (
+	filterHides  = Row{health.Network, health.Degraded, "a reverse-path rule in table {1} hides the addresses on {about}, and solovip cannot route around it ({2})", "{3}"}
+	filterRouted = Row{health.Network, health.Degraded, "a reverse-path rule in table {1} drops what clients route through {about}", "{3}"}
+)
+
+func (f Filter) problem() health.Problem {
+	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or do without use_vmac", f.Family, f.Table, f.Chain, f.Handle)
+	if f.Table == "firewalld" { // it would put the rule back
+		next = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf; systemctl restart firewalld"
+	}
+	r := filterHides
+	if f.Why == "" {
+		r = filterRouted
+	} else if f.Held {
+		r = r.at(health.Down)
+	}
+	return r.of(subject{about: f.Interface}, f.Family+" "+f.Table, f.Why, next)
+}

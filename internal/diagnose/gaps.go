@@ -1,0 +1,110 @@
+package diagnose
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/solovip/solovip/health"
+)
+
+// Gaps is what a host does not serve, although nothing is in FAULT.
+type Gaps struct {
+	Empty    bool // the configuration has no instance and no virtual server
+	Lacks    []Lack
+	Altnames []Altname
+	Filters  []Filter
+}
+
+// Lack is an address, route or rule of a claim that is missing on this host, or would be.
+type Lack struct {
+	Claim, What string
+	Address     bool // it is an address
+	Held        bool // the claim is held here
+	Cause       Cause
+	Where       string // the interface, or with NoGateway the gateway
+}
+
+// Altname is an altname that an interface has got after the configuration was read.
+type Altname struct{ Written, Name string }
+
+// Cause is why something of a claim is missing.
+type Cause uint8
+
+// The causes.
+const (
+	NoCause       Cause = iota
+	NoInterface         // the interface does not exist
+	InterfaceDown       // it is set down
+	NoCarrier           // it is set up, and has no link
+	IPv6Disabled        // by its sysctl
+	NoIPv6              // the kernel has none, or the MTU is too small
+	NoGateway           // the gateway is on none of the host's links
+	Refused             // only the attempt has shown it
+)
+
+// The problems of gaps. In the first two, {1} is the cause and {2} its remedy.
+//
+//nolint:gochecknoglobals // a table
+var (
+	addressMissing = Row{health.Network, health.Down, "nobody serves {about}, because {1}", "{2}"}
+	wouldLack      = Row{health.Network, health.Degraded, "{about} would be missing here, because {1}", "{2}"}
+	lacked         = Row{health.Network, health.Degraded, "{about} could not be added when this node last held the claim", "journalctl -u solovip --grep cannot; when the cause is gone: systemctl reload solovip"}
+	lateAltname    = Row{health.Network, health.Degraded, "{about} has become an altname of {1} since the configuration was read", "systemctl reload solovip"}
+	emptyFile      = Row{health.Reload, health.Degraded, "it serves nothing, because its configuration has no vrrp_instance and no virtual_server", "add one to the configuration, then: systemctl reload solovip"}
+)
+
+// words returns the cause as a clause, and its remedy.
+func (l Lack) words() (why, next string) {
+	switch l.Cause {
+	case NoInterface:
+		return "interface " + l.Where + " does not exist", "ip link; create the interface, or correct the configuration and reload"
+	case InterfaceDown:
+		return "interface " + l.Where + " is down", "ip link set " + l.Where + " up"
+	case NoCarrier:
+		return "interface " + l.Where + " has no link", "ip link show " + l.Where + "; then see to the cable and the switch"
+	case IPv6Disabled: // sysctl writes a dot in a name as a slash
+		return "IPv6 is disabled on " + l.Where, "sysctl -w net.ipv6.conf." + strings.ReplaceAll(l.Where, ".", "/") + ".disable_ipv6=0"
+	case NoIPv6:
+		return l.Where + " has no IPv6", "ip link show " + l.Where + "; IPv6 needs an MTU of 1280, and a kernel that was not booted with ipv6.disable=1"
+	case NoGateway:
+		return "gateway " + l.Where + " is in none of this host's networks", "ip address; give the host an address in that network, or correct the configuration and reload"
+	case NoCause, Refused:
+	}
+	return cmp.Or(l.Where, "the kernel") + " does not accept it", "journalctl -u solovip --grep cannot"
+}
+
+// problems returns one problem for each claim and cause: an interface may have hundreds of addresses.
+func (g Gaps) problems() (all problems) {
+	if g.Empty {
+		all.add(emptyFile, subject{})
+	}
+	for _, a := range g.Altnames {
+		all.add(lateAltname, subject{about: a.Written}, a.Name)
+	}
+	for _, f := range g.Filters {
+		all = append(all, f.problem())
+	}
+	var order []Lack
+	items := map[Lack][]string{}
+	for _, l := range g.Lacks {
+		if l.Held && !l.Address {
+			continue // Host.Missing has it, in the kernel's words
+		}
+		what := l.What
+		if l.What, l.Address = "", false; items[l] == nil {
+			order = append(order, l)
+		}
+		items[l] = append(items[l], what)
+	}
+	for _, l := range order {
+		r := wouldLack
+		if l.Held {
+			r = addressMissing
+		} else if l.Cause == Refused {
+			r = lacked
+		}
+		why, next := l.words()
+		all.add(r, subject{"", l.Claim, firstFew(items[l])}, why, next)
+	}
+	return all
+}
