@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/shellword"
 )
 
 // Filter is a strict reverse-path rule of the firewall that drops packets for an interface with a virtual MAC.
@@ -24,7 +25,7 @@ var (
 )
 
 func (f Filter) problem() health.Problem {
-	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or do without use_vmac", f.Family, f.Table, f.Chain, f.Handle)
+	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or do without use_vmac", f.Family, shellword.Quote(f.Table), shellword.Quote(f.Chain), f.Handle)
 	if f.Table == "firewalld" { // it would put the rule back
 		next = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf; systemctl restart firewalld"
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/shellword"
 )
 
 // Gaps is what a host does not serve, although nothing is in FAULT.
@@ -59,13 +60,13 @@ func (l Lack) words() (why, next string) {
 	case NoInterface:
 		return "interface " + l.Where + " does not exist", "ip link; create the interface, or correct the configuration and reload"
 	case InterfaceDown:
-		return "interface " + l.Where + " is down", "ip link set " + l.Where + " up"
+		return "interface " + l.Where + " is down", "ip link set " + shellword.Quote(l.Where) + " up"
 	case NoCarrier:
-		return "interface " + l.Where + " has no link", "ip link show " + l.Where + "; then see to the cable and the switch"
+		return "interface " + l.Where + " has no link", "ip link show " + shellword.Quote(l.Where) + "; then see to the cable and the switch"
 	case IPv6Disabled: // sysctl writes a dot in a name as a slash
-		return "IPv6 is disabled on " + l.Where, "sysctl -w net.ipv6.conf." + strings.ReplaceAll(l.Where, ".", "/") + ".disable_ipv6=0"
+		return "IPv6 is disabled on " + l.Where, "sysctl -w " + shellword.Quote("net.ipv6.conf."+strings.ReplaceAll(l.Where, ".", "/")+".disable_ipv6") + "=0"
 	case NoIPv6:
-		return l.Where + " has no IPv6", "ip link show " + l.Where + "; IPv6 needs an MTU of 1280, and a kernel that was not booted with ipv6.disable=1"
+		return l.Where + " has no IPv6", "ip link show " + shellword.Quote(l.Where) + "; IPv6 needs an MTU of 1280, and a kernel that was not booted with ipv6.disable=1"
 	case NoGateway:
 		return "gateway " + l.Where + " is in none of this host's networks", "ip address; give the host an address in that network, or correct the configuration and reload"
 	case NoCause, Refused:
