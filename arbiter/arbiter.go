@@ -117,6 +117,10 @@ type ClaimReport struct {
 	Role Role `json:"role,omitempty"`
 	// Services says whether its guarded services run, on its holder. It is for people only.
 	Services Condition `json:"services,omitempty"`
+	// Lacks says that an address, route or rule of the claim is missing on the node, or would be if it took the claim.
+	Lacks bool `json:"lacks,omitempty"`
+	// Lowered says that a tracker lowers Priority.
+	Lowered bool `json:"lowered,omitempty"`
 	// Always says that the claim has guarded services that run on every node. It is for people only.
 	Always bool `json:"always,omitempty"`
 	// Since is when the claim was taken, on the clock of Report.Clock; 0: it is not held. It is for people only.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
@@ -25,10 +26,14 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		ARPFilter: m.Host.Links.Filtered(), Ports: slices.Concat(m.metrics.Status(), m.api.Status()),
 		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent()), Outages: m.balancing.current(), Holds: m.holds(),
 	}
+	h.Lacks, h.Altnames, h.Filters = m.Lacks.All(), m.Lacks.Altnames, m.filters()
+	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0
 	if m.Host.OwnAddrLost {
 		h.LostAddress = s.Self.Addr
 	}
-	if why, c := m.Cluster.Expiry.Warning.Load(), m.Cluster.Expiry.Certificate.Load(); why != nil {
+	if invalid := m.Cluster.Expiry.Invalid(time.Now()); invalid != nil {
+		h.Other = append(invalid, h.Other...)
+	} else if why, c := m.Cluster.Expiry.Warning.Load(), m.Cluster.Expiry.Certificate.Load(); why != nil {
 		h.CertificateWarning, h.AuthorityEnds = *why, c != nil && c.Authority
 	}
 	for _, name := range s.Config.LeftOut {

@@ -19,7 +19,6 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
 	{"internal/ocf", ""},
-	{"internal/shell", ""},
 	{"internal/succession", ""},
 	{"internal/filewatch", "internal/descriptor internal/wait"},
 	{"internal/numberfile", "internal/filewatch internal/wait"}, // reads the changed file
@@ -62,16 +61,16 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
-	{"status", "arbiter fencing health internal/format internal/shell"},
-	{"internal/diagnose", "arbiter fencing health internal/shell lvs permission status vrrp"},
-	{"node", "arbiter fencing health internal/diagnose internal/format internal/shell internal/succession permission status vrrp witness"},
+	{"status", "arbiter fencing health internal/format internal/shellword"},
+	{"internal/diagnose", "arbiter fencing health internal/shellword lvs permission status vrrp"},
+	{"node", "arbiter fencing health internal/diagnose internal/format internal/shellword internal/succession permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
 	{"config/virtual", "config/reading config/syntax"},
-	{"config", "arbiter config/reading config/syntax config/virtual holding internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
+	{"config", "arbiter config/reading config/syntax config/virtual holding internal/altname internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
 	{"config/upgrade", "config config/reading config/syntax"},
 	{"status/dump", "config holding status vrrp"},
 	{"lvs/settings", "config config/reading config/virtual lvs"},
@@ -86,7 +85,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime internal/netwatch"},
 	{"holding/vmac", "holding internal/netwatch internal/nftrial internal/wait"},
-	{"lvs/ipvs", "lvs"},
+	{"lvs/ipvs", "internal/wait lvs"},
 	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"witness/etcd", "internal/format internal/wait witness"},
@@ -122,7 +121,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script internal/succession internal/wait mesh node node/settings permission status witness/etcd"},
 	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member node vrrp/vip"},
 	{"internal/resets", "fencing/gate holding internal/background internal/boottime internal/executor vrrp/vip"},
-	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/runstate internal/wait node node/settings status vrrp/vip witness"},
+	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/rpfilter internal/runstate internal/wait node node/settings status vrrp/vip witness"},
 	{"internal/guarding", "arbiter config fencing/guard holding internal/background internal/boottime internal/executor internal/ocf internal/wait node node/settings vrrp/vip"},
 	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate internal/wait node node/settings vrrp/vip"},
 	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
@@ -133,8 +132,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
-	{"internal/loader", "config control fencing/guard internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/ocf internal/peering internal/recovery internal/script internal/shell internal/wait node node/settings permission status vrrp/vip"},
-	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history"},
+	{"internal/loader", "config control fencing/guard internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/ocf internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
+	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history vrrp/vip"},
 	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/fifo internal/guarding internal/hostnet internal/mail internal/member mesh node/settings vrrp/vip witness witness/etcd"},
 	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
 	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/durable internal/wait mesh node/settings status"},
@@ -143,7 +142,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
-	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shell internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
+	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lacks internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -165,7 +164,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision internal/shell internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/loader"
-	"github.com/solovip/solovip/internal/shell"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/status"
@@ -55,6 +55,7 @@ func (d *daemon) apply(next *settings.Settings) {
 	d.notifier.Configure()
 	d.monitor.Configure()
 	d.settle()
+	d.survey(boottime.Now())
 }
 
 // leave ends this run, and leaves what is held in place for a successor with the next settings. It returns only if that cannot be
@@ -72,7 +73,7 @@ func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	claims := d.node.Snapshot(now).Claims
 	for _, c := range claims {
 		if c.PausedMS > 0 { // a successor would start the services on which somebody is working
-			return fmt.Errorf("the guarded services of %s are paused by an operator: `solovip guard resume %s` ends that", c.Name, shell.Quote(c.Name))
+			return fmt.Errorf("the guarded services of %s are paused by an operator: `solovip guard resume %s` ends that", c.Name, shellword.Quote(c.Name))
 		}
 	}
 	kept, err := d.node.Keep(now)
