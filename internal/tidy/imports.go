@@ -19,6 +19,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
 	{"internal/ocf", ""},
+	{"internal/shellword", ""},
 	{"internal/succession", ""},
 	{"internal/filewatch", "internal/descriptor internal/wait"},
 	{"internal/numberfile", "internal/filewatch internal/wait"}, // reads the changed file
@@ -67,6 +68,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
+	{"internal/altname", ""},
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
 	{"config/virtual", "config/reading config/syntax"},
@@ -84,6 +86,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"vrrp/speaker", "internal/wait vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime internal/netwatch"},
+	{"internal/rpfilter", "holding"},
 	{"holding/vmac", "holding internal/netwatch internal/nftrial internal/wait"},
 	{"lvs/ipvs", "internal/wait lvs"},
 	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
@@ -123,6 +126,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/resets", "fencing/gate holding internal/background internal/boottime internal/executor vrrp/vip"},
 	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/rpfilter internal/runstate internal/wait node node/settings status vrrp/vip witness"},
 	{"internal/guarding", "arbiter config fencing/guard holding internal/background internal/boottime internal/executor internal/ocf internal/wait node node/settings vrrp/vip"},
+	{"internal/lacks", "holding internal/altname internal/diagnose internal/executor internal/hostnet node node/settings"},
 	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate internal/wait node node/settings vrrp/vip"},
 	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
@@ -181,7 +185,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 	"fencing/guard":      "lab/vm lab/vmtest",                                           // the oldest kernel
 	"lab/sim":            "lab/planted",                                                 // proves that it finds bugs
 	"lab/explore":        "lab/planted",                                                 // as the line above
-	"lab/netns":          "lab/planted lab/turns",                                                   // plays several at the same time
+	"lab/netns":          "lab/planted lab/turns",                                       // plays several at the same time
 	"lab/vm":             "lab/vmtest",                                                  // skips tests under the same conditions
 	"lab/stories":        "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
 	"fencing/watchdog":   "lab/vm lab/vmtest",                                           // a machine to be reset
@@ -198,7 +202,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 }
 
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
+var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "internal/shellword", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
 
 // pureStandard has the packages of the standard library that pure packages may import.
 const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +
