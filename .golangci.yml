@@ -116,6 +116,7 @@ linters:
             - github.com/solovip/solovip/health$
             - github.com/solovip/solovip/internal/diagnose$
             - github.com/solovip/solovip/internal/format$
+            - github.com/solovip/solovip/internal/succession$
             - github.com/solovip/solovip/vrrp$
             - github.com/solovip/solovip/witness$
             - github.com/solovip/solovip/fencing$

@@ -168,7 +168,7 @@ func TestAgentIsInspected(t *testing.T) {
 	dummy := debians(t, "heartbeat:Dummy")
 	dummy.Stateful.Promote = dummy.Start
 	for why, cfg := range map[string]guard.Config{
-		`has no parameter directroy; did you mean "directory"?`: debians(t, "heartbeat:Filesystem", "device", "/dev/null", "directroy", "/mnt", "fstype", "ext4"),
+		`has no parameter direktory; did you mean "directory"?`: debians(t, "heartbeat:Filesystem", "device", "/dev/null", "direktory", "/mnt", "fstype", "ext4"),
 		"needs the parameter fstype":                            debians(t, "heartbeat:Filesystem", "device", "/dev/null", "directory", "/mnt"),
 		"rejects the parameters on this host: exit status 2":    debians(t, "heartbeat:Dummy", "state", "/no/such/directory/state"),
 		"cannot promote": dummy,

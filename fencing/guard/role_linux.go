@@ -221,7 +221,7 @@ func (r *role) stopService(ctx context.Context, l limit) error {
 	case <-ctx.Done():
 	}
 	err := r.kill(context.WithoutCancel(ctx))
-	<-stopped
+	<-stopped //nolint:errcheck // the kill decides, not the stop that it has cut short
 	return err
 }
 

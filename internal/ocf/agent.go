@@ -99,9 +99,11 @@ const (
 )
 
 // Code is the exit status of an action. As an error it says what it means.
-type Code int
+type Code int //nolint:errname // the names of OCF
 
 // The codes.
+//
+//nolint:errname // the names of OCF
 const (
 	Success          Code = 0
 	Failed           Code = 1

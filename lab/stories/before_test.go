@@ -62,7 +62,7 @@ func TestBeforeTheAddress(t *testing.T) {
 	}
 	s.awaitHolder("n1")
 	s.awaitReady()
-	s.node("n1").must("sh", "-ec", `cd /etc/solovip; cp solovip.conf /run; sed -i s/directory/directroy/ solovip.conf
+	s.node("n1").must("sh", "-ec", `cd /etc/solovip; cp solovip.conf /run; sed -i s/directory/direktory/ solovip.conf
 solovip config check && exit 1; solovip node --reload 2>&1 | grep 'did you mean "directory"'; cp /run/solovip.conf .; solovip node --reload`)
 	s.node("n1").must("sh", "-ec", "touch /srv/shared/kept; : >/var/log/units; systemctl kill --signal=KILL noting@app")
 	s.await("the later guard is restarted", func() bool { return strings.Contains(s.written("n1", "/var/log/units"), "app runs") })
