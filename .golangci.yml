@@ -112,6 +112,7 @@ linters:
             - sort
             - strconv
             - strings
+            - unicode$
             - time
             - github.com/solovip/solovip/arbiter
             - github.com/solovip/solovip/health$

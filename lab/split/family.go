@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -25,7 +26,7 @@ func OtherFamily(peer netip.Addr) ([]netip.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the interface to %s: %w", peer, err)
 	}
-	meet(peer, links[0])
+	meet(peer, link.Attrs().Index)
 	known, err := netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL)
 	if err != nil {
 		return nil, fmt.Errorf("list the neighbours on %s: %w", links[0], err)
@@ -46,7 +47,7 @@ func OtherFamily(peer netip.Addr) ([]netip.Addr, error) {
 
 // meet fills the kernel's table of neighbours: it sends one datagram to the peer, and one IPv6 echo request to the link. Errors only mean
 // that the table stays as it is.
-func meet(peer netip.Addr, link string) {
+func meet(peer netip.Addr, link int) {
 	const discard, echoRequest = 9, 128
 	if conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(peer, discard))); err == nil {
 		_, _ = conn.Write(nil)
@@ -57,7 +58,8 @@ func meet(peer netip.Addr, link string) {
 		return
 	}
 	defer conn.Close()
-	if _, err := conn.WriteToIP([]byte{echoRequest, 0, 0, 0, 0, 0, 0, 0}, &net.IPAddr{IP: net.IPv6linklocalallnodes, Zone: link}); err != nil {
+	zone := strconv.Itoa(link) // package net caches the names of interfaces, whatever the namespace
+	if _, err := conn.WriteToIP([]byte{echoRequest, 0, 0, 0, 0, 0, 0, 0}, &net.IPAddr{IP: net.IPv6linklocalallnodes, Zone: zone}); err != nil {
 		return
 	}
 	err = conn.SetReadDeadline(time.Now().Add(answerWithin))
