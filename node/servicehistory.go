@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/status"
 )
 
@@ -58,7 +59,12 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 		v.ends(t.gone, !t.let || missesNodes(h.n, now))
 		return
 	}
-	if p := h.n.peers.by[t.holder]; p != nil && !p.heard(now, h.n.keeper.Fresh()) { // its last report says nothing about now
+	switch p := h.n.peers.by[t.holder]; {
+	case t.holder == h.n.cfg.Name:
+	case p == nil || p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // it does not tell of its services
+		*v = service{}
+		return
+	case !p.heard(now, h.n.keeper.Fresh()): // its last report says nothing about now
 		v.unsure = v.unsure || v.on != t.holder
 		return
 	}

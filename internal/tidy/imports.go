@@ -155,7 +155,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/disk", ""},
 	{"lab/scenario", "internal/nearest lab/verify"},
 	{"lab/split", ""},
-	{"lab/netns", "internal/boottime lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
+	{"lab/netns", "health internal/boottime lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
 	{"lab/sim", "arbiter fencing holding holding/placer internal/executor internal/format internal/succession mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
 	{"lab/explore", "arbiter fencing holding holding/placer internal/executor lab/sim node node/settings permission vrrp witness"},                                                    // as the simulator

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/verify"
 )
@@ -75,7 +76,7 @@ func saysOK(ctx context.Context, client *http.Client, role scenario.Role) bool {
 		judged
 		Clusters []judged `json:"clusters"`
 	}
-	return json.NewDecoder(response.Body).Decode(&said) == nil && slices.Contains(append(said.Clusters, said.judged), judged{"OK"})
+	return json.NewDecoder(response.Body).Decode(&said) == nil && slices.Contains(append(said.Clusters, said.judged), judged{health.OK.String()})
 }
 
 // told returns the verdicts and the nodes' events. It is empty if the scenario makes them incomparable with what the client saw: the
@@ -98,9 +99,22 @@ func (p *player) told() (verify.Told, error) {
 		if err != nil {
 			return told, fmt.Errorf("read the events of %s: %w", n.Name, err)
 		}
-		told.Events = append(told.Events, events...)
+		for _, e := range events {
+			e.Member, e.Former = p.nameOf(e.Member), p.nameOf(e.Former)
+			told.Events = append(told.Events, e)
+		}
 	}
 	return told, nil
+}
+
+// nameOf returns the name of a host that an event calls by its IPv4 address. A node that is in no mesh with it knows no other.
+func (p *player) nameOf(called string) string {
+	for name, h := range p.net.hosts {
+		if slices.ContainsFunc(h.cables, func(c cable) bool { return c.addr.String() == called }) {
+			return name
+		}
+	}
+	return called
 }
 
 // eventsOf returns the events about claims that a node has stored. Without a cluster nodes have no names, and their events are left out.
