@@ -298,7 +298,8 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 	switch {
 	case !t.sign.IsZero(), !t.vague && t.holder != "" && token <= t.token+1: // else others may have held it meanwhile
 		e.GapMS = max(0, began.Sub(t.gone).Milliseconds())
-		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || !t.toldAt.IsZero() || token > t.token+1 && t.token != 0 && t.told, t.orderly
+		deaf := holder != h.n.cfg.Name && began.Equal(now) && now.Sub(t.gone) > c.instances[0].machine.MasterDownInterval() // it may have held for longer
+		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || !t.toldAt.IsZero() || token > t.token+1 && t.token != 0 && t.told, t.orderly
 	case here && t.vague && longer > 0:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}

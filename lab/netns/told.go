@@ -24,10 +24,14 @@ const verdictEvery = 250 * time.Millisecond
 
 // controlClient returns a client for the control socket of the host's daemon.
 func controlClient(h *host) *http.Client {
+	dir := h.runDir()
+	if h.Role == scenario.Witness {
+		dir = filepath.Join(dir, "witness")
+	}
 	return &http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(h.runDir(), "control.sock"))
+			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, "control.sock"))
 		},
 	}}
 }
