@@ -377,7 +377,7 @@ func TestRemedies(t *testing.T) {
 		},
 		{
 			"the witness's port does not answer", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
-			"solovip status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of w1: nft list ruleset, here and there; else on w1: systemctl status solovip-witness",
+			"the status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of w1: nft list ruleset, here and there; else on w1: systemctl status solovip-witness",
 		},
 		{
 			"the other balancer has left", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s",

@@ -99,7 +99,7 @@ func messages(t *testing.T, path string, text []byte) (all []string) {
 		t.Fatal(err)
 	}
 	const something = "10.0.0.14"
-	verb := regexp.MustCompile(`%(\[\d\])?[svdqx]`)
+	verb := regexp.MustCompile(`%(\[\d\])?[svdqx]|\{word \d\}`)
 	var value func(ast.Expr) string
 	value = func(e ast.Expr) string {
 		switch e := e.(type) {

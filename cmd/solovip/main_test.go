@@ -243,7 +243,7 @@ func TestDaemonRefusesABrokenConfiguration(t *testing.T) {
 	for _, command := range []string{"node", "witness"} {
 		out, err := child(t, "solovip", command, "-f", file, "--run-dir", filepath.Join(dir, "run"), "--state-dir", filepath.Join(dir, "state")).CombinedOutput()
 		exit, ok := errors.AsType[*exec.ExitError](err)
-		if !ok || exit.ExitCode() != exitUsage || strings.Count(string(out), "solovip: "+file) != 1 || !strings.Contains(string(out), "solovip config check") {
+		if !ok || exit.ExitCode() != exitUsage || strings.Count(string(out), "solovip: the configuration has errors, the first at "+file) != 1 || !strings.Contains(string(out), "solovip config check") {
 			t.Errorf("%s: ended with %v, want exit code %d and the reason once:\n%s", command, err, exitUsage, out)
 		}
 	}

@@ -60,7 +60,7 @@ var (
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {pattern 2}"}
 
 	// For witness.go.
-	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}, so it could not take over from a node that dies", "solovip status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, here and there; else on {1}: systemctl status solovip-witness"}
+	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}, so it could not take over from a node that dies", "the status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, here and there; else on {1}: systemctl status solovip-witness"}
 	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is silent, so " + noLeases, "systemctl status solovip-witness, on the witness"}
 	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
