@@ -142,8 +142,10 @@ witness/cert_key_file = ca_file /d/ca | cert_file /d/cert
 `
 
 // special keywords need a context that no other keyword needs. The tests of package config cover them.
-var special = []string{"enable_script_security", "replaces", "ip_family", "no_virtual_ipaddress", "accept", "iproute_etc_dir", "iproute_usr_dir",
-	"promote", "demote", "role", "stay_out", "rejoin", "ocf", "promotable"}
+var special = []string{
+	"enable_script_security", "replaces", "ip_family", "no_virtual_ipaddress", "accept", "iproute_etc_dir", "iproute_usr_dir",
+	"promote", "demote", "role", "stay_out", "rejoin", "ocf", "promotable",
+}
 
 // TestEachKeywordCounts: removing any supported keyword changes the configuration. Other tests check what each
 // keyword does.

@@ -24,7 +24,9 @@ func powerFailure() verify.History {
 
 func TestWhatMembersTellIsJudged(t *testing.T) {
 	const s = time.Second
-	ok := func(from, to time.Duration) []verify.Assured { return []verify.Assured{{Member: "w1", From: from, To: to}} }
+	ok := func(from, to time.Duration) []verify.Assured {
+		return []verify.Assured{{Member: "w1", From: from, To: to}}
+	}
 	nobody := verify.Event{Teller: "w1", What: verify.Nobody, At: 15 * s, Gap: 6 * s, Unsure: true}
 	for name, c := range map[string]struct {
 		assured []verify.Assured
