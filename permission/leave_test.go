@@ -143,7 +143,7 @@ func TestReturnWaitsByTheSlowestTiming(t *testing.T) {
 	k.Heard(tableNow, arbiter.Report{Node: "n2", Wait: 30 * time.Second}, arbiter.Path{})
 	k.Answered(tableNow, arbiter.Answer{From: "n2", Claim: "web"})
 	k.Settle(tableNow)
-	if why := k.Bars(tableNow.Add(59*time.Second), false); !strings.Contains(why, "the previous run of this node made a promise") {
+	if why := k.Bars(tableNow.Add(59*time.Second), false); !strings.Contains(why, "has restarted, and has to wait") {
 		t.Errorf("n2 may hold for a minute, and this node is barred by %q", why)
 	}
 }

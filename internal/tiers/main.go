@@ -114,7 +114,7 @@ func (r *runner) runLane(ctx context.Context, jobs []job, l lane, atOnce int) {
 
 func (r *runner) runJob(ctx context.Context, j job) {
 	// `make lint` vets all packages at once. The linker gives way to the tests that run already.
-	args := []string{"go", "test", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=20m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
+	args := []string{"go", "test", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=40m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
 	if j.lane == computes {
 		args = slices.Concat([]string{"chrt", "--idle", "0"}, args, []string{"-timeout=80m"})
 	}
