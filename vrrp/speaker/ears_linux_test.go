@@ -58,6 +58,7 @@ func TestEarsAreShared(t *testing.T) {
 	}
 	await.That(t, "two of them hear their adverts", func() bool { say(1); say(7); return count(1) > 0 && count(7) > 0 })
 	at[1].end()
+	e.Read() // waits for adverts that were being passed on already
 	before, after := count(1), count(7)
 	await.That(t, "the other one still hears", func() bool { say(1); say(7); return count(7) > after+1 })
 	if count(1) != before {
