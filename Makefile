@@ -99,7 +99,7 @@ test: test-tools ## install what the tests need, and run all but the longest: ea
 	$(TIERS) test $(TESTFLAGS)
 
 .PHONY: test-all
-test-all: test-tools ## the same with every test; half an hour
+test-all: test-tools ## the same with every test; 40 minutes
 	sh lab/vm/kernel.sh oldest
 	SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
 

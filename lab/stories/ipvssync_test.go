@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/lab/vmtest"
 )
 
@@ -73,6 +74,13 @@ func TestVMConnectionsSurvive(t *testing.T) {
 		}
 		for _, name := range []string{"w1", "n1", "n2"} {
 			s.hosts[name].install(underTest(t))
+		}
+		s.await("a node holds, and has a spare", func() bool {
+			snap := s.snapshot("n2")
+			return (n1.holds() || n2.holds()) && snap.Node != "" && snap.Verdict == health.OK
+		})
+		if n2.holds() { // with nopreempt the node that starts first stays the holder
+			s.must("n2", "handover", "VI_1", "--to", "n1", "--yes")
 		}
 		s.awaitWell("the start")
 
