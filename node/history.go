@@ -46,7 +46,7 @@ type tenure struct {
 	let     bool      // the holder itself has let go, as opposed to not being heard
 	told    bool      // an event says that nobody holds it
 	toldAt  time.Time // when this node noted that without hearing all other nodes; zero: it did not
-	orderly bool      // with let: nothing has failed
+	how     tenureEnd // how the last holding ended in this run
 	start   uint64    // the incarnation of the holder, if that is another node
 	service service
 	why     string    // why the last holder does not hold it any more
@@ -194,8 +194,8 @@ func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 		t.why = fmt.Sprintf("%s stood still for %v", t.holder, now.Sub(t.sign).Round(100*time.Millisecond))
 		h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: -1, Why: t.why, Lost: true})
 	default:
-		t.let, t.why = h.end(now, c, t.holder)
-		t.orderly = t.why == t.holder+inOrderly || t.why == wasStopped+t.holder
+		t.how, t.why = h.end(now, c, t.holder)
+		t.let = t.how != endedUnheard
 		if t.gone = t.sign; t.let {
 			t.gone = h.goodbye(c.at(now), t, by)
 		}
@@ -239,55 +239,59 @@ func (h *history) lastSign(c *claim, t *tenure) time.Time {
 	return sign
 }
 
-// The reasons that say that nothing has failed.
+// tenureEnd is how a holding has ended.
+type tenureEnd uint8
+
 const (
-	inOrderly  = " let go in order"
-	wasStopped = "solovip was stopped on "
+	endedUnheard  tenureEnd = iota // the holder is not heard, and may not have let go
+	endedForCause                  // it has let go for a reason that is known, such as a failed check
+	endedInOrder                   // it has let go, and nothing has failed
+	endedByStop                    // solovip was stopped there
 )
 
-// end says whether the former holder has let go itself, and why it does not hold the claim any more.
-func (h *history) end(now time.Time, c *claim, former string) (let bool, why string) {
+// end says how the former holder's holding has ended, and why.
+func (h *history) end(now time.Time, c *claim, former string) (how tenureEnd, why string) {
 	if former == h.n.cfg.Name {
 		switch p := c.phase.(type) {
 		case *leaving:
-			return true, p.why
+			return endedForCause, p.why
 		case *releasing:
-			return true, p.why
+			return endedForCause, p.why
 		}
-		return true, c.verdict.Why
+		return endedForCause, c.verdict.Why
 	}
 	for _, in := range c.instances {
 		m := in.machine
 		switch from, _ := stationed(c.at(now), m.MasterAddr()); {
 		case from != former:
 		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
-			return true, former + inOrderly
+			return endedInOrder, former + " let go in order"
 		case c.is(Held) && !h.n.cfg.Mode.Consults() && m.MasterPriority() != 0 && now.Sub(m.MasterHeard()) < m.MasterDownInterval()/2:
-			return true, fmt.Sprintf("preempted: %s has priority %d, this node %d", former, m.MasterPriority(), m.Priority())
+			return endedForCause, fmt.Sprintf("preempted: %s has priority %d, this node %d", former, m.MasterPriority(), m.Priority())
 		}
 	}
 	p := h.n.peers.by[former]
 	switch {
 	case p == nil:
-		return false, "adverts of " + former + " were not heard any more"
+		return endedUnheard, "adverts of " + former + " were not heard any more"
 	case p.report.Leaving:
-		return true, wasStopped + former
+		return endedByStop, "solovip was stopped on " + former
 	case !p.heard(now, h.n.keeper.Fresh()), c.at(now).peer(p).Holds == arbiter.Unknown: // its last report says that it holds
-		return false, former + " was not heard any more"
+		return endedUnheard, former + " was not heard any more"
 	}
 	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Reason().Code == arbiter.ReasonStopping {
-		return true, wasStopped + former
+		return endedByStop, "solovip was stopped on " + former
 	} else if ok && r.Barred != "" {
-		return true, status.Named(r.Barred, former)
+		return endedForCause, status.Named(r.Barred, former)
 	}
-	return true, former + inOrderly
+	return endedInOrder, former + " let go in order"
 }
 
 // moved notes a new holder.
 func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token arbiter.Token) {
 	began := h.began(now, c, holder)
-	if p := h.n.peers.by[t.holder]; p != nil && t.why == t.holder+inOrderly && t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start {
-		t.why, t.orderly = "solovip was restarted on "+t.holder+", and has released what its former run held", false
+	if p := h.n.peers.by[t.holder]; p != nil && t.how == endedInOrder && t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start {
+		t.how, t.why = endedForCause, "solovip was restarted on "+t.holder+", and has released what its former run held"
 	}
 	e := status.Event{What: status.Holds, Claim: c.cfg.Name, Member: holder, Former: t.holder, Token: token, GapMS: -1, Why: t.why}
 	if holder != t.holder && token == t.token && holder != h.n.cfg.Name {
@@ -299,7 +303,7 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 	case !t.sign.IsZero(), !t.vague && t.holder != "" && token <= t.token+1: // else others may have held it meanwhile
 		e.GapMS = max(0, began.Sub(t.gone).Milliseconds())
 		deaf := holder != h.n.cfg.Name && began.Equal(now) && now.Sub(t.gone) > c.instances[0].machine.MasterDownInterval() // it may have held for longer
-		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || !t.toldAt.IsZero() || token > t.token+1 && t.token != 0 && t.told, t.orderly
+		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || !t.toldAt.IsZero() || token > t.token+1 && t.token != 0 && t.told, t.how == endedInOrder || t.how == endedByStop
 	case here && t.vague && longer > 0:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}

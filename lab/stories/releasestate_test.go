@@ -139,7 +139,7 @@ func TestFromFormat1(t *testing.T) {
 		problems := s.snapshot("n2").Problems
 		p, named := status.OtherRelease(problems)
 		witness, _ := s.hosts["w1"].solovip("status", "--json") // the exit code is the verdict
-		return named && p.Member == "n1" && len(problems) == 1 && strings.Contains(witness, "runs a release of solovip that is too old")
+		return named && p.Member == "n1" && len(problems) == 1 && strings.Contains(witness, "n1 runs a release of solovip that is too old")
 	})
 	for _, word := range [][]string{{"trust-witness", "--yes"}, {"take", "VI_1", "--yes"}} {
 		if out, err := s.hosts["n2"].solovip(word...); err == nil {
