@@ -180,8 +180,10 @@ func TestProbeIsNoWarning(t *testing.T) {
 		_ = c.(*net.TCPConn).CloseWrite()
 		_, _ = io.ReadAll(c) // until the witness has given up
 		_ = c.Close()
-		if warned := strings.Contains(l.String(), "without a valid certificate"); warned != (sent != "") {
-			t.Errorf("after %q the log has: %s", sent, l)
-		}
+	}
+	// The witness closes a connection before it logs why. A warning about the probe would hide this one as a repetition.
+	await.That(t, "the warning about what is not TLS", func() bool { return strings.Contains(l.String(), "does not look like a TLS handshake") })
+	if n := strings.Count(l.String(), "without a valid certificate"); n != 1 {
+		t.Errorf("the log has %d warnings, want 1: %s", n, l)
 	}
 }
