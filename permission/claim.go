@@ -258,7 +258,8 @@ func (c *Claim) Kept(now time.Time, token arbiter.Token) (leased, promised time.
 	}
 	if c.k.lease != nil {
 		granted, until, ok := c.k.lease.Permission(c.name)
-		if ok && granted != token {
+		// A lower token is no obstacle. The claim was taken by promises while that lease was on its way, and the next run asserts the higher one.
+		if ok && granted > token {
 			return leased, promised, errors.New("it is getting another token")
 		}
 		if ok {

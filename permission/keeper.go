@@ -438,7 +438,7 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, "this node left while the witness was silent, and "+name+" may still rely on its absence: waiting to hear from it; if it is off, run `solovip trust-witness`, or `solovip take` while the witness is silent")
 	}
 	if now.Before(k.quietUntil) && !held {
-		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has restarted, and has to wait another %v before it can take over", k.quietUntil.Sub(now).Round(time.Second)))
+		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has restarted, and has to wait another %v before it can take over", secondsUntil(now, k.quietUntil)))
 	}
 	if why := k.membersBar(now, held); why.Code != "" {
 		return why
@@ -447,9 +447,14 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, why)
 	}
 	if p := k.promises; !held && p != nil && !p.lost.IsZero() && !p.found && now.Before(p.freeAt()) {
-		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("the disk of this node is new, and it has not heard all nodes yet: one of them may hold by a promise that the disk has lost: wait another %v", p.freeAt().Sub(now).Round(time.Second)))
+		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has a new disk and has not heard all nodes yet, and has to wait another %v for promises that the old disk may have given", secondsUntil(now, p.freeAt())))
 	}
 	return arbiter.Reason{}
+}
+
+// secondsUntil returns the time until end, rounded up: a wait that is not over never reads as 0s.
+func secondsUntil(now, end time.Time) time.Duration {
+	return (end.Sub(now) + time.Second - 1).Truncate(time.Second)
 }
 
 // Stopping says that this node takes nothing any more. A swap that is in flight is waited for, one renewal

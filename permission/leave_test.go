@@ -219,6 +219,24 @@ func TestAbsentNodesPromiseIsNotLeftToASuccessor(t *testing.T) {
 	}
 }
 
+// TestLeaseWithAnotherToken: a lease may be granted after the claim was taken by promises. With a higher token a live upgrade has to wait
+// until that is stored. A lower one stays for the whole holding, so it must not refuse the upgrade.
+func TestLeaseWithAnotherToken(t *testing.T) {
+	k := leaseKeeper(t, Restored{Incarnation: 7}, "n1", "n2")
+	s := newStore(cluster(arbiter.ModeLease, "n1", "n2"))
+	s.members.Record.Epoch, s.claims = 3, map[string]witness.Versioned[witness.ClaimRecord]{}
+	c := k.Begin("web")
+	k.Start(tableNow)
+	k.lease.Take("web", 4)
+	s.play(k, tableNow, 10*time.Second)
+	now := tableNow.Add(10 * time.Second)
+	for token, refused := range map[arbiter.Token]bool{4: true, 5: false, 6: false} {
+		if leased, _, err := c.Kept(now, token); (err != nil) != refused || leased.After(now) == refused {
+			t.Errorf("held with token %d and leased with 5: kept until %v, error %v", token, leased, err)
+		}
+	}
+}
+
 // TestAClaimThatWasNotTakenIsReleased: this node wanted the claim again while the witness was silent, and did not get it. The witness still
 // shows it as the holder, by an earlier holding. It has to release the claim there, or nobody else can ever lease it.
 func TestAClaimThatWasNotTakenIsReleased(t *testing.T) {
