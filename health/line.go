@@ -29,3 +29,11 @@ func (p Problem) naming() string {
 	}
 	return "on " + p.Member + " " + p.Text
 }
+
+// WithConsequence returns the text of a problem with one more consequence.
+func WithConsequence(text, consequence string) string {
+	if strings.Contains(text, ", so ") {
+		return text + ", and " + consequence
+	}
+	return text + ", so " + consequence
+}

@@ -17,7 +17,7 @@ func TestRemedyOfAFault(t *testing.T) {
 		event Event
 		want  string
 	}{
-		{"a script named after the interface", script, Tracked{Tracker: script}, log},
+		{"a script named after the interface", script, Tracked{Tracker: script}, "journalctl -u solovip --grep chk_eth0"},
 		{"another interface is gone", vlan, Link{Interface: "eth0.10", Gone: true}, log},
 		{"another interface is down", vlan, Link{Interface: "eth0.10"}, "ip link set eth0.10 up; if it stays down, see to the cable and the switch"},
 		{"its interface is gone", Tracker{Interface, "eth0"}, Link{Interface: "eth0", Gone: true}, addresses},

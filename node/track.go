@@ -52,6 +52,11 @@ func (k TrackerKind) String() string {
 // String returns kind and name, as in "script check".
 func (t Tracker) String() string { return t.Kind.String() + " " + t.Name }
 
+// fault returns a fault that names the tracker. predicate says what is wrong with it.
+func (t Tracker) fault(predicate string) arbiter.Reason {
+	return arbiter.Reason{Code: arbiter.ReasonOther, Subject: t.Name, Text: t.String() + " " + predicate}
+}
+
 // Up returns the value of a tracker that only knows up and down.
 func Up(up bool) int {
 	if up {
@@ -83,7 +88,7 @@ func (t Track) effect(value int) (add int, fault arbiter.Reason) {
 			add = -add
 		}
 		if t.Weight == 0 && (value == 0) == t.Reverse || add < -mostWeight {
-			return 0, arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%v says %d", t.Tracker, value))
+			return 0, t.fault(fmt.Sprintf("says %d", value))
 		}
 		return min(add, mostWeight), fault
 	}
@@ -92,11 +97,11 @@ func (t Track) effect(value int) (add int, fault arbiter.Reason) {
 	case t.Weight == 0 && up == t.Reverse && t.Leader:
 		return 0, arbiter.Because(arbiter.ReasonFollower, "it is not the leader, as "+t.String()+" says")
 	case t.Weight == 0 && up == t.Reverse && up:
-		return 0, arbiter.Because(arbiter.ReasonOther, t.String()+" is up")
+		return 0, t.fault("is up")
 	case t.Weight == 0 && up == t.Reverse && t.Kind == Interface:
 		return 0, arbiter.Reason{Code: arbiter.ReasonLinkDown, Subject: t.Name, Text: t.String() + " is down"}
 	case t.Weight == 0 && up == t.Reverse:
-		return 0, arbiter.Because(arbiter.ReasonOther, t.String()+" is down")
+		return 0, t.fault("is down")
 	case up == (t.Weight > 0) && t.Reverse:
 		return -t.Weight, fault
 	case up == (t.Weight > 0):

@@ -192,7 +192,7 @@ func WithoutSpare(problems []health.Problem, claim, holder string, spares []stri
 		if told = true; p.NoSpare {
 			continue
 		}
-		problems[i].Text, problems[i].NoSpare = p.Text+", so nobody would take over from "+holder, true
+		problems[i].Text, problems[i].NoSpare = health.WithConsequence(p.Text, "nobody would take over from "+holder), true
 		for j, o := range problems {
 			if o.CauseIn(problems) == i {
 				problems[j].Cause = health.Cause{} // the quote lacks the addition, so both have to be shown

@@ -384,10 +384,10 @@ func (p *page) witness(s status.Snapshot) {
 		text = "SILENT, " + text
 	}
 	text += fmt.Sprintf(" (renew %d ms, hold %d ms, wait %d ms)", w.RenewMS, w.HoldMS, w.WaitMS)
-	if wrong := cmp.Or(w.Condition, w.Error); wrong != "" {
-		text += ": " + wrong
-	}
 	p.line("witness  ", text)
+	if wrong := cmp.Or(w.Condition, w.Error); wrong != "" {
+		p.line("         ", wrong)
+	}
 }
 
 // withoutEtcd describes the witnesses of a cluster without leases.

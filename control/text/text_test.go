@@ -134,9 +134,9 @@ func TestControlCharactersOfPeersAreNotPrinted(t *testing.T) {
 	got := Status(snap, night, 1000)
 	wantHarmless(t, got)
 	wantHarmless(t, Fence(snap, 1000))
-	// If the peer reports one claim less, there is one row less, and no other line changes.
-	if n := strings.Count(got, "\n"); n != lines-1 {
-		t.Errorf("%d lines, want %d: a peer's words broke a line\n%s", n, lines-1, got)
+	// The peer reports one claim less, which is one row less. The witness's error has one line. No other line changes.
+	if n := strings.Count(got, "\n"); n != lines {
+		t.Errorf("%d lines, want %d: a peer's words broke a line\n%s", n, lines, got)
 	}
 }
 

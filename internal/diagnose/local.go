@@ -58,6 +58,9 @@ func (all *problems) addClaim(node string, c *Claim) {
 		if f := in.Fault; f.Code != "" {
 			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault, arbiter.ReasonFollower: follower}
 			cause := shellword.Pattern(in.Name, "track", "BFD") // the line that says why a check fails does not name the instance
+			if f.Subject != "" {
+				cause = shellword.Pattern(f.Subject)
+			}
 			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject, cause)
 		}
 		for _, check := range in.Checks {

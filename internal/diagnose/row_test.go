@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
@@ -19,6 +20,7 @@ func TestRemediesQuoteNames(t *testing.T) {
 		"if n2 is off: solovip take " + word:   {Services: Services{Problem: ServiceWaiting, Unheard: []string{"n2"}}},
 		`systemctl status 'a\x2db.service'`:    {Services: Services{Problem: ServiceDown, IDs: []string{`a\x2db.service`}}},
 		"ip address show dev 'a;b'":            {Instances: []Instance{{Fault: arbiter.Reason{Code: arbiter.ReasonInterface, Subject: "a;b"}}}},
+		`journalctl -u solovip --grep chk_web`: {Instances: []Instance{{Name: "VI_1", Fault: arbiter.Reason{Code: arbiter.ReasonOther, Subject: "chk_web", Text: "script chk_web is down"}}}},
 		`journalctl -u solovip --grep 'c\+\+'`: {Instances: []Instance{{Checks: []Check{{Name: "c++"}}}}},
 	} {
 		c.Name = name
@@ -45,6 +47,11 @@ func TestRenamedNode(t *testing.T) {
 func TestNoChainOfColons(t *testing.T) {
 	spare := problems{fault.of(subject{member: "lb02"}, "VI_1", "script chk is down"), status.Absent("lb03", false, false, false)}
 	status.WithoutSpare(spare, "web", "lb01", []string{"lb02", "lb03"})
+	twice := problems{timingDiffers.of(subject{"lb02", "", "lb01"}, "3s", "6s")}
+	status.WithoutSpare(twice, "web", "lb01", []string{"lb02"})
+	if text := twice[0].Text; strings.Count(text, ", so ") != 1 || !strings.HasSuffix(text, ", and nobody would take over from lb01") {
+		t.Errorf("a second consequence reads: %s", text)
+	}
 	vacant := noHolder.of(subject{claim: "web"}, "")
 	for want, p := range map[string]health.Problem{
 		"lb02: VI_1 is in FAULT because script chk is down, so nobody would take over from lb01":                    spare[0],

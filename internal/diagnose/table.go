@@ -26,7 +26,7 @@ var (
 	ServiceDown         = Row{health.Service, health.Down, "{1} does not run: {2}", "{3}"}
 	ServiceStarting     = Row{health.Service, health.Down, "{1} is being started", "{3}"}
 	ServiceWaiting      = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
-	ServiceStopping     = Row{health.Service, health.Down, "nobody has the address: {2} takes it when {1} has stopped here", "{3}"}
+	ServiceStopping     = Row{health.Service, health.Down, "nobody has the address until {1} has stopped here, and {2} takes it", "{3}"}
 	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service does not run: {2}", "{3}"}
 	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service does not run here: {2}", "{3}"}
 	ServiceRecovering   = Row{health.SpareService, health.Degraded, "its guarded services have failed here: it takes the claim {2}", watch}
