@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -164,7 +165,7 @@ func Told(all []Problem) []Problem {
 	return all
 }
 
-// cut shortens a text to maxTextBytes, and keeps its characters whole.
+// cut shortens a text to maxTextBytes. It keeps the characters whole, and the words if it has more than one.
 func cut(s string) string {
 	if len(s) <= maxTextBytes {
 		return s
@@ -172,6 +173,9 @@ func cut(s string) string {
 	end := maxTextBytes - len("...")
 	for end > 0 && !utf8.RuneStart(s[end]) {
 		end--
+	}
+	if space := strings.LastIndexByte(s[:end+1], ' '); space > end/2 {
+		end = space
 	}
 	return s[:end] + "..."
 }

@@ -68,3 +68,9 @@ func TestVerdictOfANewerVersion(t *testing.T) {
 		t.Errorf("%v, %v", p.Level, err)
 	}
 }
+
+func TestLongTextEndsWithAWholeWord(t *testing.T) {
+	if got := cut(strings.Repeat("seventeen ", maxTextBytes)); !strings.HasSuffix(got, " seventeen...") || len(got) > maxTextBytes {
+		t.Errorf("it is cut to %q", got)
+	}
+}

@@ -334,7 +334,7 @@ func (s sight) unfit() arbiter.Reason {
 	if why == "" || !s.elsewhere() {
 		return arbiter.Reason{}
 	}
-	return arbiter.Because(code, "its guarded services failed here: "+why)
+	return arbiter.Because(code, "its guarded services failed on this node: "+why)
 }
 
 // again is when a node takes a claim whose guarded services run on every node, and failed here.

@@ -178,6 +178,12 @@ func (h *history) look(now time.Time, claims []*claim) {
 	}
 }
 
+// removed notes that a reload has removed a claim. If its name comes back, this node cannot know who held it in between.
+func (h *history) removed(now time.Time, claim string) {
+	delete(h.tenures, claim)
+	h.add(now, status.Event{What: status.Removed, Claim: claim, Member: h.n.cfg.Name, GapMS: -1})
+}
+
 // vacate notes that the last known holder does not hold the claim any more, at the latest since by.
 func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 	if !t.gone.IsZero() {
@@ -317,7 +323,7 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 		h.add(began, e)
 	}
 	if began.Before(t.toldAt) {
-		h.add(now, status.Event{What: status.Corrected, Claim: c.cfg.Name, Member: holder, Token: token, GapMS: -1, Why: "this node could not reach it"})
+		h.add(now, status.Event{What: status.Corrected, Claim: c.cfg.Name, Member: holder, Token: token, GapMS: -1, Why: "this node could not reach " + holder})
 		t.service.down = time.Time{}
 	}
 }

@@ -337,7 +337,7 @@ func (n *Node) replaceClaims(now time.Time) {
 	for _, c := range n.inOrder() {
 		if admit(now, c); c.replaced && c.is(Idle) {
 			if !slices.ContainsFunc(n.pending.claims, func(p ClaimConfig) bool { return p.Name == c.cfg.Name }) {
-				delete(n.history.tenures, c.cfg.Name) // if the name comes back, the time in between was no gap
+				n.history.removed(now, c.cfg.Name)
 			}
 			for _, in := range c.instances {
 				n.pending.note(now, in)

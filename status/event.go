@@ -51,6 +51,7 @@ const (
 	HeardAgain    What = "heard"           // Member is heard again
 	MembersNew    What = "members"         // the list of members has changed
 	NoReload      What = "reload refused"  // Member goes on with its former configuration
+	Removed       What = "removed"         // a reload has removed Claim on Member, which does not hold or watch it any more
 	WitnessQuiet  What = "witness silent"  // the etcd witness does not answer Member
 	WitnessBack   What = "witness answers" // it answers again
 	WasFenced     What = "fenced"          // Member had to let go of Claim by force; from the ledger

@@ -32,12 +32,24 @@ func (c *course) note(now time.Time, s status.Snapshot) string {
 	c.worst = max(c.worst, s.Verdict)
 	var moved strings.Builder
 	for _, claim := range s.Claims {
+		claim.Holder = memberAt(s, claim.Holder)
 		if all := c.tenures[claim.Name]; len(all) == 0 || all[len(all)-1].holder != claim.Holder {
 			c.tenures[claim.Name] = append(all, tenure{claim.Holder, now})
 			fmt.Fprintf(&moved, "%s: held by %s\n", claim.Name, cmp.Or(claim.Holder, "NOBODY that this node knows of"))
 		}
 	}
 	return moved.String()
+}
+
+// memberAt returns the name of the member with that address, or else the text as it is. A node that only hears a holder's adverts knows it
+// by their source.
+func memberAt(s status.Snapshot, holder string) string {
+	if s.Members != nil {
+		if i := slices.IndexFunc(s.Members.List, func(m status.Member) bool { return m.Address == holder }); i >= 0 {
+			return s.Members.List[i].Name
+		}
+	}
+	return holder
 }
 
 // summary says how each claim has moved, and whether the node is as it was before.

@@ -216,8 +216,8 @@ func noticing(t *testing.T, said *await.Log) (dir string) {
 func TestSplitSummary(t *testing.T) {
 	var c course
 	at := time.Now()
-	for _, holder := range []string{"lb01", "lb01", "", "", "lb02"} {
-		c.note(at, status.Snapshot{Claims: []status.Claim{{Name: "web", Holder: holder}, {Name: "db", Holder: "lb02"}}})
+	for _, holder := range []string{"lb01", "lb01", "", "", "192.0.2.12", "lb02"} {
+		c.note(at, status.Snapshot{Members: &status.Members{List: []status.Member{{Name: "lb02", Address: "192.0.2.12"}}}, Claims: []status.Claim{{Name: "web", Holder: holder}, {Name: "db", Holder: "lb02"}}})
 		at = at.Add(time.Second)
 	}
 	const want = "--- summary, as this node saw it\ndb: lb02 all the time\nweb: lb01, then no known holder for 2s, then lb02\n" +

@@ -86,6 +86,8 @@ func happenedToMember(e status.Event) (text string) {
 		text = "the members have changed"
 	case status.NoReload:
 		text = "reload refused on " + e.Member
+	case status.Removed:
+		text = "a reload has removed it on " + e.Member + ", which does not hold or watch it any more"
 	case status.WitnessQuiet:
 		text = "the witness does not answer " + e.Member
 	case status.WitnessBack:

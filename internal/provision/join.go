@@ -207,7 +207,8 @@ func (j joiner) copyAdvice() string {
 			from = m
 		}
 	}
-	return fmt.Sprintf("There is no virtual address here yet. On %s run\n\n  scp -p %s root@%v:%[2]s\n\n"+
+	return fmt.Sprintf("There is no virtual address here yet. If no balancer has one, write a vrrp_instance into %[4]s on each.\n"+
+		"If %[1]s has a keepalived.conf, copy it instead. On %[1]s run\n\n  scp -p %[2]s root@%[3]v:%[2]s\n\n"+
 		"and copy the scripts and files that it names. Copy %[4]s too, if it has guards or other blocks of its own.\n"+
 		"Then change in the copy of %[2]s here:\n"+
 		"  priority                        each balancer has its own\n"+
