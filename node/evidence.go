@@ -344,6 +344,12 @@ func (s sight) holder() (name, by string) {
 	if holder, at := s.permission.Holder(s.now); holder != "" && s.now.Sub(at) < s.n.cfg.Timing.Wait {
 		return holder, fmt.Sprintf("witness, renewed %v ago", s.now.Sub(at).Round(time.Millisecond))
 	}
+	if m := hearing(s.now, s.instances); m != nil {
+		name, _ := stationed(s, m.MasterAddr())
+		if p := s.n.peers.by[name]; p != nil && p.seen.After(m.MasterHeard()) && s.peer(p).Holds == arbiter.No {
+			return "", "" // it has let go since its last advert, and its goodbye was lost
+		}
+	}
 	return s.advertises(s.now)
 }
 
