@@ -74,6 +74,8 @@ type cable struct {
 	port string     // the switch's end
 	addr netip.Addr // of the interface
 	mac  net.HardwareAddr
+
+	isolated bool // see setIsolated
 }
 
 func (n *network) addHost(h scenario.Host) (*host, error) {
@@ -82,9 +84,9 @@ func (n *network) addHost(h scenario.Host) (*host, error) {
 		return nil, err
 	}
 	made := &host{Host: h, ns: ns}
-	made.cables = []cable{{iface, "to-" + h.Name, h.Addr, hardwareAddr(h.Addr)}}
+	made.cables = []cable{{name: iface, port: "to-" + h.Name, addr: h.Addr, mac: hardwareAddr(h.Addr)}}
 	if h.Second.IsValid() {
-		made.cables = append(made.cables, cable{scenario.SecondLink, "to2-" + h.Name, h.Second, hardwareAddr(h.Second)})
+		made.cables = append(made.cables, cable{name: scenario.SecondLink, port: "to2-" + h.Name, addr: h.Second, mac: hardwareAddr(h.Second)})
 	}
 	err = made.inside(func() error {
 		// If no claim uses IPv6, it only adds noise. If one does, the kernel does not need to check for duplicate
@@ -116,7 +118,7 @@ func (n *network) connect(h *host, number int) error {
 	if err := netlink.LinkAdd(veth); err != nil {
 		return fmt.Errorf("connect it to the switch: %w", err)
 	}
-	if err := setLink(c.port, true); err != nil {
+	if err := errors.Join(c.isolate(), setLink(c.port, true)); err != nil {
 		return err
 	}
 	return h.inside(func() error {
@@ -149,17 +151,27 @@ func within(p netip.Prefix, addr netip.Addr) netip.Addr {
 // isolated ports.
 func (n *network) setIsolated(cut bool, names ...string) error {
 	for _, name := range names {
-		for _, c := range n.hosts[name].cables {
-			link, err := netlink.LinkByName(c.port)
-			if err != nil {
-				return fmt.Errorf("find the port of %s: %w", name, err)
-			}
-			if err := netlink.LinkSetIsolated(link, cut); err != nil {
+		for i := range n.hosts[name].cables {
+			c := &n.hosts[name].cables[i]
+			c.isolated = cut
+			if err := c.isolate(); err != nil {
 				return fmt.Errorf("isolate the port of %s: %w", name, err)
 			}
 		}
 	}
 	return nil
+}
+
+// isolate makes the switch's port as isolated as it should be. While the host's interface is deleted there is no port.
+func (c *cable) isolate() error {
+	link, err := netlink.LinkByName(c.port)
+	if _, gone := errors.AsType[netlink.LinkNotFoundError](err); gone {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return netlink.LinkSetIsolated(link, c.isolated)
 }
 
 func (n *network) close() {
