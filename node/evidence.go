@@ -341,16 +341,22 @@ func (s sight) holder() (name, by string) {
 			return p.Name, fmt.Sprintf("mesh, %v, %v ago", p.Path, p.Age.Round(time.Millisecond))
 		}
 	}
-	if holder, at := s.permission.Holder(s.now); holder != "" && s.now.Sub(at) < s.n.cfg.Timing.Wait {
+	if holder, at := s.permission.Holder(s.now); holder != "" && s.now.Sub(at) < s.n.cfg.Timing.Wait && !denies(s, holder) {
 		return holder, fmt.Sprintf("witness, renewed %v ago", s.now.Sub(at).Round(time.Millisecond))
 	}
 	if m := hearing(s.now, s.instances); m != nil {
 		name, _ := stationed(s, m.MasterAddr())
-		if p := s.n.peers.by[name]; p != nil && p.seen.After(m.MasterHeard()) && s.peer(p).Holds == arbiter.No {
+		if p := s.n.peers.by[name]; denies(s, name) && p.seen.After(m.MasterHeard()) {
 			return "", "" // it has let go since its last advert, and its goodbye was lost
 		}
 	}
 	return s.advertises(s.now)
+}
+
+// denies reports whether another node is heard, and says that it does not hold the claim.
+func denies(s sight, name string) bool {
+	p := s.n.peers.by[name]
+	return p != nil && s.peer(p).Holds == arbiter.No
 }
 
 // advertises returns the source of adverts that a holder seems to send. Anybody on the link can forge them.

@@ -150,7 +150,7 @@ func (h *history) look(now time.Time, claims []*claim) {
 		switch {
 		case holder == "":
 			h.vacate(now, c, t, now)
-		case holder == t.holder && (t.gone.IsZero() && !t.sign.IsZero() || !t.let && !t.told && (token <= t.token || t.token == 0 && h.began(now, c, holder).Before(t.last.Add(time.Second)))):
+		case holder == t.holder && h.goesOn(now, c, t, token):
 			if !t.gone.IsZero() && t.service.failed == "" && !t.service.down.IsZero() { // it was only not heard for a moment
 				t.service = service{on: holder}
 			}
@@ -176,6 +176,19 @@ func (h *history) look(now time.Time, claims []*claim) {
 		}
 		h.watchService(now, c, t)
 	}
+}
+
+// goesOn reports whether the last known holder, which now holds with this token, has held all the time.
+func (h *history) goesOn(now time.Time, c *claim, t *tenure, token arbiter.Token) bool {
+	switch {
+	case t.gone.IsZero() && !t.sign.IsZero():
+		return true
+	case t.told:
+		return false
+	case t.let: // a report from before its take may come after the first sign of that take
+		return t.holder != h.n.cfg.Name && t.how == endedInOrder && now.Sub(t.from) < bothAfter
+	}
+	return token <= t.token || t.token == 0 && h.began(now, c, t.holder).Before(t.last.Add(time.Second))
 }
 
 // removed notes that a reload has removed a claim. If its name comes back, this node cannot know who held it in between.
@@ -271,6 +284,9 @@ func (h *history) end(now time.Time, c *claim, former string) (how tenureEnd, wh
 		switch from, _ := stationed(c.at(now), m.MasterAddr()); {
 		case from != former:
 		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
+			if p := h.n.peers.by[former]; p != nil && !p.seen.IsZero() && !p.report.Leaving && m.MasterHeard().Sub(p.seen) > h.n.keeper.Fresh() {
+				return endedForCause, former + " was not heard, and has then let go" // as the successor of a worker that has hung does
+			}
 			return endedInOrder, former + " let go in order"
 		case c.is(Held) && !h.n.cfg.Mode.Consults() && m.MasterPriority() != 0 && now.Sub(m.MasterHeard()) < m.MasterDownInterval()/2:
 			return endedForCause, fmt.Sprintf("preempted: %s has priority %d, this node %d", former, m.MasterPriority(), m.Priority())
@@ -468,19 +484,17 @@ func tenant(s sight) (name string, token arbiter.Token, sign time.Time) {
 	if p := underOtherName(s); p != nil {
 		return p.name, s.permission.Known(), p.seen
 	}
-	denies := func(other string) bool {
-		p := s.n.peers.by[other]
-		return other == s.n.cfg.Name || p != nil && s.peer(p).Holds == arbiter.No
-	}
-	if holder, at := s.permission.Holder(s.now); holder != "" && s.now.Sub(at) < s.n.cfg.Timing.Wait && !denies(holder) {
-		return holder, s.permission.Known(), at
+	if holder, _ := s.permission.Holder(s.now); holder != "" && !denies(s, holder) {
+		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
+			return holder, s.permission.Known(), at
+		}
 	}
 	m := hearing(s.now, s.instances)
 	if m == nil {
 		return "", 0, time.Time{}
 	}
 	holder, known := advertiser(s, m)
-	if denies(holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
+	if holder == s.n.cfg.Name || denies(s, holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
 		return "", 0, time.Time{} // an old advert, or a forged one
 	}
 	return holder, s.permission.Known(), m.MasterHeard()

@@ -305,6 +305,10 @@ func TestWhy(t *testing.T) {
 			"the holder has let go, and its last advert was lost", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no\nrun 500ms",
 			"VI_1: nobody is known to hold it",
 		},
+		{
+			"the witness still shows a holder that has let go", "node mode=lease peers=n2\n" + leasedScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no\nrun 500ms",
+			"VI_1: nobody is known to hold it",
+		},
 		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2: solovip was stopped there, so nobody would take over from n1"},
 		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s", "n2: it is unreachable, so nobody would take over from n1"},
 		{"a spare that renews at the witness is not heard", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\npeer n2 silent\nrun 10s", "n2: it runs, and is not heard in the mesh"},

@@ -73,6 +73,14 @@ func (k *Keeper) Beat(node string) (time.Time, bool) {
 	return k.lease.Beat(node)
 }
 
+// Renewed returns when the node was last seen in the act of renewing at the witness; zero: never.
+func Renewed(k *Keeper, node string) time.Time {
+	if k.lease == nil {
+		return time.Time{}
+	}
+	return witness.Renewed(k.lease, node)
+}
+
 // Knows reports whether an observation of the witness says nothing new about claims.
 func (k *Keeper) Knows(o witness.Observation) bool { return k.lease == nil || k.lease.Knows(o) }
 

@@ -57,6 +57,7 @@ type Lease struct {
 	clusterID uint64
 	revision  int64
 	since     time.Time     // since when this store has been watched; zero: nothing is known of it
+	looked    time.Time     // when it was last observed
 	stores    int           // how often the witness was replaced by another store
 	term      uint64        // etcd's raft term in its last answer
 	starts    int           // how often the term has changed
@@ -103,6 +104,7 @@ type goBy struct {
 type seenNode struct {
 	Versioned[NodeRecord]
 	changed  time.Time     // when this Beat was first seen, or that the record is gone
+	live     time.Time     // the same, for the last Beat that was seen when it happened; zero: none was
 	before   time.Time     // when the previous Beat of the same Incarnation was first seen
 	restarts time.Time     // when this Incarnation was first seen
 	epoch    time.Time     // when this Epoch was first seen

@@ -146,6 +146,7 @@ func (l *Lease) Observe(now time.Time, o Observation) {
 	for name, v := range o.Nodes {
 		l.seeNode(now, name, v, o.Revision)
 	}
+	l.looked = now
 	l.seeClaims(now, o)
 	if o.Complete {
 		l.forgetAbsent(now, o)
@@ -238,6 +239,9 @@ func (l *Lease) seeNode(now time.Time, name string, v Versioned[NodeRecord], rev
 	} else if v.Record.Beat != known.Record.Beat {
 		seen.changed, seen.before = now, known.changed
 	}
+	if seen.changed.Equal(now) && now.Sub(l.looked) <= max(2*l.cfg.Timing.Renew, time.Second) {
+		seen.live = now
+	}
 	if v.Record.Epoch != known.Record.Epoch {
 		seen.epoch = now
 	}
@@ -324,6 +328,10 @@ func (l *Lease) Beat(node string) (at time.Time, ok bool) {
 	n := l.nodes[node]
 	return n.changed, n.Version != 0
 }
+
+// Renewed returns when the node was last seen to renew; zero: never. Unlike Beat it leaves out a change that was found after a silence, as
+// that may be as old as the silence.
+func Renewed(l *Lease, node string) time.Time { return l.nodes[node].live }
 
 // Alive reports whether the node has read an answer of the witness since this node began to watch. One renewal
 // does not prove that, as its reply may have been lost. But the node's next renewal succeeds only if the node
