@@ -137,10 +137,12 @@ const Join = "solovip join TOKEN, with a token of `solovip invite` on the witnes
 // AnotherAuthority is what to do when the certificate of the authority ends.
 const AnotherAuthority = "add that of another authority to this file on all hosts, and then replace their certificates"
 
-// Rejoin returns what to do on a balancer whose configuration has lost the cluster or witness block. then is reload or restart.
-func Rejoin(then string) string {
-	return "put the former file back, then: systemctl " + then + " solovip; if only its cluster and witness blocks are lost: " + Join
-}
+// Rejoin is what to do on a balancer whose configuration has lost the cluster or witness block. After the file was put back, a reload or
+// restart has to follow.
+const Rejoin = Join + "; or put the former file back, then: systemctl "
+
+// IfBlocksLost stands before Rejoin: a join does not bring back the rest of a file.
+const IfBlocksLost = "if only the cluster and witness blocks are lost: "
 
 // Absent returns what is wrong with a member that is not heard. leaving says that it has said goodbye, voters that the
 // cluster needs a majority of them.

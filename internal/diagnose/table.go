@@ -74,7 +74,7 @@ var (
 	quorumLost     = otherMode.remedy("let the cluster block name all members ({3}), and write `mode quorum` into it; then: systemctl restart solovip")
 	blockIgnored   = Row{health.Members, health.Degraded, "{1}", "solovip member list; then correct the cluster block, and: systemctl reload solovip"}
 	excluded       = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
-	blockLost      = excluded.remedy(status.Rejoin("restart"))
+	blockLost      = excluded.remedy(status.IfBlocksLost + status.Rejoin + "restart solovip")
 	notMember      = excluded.remedy("on a member: solovip member add {word 2} {3}")
 	renamed        = Row{health.Members, health.Degraded, "the members know it as {1}, and its cluster block calls it {2}", "if it was renamed to {1}: " + status.Join + "; else on another node: solovip member replace {word 1} {word 2} {3}"}
 	wrongRole      = Row{health.Members, health.Degraded, "{1} is a witness, and the members know it as a balancer", "solovip member replace --witness {word 1} {word 1} {2}"}

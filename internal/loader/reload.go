@@ -75,7 +75,7 @@ func (l *Loader) Verify(r latest.Result[Configuration]) error {
 	if from, to := s.Node.Mode, r.Value.Next.Node.Mode; from != to && s.Config.Permits() {
 		return refusalError{
 			fmt.Errorf("the file results in mode %v, and this node runs in mode %v: %s; nothing was changed, and after a restart this node would take nothing, if the members have agreed on %[2]v", to, from, permission.ModeBack(from, to)),
-			status.Rejoin("reload"),
+			status.IfBlocksLost + status.Rejoin + "reload solovip",
 		}
 	}
 	return refusalError{errCluster, restart}
