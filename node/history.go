@@ -325,7 +325,8 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 	case !t.sign.IsZero(), !t.vague && t.holder != "" && token <= t.token+1: // else others may have held it meanwhile
 		e.GapMS = max(0, began.Sub(t.gone).Milliseconds())
 		deaf := holder != h.n.cfg.Name && began.Equal(now) && now.Sub(t.gone) > c.instances[0].machine.MasterDownInterval() // it may have held for longer
-		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || !t.toldAt.IsZero() || token > t.token+1 && t.token != 0 && t.told, t.how == endedInOrder || t.how == endedByStop
+		between := token > t.token+1 && t.token != 0 && (t.told || began.Sub(t.gone) > time.Second)                         // another node may have held with a token in between
+		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || !t.toldAt.IsZero() || between, t.how == endedInOrder || t.how == endedByStop
 	case here && t.vague && longer > 0:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}
