@@ -138,6 +138,7 @@ type flight struct {
 	releases []string
 	renews   bool
 	first    bool // nothing was known before it
+	more     bool // it was full, so the next one is due at once
 }
 
 // Operation is a Swap for the witness. Its result has to be passed to Done.
@@ -332,7 +333,7 @@ func (l *Lease) Poll(now time.Time) (Operation, bool) {
 	return Operation{ID: f.id, Swap: s, Timeout: l.timeout(f)}, true
 }
 
-// build assembles the Swap from the renewal and all wishes that the records allow now.
+// build assembles the Swap from the renewal and the wishes that the records allow now, as far as they fit.
 func (l *Lease) build(now time.Time, f *flight) Swap {
 	if l.muted() {
 		return l.writeMembers(Swap{})
@@ -357,6 +358,9 @@ func (l *Lease) build(now time.Time, f *flight) Swap {
 	}
 	for _, claim := range slices.Sorted(maps.Keys(l.wishes)) {
 		w, rec := l.wishes[claim], l.claims[claim]
+		if s.full() {
+			break
+		}
 		if !w.take && l.foreign(rec.Record) {
 			delete(l.wishes, claim)
 			continue
@@ -367,12 +371,14 @@ func (l *Lease) build(now time.Time, f *flight) Swap {
 			if st := l.Standing(now, claim); st.State != Free || l.err != nil {
 				continue
 			}
+			l.noteFormer(claim, rec.Record)
+			if l.overtake(now, &s, claim); s.full() {
+				break // more records may have to be ended first
+			}
 			token := max(rec.Record.Token, w.floor) + 1
 			f.takes[claim] = token
-			l.noteFormer(claim, rec.Record)
 			s.Claims = append(s.Claims, l.record(claim, token))
 			l.evict(&s, rec.Record)
-			l.overtake(now, &s, claim)
 		} else {
 			r := rec.Record
 			r.Released, r.To = true, w.to
@@ -384,6 +390,7 @@ func (l *Lease) build(now time.Time, f *flight) Swap {
 	}
 	l.assert(now, &s, f)
 	l.tellThings(&s)
+	f.more = s.full()
 	return l.writeMembers(s)
 }
 
@@ -400,7 +407,7 @@ func (l *Lease) record(claim string, token arbiter.Token) ClaimRecord {
 func (l *Lease) assert(now time.Time, s *Swap, f *flight) {
 	for _, claim := range slices.Sorted(maps.Keys(l.former)) {
 		g, rec := l.former[claim], l.claims[claim]
-		if _, wished := s.IfClaims[claim]; wished || !now.Before(g.Until) {
+		if _, wished := s.IfClaims[claim]; wished || !now.Before(g.Until) || s.full() {
 			continue
 		}
 		f.takes[claim] = g.Token
@@ -513,22 +520,7 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 			l.next = now
 		}
 	case out.Done:
-		l.clashes = 0
-		l.until = later(l.until, f.sent.Add(l.permits(now, f.hold)))
-		if f.hold == l.cfg.Timing.Hold {
-			l.brisk = 0
-		}
-		for claim, token := range f.takes {
-			if l.starts == f.starts { // otherwise the take was based on records that may have been lost
-				l.granted(claim, token)
-				l.Busy(now) // addresses and services are about to be put on
-			}
-		}
-		for _, claim := range f.releases {
-			if w, ok := l.wishes[claim]; ok && !w.take {
-				delete(l.wishes, claim)
-			}
-		}
+		l.written(now, f)
 	default:
 		l.clashes++
 		l.next = now
@@ -537,6 +529,29 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		}
 	}
 	l.settle(now) // flight is nil now: this releases takes that nobody wants any more
+}
+
+// written handles a renewal that has succeeded, with its takes and releases.
+func (l *Lease) written(now time.Time, f flight) {
+	l.clashes = 0
+	l.until = later(l.until, f.sent.Add(l.permits(now, f.hold)))
+	if f.hold == l.cfg.Timing.Hold {
+		l.brisk = 0
+	}
+	if f.more {
+		l.next = now
+	}
+	for claim, token := range f.takes {
+		if l.starts == f.starts { // otherwise the take was based on records that may have been lost
+			l.granted(claim, token)
+			l.Busy(now) // addresses and services are about to be put on
+		}
+	}
+	for _, claim := range f.releases {
+		if w, ok := l.wishes[claim]; ok && !w.take {
+			delete(l.wishes, claim)
+		}
+	}
 }
 
 // maxClashes is how often a Swap is sent again without a pause after its conditions have failed.

@@ -82,6 +82,13 @@ type Swap struct {
 // Writes reports whether the Swap writes anything. An empty Swap only reads.
 func (s Swap) Writes() bool { return s.Members != nil || len(s.Nodes)+len(s.Claims) > 0 }
 
+// maxOperations is etcd's default for --max-txn-ops. It limits the conditions of a transaction, and its writes and reads.
+const maxOperations = 128
+
+// full reports whether another claim might take the Swap beyond maxOperations. No record is written without a condition. A claim may bring
+// the record of its former holder, and the list of members and the final read need room, too.
+func (s Swap) full() bool { return len(s.IfNodes)+len(s.IfClaims)+4 > maxOperations }
+
 // Outcome is the answer to a Swap.
 type Outcome struct {
 	Done bool // the conditions were true, and the records are written

@@ -17,13 +17,16 @@ type things struct {
 	in   map[string][]string // by thing: the claims whose records list it
 	ours map[string]string   // by thing: the claim that has it in this node's configuration
 
+	// overtaken has, by claim, the holder of a record that was ended for it. That may have happened in an earlier Swap than the take.
+	overtaken map[string]string
+
 	untold bool // the record of a held claim may be outdated
 	known  bool // differ is up to date
 	differ bool
 }
 
 func newThings() things {
-	return things{has: map[string]string{}, in: map[string][]string{}, ours: map[string]string{}}
+	return things{has: map[string]string{}, in: map[string][]string{}, ours: map[string]string{}, overtaken: map[string]string{}}
 }
 
 // Consists sets which things the claim has in this node's configuration; none: the claim is not configured any more.
@@ -60,7 +63,9 @@ func (l *Lease) tellThings(s *Swap) {
 		if _, written := s.IfClaims[claim]; written || c.Record.Has == l.things.has[claim] {
 			continue
 		}
-		l.things.untold = true // until the new record is seen
+		if l.things.untold = true; s.full() { // it stays set until the new record is seen
+			return
+		}
 		c.Record.Has = l.things.has[claim]
 		s.Claims = append(s.Claims, c.Record)
 		s.IfClaims[claim] = c.Version
@@ -74,14 +79,20 @@ func (l *Lease) overtake(now time.Time, s *Swap, claim string) {
 		for _, name := range l.things.in[thing] {
 			c := l.claims[name]
 			_, written := s.IfClaims[name]
-			if r := c.Record; name != claim && !written && !r.Released && r.Holder != l.cfg.Node && !now.Before(l.freeAt(now, c)) {
-				l.from[claim] = r.Holder
+			if r := c.Record; name != claim && !written && !s.full() && !r.Released && r.Holder != l.cfg.Node && !now.Before(l.freeAt(now, c)) {
+				l.things.overtaken[claim] = r.Holder
 				l.evict(s, r)
 				r.Released, r.To, r.Unsettled = true, "", true
 				s.Claims = append(s.Claims, r)
 				s.IfClaims[name] = c.Version
 			}
 		}
+	}
+	if holder, ended := l.things.overtaken[claim]; ended {
+		l.from[claim] = holder
+	}
+	if !s.full() { // the take follows in this Swap
+		delete(l.things.overtaken, claim)
 	}
 }
 
