@@ -474,6 +474,22 @@ func TestTimingFollows(t *testing.T) {
 	}
 }
 
+// TestLongLifetimes: the kernel ends a lifetime above 15 s later than the timing would otherwise allow for.
+func TestLongLifetimes(t *testing.T) {
+	const file = "cluster edge {\nnode a 10.0.0.11\nnode b 10.0.0.12\ninsecure on\n}\nfencing {\ngate lifetime\n}\nwitness {\nendpoints http://10.0.0.13:2379\ntiming %s\n}\n" +
+		"vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nadvert_int %d\nvirtual_ipaddress {\n10.0.0.100\n}\n}\n"
+	for advert := 1; advert <= 40; advert++ {
+		if timing, err := Timing(load(t, fmt.Sprintf(file, "auto", advert))); err != nil || timing.Slowest().Hold > 15*time.Second {
+			t.Errorf("advert_int %d: the timing may become %v; %v", advert, timing.Slowest(), err)
+		}
+	}
+	for times, safe := range map[string]bool{"3 15 16.7": true, "4 17.1 18.8": false, "4 17.1 21": true} {
+		if _, err := Timing(load(t, fmt.Sprintf(file, times, 1))); (err == nil) != safe {
+			t.Errorf("timing %s: %v", times, err)
+		}
+	}
+}
+
 // TestAllGuardsHaveToOverlap: the guarded services of a claim start together.
 func TestAllGuardsHaveToOverlap(t *testing.T) {
 	const instance = "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.100\n}\n}\n"

@@ -51,6 +51,9 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 	case "wan":
 		t = witness.WAN()
 	case "custom":
+		if byLifetime && want.Hold > punctualLifetime {
+			late += want.Hold / 8
+		}
 		t = witness.Timing{Renew: want.Renew, Hold: want.Hold, Wait: want.Wait, Late: late}
 	default:
 		interval, adverts := time.Second, vrrpDownAdverts
@@ -64,6 +67,10 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 			t = witness.AutoByLifetime(interval, adverts, late)
 		}
 		t.Follow = follow(cfg, t, interval*time.Duration(adverts))
+		if byLifetime && t.Slowest().Hold > punctualLifetime {
+			t.Hold, t.Follow = min(t.Hold, punctualLifetime), 0
+			t.Renew = min(t.Renew, t.Hold/4)
+		}
 	}
 	t.Late = late
 	err := t.Check()
@@ -81,6 +88,10 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 }
 
 const vrrpDownAdverts = 3
+
+// punctualLifetime is the longest lifetime that ends within vip.LifetimeLate. The kernel's timers are coarser for longer ones, by up to
+// an eighth of their length.
+const punctualLifetime = 15 * time.Second
 
 // follow returns the Follow of the automatic timing t. down is how long VRRP waits for adverts.
 func follow(cfg *config.Config, t witness.Timing, down time.Duration) time.Duration {
