@@ -232,6 +232,8 @@ func (l *loader) readWitness(block *syntax.Node) {
 		case "cert_key_file":
 			wit.CertKeyFile, key = w.Text, w
 			l.absolute(w, "cert_key_file")
+		case "compact":
+			wit.Compact = l.onOff(n, w)
 		case "timing":
 			l.readTiming(wit, n.Args())
 		}

@@ -238,6 +238,7 @@ type Witness struct {
 	CertKeyFile string
 	Timing      Timing
 	Pos         syntax.Pos
+	Compact     bool // the nodes compact the etcd's history
 }
 
 // Timing is the timing of the witness block: a name or three durations.

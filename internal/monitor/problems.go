@@ -24,7 +24,7 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	h := diagnose.Host{
 		CertificateFile: m.Cluster.Expiry.File, ReloadError: m.Reloads.Why, ReloadRemedy: m.Reloads.Next, TakeOverError: m.Reloads.StayWhy,
 		ARPFilter: m.Host.Links.Filtered(), Ports: slices.Concat(m.metrics.Status(), m.api.Status()),
-		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent()), Outages: m.balancing.current(), Holds: m.holds(),
+		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent(), m.Cluster.History.Problems()), Outages: m.balancing.current(), Holds: m.holds(),
 	}
 	h.Lacks, h.Altnames, h.Filters = m.Lacks.All(), m.Lacks.Altnames, m.filters()
 	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0

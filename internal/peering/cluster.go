@@ -1,10 +1,13 @@
 package peering
 
 import (
+	"net/netip"
+
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/member"
+	"github.com/solovip/solovip/internal/source"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -20,6 +23,7 @@ type Cluster struct {
 	Witness  *etcd.Client // nil without a witness
 	ID       string       // see member.RecordsID; empty without a cluster
 	Expiry   member.Expiry
+	History  History
 	Requests Requests
 	Written  chan arbiter.Members // that KeepBlock has written into the cluster block
 
@@ -28,6 +32,7 @@ type Cluster struct {
 	opt     member.Options
 	meshKey member.MeshKey
 	roster  *member.Roster
+	source  *source.Chooser           // nil without a witness
 	heard   map[string]arbiter.Report // incarnation and sequence number of each member's latest report; only for deliver
 }
 
@@ -55,10 +60,12 @@ func (p *Cluster) Open(restored node.Restored) error {
 	p.roster.Dropped.Store(&restored.Enrolled.Dropped)
 	if w := s.Config.Witness; w != nil {
 		p.Expiry.File, p.Expiry.CA, p.Expiry.Then = w.CertFile, w.CAFile, member.NodeRefused
+		p.source = source.New(s.Self.Addr)
+		p.use(s)
 		p.Witness, err = etcd.New(etcd.Config{
 			Endpoints: w.Endpoints, CAFile: w.CAFile, CertFile: w.CertFile, KeyFile: w.CertKeyFile,
 			Cluster: c.Name, ClusterID: p.ID, Node: s.Self.Name, Timeout: s.Node.Timing.Renew, Logger: p.bg.Log,
-			Trusted: restored.Trusted,
+			Trusted: restored.Trusted, Source: p.source,
 		})
 		return err
 	}
@@ -75,6 +82,7 @@ func (p *Cluster) Start() {
 		p.bg.Go(func() { p.Expiry.Watch(p.bg.Ctx, p.bg.Log) })
 	}
 	if p.Witness != nil {
+		p.bg.Go(func() { p.History.watch(p.bg.Ctx, p.Witness, p.bg.Log) })
 		p.bg.Work.Go(func() error {
 			return p.Witness.Watch(p.bg.Ctx, func(o witness.Observation) { p.bg.Post(node.WitnessSeen{Observation: o}) })
 		})
@@ -87,6 +95,24 @@ func (p *Cluster) Plan(next *settings.Settings) {
 		next.Node.Members = member.Asked(next.Config.Cluster, next.Node.Mode, p.roster.Agreed(), p.claims.Settings().Node.Members, next.Node.Name)
 	}
 	p.meshKey.Use(next.Config.Cluster)
+	p.use(next)
+}
+
+// use applies the settings of the witness's client that a reload can change.
+func (p *Cluster) use(s *settings.Settings) {
+	if p.source == nil {
+		return
+	}
+	var virtual []netip.Addr
+	for _, in := range s.Instances {
+		for _, a := range in.Addresses {
+			if !in.Owner { // an owner's addresses are its own
+				virtual = append(virtual, a.Prefix.Addr())
+			}
+		}
+	}
+	p.source.Avoid(virtual)
+	p.History.compacts.Store(s.Config.Witness.Compact)
 }
 
 // Do carries out an action that concerns the mesh.

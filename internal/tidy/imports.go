@@ -91,7 +91,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs/ipvs", "internal/wait lvs"},
 	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
-	{"witness/etcd", "internal/format internal/wait witness"},
+	{"internal/source", ""},
+	{"witness/etcd", "internal/format internal/source internal/wait witness"},
 	{"witness/server", "internal/format internal/repeats internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/nftrial internal/repeats"},
@@ -132,7 +133,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
 	{"internal/notify", "arbiter config config/reading internal/background internal/boottime internal/bus internal/durable internal/executor internal/fifo internal/format internal/mail internal/member internal/script node node/settings status"},
 	{"internal/records", "arbiter fencing fencing/ledger internal/background internal/boottime internal/member internal/runstate internal/wait node permission status status/history"},
-	{"internal/peering", "arbiter config internal/background internal/durable internal/executor internal/member mesh node node/settings status witness witness/etcd"},
+	{"internal/peering", "arbiter config health internal/background internal/durable internal/executor internal/member internal/source mesh node node/settings status witness witness/etcd"},
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},

@@ -29,6 +29,7 @@ func Setup(ctx context.Context, cfg *config.Config, s etcd.Setup) error {
 		Cluster: cfg.Cluster.Name, ClusterID: id, Timeout: setupPatience, Logger: slog.New(slog.DiscardHandler),
 	}
 	admin := s.Config
+	s.Compacts = cfg.Witness.Compact
 	s.Config, s.Members = own, etcd.Members{Cluster: own.Cluster, ClusterID: id}
 	for _, n := range cfg.Cluster.Nodes {
 		s.Nodes = append(s.Nodes, n.Name)

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"github.com/solovip/solovip/internal/source"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -42,6 +43,8 @@ type Config struct {
 	// Trusted is the ID by which this node's disk knows the witness; 0: none. If a release of format 1 has stored it, the Client
 	// migrates the cluster's records before its first answer.
 	Trusted uint64
+	// Source chooses the address from which the Client connects; nil: the kernel does.
+	Source *source.Chooser
 }
 
 const (
@@ -92,12 +95,14 @@ type endpoint struct {
 // line is the present connection to an endpoint. A certificate is shown only when a connection begins. So a
 // node that was refused and has a new certificate needs a new connection.
 type line struct {
+	from *source.Chooser
+
 	mu   sync.Mutex // guards conn
 	conn net.Conn
 }
 
 func (l *line) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	conn, err := l.from.Dialer().DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +149,7 @@ func New(cfg Config) (*Client, error) {
 		},
 	}
 	for _, e := range cfg.Endpoints {
-		l := &line{}
+		l := &line{from: cfg.Source}
 		client, err := dial(e, tlsConfig, cfg.Timeout, l)
 		if err != nil {
 			c.Close()

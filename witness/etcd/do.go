@@ -33,8 +33,8 @@ const roundPause = 50 * time.Millisecond
 // If the error is ErrRefused, the Swap has not taken effect and will not. After any other error it may have
 // taken effect, or may do so later.
 //
-// If an endpoint cannot be reached, the same call tries the next one. A Swap that was sent is never sent to
-// another endpoint, because it might then take effect twice; the next call uses the next endpoint.
+// If an endpoint cannot be reached, is a learner or says that it is overloaded, the same call tries the next one. Any other Swap that
+// was sent is never sent to another endpoint, because it might then take effect twice; the next call uses the next endpoint.
 func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error) {
 	start := time.Now()
 	if _, limited := ctx.Deadline(); !limited {
@@ -67,7 +67,7 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		if says(err, rpctypes.ErrGRPCAuthOldRevision) {
 			continue // the users of the etcd have just changed, and nothing was done
 		}
-		if sent {
+		if sent && (!passedBy(err) || tried >= len(c.endpoints)) {
 			return witness.Outcome{}, c.me.explain(e.url, err, true, time.Since(start))
 		}
 		if why == nil || status.Code(err) != codes.DeadlineExceeded {

@@ -32,7 +32,8 @@ const noAnswer = "no answer in time"
 // remedies says what to do about an error whose text contains has. The first match counts.
 var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
 	{"space exceeded", "restart solovip-witness, which frees it; on an etcd of your own: compact, defrag and disarm the alarm with etcdctl, and raise --quota-backend-bytes"},
-	{"too many operations", "raise etcd's --max-txn-ops"},
+	{"too many operations", "raise etcd's --max-txn-ops to its default of 128"},
+	{"not supported for learner", "add a voting member of the etcd to endpoints"},
 	{"user name is empty", "etcd requires a client certificate: set cert_file and cert_key_file"},
 	{"certificate signed by unknown authority", "ca_file must hold the CA that signed the witness's certificate"},
 	{"certificate is valid for", "the witness's certificate must name the address that endpoints has"},
@@ -134,20 +135,23 @@ func remedy(text string) string {
 // database (ResourceExhausted) is different: the transaction that fills it is carried out and answered with the
 // same error.
 func refused(err error) bool {
-	if slices.Contains(refusals, status.Code(err)) {
-		return true
-	}
-	return says(err, rpctypes.ErrGRPCRequestTooManyRequests)
+	return slices.Contains(refusals, status.Code(err)) || passedBy(err)
 }
 
 // says reports whether err is the given error of etcd.
 func says(err, etcds error) bool { return status.Convert(err).Message() == rpctypes.ErrorDesc(etcds) }
 
-// tryNext reports whether another endpoint may give a better answer. What etcd itself refuses, it refuses at
+// passedBy reports whether only this member has refused the transaction, so that another one may carry it out: the member is a learner,
+// or is overloaded.
+func passedBy(err error) bool {
+	return says(err, rpctypes.ErrGRPCNotSupportedForLearner) || says(err, rpctypes.ErrGRPCRequestTooManyRequests)
+}
+
+// tryNext reports whether another endpoint may give a better answer. What else etcd refuses, it refuses at
 // every endpoint; and if the caller has cancelled, nothing is known about the endpoint.
 func tryNext(err error) bool {
 	code := status.Code(err)
-	return code != codes.Canceled && code != codes.ResourceExhausted && !refused(err)
+	return passedBy(err) || code != codes.Canceled && code != codes.ResourceExhausted && !refused(err)
 }
 
 // plain returns the innermost text of a gRPC error. Each layer of gRPC adds its own prefix and quotes.

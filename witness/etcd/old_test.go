@@ -25,13 +25,6 @@ type member struct {
 // distribution starts an etcd of n members from the binary in PATH, with TLS for clients if there are options.
 func distribution(tb testing.TB, n int, options ...string) []member {
 	tb.Helper()
-	path, err := exec.LookPath("etcd")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			tb.Fatalf("%v: install the package etcd-server", err)
-		}
-		tb.Skip(err)
-	}
 	var urls, peers, cluster []string
 	scheme := "http://"
 	if options != nil {
@@ -53,24 +46,37 @@ func distribution(tb testing.TB, n int, options ...string) []member {
 			// It is the default since etcd 3.5.
 			"--pre-vote",
 		})
-		cmd := exec.CommandContext(context.Background(), path, args...)
-		var out bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &out, &out
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := cmd.Start(); err != nil {
-			tb.Fatal(err)
-		}
-		tb.Cleanup(func() {
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
-			if tb.Failed() {
-				b := out.Bytes()
-				tb.Logf("%s", b[max(0, len(b)-4000):])
-			}
-		})
-		members = append(members, member{urls[i], cmd})
+		members = append(members, member{urls[i], startEtcd(tb, args...)})
 	}
 	return members
+}
+
+// startEtcd runs the etcd in PATH until the test ends.
+func startEtcd(tb testing.TB, args ...string) *exec.Cmd {
+	tb.Helper()
+	path, err := exec.LookPath("etcd")
+	if err != nil {
+		if os.Getenv("CI") == "true" {
+			tb.Fatalf("%v: install the package etcd-server", err)
+		}
+		tb.Skip(err)
+	}
+	cmd := exec.CommandContext(context.Background(), path, args...)
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		if tb.Failed() {
+			b := out.Bytes()
+			tb.Logf("%s", b[max(0, len(b)-4000):])
+		}
+	})
+	return cmd
 }
 
 // The etcd of an old distribution works as well as ours.

@@ -156,7 +156,11 @@ type Setup struct {
 	Enable         bool // turn authentication on
 	DryRun         bool // only say what would be done
 	Say            func(string)
+	Compacts       bool // the nodes are told to compact the etcd
 }
+
+// Compaction is what to do about an etcd that nobody compacts.
+const Compaction = "start etcd with --auto-compaction-retention=1h, or write \"compact on\" into the witness block and reload"
 
 // Run carries out the missing steps and reports each one. It may be run again at any time.
 func (s Setup) Run(ctx context.Context) error {
@@ -198,6 +202,11 @@ func (s Setup) Run(ctx context.Context) error {
 			return s.hint(fmt.Errorf("%s: %w", step.Text, err))
 		}
 		s.Say("done: " + step.Text)
+	}
+	if h, err := historyOf(ctx, c.ActiveConnection(), witness.Prefix(s.Members.Cluster, s.Members.ClusterID)); err != nil {
+		s.Say("NOTE: whether anybody compacts this etcd is not known: " + plain(err))
+	} else if (h.Whole || h.Long) && !s.Compacts {
+		s.Say("NOTE: this etcd keeps its old revisions so far. If nobody compacts it, one pair of nodes fills it in five weeks: " + Compaction)
 	}
 	if off && !s.Enable {
 		s.Say("NOTE: authentication is off: whoever reaches this etcd can take every claim. --enable-auth turns it on, for all who use this etcd")
