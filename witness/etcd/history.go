@@ -66,7 +66,12 @@ func (c *Client) Compact(ctx context.Context, h History) error {
 		return nil
 	}
 	e, _, _ := c.endpoint()
-	_, err := pb.NewKVClient(e.client.ActiveConnection()).Compact(ctx, &pb.CompactionRequest{Revision: oldest}, grpc.WaitForReady(true))
+	kv := pb.NewKVClient(e.client.ActiveConnection())
+	// Look first: solovip's own witness compacts by itself, and would log the request as an intrusion.
+	_, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte(c.prefix), Revision: oldest - 1, CountOnly: true}, grpc.WaitForReady(true))
+	if err == nil {
+		_, err = kv.Compact(ctx, &pb.CompactionRequest{Revision: oldest})
+	}
 	if err != nil && !says(err, rpctypes.ErrGRPCCompacted) { // somebody else has done it
 		return fmt.Errorf("witness %s: compact its history: %s", e.url, plain(err))
 	}
