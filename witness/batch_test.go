@@ -7,23 +7,6 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// drain lets a node send all that is due now, and fails if etcd would refuse a transaction for its size.
-func (b *bench) drain(node string) {
-	b.t.Helper()
-	for range 20 {
-		op, due := b.leases[node].Poll(b.now)
-		if !due {
-			return
-		}
-		s := op.Swap
-		if conditions, operations := len(s.IfNodes)+len(s.IfClaims)+1, len(s.Nodes)+len(s.Claims)+2; max(conditions, operations) > 128 {
-			b.t.Fatalf("%s sends %d conditions and %d operations", node, conditions, operations)
-		}
-		b.reply(node, op)
-	}
-	b.t.Fatalf("%s never rests", node)
-}
-
 // etcd allows 128 operations in a transaction. More claims are taken, changed, adopted and released all the same, and without a pause.
 func TestManyClaimsFitIntoTransactions(t *testing.T) {
 	b := newBench(t, "n1", "n2")
@@ -35,7 +18,7 @@ func TestManyClaimsFitIntoTransactions(t *testing.T) {
 	takeAll := func(node string) {
 		b.pass(2*b.timing.Wait, node)
 		each(func(claim string) { b.leases[node].Take(claim, 0) })
-		b.drain(node)
+		b.round(node)
 		each(func(claim string) { b.holds(node, claim) })
 	}
 	takeAll("n1")
@@ -45,7 +28,7 @@ func TestManyClaimsFitIntoTransactions(t *testing.T) {
 
 	each(func(claim string) { b.leases["n2"].Has(claim, []string{"address-of-" + claim}) })
 	b.leases["n2"].Hasten(b.now)
-	b.drain("n2")
+	b.round("n2")
 	held := map[string]witness.Grant{}
 	each(func(claim string) {
 		if has := b.store.claim(claim).Has; has != "address-of-"+claim {
@@ -56,14 +39,14 @@ func TestManyClaimsFitIntoTransactions(t *testing.T) {
 	})
 
 	b.leases["n2"] = witness.NewLease(witness.Config{Node: "n2", Incarnation: 2, Timing: b.timing, Held: held})
-	b.drain("n2")
+	b.round("n2")
 	each(func(claim string) {
 		if r := b.store.claim(claim); r.Incarnation != 2 {
 			t.Fatalf("after a live upgrade the record is %+v", r)
 		}
 		b.leases["n2"].Release(claim, "")
 	})
-	b.drain("n2")
+	b.round("n2")
 	each(func(claim string) { b.record(claim, "n2 2 released") })
 }
 
@@ -89,11 +72,11 @@ func overtakes(t *testing.T, claims int) {
 		b.leases["n1"].Has(claim, addresses[i:])
 		b.leases["n1"].Take(claim, 0)
 	}
-	b.drain("n1")
+	b.round("n1")
 	b.pass(3*b.timing.Wait, "n2")
 	b.leases["n2"].Has("group", addresses)
 	b.leases["n2"].Take("group", 0)
-	b.drain("n2")
+	b.round("n2")
 	b.holds("n2", "group")
 	if from, unreleased := b.leases["n2"].TakenFrom("group"); from != "n1" || !unreleased {
 		t.Errorf("%d claims: the group was taken from %q, unreleased: %t", claims, from, unreleased)

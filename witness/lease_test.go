@@ -46,8 +46,12 @@ func (b *bench) send(node string) witness.Operation {
 	return op
 }
 
-// reply carries out what was sent and delivers the answer.
+// reply carries out what was sent and delivers the answer. It fails if etcd would refuse the transaction for its size.
 func (b *bench) reply(node string, op witness.Operation) witness.Outcome {
+	b.t.Helper()
+	if s := op.Swap; max(len(s.IfNodes)+len(s.IfClaims)+1, len(s.Nodes)+len(s.Claims)+2) > 128 {
+		b.t.Fatalf("%s sends %d conditions and %d records", node, len(s.IfNodes)+len(s.IfClaims), len(s.Nodes)+len(s.Claims))
+	}
 	out := b.store.do(op.Swap)
 	b.leases[node].Done(b.now, op.ID, out, nil, false)
 	b.vouch(node)
