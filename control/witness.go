@@ -120,7 +120,7 @@ func (s WitnessSnapshot) Sum() status.Judgement {
 	all := s.Own()
 	for _, c := range s.Clusters {
 		if c.Trouble != "" {
-			all = append(all, health.Problem{Kind: health.Witness, Level: health.Degraded, Text: "cluster " + c.Name + " has no witness: " + c.Trouble, Next: "journalctl -u solovip-witness"})
+			all = append(all, health.Problem{Kind: health.Witness, Level: health.Degraded, Text: "cluster " + c.Name + " has no witness (" + c.Trouble + ")", Next: "journalctl -u solovip-witness"})
 		}
 		for _, p := range c.Problems {
 			if len(s.Clusters) > 1 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -107,13 +108,13 @@ func (s sight) unable() arbiter.Reason {
 	case s.n.stopping:
 		return arbiter.Because(arbiter.ReasonStopping, "the daemon is stopping")
 	case s.n.kept.Standby:
-		return arbiter.Because(arbiter.ReasonManual, "this node is in standby: `solovip standby off` ends that")
+		return arbiter.Because(arbiter.ReasonManual, "this node is in standby, until `solovip standby off`")
 	case s.replaced && !lends(s.claim) && spent(s.claim):
 		return arbiter.Because(arbiter.ReasonOther, "a reload has moved its instances to other claims")
 	case s.replaced && !lends(s.claim):
 		return arbiter.Because(arbiter.ReasonOther, "a reload has removed or changed it")
 	case s.n.disk != "" && s.is(Idle): // a held claim needs no new token
-		return arbiter.Because(arbiter.ReasonOther, "this node's state cannot be stored: "+s.n.disk)
+		return arbiter.Because(arbiter.ReasonOther, "this node's state cannot be stored ("+s.n.disk+")")
 	}
 	if why := s.n.watchdog.bars(); why != "" {
 		return arbiter.Because(arbiter.ReasonOther, why)
@@ -136,7 +137,7 @@ func (s sight) unable() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonFenced, why)
 	}
 	if s.cfg.Guarded && !s.is(Held) && !s.services.pause.holder && s.early(s.services.pause.until) {
-		return arbiter.Because(arbiter.ReasonManual, "its guarded services are paused here: `solovip guard resume "+s.cfg.Name+"` ends that")
+		return arbiter.Because(arbiter.ReasonManual, "its guarded services are paused here, until `solovip guard resume "+shellword.Quote(s.cfg.Name)+"`")
 	}
 	if why := s.services.succession.bars(s); why.Code != "" {
 		return why

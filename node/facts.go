@@ -171,7 +171,7 @@ func noSpare(s sight, holder string) arbiter.Reason {
 		if why.Code == "" {
 			return why
 		}
-		why.Text = s.n.cfg.Name + " would not: " + why.Text
+		why.Text = about(s.n.cfg.Name, why.Text)
 	}
 	for _, name := range s.n.peers.nodes {
 		switch theirs := s.cannotTake(name); {
@@ -183,4 +183,12 @@ func noSpare(s sight, holder string) arbiter.Reason {
 		}
 	}
 	return why
+}
+
+// about returns a node's reason for not taking a claim as a clause that names the node.
+func about(node, reason string) string {
+	if named := status.Named(reason, node); named != reason {
+		return named
+	}
+	return "on " + node + " " + reason
 }

@@ -205,7 +205,7 @@ func (l *fencings) present(now time.Time, cause fencing.Cause) string {
 	if why == "" {
 		return ""
 	}
-	return "permission to be within reach: " + why
+	return "permission to be within reach (" + why + ")"
 }
 
 // clear ends a ban.
@@ -224,9 +224,9 @@ func (l *fencings) bans(claim string) string {
 	case f == nil:
 		return ""
 	case f.record.Result != fencing.Done:
-		return "fenced (" + string(f.record.Cause) + "), and still letting go"
+		return "this node is fenced (" + string(f.record.Cause) + "), and is still letting go"
 	}
-	return fmt.Sprintf("fenced (%s): waiting for %s", f.record.Cause, f.ban.Waits())
+	return fmt.Sprintf("this node is fenced (%s), and waits for %s", f.record.Cause, f.ban.Waits())
 }
 
 // written notes whether the ledger can be written.

@@ -292,7 +292,7 @@ func (s *services) failed(now time.Time, g *guards, early bool) {
 		s.giveUp(now, g)
 	}
 	if early {
-		s.c.failed.backoff = backoff{arbiter.Because(arbiter.ReasonOther, "a guard that comes before the address has failed: "+g.why), now.Add(retryEvery)}
+		s.c.failed.backoff = backoff{arbiter.Because(arbiter.ReasonOther, "a guard that comes before the address has failed ("+g.why+")"), now.Add(retryEvery)}
 	}
 }
 
@@ -334,7 +334,7 @@ func (s sight) unfit() arbiter.Reason {
 	if why == "" || !s.elsewhere() {
 		return arbiter.Reason{}
 	}
-	return arbiter.Because(code, "its guarded services failed on this node: "+why)
+	return arbiter.Because(code, "its guarded services failed on this node ("+why+")")
 }
 
 // again is when a node takes a claim whose guarded services run on every node, and failed here.

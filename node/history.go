@@ -304,7 +304,7 @@ func (h *history) end(now time.Time, c *claim, former string) (how tenureEnd, wh
 	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Reason().Code == arbiter.ReasonStopping {
 		return endedByStop, "solovip was stopped on " + former
 	} else if ok && r.Barred != "" {
-		return endedForCause, status.Named(r.Barred, former)
+		return endedForCause, about(former, r.Barred)
 	}
 	return endedInOrder, former + " let go in order"
 }
@@ -364,7 +364,7 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 		why = "no holder was heard since the start"
 	}
 	if barred := c.at(now).barred().Text; barred != "" && barred != t.why {
-		why += "; " + h.n.cfg.Name + " does not take it: " + barred
+		why += "; " + about(h.n.cfg.Name, barred)
 	}
 	unsure := missesNodes(h.n, now) || t.holder != "" && !t.let
 	if unsure {
@@ -433,7 +433,7 @@ func (h *history) contact(now time.Time, p *peer) {
 		if p.report.Leaving {
 			e.What = status.Stopping
 		} else if !m.known {
-			e.Why = "not heard since " + h.n.cfg.Name + " started"
+			e.Why = status.NoContact
 		}
 		m.lost = true
 		h.add(last, e)

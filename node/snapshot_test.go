@@ -255,12 +255,12 @@ func TestWhy(t *testing.T) {
 		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nrun 10s", "never two holders; the witness answers and every node is heard"},
 		{
 			"this node's disk is full", "node mode=lease peers=n2\n" + holderScene + "\ndisk no space left\nrun 1s",
-			"n1: it cannot store its state, and takes and promises nothing until it can: no space left",
+			"n1: it cannot store its state, and takes and promises nothing until it can (no space left)",
 		},
 		{"it was full", "node mode=lease peers=n2\n" + holderScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s", "never two holders; the witness answers and every node is heard"},
 		{
 			"the witness's disk is full", "node mode=quorum peers=n2 witnesses=w1\npeer w1 disk=full\n" + holderScene,
-			"w1: it cannot store its state, and takes and promises nothing until it can: full",
+			"w1: it cannot store its state, and takes and promises nothing until it can (full)",
 		},
 		{
 			"a standby's file lacks an address", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 layout=another\nrun 1s",
@@ -290,7 +290,7 @@ func TestWhy(t *testing.T) {
 		{
 			"the services of this spare failed a while ago", "node mode=lease peers=n2 guarded tries=1\nstart\npeer n2\nrun 5s\nfail start exit status 1\nended\nrun 1s\n" +
 				"peer n2 state=MASTER holds token=2 priority=140\nadvert n2 140\nlease n2 on\nlease n2 take VI_1\nrun 5m",
-			"VI_1 on n1: its guarded services failed when it last had the claim: guard web has ended",
+			"VI_1 on n1: its guarded services failed when it last had the claim (guard web has ended)",
 		},
 		{
 			"the services that run on every node failed here a while ago, and run again", "node mode=lease peers=n2 always tries=1\nstart\npeer n2\nrun 5s\nfail start exit status 1\nended always\nrun 1s\n" +
@@ -678,10 +678,10 @@ func TestServiceThatFailsSaysWhy(t *testing.T) {
 		then, want string
 		level      health.Verdict
 	}{
-		{"run 1ms", "does not run: port 80 is in use by apache2", health.Down},
-		{"run 500ms", "does not run: port 80 is in use by apache2", health.Down},
-		{"run 1s", "does not run: port 80 is in use by apache2", health.Down},
-		{"run 1500ms", "does not run: port 80 is in use by apache2", health.Down},
+		{"run 1ms", "is down (port 80 is in use by apache2", health.Down},
+		{"run 500ms", "is down (port 80 is in use by apache2", health.Down},
+		{"run 1s", "is down (port 80 is in use by apache2", health.Down},
+		{"run 1500ms", "is down (port 80 is in use by apache2", health.Down},
 		{"pause VI_1 1h\nrun 2s", "paused by an operator, and do not run", health.Down},
 		{"pause VI_1 1h\nrun 2s\nmended", "paused by an operator, so nobody looks after them", health.Degraded},
 		{"pause VI_1 1h\nrun 2s\nmended\nended", "paused by an operator, and do not run", health.Down},

@@ -82,10 +82,10 @@ func witnessSays(w permission.Witness, l arbiter.Lease) string {
 	if w.Silent {
 		word := "silent"
 		if w.Err != nil {
-			word += ": " + w.Err.Error()
+			word += " (" + w.Err.Error() + ")"
 		}
 		if says != "" {
-			return word + "; before that: " + says
+			return word + "; before that " + says
 		}
 		return word
 	}
@@ -161,7 +161,7 @@ func (s sight) needs() arbiter.Reason {
 	if fenced != nil {
 		return arbiter.Because(arbiter.ReasonManual, text+"; else this node waits for "+fenced.ban.Waits())
 	}
-	return arbiter.Because(arbiter.ReasonManual, text+"; else: "+s.change().Text)
+	return arbiter.Because(arbiter.ReasonManual, text+"; else "+s.change().Text)
 }
 
 // probablyTheHolder is what to do about a station that has the addresses while this node reaches nobody who could say who holds them.
@@ -195,7 +195,7 @@ func (s sight) change() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, f.ban.Waits()+"; `solovip fence clear "+shellword.Quote(s.cfg.Name)+"` ends the ban at once")
 	}
 	if why := s.barred(); why.Code != "" {
-		why.Text = "this has to end first: " + why.Text
+		why.Text = "nothing changes while " + why.Text
 		return why
 	}
 	switch v := s.verdict; v.Do {
@@ -220,7 +220,7 @@ func (s sight) change() arbiter.Reason {
 	if in := s.evidence(); in.Outside != "" && in.ARP == arbiter.Yes {
 		return s.verdict.Reason()
 	}
-	return arbiter.Because(arbiter.ReasonOther, "the holder's adverts have to be missing for "+s.patience().String()+", or it has to hand over: "+s.verdict.Why)
+	return arbiter.Because(arbiter.ReasonOther, "the holder's adverts have to be missing for "+s.patience().String()+", or it has to hand over ("+s.verdict.Why+")")
 }
 
 // onWord says what happens to a claim that this node has taken on an operator's word.

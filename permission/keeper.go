@@ -435,7 +435,7 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return why
 	}
 	if name := k.owing(); name != "" {
-		return arbiter.Because(arbiter.ReasonManual, "this node left while the witness was silent, and "+name+" may still rely on its absence: waiting to hear from it; if it is off, run `solovip trust-witness`, or `solovip take` while the witness is silent")
+		return arbiter.Because(arbiter.ReasonManual, "this node left while the witness was silent, and "+name+" may still rely on its absence, so it waits to hear from it; if it is off, run `solovip trust-witness`, or `solovip take` while the witness is silent")
 	}
 	if now.Before(k.quietUntil) && !held {
 		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has restarted, and has to wait another %v before it can take over", secondsUntil(now, k.quietUntil)))

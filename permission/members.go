@@ -202,7 +202,7 @@ func (k *Keeper) uncounted() arbiter.Reason {
 	if _, ok := k.lease.Acknowledged(mine.Former, mine.Epoch); ok || slices.Contains(mine.Former, k.set.Name) {
 		return arbiter.Because(arbiter.ReasonOther, "until the previous list has expired")
 	}
-	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does: start one of them (%s) with the address that it has there; if that cannot be, "+
+	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does; start one of them (%s) with the address that it has there; if that cannot be, "+
 		"stop solovip on all others and run `solovip member reset` here", mine, strings.Join(mine.Former, ", ")))
 }
 
@@ -241,7 +241,7 @@ func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
 			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and the witness has to answer it before it takes anything")
 		}
 		if k.lease == nil {
-			return arbiter.Because(arbiter.ReasonOther, "this node is a new member: it waits until the previous list has expired")
+			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and waits until the previous list has expired")
 		}
 		why := k.uncounted()
 		why.Text = "this node is a new member: it waits " + why.Text

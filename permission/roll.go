@@ -530,11 +530,11 @@ func (r *Roll) bars() arbiter.Reason {
 		name := mine.At(said.Address)
 		return arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: name, Text: fmt.Sprintf("the members know this node by another name (%s), which it gets by `solovip join`; to keep its own, run `solovip member replace %[1]s %s %v` on another node", name, r.name, said.Address)}
 	case !there || self.Witness:
-		return arbiter.Reason{Code: arbiter.ReasonNotMember, Subject: said.Address.String(), Text: fmt.Sprintf("this node is not a member of the cluster (%v): run `solovip member add %s %v` on a node that is, or stop solovip here; if all of them are off for good: `solovip member reset` here", mine, r.name, said.Address)}
+		return arbiter.Reason{Code: arbiter.ReasonNotMember, Subject: said.Address.String(), Text: fmt.Sprintf("this node is not a member of the cluster (%v); run `solovip member add %s %v` on a node that is, or stop solovip here; if all of them are off for good, run `solovip member reset` here", mine, r.name, said.Address)}
 	case r.Replaced():
-		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("the members know this node by another address (%v): if it has that one now, write it into the cluster block here and restart solovip; else run `solovip member replace %s %s %v` on another node; if that one says the same, or is not heard, stop solovip on all others and run `solovip member reset` here", self.Address, r.name, r.name, said.Address))
+		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("the members know this node by another address (%v); if it has that one now, write it into the cluster block here and restart solovip; else run `solovip member replace %s %s %v` on another node; if that one says the same, or is not heard, stop solovip on all others and run `solovip member reset` here", self.Address, r.name, r.name, said.Address))
 	case r.other != "" && mine.Epoch == 0 && (!r.fresh || r.kept.Founding):
-		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s has other members than this node (%v): make the cluster blocks the same, and reload", r.other, mine))
+		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s has other members than this node (%v); make the cluster blocks the same, and reload", r.other, mine))
 	}
 	return arbiter.Reason{}
 }
@@ -573,9 +573,9 @@ func (r *Roll) Trouble() string {
 	mine := r.kept.Members
 	switch {
 	case r.notFollowed != "":
-		return "the edited cluster block is not followed: " + r.notFollowed
+		return "the edited cluster block is not followed (" + r.notFollowed + ")"
 	case r.behind:
-		return fmt.Sprintf("the cluster block here is not what the members have agreed on, and is ignored (%v): correct it in the configuration, or run `solovip join`, and reload", r.kept.Members)
+		return fmt.Sprintf("the cluster block here is not what the members have agreed on, and is ignored (%v); correct it in the configuration, or run `solovip join`, and reload", r.kept.Members)
 	case r.other != "" && mine.Epoch > 0:
 		return r.anew()
 	case r.other != "":

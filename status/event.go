@@ -62,3 +62,6 @@ const (
 
 // Named replaces "this node" in a node's own words by its name, for readers on other nodes.
 func Named(words, node string) string { return strings.ReplaceAll(words, "this node", node) }
+
+// NoContact is the reason of a [NotHeard] about a member that this node has not heard since its start.
+const NoContact = "no contact yet"

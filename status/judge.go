@@ -86,7 +86,7 @@ func Meet(all []Heard) []health.Problem {
 		if h.Report.Disk != "" {
 			met = append(met, health.Problem{
 				Kind: health.Disk, Level: health.Degraded, Member: h.Report.Node,
-				Text: "it cannot store its state, and takes and promises nothing until it can: " + h.Report.Disk, Next: "df -h; then free the disk, or repair the state directory",
+				Text: "it cannot store its state, and takes and promises nothing until it can (" + h.Report.Disk + ")", Next: "df -h; then free the disk, or repair the state directory",
 			})
 		}
 		for _, p := range h.Report.Problems {

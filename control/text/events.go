@@ -36,6 +36,9 @@ func EventsColumn(events []status.Event) int {
 
 // happened returns an event in words.
 func happened(e status.Event) string {
+	if e.What == status.NotHeard && e.Why == status.NoContact {
+		return "no contact with " + e.Member + " yet"
+	}
 	var text string
 	switch e.What { //nolint:exhaustive // happenedToMember has the others
 	case status.Holds:

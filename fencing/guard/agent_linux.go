@@ -100,10 +100,10 @@ func (c agent) awaitStart(ctx context.Context) error {
 	select {
 	case <-c.child.done:
 	case <-ctx.Done():
-		return fmt.Errorf("it is not up: %w", context.Cause(ctx))
+		return fmt.Errorf("it is not up, and %w", context.Cause(ctx))
 	}
 	if c.child.err != nil {
-		return fmt.Errorf("start: %w", c.cfg.inWords(c.child.err))
+		return fmt.Errorf("its start has failed (%w)", c.cfg.inWords(c.child.err))
 	}
 	return c.enter(phaseBackground)
 }

@@ -206,7 +206,7 @@ func (c *commands) start(ctx context.Context, env []string) error {
 		c.watchAdopted()
 		return c.take(rec)
 	case s == Unknown && !errors.Is(err, errNoStatus):
-		return fmt.Errorf("whether it runs already is unknown: %w", err)
+		return fmt.Errorf("solovip cannot tell whether it runs already (%w)", err)
 	}
 	if err := c.spawn(ctx, rec); err != nil {
 		return err
@@ -254,7 +254,7 @@ func (c *commands) spawn(ctx context.Context, rec *record) error {
 		if rec.Cgroup != "" {
 			c.wg.Go(rec.Cgroup.remove)
 		}
-		return errors.Join(fmt.Errorf("start command: %w", err), forget(c.file))
+		return errors.Join(fmt.Errorf("its start command has failed (%w)", err), forget(c.file))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -282,7 +282,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 		select {
 		case <-done:
 			if c.child.err != nil {
-				return fmt.Errorf("start command: %w", c.child.err)
+				return fmt.Errorf("its start command has failed (%w)", c.child.err)
 			}
 			if !c.tellable() {
 				return c.wentToBackground(ctx)
@@ -297,7 +297,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 				return errors.New("it is not up, and all its processes have ended")
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("it is not up: %w", context.Cause(ctx))
+			return fmt.Errorf("it is not up, and %w", context.Cause(ctx))
 		case <-next.C:
 		}
 		next.Stop()
@@ -333,7 +333,7 @@ func (c *commands) up(ctx context.Context) error {
 	select {
 	case <-c.child.done:
 		if c.child.err != nil {
-			return fmt.Errorf("start command: %w", c.child.err)
+			return fmt.Errorf("its start command has failed (%w)", c.child.err)
 		}
 		return c.enter(phaseBackground)
 	default:

@@ -149,9 +149,9 @@ func run(ctx context.Context, args, env []string, follow func(*os.File)) error {
 	_ = unix.Kill(-c.pid, unix.SIGKILL) // not reaped yet, so the ID still belongs to it
 	select {
 	case <-c.done:
-		return fmt.Errorf("%s was killed: %w", args[0], context.Cause(ctx))
+		return fmt.Errorf("%s was killed, because %w", args[0], context.Cause(ctx))
 	case <-time.After(killLimit): // it hangs in the kernel; the goroutine waits on until it exits
-		return fmt.Errorf("%s cannot be killed: %w", args[0], context.Cause(ctx))
+		return fmt.Errorf("%s cannot be killed, and %w", args[0], context.Cause(ctx))
 	}
 }
 

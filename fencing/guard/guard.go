@@ -279,17 +279,17 @@ func (g *Guard) IsRole() bool {
 func (g *Guard) Start(ctx context.Context, env []string) error {
 	ctx, done, err := g.begin(ctx, starting)
 	if err != nil {
-		return fmt.Errorf("start guard %s: %w", g.name, err)
+		return fmt.Errorf("guard %s did not start, because %w", g.name, err)
 	}
 	defer done()
 	ctx, cancel := g.cfg.times.Load().toStart().within(ctx)
 	defer cancel()
 	g.byHand.Store(false)
 	if err := g.driver.start(ctx, env); err != nil {
-		return fmt.Errorf("start guard %s: %w", g.name, err)
+		return fmt.Errorf("guard %s did not start, because %w", g.name, err)
 	}
 	if err := g.awaitHealth(ctx); err != nil {
-		return errors.Join(fmt.Errorf("start guard %s: %w", g.name, err), abort(ctx, g.driver))
+		return errors.Join(fmt.Errorf("guard %s did not start, because %w", g.name, err), abort(ctx, g.driver))
 	}
 	g.standing.Store(uint32(isUpAndWatched))
 	return nil

@@ -97,12 +97,12 @@ func (g *Guard) Watch(ctx context.Context) error {
 			failed = 0
 			continue
 		case errors.Is(err, errDemoted), errors.Is(err, ocf.NotRunning): // there is no doubt to wait out
-			return fmt.Errorf("guard %s: %w", g.name, err)
+			return fmt.Errorf("guard %s is not healthy, because %w", g.name, err)
 		}
 		if failed++; failed >= health.fall {
-			return fmt.Errorf("guard %s is not healthy, %d times in a row: %w", g.name, failed, err)
+			return fmt.Errorf("guard %s is not healthy, %d times in a row, because %w", g.name, failed, err)
 		}
-		g.doubt(fmt.Errorf("guard %s: %w", g.name, err))
+		g.doubt(fmt.Errorf("guard %s is not healthy, because %w", g.name, err))
 	}
 }
 
@@ -152,7 +152,7 @@ func (g *Guard) healthy(ctx context.Context) error {
 	}
 	follow := func(r *os.File) { g.out.follow(r, "health", slog.LevelDebug) }
 	if err := run(ctx, health.command.Args, g.driver.env(), follow); err != nil {
-		return fmt.Errorf("health command: %w", err)
+		return fmt.Errorf("its health command has failed (%w)", err)
 	}
 	return nil
 }
@@ -173,10 +173,10 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 			return nil
 		}
 		if g.ended(ctx) || errors.Is(err, ocf.NotRunning) {
-			return fmt.Errorf("it has ended before it was healthy: %w", err)
+			return fmt.Errorf("it has ended before it was healthy, and %w", err)
 		}
 		if !wait.Pause(ctx, pause) {
-			return fmt.Errorf("it is up, but not healthy, and %w: %w", context.Cause(ctx), err)
+			return fmt.Errorf("it is up, but not healthy, and %w; %w", context.Cause(ctx), err)
 		}
 	}
 }

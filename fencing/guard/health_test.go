@@ -23,7 +23,7 @@ func TestWatchFindsAnIllService(t *testing.T) {
 			case $n in 1|4|5|6) exit 0;; 2|3) exit 1;; *) exec sleep 1000;; esac`, p.path("n")),
 	})
 	check(t, g.Start(t.Context(), nil))
-	wantError(t, g.Watch(t.Context()), "not healthy, 3 times in a row: health command: /bin/sh was killed")
+	wantError(t, g.Watch(t.Context()), "not healthy, 3 times in a row, because its health command has failed (/bin/sh was killed")
 	if text, _ := os.ReadFile(p.path("n")); string(text) != "9\n" {
 		t.Errorf("asked %s times", text)
 	}

@@ -26,7 +26,7 @@ func (u *unit) start(ctx context.Context, env []string) error {
 		if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.DeadlineExceeded) { // else it was told to stop meanwhile
 			err = u.explain(err, began)
 		}
-		return errors.Join(fmt.Errorf("start %s: %w", u.cfg.Systemd, err), killed)
+		return errors.Join(err, killed)
 	}
 	return nil
 }
@@ -39,19 +39,19 @@ func (u *unit) bringUp(ctx context.Context, c Units) error {
 	}
 	if all, err := s.look(ctx, c); err == nil && len(all.up()) == 0 { // else its port may be in use
 		if err := u.clear(ctx, c, s); err != nil {
-			return fmt.Errorf("%w: %w", errOutside, err)
+			return fmt.Errorf("%w, and %w", errOutside, err)
 		}
 	}
 	u.closeLatch(ctx, c, s)
 	result := make(chan string, 1) // buffered, because a blocked send would block the whole connection
 	if _, err := c.StartUnitContext(ctx, u.cfg.Systemd, replace, result); err != nil {
-		return err
+		return fmt.Errorf("systemd refuses to start %s (%w)", u.cfg.Systemd, err)
 	}
 	err = u.poll(ctx, s, func(_ Units, all states) error {
 		select {
 		case r := <-result:
 			if r != "done" {
-				return fmt.Errorf("the job ended as %q", r)
+				return fmt.Errorf("the job for %s ended as %q", u.cfg.Systemd, r)
 			}
 		default:
 		}
@@ -72,7 +72,7 @@ func started(s *service, all states) error {
 		}
 	}
 	if root := all[0]; !isUp(root) || isRestarting(root) {
-		return fmt.Errorf("it is %s after the start", root.SubState)
+		return fmt.Errorf("%s is %s after the start", root.Name, root.SubState)
 	}
 	for i, one := range all {
 		if s.root().hollow() && s.members[i].wanted && (isFailed(one) || isRestarting(one)) {
@@ -109,7 +109,7 @@ func (u *unit) findSigns(ctx context.Context, before *service) error {
 			return nil
 		}
 		if s.root().umbrella() && len(all.up()) == 1 && !slices.ContainsFunc(s.root().units("Wants", "Requires"), isService) {
-			return errors.New("it only stands for other units, and has started none: enable them, or guard one of them")
+			return fmt.Errorf("%s only stands for other units, and has started none; enable them, or guard one of them", u.cfg.Systemd)
 		}
 		for i, m := range s.members {
 			if !m.hollow() && isUp(all[i]) && !strings.HasSuffix(m.name, ".timer") {

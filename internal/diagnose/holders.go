@@ -66,7 +66,12 @@ func (n *Node) vacancy(h Holding, name string, told problems) health.Problem {
 	release, mixed := status.OtherRelease(told)
 	hindrance, hindered := status.Hinders(told, n.Name, h.Name)
 	refusing := slices.DeleteFunc(n.otherModes(), func(p health.Problem) bool { return p.Member == n.Name })
+	stops := slices.IndexFunc(told, func(p health.Problem) bool {
+		return p.Kind == health.Service && p.Level == health.Down && p.Claim == h.Name
+	})
 	switch {
+	case stops >= 0: // nobody holds the claim, so that is its former holder
+		return noHolder.of(claim, "on "+told[stops].Member+": "+told[stops].Next).Because(told[stops])
 	case n.Uptime < startupGrace:
 		return justStarted.of(claim)
 	case v.Rescuable && !mixed:

@@ -34,16 +34,16 @@ func TestHostProblems(t *testing.T) {
 	want := []string{
 		"network: the host has lost 10.0.0.11, its address in the cluster block, without which the mesh does not work",
 		"certificate: it ends soon",
-		"reload: the last reload was refused: unknown word {2}", // a detail is not a template
+		"reload: the last reload was refused (unknown word {2})", // a detail is not a template
 		"reload: VI_2 is left out, because the configuration has an error at a.conf:3",
 		"reload: VI_3 yields to every other node, because the configuration has an error at a.conf:9",
-		"program: the former version of the program still runs: it is paused",
-		"version: the witness has a record of a newer release: format 9",
-		"network: web: route r is missing: no gateway",
+		"program: the former version of the program still runs (it is paused)",
+		"version: the witness has a record of a newer release (format 9)",
+		"network: web: route r is missing (no gateway)",
 		"network: clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
-		"fifo: the notify FIFO /run/f does not work: nobody reads it",
-		"unwatched: nothing is served at :9650: in use",
-		"balancing: nobody serves virtual server web: no quorum",
+		"fifo: the notify FIFO /run/f does not work (nobody reads it)",
+		"unwatched: nothing is served at :9650 (in use)",
+		"balancing: nobody serves virtual server web (no quorum)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

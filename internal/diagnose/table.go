@@ -14,7 +14,7 @@ const (
 	noLeases  = "there is no automatic failover until it is back"
 	nobody    = "nobody is known to hold it"
 	modeText  = "its file sets mode {1}, and the members have agreed on {2}"
-	sameNames = ": use the same instances and groups in both configurations"
+	sameNames = ", so the two configurations have different instances or groups"
 )
 
 // The problems of guarded services. {1} is Services.Names, {2} Services.Detail, and {3} the command that shows their state.
@@ -23,22 +23,22 @@ const (
 var (
 	ServicePaused       = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator, so nobody looks after them", "solovip guard resume {claim}"}
 	ServicePausedDown   = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and do not run", "solovip guard resume {claim}"}
-	ServiceDown         = Row{health.Service, health.Down, "{1} does not run: {2}", "{3}"}
+	ServiceDown         = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
 	ServiceStarting     = Row{health.Service, health.Down, "{1} is being started", "{3}"}
 	ServiceWaiting      = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
-	ServiceStopping     = Row{health.Service, health.Down, "nobody has the address until {1} has stopped here, and {2} takes it", "{3}"}
-	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service does not run: {2}", "{3}"}
-	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service does not run here: {2}", "{3}"}
-	ServiceRecovering   = Row{health.SpareService, health.Degraded, "its guarded services have failed here: it takes the claim {2}", watch}
+	ServiceStopping     = Row{health.Service, health.Down, "it is still stopping {1}, and only then {2} takes the address", "{3}"}
+	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
+	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
+	ServiceRecovering   = Row{health.SpareService, health.Degraded, "its guarded services have failed here, and it takes the claim {2}", watch}
 	ServiceStaysOut     = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "when it has the holder's data: solovip guard clear {1}"}
 	ServiceRejoins      = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
 	ServiceOrphaned     = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "bring the node with the newest data back; only if that is lost for good: solovip guard clear {1}"}
 	ServiceUnpromoted   = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
-	ServiceRejoinFails  = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin: {2}", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
+	ServiceRejoinFails  = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
 	ServiceUnsure       = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
-	ServiceDoubted      = Row{health.Service, health.Degraded, "its last health check has failed ({2})", "{3}"}
+	ServiceDoubted      = Row{health.Service, health.Degraded, "{2}", "{3}"}
 	ServiceNotUpgraded  = Row{health.Version, health.Degraded, "its guards cannot use before_address, roles or stay_out while {1} runs an earlier release", "install this release on {1}"}
-	ServiceFailedBefore = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the claim: {2}", "{3}; when it is repaired: solovip guard resume {claim}"}
+	ServiceFailedBefore = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the claim ({2})", "{3}; when it is repaired: solovip guard resume {claim}"}
 )
 
 // All other problems, by the file that has their rules.
@@ -47,12 +47,12 @@ var (
 var (
 	// For local.go.
 	standby          = Row{health.Standby, health.Degraded, "it is in standby, and takes nothing", "solovip standby off"}
-	ledgerFails      = Row{health.Ledger, health.Degraded, "fencings cannot be recorded: {1}", "df -h; then free the disk, or repair the state directory"}
-	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog ({1}) would not reset this machine in time: {2}", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
+	ledgerFails      = Row{health.Ledger, health.Degraded, "fencings cannot be recorded ({1})", "df -h; then free the disk, or repair the state directory"}
+	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog is {1}, and would not reset this machine in time ({2})", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
 	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here, so clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
 	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts outside this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2}), so priorities do not count", sameFiles}
-	fenced           = Row{health.Fenced, health.Degraded, "it was fenced ({1}: {2})", "solovip fence clear {claim}"}
+	fenced           = Row{health.Fenced, health.Degraded, "it was fenced ({1}), because {2}", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT because {2}", "journalctl -u solovip --grep {4}"}
 	interfaceFault   = fault.remedy("ip address show dev {word 3}")
 	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
@@ -111,15 +111,15 @@ var (
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}
 	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell who runs", "ip route; then restore the host's routes"}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}
-	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused: {1}", "{2}"}
+	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused ({1})", "{2}"}
 	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error at {1}", checkFile}
 	yields          = Row{health.Reload, health.Degraded, "{about} yields to every other node, because the configuration has an error at {1}", checkFile}
-	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs: {1}", "solovip node --take-over"}
-	newerRecord     = Row{health.Version, health.Degraded, "the witness has a record of a newer release: {1}", "upgrade solovip: see upgrading.md"}
-	routeMissing    = Row{health.Network, health.Degraded, "{about} is missing: {1}", "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip"}
+	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs ({1})", "solovip node --take-over"}
+	newerRecord     = Row{health.Version, health.Degraded, "the witness has a record of a newer release ({1})", "upgrade solovip: see upgrading.md"}
+	routeMissing    = Row{health.Network, health.Degraded, "{about} is missing ({1})", "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip"}
 	arpFilter       = Row{health.Network, health.Degraded, "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on", "sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead"}
-	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work: {1}", "start the program that reads it"}
-	portFails       = Row{health.Unwatched, health.Degraded, "nothing is served at {about}: {1}", "ss -ltnp; then correct the configuration, and reload"}
-	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured: {1}", "solovip lvs list"}
-	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1}: {2}", "solovip lvs list"}
+	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work ({1})", "start the program that reads it"}
+	portFails       = Row{health.Unwatched, health.Degraded, "nothing is served at {about} ({1})", "ss -ltnp; then correct the configuration, and reload"}
+	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
+	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
 )

@@ -69,7 +69,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 		return func(cfg guard.Config) (*guard.Guard, error) {
 			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = gs.runDir, gs.bg.Log, SystemdUnits, always
 			cfg.Exited = func(err error) {
-				err = fmt.Errorf("guard %s has ended: %w", cfg.Name, cmp.Or(err, errEnded))
+				err = fmt.Errorf("guard %s has ended (%w)", cfg.Name, cmp.Or(err, errEnded))
 				// Not in the guard's own goroutine: it must not wait for the loop.
 				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
 			}

@@ -37,7 +37,7 @@ func (c Configuration) newUnusableHealth(running *config.Config) error {
 		program := healthProgram(g)
 		changes := func(old config.Guard) bool { return old.Name == g.Name && healthProgram(old) != program }
 		if err := c.unusable[program]; err != nil && slices.ContainsFunc(running.Guards, changes) {
-			return fmt.Errorf("%v: guard %s: the new health command cannot be run: %w: correct it, or install the program; nothing was changed", g.Pos, g.Name, err)
+			return fmt.Errorf("the new health command of guard %[2]s at %[1]v cannot be run (%[3]w); correct it, or install the program; nothing was changed", g.Pos, g.Name, err)
 		}
 	}
 	return nil

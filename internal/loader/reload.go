@@ -72,9 +72,12 @@ func (l *Loader) Verify(r latest.Result[Configuration]) error {
 	if s.SameCluster(r.Value.Next) {
 		return l.parts.Host.TakesOwnAddress(r.Value.Next)
 	}
+	if next := r.Value.Config; next.Cluster == nil && len(next.Instances)+len(next.Virtual.Servers) == 0 {
+		return refusalError{errEmpty, "put the former file back, then: systemctl reload solovip"}
+	}
 	if from, to := s.Node.Mode, r.Value.Next.Node.Mode; from != to && s.Config.Permits() {
 		return refusalError{
-			fmt.Errorf("the file results in mode %v, and this node runs in mode %v: %s; nothing was changed, and after a restart this node would take nothing, if the members have agreed on %[2]v", to, from, permission.ModeBack(from, to)),
+			fmt.Errorf("the file results in mode %v, and after a restart this node would take nothing, as it runs in mode %v; %s; nothing was changed", to, from, permission.ModeBack(from, to)),
 			status.IfBlocksLost + status.Rejoin + "reload solovip",
 		}
 	}
@@ -138,7 +141,7 @@ func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
 	for _, c := range running.Snapshot(boottime.Now()).Claims {
 		if c.PausedMS > 0 && slices.Contains(changed, c.Name) {
 			return refusalError{
-				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that: run `solovip guard resume %s` first; nothing was changed", c.Name, shellword.Quote(c.Name)),
+				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that; run `solovip guard resume %s` first; nothing was changed", c.Name, shellword.Quote(c.Name)),
 				"solovip guard resume " + shellword.Quote(c.Name) + "; systemctl reload solovip",
 			}
 		}
@@ -153,7 +156,10 @@ const (
 )
 
 // errCluster refuses a reload that changes what only a restart can change.
-var errCluster = errors.New("the cluster, witness or fencing block, or net_namespace, has changed: restart solovip for that; nothing was changed")
+var errCluster = errors.New("the cluster, witness or fencing block, or net_namespace, has changed, which needs a restart of solovip; nothing was changed")
+
+// errEmpty refuses a reload after the file was emptied.
+var errEmpty = errors.New("the file has no vrrp_instance, no virtual_server and no cluster block; nothing was changed")
 
 // errKey refuses a reload after the file with the mesh key was replaced.
-var errKey = errors.New("the mesh key is another one than at the start: restart solovip for that, or put the former one back; nothing was changed")
+var errKey = errors.New("the mesh key is another one than at the start; restart solovip for that, or put the former one back; nothing was changed")

@@ -39,13 +39,13 @@ func TestUnservedVirtualServers(t *testing.T) {
 			t.Errorf("%s: %v, want %v", text, all[0].Level, level)
 		}
 	}
-	const few = "nobody serves virtual server web, mail, dns and 1 more: too few real servers work"
+	const few = "nobody serves virtual server web, mail, dns and 1 more (too few real servers work)"
 	says(true, health.Down, few)
 	says(false, health.Degraded, few)
 	tell(lvs.Outage{Why: "the kernel has no IPVS", Servers: []string{"web"}})
-	says(true, health.Down, "nobody serves virtual server web: the kernel has no IPVS")
+	says(true, health.Down, "nobody serves virtual server web (the kernel has no IPVS)")
 	tell(lvs.Outage{Why: "no such interface"}) // of the sync daemon
-	says(true, health.Degraded, "the kernel does not balance as configured: no such interface")
+	says(true, health.Degraded, "the kernel does not balance as configured (no such interface)")
 	tell()
 	await.That(t, "the end of the problem", func() bool { return len(problems(true)) == 0 })
 	cancel()

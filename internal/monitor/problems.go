@@ -85,7 +85,7 @@ func (m *Monitor) unsent() []health.Problem {
 			if err == nil {
 				continue
 			}
-			p := health.Problem{Kind: health.Network, Level: health.Degraded, Claim: c.Name, Text: "adverts cannot be sent: " + err.Error(), Next: "nft list ruleset; ip route"}
+			p := health.Problem{Kind: health.Network, Level: health.Degraded, Claim: c.Name, Text: "adverts cannot be sent (" + err.Error() + ")", Next: "nft list ruleset; ip route"}
 			if m.claims.Settings().Node.Mode == arbiter.ModeVRRP {
 				p.Level = health.Unsafe
 			}

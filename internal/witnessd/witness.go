@@ -150,7 +150,7 @@ func (s *site) reload(next *config.Site, err error) {
 	if err != nil {
 		s.log.Error("reload refused: the witness continues with its old configuration", "err", err)
 		s.mu.Lock()
-		s.problems = []string{"the last reload was refused: " + err.Error()}
+		s.problems = []string{"the last reload was refused (" + err.Error() + ")"}
 		s.mu.Unlock()
 		return
 	}

@@ -397,7 +397,7 @@ func TestVMWithoutIPVS(t *testing.T) {
 			t.Errorf("lvs list says\n%s", out)
 		}
 		d.b.await(10*time.Second, "the status says that clients are not served", func() bool {
-			return strings.HasPrefix(d.says(), "DOWN: ") && strings.Contains(d.says("--json"), "nobody serves virtual server 10.2.0.100 80 TCP: the kernel has no IPVS")
+			return strings.HasPrefix(d.says(), "DOWN: ") && strings.Contains(d.says("--json"), "nobody serves virtual server 10.2.0.100 80 TCP (the kernel has no IPVS")
 		}, d)
 		d.b.never(3*time.Second, "the address went", func() bool { return !d.has("10.2.0.100", "") }, d)
 		if n := d.told("the table of IPVS cannot be read"); n != 1 {

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/status"
 )
 
 // statesConf is the keepalived.conf of the two balancers, whose web server solovip looks after.
@@ -259,10 +261,28 @@ func (s *site) play(t *testing.T, broken state, want row, alerts *alertTests) {
 			break
 		}
 	}
+	for _, name := range living(broken.gone) {
+		s.plain(t, name)
+	}
 	for _, step := range broken.undo {
 		t.Logf("%s\n%s", step, s.do(step))
 	}
 	s.well(t)
+}
+
+// plain checks that no problem of a member is a chain of colons. What another program has said stands in brackets.
+func (s *site) plain(t *testing.T, name string) {
+	t.Helper()
+	var says status.Judgement
+	if err := json.NewDecoder(strings.NewReader(s.do(name + ": solovip status --json"))).Decode(&says); err != nil || len(says.Problems) == 0 {
+		t.Errorf("%s names no problem in JSON: %v", name, err)
+	}
+	quoted := regexp.MustCompile(`\(.*\)`)
+	for _, p := range says.Problems {
+		if strings.Contains(quoted.ReplaceAllString(p.Text, ""), ": ") {
+			t.Errorf("a problem of %s is no plain sentence: %s", name, p.Text)
+		}
+	}
 }
 
 // certificate gives the host one that ends in ten days, in /srv.

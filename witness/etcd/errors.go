@@ -22,32 +22,39 @@ import (
 // before carrying it out.
 var ErrRefused = errors.New("nothing was done")
 
+// refusedError is an [ErrRefused] in other words. Whether a transaction was carried out matters to the lease, not to an operator.
+type refusedError string
+
+func (e refusedError) Error() string { return string(e) }
+
+func (refusedError) Unwrap() error { return ErrRefused }
+
 // hungUp explains a connection that the witness closed without a reason. It often means a rejected certificate:
 // with TLS 1.3 the reason arrives after the handshake, often too late to be read.
-const hungUp = "the witness closed the connection: with https it may not accept this node's certificate: see the witness's log"
+const hungUp = "the witness closed the connection; with https it may not accept this node's certificate; see the witness's log"
 
 // noAnswer stands for the words of gRPC about a deadline.
 const noAnswer = "no answer in time"
 
 // remedies says what to do about an error whose text contains has. The first match counts.
 var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
-	{"space exceeded", "restart solovip-witness, which frees it; on an etcd of your own: compact, defrag and disarm the alarm with etcdctl, and raise --quota-backend-bytes"},
+	{"space exceeded", "restart solovip-witness, which frees it; on an etcd of your own; compact, defrag and disarm the alarm with etcdctl, and raise --quota-backend-bytes"},
 	{"too many operations", "raise etcd's --max-txn-ops to its default of 128"},
 	{"not supported for learner", "add a voting member of the etcd to endpoints"},
-	{"user name is empty", "etcd requires a client certificate: set cert_file and cert_key_file"},
+	{"user name is empty", "etcd requires a client certificate; set cert_file and cert_key_file"},
 	{"certificate signed by unknown authority", "ca_file must hold the CA that signed the witness's certificate"},
 	{"certificate is valid for", "the witness's certificate must name the address that endpoints has"},
 	{"cannot validate certificate for", "the witness's certificate must name the address that endpoints has"},
 	{"certificate has expired or is not yet valid", "renew the certificate, or set the clock"},
 	{"expired certificate", "renew this node's cert_file, or set the witness's clock"},
-	{"certificate required", "the witness wants a certificate from this node: give cert_file and cert_key_file"},
-	{"bad certificate", "the witness does not accept this node's certificate: it must be signed by the witness's ca_file"},
-	{"unknown certificate authority", "the witness does not accept this node's certificate: it must be signed by the witness's ca_file"},
-	{"first record does not look like a TLS handshake", "the witness speaks plain http: use http:// in endpoints, or give it a certificate"},
-	{"use of closed network connection", "it took too long to connect: is the witness overloaded?"},
-	{"error reading server preface", "the witness speaks TLS there, or is not an etcd: try https:// in endpoints"},
+	{"certificate required", "the witness wants a certificate from this node; give cert_file and cert_key_file"},
+	{"bad certificate", "the witness does not accept this node's certificate; it must be signed by the witness's ca_file"},
+	{"unknown certificate authority", "the witness does not accept this node's certificate; it must be signed by the witness's ca_file"},
+	{"first record does not look like a TLS handshake", "the witness speaks plain http; use http:// in endpoints, or give it a certificate"},
+	{"use of closed network connection", "it took too long to connect; is the witness overloaded?"},
+	{"error reading server preface", "the witness speaks TLS there, or is not an etcd; try https:// in endpoints"},
 	{"connection refused", "is the witness running, and listening on this address?"},
-	{"no such host", "name the witness by its IP address in endpoints: a name server may be down when it matters"},
+	{"no such host", "name the witness by its IP address in endpoints; a name server may be down when it matters"},
 	{"no route to host", "is the witness's host up, and in this network?"},
 	{"network is unreachable", "is the interface to the witness up, and is there a route?"},
 	{"connection timed out", "is the witness's host up, and does a firewall drop the packets?"},
@@ -56,8 +63,8 @@ var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
 	{"no answer to connecting", "is the witness's host up, and does a firewall drop the packets?"},
 	{"i/o timeout", "is the witness's host up, and does a firewall drop the packets?"},
 	{noAnswer, "is the witness's host up, and does a firewall drop the packets?"},
-	{"no leader", "etcd has lost its majority: start its other members"},
-	{"unknown service", "there is no etcd there: check endpoints"},
+	{"no leader", "etcd has lost its majority; start its other members"},
+	{"unknown service", "there is no etcd there; check endpoints"},
 }
 
 // refusals are the codes with which etcd rejects a transaction before carrying it out.
@@ -111,21 +118,21 @@ func (m self) explain(endpoint string, err error, sent bool, after time.Duration
 	said := fmt.Sprintf("witness %s: %s%s", endpoint, text, remedy(text))
 	switch code := status.Code(err); {
 	case code == codes.DeadlineExceeded && sent:
-		said = fmt.Sprintf("witness %s did not answer within %v: is it overloaded, or does a firewall drop the packets?", endpoint, after.Round(time.Millisecond))
+		said = fmt.Sprintf("witness %s did not answer within %v; is it overloaded, or does a firewall drop the packets?", endpoint, after.Round(time.Millisecond))
 	case code == codes.PermissionDenied:
-		said = fmt.Sprintf("witness %s: %s: %s", endpoint, text, m.stranger())
+		said = fmt.Sprintf("witness %s: %s; %s", endpoint, text, m.stranger())
 	}
 	if !sent || refused(err) {
-		return fmt.Errorf("%s (%w)", said, ErrRefused)
+		return refusedError(said)
 	}
 	return errors.New(said)
 }
 
-// remedy returns what to do about an error with the given text, after a colon; empty: unknown.
+// remedy returns what to do about an error with the given text, after a semicolon; empty: unknown.
 func remedy(text string) string {
 	for _, r := range remedies {
 		if strings.Contains(text, r.has) {
-			return ": " + r.say
+			return "; " + r.say
 		}
 	}
 	return ""
