@@ -62,7 +62,8 @@ type Report struct {
 	Wait time.Duration `json:"wait,omitempty"`
 	// StartWait is the Wait with which the node starts, if its timing follows the witness; 0: it does not.
 	StartWait time.Duration `json:"start_wait,omitempty"`
-	// Store is the id of the etcd cluster that the node uses as witness; 0: none has answered.
+	// Store is the id of the etcd cluster that the node uses as witness, or the stamp of the newest record that it knows in its
+	// bucket; 0: there is none.
 	Store uint64 `json:"store,omitempty"`
 	// Epoch and Members identify the list of members that the node uses: its epoch and its Digest.
 	Epoch   uint64 `json:"epoch,omitempty"`

@@ -58,6 +58,7 @@ const (
 	ByLease       // the witness has leased the claim to the node
 	ByPromises    // enough other members have promised the claim to the node
 	ByWord        // an operator says that the members that are not heard are off
+	ByBucket      // the node has written to the bucket, which is the third voter of its pair
 )
 
 // Bond says to which node a claim was promised. The zero Bond is no promise.
@@ -376,7 +377,7 @@ func (w Want) String() string {
 
 // String returns the source as the status shows it.
 func (b By) String() string {
-	names := [...]string{"not permitted", "leased by the witness", "promised by the other nodes", "an operator says that the members that are not heard are off"}
+	names := [...]string{"not permitted", "leased by the witness", "promised by the other nodes", "an operator says that the members that are not heard are off", "by the vote of the bucket"}
 	if int(b) < len(names) {
 		return names[b]
 	}

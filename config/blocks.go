@@ -129,7 +129,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 	}
 	const remedy = "write node NAME ADDRESS for each balancer"
 	switch {
-	case nodes == 1 && (l.leases || c.Quorum): // one node is left of a cluster, for example while a machine is replaced
+	case nodes == 1 && (l.leases || c.Quorum || l.cfg.Bucket != nil): // one node is left of a cluster, for example while a machine is replaced
 		l.Warn(name, remedy, "cluster %s has 1 node: nobody can take over from it", quote(c.Name))
 	case nodes == 1:
 		l.Fail(name, remedy+"; if this is the last node of a cluster in mode quorum, write mode quorum", "cluster %s has 1 node, but needs at least two", quote(c.Name))

@@ -30,6 +30,7 @@ type Config struct {
 	Virtual      virtual.Config // everything about virtual servers
 	Cluster      *Cluster       // nil: plain keepalived.conf, mode vrrp
 	Witness      *Witness       // nil: no etcd witness
+	Bucket       *Bucket        // nil: no bucket votes
 	API          *API           // nil: the API is served on the control socket alone
 	Guards       []Guard
 	Fencing      Fencing
@@ -270,7 +271,7 @@ const (
 
 // Permits reports whether this configuration uses permissions that expire, as the modes lease and quorum do.
 func (c *Config) Permits() bool {
-	return c.Cluster != nil && (c.Witness != nil || c.Cluster.Quorum || len(c.Cluster.Nodes)+len(c.Cluster.Witnesses) >= 3)
+	return c.Cluster != nil && (c.Witness != nil || c.Bucket != nil || c.Cluster.Quorum || len(c.Cluster.Nodes)+len(c.Cluster.Witnesses) >= 3)
 }
 
 // Fencing is the fencing block.

@@ -1,5 +1,5 @@
 // Package config reads a configuration file into typed settings. The file is a keepalived.conf, optionally
-// with the blocks that solovip adds (cluster, witness, guard, fencing).
+// with the blocks that solovip adds (cluster, witness, bucket, guard, fencing).
 //
 // Every keyword of keepalived is known; keywords.md has the table. What keepalived tolerates is tolerated
 // with the same effect, and a warning says so. Two kinds of mistakes are errors: those that would make

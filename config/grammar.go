@@ -12,7 +12,7 @@ import (
 )
 
 // ours are the sections of solovip's own blocks, in which every mistake is an error.
-var ours = []string{"cluster", "witness", "guard", "fencing", "mail", "api"} //nolint:gochecknoglobals // a table
+var ours = []string{"cluster", "witness", "bucket", "guard", "fencing", "mail", "api"} //nolint:gochecknoglobals // a table
 
 // named are the blocks that keepalived drops if there is more than a name before their {.
 var named = []string{"vrrp_instance", "cluster", "guard"} //nolint:gochecknoglobals // a table

@@ -281,6 +281,7 @@ func (l *loader) read(nodes []*syntax.Node) {
 	l.finishInstances()
 	l.cfg.Virtual = virtual.Read(l.Reader, nodes, l.given())
 	l.Each(nodes, "witness", func(*syntax.Node) { l.leases = true })
+	l.Each(nodes, "bucket", l.readBucket)
 	l.Each(nodes, "cluster", l.readCluster)
 	l.Each(nodes, "witness", l.readWitness)
 	l.Each(nodes, "api", l.readAPI) // after the witness, whose certificate is the default
@@ -288,6 +289,7 @@ func (l *loader) read(nodes []*syntax.Node) {
 	l.fencingDefaults()
 	l.Each(nodes, "fencing", l.readFencing)
 	l.finishGate()
+	l.finishBucket()
 }
 
 // given returns what virtual servers depend on in the rest of the configuration.

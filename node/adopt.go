@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -45,6 +46,8 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 			continue
 		case !c.settled():
 			return nil, fmt.Errorf("claim %s is on its way in or out", c.cfg.Name)
+		case len(c.sharing.without) > 0: // the next run would add them
+			return nil, fmt.Errorf("claim %s is held without %s; give all nodes the same instances and groups first", c.cfg.Name, strings.Join(c.sharing.without, " and "))
 		case c.cfg.Guarded && c.services.held.state != guardsOn:
 			return nil, fmt.Errorf("the guarded services of claim %s are not all running", c.cfg.Name)
 		}

@@ -20,6 +20,7 @@ type Config struct {
 	// Members are the members that the configuration names, including this node; none without a cluster.
 	Members    arbiter.Members
 	Timing     witness.Timing // for ModeLease and ModeQuorum; must pass Check. In a Node: the present one
+	Bucket     string         // ModeQuorum: names the object that is the third voter of a pair; empty: there is none
 	Isolation  arbiter.Isolation
 	Reference  bool          // ModeVeto: an isolated node takes a claim only if the reference address answers
 	ShotDelay  time.Duration // on_isolation fence: how much later the second of two nodes shoots

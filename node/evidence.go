@@ -343,6 +343,9 @@ func (s sight) holder() (name, by string) {
 		}
 	}
 	if holder, at := s.permission.Holder(s.now); holder != "" && s.now.Sub(at) < s.n.cfg.Timing.Wait && !denies(s, holder) {
+		if s.n.keeper.Bucket != nil {
+			return holder, fmt.Sprintf("bucket, renewed %v ago", s.now.Sub(at).Round(time.Millisecond))
+		}
 		return holder, fmt.Sprintf("witness, renewed %v ago", s.now.Sub(at).Round(time.Millisecond))
 	}
 	if m := hearing(s.now, s.instances); m != nil {

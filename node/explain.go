@@ -100,6 +100,9 @@ func (s outlook) losses() []status.Loss {
 	if _, etcd := s.n.keeper.Witness(s.now); etcd && len(s.n.peers.witnesses) == 0 {
 		all = append(all, status.Loss{Member: "witness", Follows: s.ifWitnessLost()})
 	}
+	if s.n.keeper.Bucket != nil {
+		all = append(all, status.Loss{Member: "bucket", Follows: s.ifWitnessLost()})
+	}
 	return all
 }
 
@@ -122,7 +125,7 @@ func (s outlook) ifNodeLost(name string) string {
 			break
 		}
 	}
-	mode, votes := s.n.cfg.Mode, !s.n.keeper.Voting() || s.majorityWithout(name)
+	mode, votes := s.n.cfg.Mode, !s.n.keeper.Voting() || s.majorityWithout(name) || s.n.keeper.BucketVotes()
 	silent := s.n.keeper.Leasing() && s.n.keeper.Silent(s.now)
 	switch {
 	case view{s.n, s.now}.unlisted():
@@ -154,8 +157,11 @@ func (s outlook) ifNodeLost(name string) string {
 	case mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationFence:
 		return taker + " has an agent switch " + name + " off, and takes the claim when that is shown (on_isolation fence)"
 	}
-	advert := s.instances[0].cfg.VRRP.AdvertInterval
-	return fmt.Sprintf("%s takes the claim after %v", taker, TakeOver(mode, s.n.cfg.Timing, advert, s.patience())) + servicesLater(s.sight)
+	after := TakeOver(mode, s.n.cfg.Timing, s.instances[0].cfg.VRRP.AdvertInterval, s.patience())
+	if s.n.keeper.Bucket != nil {
+		after = after.ByBucket()
+	}
+	return fmt.Sprintf("%s takes the claim after %v", taker, after) + servicesLater(s.sight)
 }
 
 // majorityWithout reports whether a majority of voters would be heard if that member were lost.

@@ -45,6 +45,7 @@ func (v view) localFacts() *diagnose.Node {
 		Standby: n.kept.Standby, LedgerError: n.fencings.unwritten, Watchdog: v.watchdog(),
 	}
 	f.Witness = diagnose.Witness{Silent: k.Silent(v.now), WarmingUp: v.now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
+	f.Bucket = bucketFacts(k.Bucket)
 	w, _ := k.Witness(v.now)
 	if held, is := errors.AsType[*witness.FormerHolderError](w.Err); is {
 		f.Witness.FormerHolder = held.Node

@@ -29,6 +29,9 @@ func (i *idle) settle(now time.Time, c *claim) {
 	c.link.ask(now)
 	wish := c.at(now).wish()
 	c.permission.Review(now, c.want, c.verdict.Do, wish, c.n.peers.saidGoodbye)
+	if c.n.keeper.Bucket != nil && c.at(now).barred().Code == "" {
+		c.again(c.permission.Foresee(now))
+	}
 	switch c.verdict.Do {
 	case arbiter.Refuse:
 		c.asking.since = time.Time{}

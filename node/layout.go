@@ -26,7 +26,7 @@ type sharing struct {
 	removed []string  // removed by a reload; may still be on this host
 	without []string  // not added, because another node has or may have them
 	why     string    // which node has them; empty: not known
-	asked   []string  // those of without that only wait for the witness to record them
+	asked   []string  // those of without that only wait for the permission to cover them
 	from    time.Time // before then, fresh ones are left to a node with another layout, which may be taking them
 }
 
@@ -206,16 +206,16 @@ func (s sight) share() {
 	s.tellThings()
 }
 
-// withheld returns the addresses that must not be on this host now: those of taken, and fresh ones that another node may be taking
-// at this instant. asked are those that only wait for the witness.
+// withheld returns the addresses that must not be on this host now: those of taken, and those that are not on yet while another
+// node may be taking them at this instant. asked are those that only wait for the witness or the voters.
 func (s sight) withheld() (addrs, asked []string, why string) {
 	addrs, why = s.taken()
 	for _, a := range s.cfg.addresses() {
 		switch {
-		case !slices.Contains(s.sharing.fresh, a) || slices.Contains(addrs, a):
-		case s.n.reports.differ && s.early(s.sharing.from):
+		case slices.Contains(addrs, a):
+		case s.n.reports.differ && slices.Contains(s.sharing.fresh, a) && s.early(s.sharing.from):
 			addrs = append(addrs, a)
-		case s.permission.Unrecorded(s.now, a):
+		case (slices.Contains(s.sharing.fresh, a) || slices.Contains(s.sharing.without, a)) && s.permission.Unrecorded(s.now, a):
 			addrs, asked = append(addrs, a), append(asked, a)
 		}
 	}

@@ -45,7 +45,7 @@ func New(cfg Config, kept Restored) (*Node, error) {
 	n.fencings = fencings{n: n, open: map[string]*fenced{}, counts: map[fencing.Cause]int{}}
 	var err error
 	n.keeper, err = permission.New(permission.Settings{
-		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing,
+		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing, Bucket: cfg.Bucket,
 	}, permission.Restored{
 		Enrolled: kept.Enrolled, Incarnation: kept.Incarnation, Before: kept.Before, Lost: kept.Lost, Beat: kept.Beat, Tokens: kept.Tokens, Bind: kept.Bind, Left: kept.Left, Owed: kept.Owed, Trusted: kept.Trusted,
 		Held: kept.grants(), Settled: kept.settled(), Runs: kept.Runs,
@@ -148,6 +148,8 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.keeper.WitnessDone(now, ev.ID, ev.Outcome, ev.Err, ev.Refused)
 	case WitnessSeen:
 		n.keeper.WitnessSeen(now, ev.Observation)
+	case BucketDone, BucketTried:
+		applyBucket(now, n.keeper.Bucket, ev)
 	case GateMeasured:
 		n.keeper.Measured(ev.Late)
 	case Busy:
@@ -387,6 +389,8 @@ func (n *Node) carry(a permission.Action) {
 		n.emit(Reply{a.Answer})
 	case permission.AskWitness:
 		n.emit(AskWitness{a.Operation})
+	case permission.AskBucket:
+		n.emit(AskBucket(a))
 	case permission.StoreToken:
 		n.emit(StoreToken(a))
 	case permission.StoreRuns:

@@ -56,7 +56,7 @@ func (v view) snapshot() status.Snapshot {
 	for _, name := range v.n.claimNames() {
 		s.Claims = append(s.Claims, v.claim(v.n.claims[name]))
 	}
-	s.Members = v.members()
+	s.Members, s.Bucket = v.members(), bucketStatus(v)
 	if len(s.Peers) > 0 {
 		s.Formats = Formats(v.n)
 	}

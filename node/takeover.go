@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -14,6 +15,12 @@ type Window struct{ Soonest, Latest time.Duration }
 // String returns the window in milliseconds, as in "2.29s to 3s".
 func (w Window) String() string {
 	return fmt.Sprintf("%v to %v", w.Soonest.Round(time.Millisecond), w.Latest.Round(time.Millisecond))
+}
+
+// ByBucket returns the window of mode quorum for a pair with a bucket. The time of three of the store's answers comes on top.
+func (w Window) ByBucket() Window {
+	wait := bucket.SilentAfter + bucket.Wait
+	return Window{max(w.Soonest, wait-reportEvery), max(w.Latest, wait)}
 }
 
 // TakeOver returns how long after the holder has lost power another node is expected to have the claim. advert is the

@@ -78,7 +78,7 @@ func (c *claim) add(now time.Time) {
 	c.offer = offer{} // used up: it must not make this node take the claim back later
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
-	c.sharing = sharing{}
+	c.sharing = sharing{without: c.sharing.without} // the permission may have been asked for without them
 	c.addAddresses(now, c.armed)
 }
 

@@ -22,6 +22,9 @@ func (s sight) inWords() []fencing.Evidence {
 	if w, ok := s.n.keeper.Witness(s.now); ok {
 		all = append(all, fencing.Evidence{Source: "witness", AgeMS: age(s.now, w.Answered), Says: witnessSays(w, in.Lease)})
 	}
+	if s.n.keeper.Bucket != nil {
+		all = append(all, bucketSays(s, in.By))
+	}
 	if at, missing := s.permission.Asked(); s.n.keeper.Needed() {
 		e := fencing.Evidence{Source: "promise", AgeMS: age(s.now, at), Says: "not enough members promise this node the claim"}
 		if missing != "" {
@@ -228,6 +231,9 @@ const onWord = "this node keeps the claim, on an operator's word that the member
 
 // ifWitnessLost says what would happen if the witness failed now.
 func (s sight) ifWitnessLost() string {
+	if s.n.keeper.Bucket != nil {
+		return ifBucketLost(s)
+	}
 	missing, heard := "", 0
 	for _, name := range s.n.peers.nodes {
 		switch {
@@ -305,7 +311,12 @@ func ifPeersLost(s sight) string {
 		if held && s.permission.Vouched(s.now) {
 			return onWord
 		}
-		if held {
+		switch votes := s.n.keeper.BucketVotes(); {
+		case votes && held:
+			return "this node keeps the claim by the vote of the bucket"
+		case votes:
+			return "this node takes the claim by the vote of the bucket, unless the holder renews there"
+		case held:
 			return fmt.Sprintf("this node lets go within %v unless a majority of voters answers", s.n.cfg.Timing.Hold)
 		}
 		return "this node takes the claim only with promises of a majority of voters"

@@ -115,6 +115,8 @@ func (r *Roll) answer(now time.Time, q arbiter.Request) (a arbiter.Answer, ready
 		a.Why = "this member is about to use a newer list"
 	case !r.Settled(now):
 		a.Why = fmt.Sprintf("the members have changed just now: try again in %v", r.since.Add(r.wait).Sub(now).Round(time.Millisecond))
+	case now.Before(r.leans):
+		a.Why = "this member holds a claim by the bucket, without the other one's promise"
 	case p.Before(last):
 		a.Why = "another proposal is in progress"
 	case p.Members != nil && (p.Members.Epoch != mine.Epoch+1 || p.Members.Check() != nil || len(mine.Changes(*p.Members)) != 1):

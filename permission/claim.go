@@ -23,6 +23,10 @@ type Claim struct {
 	has     string   // see Has
 	things  []string // see Consists
 	replies []reply  // answers that wait until the promise is on disk
+	seat    seat
+	linger  time.Time // until when a node that stops waits for its successor: see lingers
+	asking  string    // has, as the present round of promises names it
+	covered string    // has, as the last round that was won has named it
 
 	bid       arbiter.Token // the token with which members were asked to let this node hold
 	turn      time.Time     // no round is opened before this time; zero: not decided yet
@@ -119,9 +123,12 @@ func (c *Claim) Seen(version int64) bool {
 	return c.k.lease != nil && c.k.lease.Version(c.name) == version
 }
 
-// Holder returns the other node that holds the claim according to the witness, and when that node last renewed;
+// Holder returns the other node that holds the claim according to the witness or the bucket, and when that node last renewed;
 // empty: there is none.
 func (c *Claim) Holder(now time.Time) (name string, renewed time.Time) {
+	if c.k.Bucket != nil {
+		return c.k.Bucket.holder(c.name)
+	}
 	if c.k.lease == nil {
 		return "", time.Time{}
 	}
@@ -178,6 +185,8 @@ func (c *Claim) Take(now time.Time, w Wish) (arbiter.Token, bool) {
 			k.lease.Take(c.name, c.floor())
 			return 0, false
 		}
+	case c.seated(now):
+		token = c.seat.token
 	case k.Needed() && !c.Vouched(now):
 		if !c.bidStands(now, w) {
 			return 0, false
@@ -186,7 +195,7 @@ func (c *Claim) Take(now time.Time, w Wish) (arbiter.Token, bool) {
 	case c.Vouched(now):
 		token = c.wordToken()
 	}
-	c.busy = true
+	c.busy, c.seat.token = true, token
 	if k.lease != nil {
 		k.lease.Use(c.name) // not earlier: a claim that is not taken after all would never be released at the witness
 	}
@@ -196,7 +205,7 @@ func (c *Claim) Take(now time.Time, w Wish) (arbiter.Token, bool) {
 // Adopt continues a holding that a previous run has left in place, with its token and the instant until which its
 // promises permit it. They bind for lasts.
 func (c *Claim) Adopt(token arbiter.Token, promised time.Time, lasts time.Duration) {
-	c.busy, c.tokens.known = true, max(c.tokens.known, token)
+	c.busy, c.tokens.known, c.covered = true, max(c.tokens.known, token), c.has
 	if c.k.lease != nil {
 		c.k.lease.Use(c.name)
 	}
@@ -215,6 +224,7 @@ func (c *Claim) Renew(now time.Time, token arbiter.Token, priority uint8) arbite
 	if k.lease == nil {
 		if c.ballot != nil {
 			c.askAgain(now, token, priority)
+			c.renewSeat(now, token)
 		}
 		return token
 	}
@@ -236,6 +246,9 @@ func (c *Claim) Renew(now time.Time, token arbiter.Token, priority uint8) arbite
 // needs nothing.
 func (c *Claim) RenewAt(now, until time.Time) time.Time {
 	renew := c.k.set.Timing.Renew
+	if c.k.Bucket != nil {
+		return sooner(later(c.ballot.Asked().Add(renew), now.Add(time.Millisecond)), c.seatDue(now))
+	}
 	if c.k.lease == nil {
 		return now.Add(renew)
 	}
@@ -254,7 +267,7 @@ func (c *Claim) Lasts() time.Duration {
 // of this program. An error says why the claim cannot be left in place for it.
 func (c *Claim) Kept(now time.Time, token arbiter.Token) (leased, promised time.Time, err error) {
 	if c.ballot != nil {
-		promised = c.ballot.Until()
+		promised = later(c.ballot.Until(), c.seat.until)
 	}
 	if c.k.lease != nil {
 		granted, until, ok := c.k.lease.Permission(c.name)
@@ -279,6 +292,7 @@ func (c *Claim) Kept(now time.Time, token arbiter.Token) (leased, promised time.
 
 // Drop cancels a take that has not been sent yet: this node does not want the claim now.
 func (c *Claim) Drop() {
+	c.seat = seat{}
 	if c.k.lease != nil {
 		c.k.lease.Drop(c.name)
 	}
@@ -294,7 +308,10 @@ func (c *Claim) GiveBack(now time.Time, to string) {
 	if c.ballot != nil {
 		c.ballot.End()
 	}
-	c.wordUntil = time.Time{}
+	c.wordUntil, c.seat = time.Time{}, seat{}
+	if to != "" {
+		c.linger = now.Add(lingerFor)
+	}
 }
 
 // Free says that the claim is released completely: this node may promise it to others again.
@@ -323,9 +340,10 @@ func (c *Claim) Behind(now time.Time) bool {
 func (c *Claim) Doubtful() bool { return c.k.lease != nil && c.k.lease.Unsettled(c.name) }
 
 // Owed reports whether this node, which is stopping, still owes the witness a release: the witness shows it as
-// the holder, or may do so soon. Without the release the other nodes would wait until the lease expires.
+// the holder, or may do so soon. Without the release the other nodes would wait until the lease expires. With a bucket it
+// owes its successor a promise.
 func (c *Claim) Owed(now time.Time) bool {
-	return c.k.lease != nil && now.Before(c.k.stopBy) && (c.Doubtful() || c.k.lease.Releasing(c.name))
+	return c.lingers(now) || c.k.lease != nil && now.Before(c.k.stopBy) && (c.Doubtful() || c.k.lease.Releasing(c.name))
 }
 
 // Waits returns when the claim becomes free at the witness, if nothing changes; zero: no lease has to expire first.
@@ -406,6 +424,7 @@ func (c *Claim) Released(now time.Time, r arbiter.Request) {
 // ReleasedFormer is the part of Released that also concerns a claim which a reload has removed here. Its promise would keep this node from
 // the same addresses in another claim.
 func ReleasedFormer(k *Keeper, r arbiter.Request) {
+	k.sawHolding(r.Claim, r.Token)
 	if k.promises != nil {
 		k.promises.Release(r)
 	}
@@ -414,7 +433,7 @@ func ReleasedFormer(k *Keeper, r arbiter.Request) {
 // OutOfReach says which members keep this node from getting permission now; empty: it can get permission. lacks returns
 // the name of a member that cannot promise, with the reason if it is reachable; empty: it can.
 func (k *Keeper) OutOfReach(now time.Time, lacks func(name string) string) string {
-	if !k.Needed() || k.lease != nil && !k.Silent(now) {
+	if !k.Needed() || k.lease != nil && !k.Silent(now) || k.BucketVotes() {
 		return ""
 	}
 	names, needed := k.voters()
@@ -430,6 +449,8 @@ func (k *Keeper) OutOfReach(now time.Time, lacks func(name string) string) strin
 		return ""
 	case k.lease != nil:
 		return fmt.Sprintf("the witness is silent, and %s cannot promise", strings.Join(silent, ", "))
+	case k.Bucket != nil:
+		return fmt.Sprintf("the bucket cannot vote, and %s cannot promise", strings.Join(silent, ", "))
 	}
 	return "unreachable: " + strings.Join(silent, ", ")
 }

@@ -1,7 +1,7 @@
 // Package permission answers one question: until when may this node hold a claim, and on what grounds?
 //
 // In mode lease the witness grants a lease; while the witness is silent, promises of all other nodes take its
-// place. In mode quorum a majority of the members has to promise. The other modes need no permission, and a
+// place. In mode quorum a majority of the members has to promise, of which one may be a Bucket. The other modes need no permission, and a
 // Keeper says so.
 //
 // Start at Keeper and Claim.Until. Each node has one Keeper. It is told what the members and the witness say,

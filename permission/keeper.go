@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/witness"
 )
@@ -17,6 +18,8 @@ type Settings struct {
 	Mode    arbiter.Mode
 	Members arbiter.Members // as the configuration lists them, with this node
 	Timing  witness.Timing  // in ModeLease and ModeQuorum; must pass Check
+	// Bucket names the object that is the third voter of a pair in ModeQuorum; empty: there is none.
+	Bucket string
 }
 
 // Restored is what previous runs of this node have left on its disk.
@@ -42,7 +45,8 @@ type Restored struct {
 //
 // Large: what a member says concerns the lease, the promises and the list of members alike.
 type Keeper struct {
-	Runs *Runs
+	Runs   *Runs
+	Bucket *Bucket // nil: there is none
 
 	set       Settings
 	roll      *Roll
@@ -89,7 +93,7 @@ type Keeper struct {
 type other struct {
 	seen    time.Time             // when its latest report came
 	leaving bool                  // its latest report said that it is stopping
-	store   uint64                // the etcd cluster that it uses; 0: none
+	store   uint64                // as Report.Store
 	wait    time.Duration         // how long others have to wait after its last renewal
 	left    time.Time             // when it stopped while the witness was silent; zero: it did not, or is back
 	heardOf time.Time             // with left: when the witness answered for the first time after that
@@ -134,6 +138,9 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	// The last report of a dead holder must not delay a takeover for longer than its permission lasts. But a member must count
 	// as heard between two reports: for faster timings see Claim.Outlived.
 	k.fresh, k.ahead = min(freshFor, max(set.Timing.Hold, witness.Fast().Hold)), aheadOf(set.Timing)
+	if set.Bucket != "" && k.Voting() {
+		k.Bucket = &Bucket{k: k, name: set.Bucket, pacer: bucket.Pacer{Node: set.Name}}
+	}
 	if set.Mode == arbiter.ModeLease && !set.Witness {
 		k.lease = witness.NewLease(witness.Config{
 			Node: set.Name, Incarnation: kept.Incarnation, Timing: set.Timing, Held: kept.Held, Settled: kept.Settled, Trusted: kept.Trusted, ByMembers: true,
@@ -314,6 +321,9 @@ func (k *Keeper) Heard(now time.Time, r arbiter.Report, by arbiter.Path) {
 		return
 	}
 	o.seen, o.leaving, o.store, o.wait = now, r.Leaving, r.Store, min(r.Wait, LongestPromise)
+	if k.Bucket != nil {
+		k.Bucket.pacer.Hear(now, r.Store)
+	}
 	o.left, o.heardOf = time.Time{}, time.Time{}
 	if r.Leaving && r.Left {
 		o.left = now
@@ -326,6 +336,9 @@ func (k *Keeper) learnReport(r arbiter.Report) (whole bool) {
 	whole = true
 	for _, c := range r.Claims {
 		k.Learn(c.Claim, c.Token)
+		if c.Holds {
+			k.sawHolding(c.Claim, c.Token)
+		}
 		whole = whole && k.tokensOf(c.Claim).known >= c.Token
 		if c.GuardLimit != 0 {
 			k.learnLimit(c.Claim, r.Node, c.GuardLimit)
@@ -374,6 +387,7 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 	}
 	if c.ballot != nil {
 		c.ballot.Answered(a)
+		c.count()
 		if !a.Yes && a.Bind > 0 && a.ID == c.ballot.id {
 			c.boundTo = later(c.boundTo, now.Add(a.Bind))
 		}
@@ -389,12 +403,18 @@ func (k *Keeper) Settle(now time.Time) {
 	k.findLost(now)
 	k.settleTrust(now)
 	k.settleReturn(now)
+	if k.Bucket != nil {
+		k.Bucket.settle(now)
+	}
 	k.settleMembers(now)
 	k.Runs.settle(now)
 }
 
-// Send sends the witness what is due.
+// Send sends the witness or the bucket what is due.
 func (k *Keeper) Send(now time.Time) {
+	if k.Bucket != nil && !k.started.IsZero() {
+		k.Bucket.send(now)
+	}
 	if k.lease == nil || k.started.IsZero() {
 		return
 	}
@@ -407,11 +427,14 @@ func (k *Keeper) Send(now time.Time) {
 // Deadline returns when Settle and Send should be called next; zero: no timer is needed.
 func (k *Keeper) Deadline(now time.Time) time.Time {
 	var due time.Time
-	var free time.Time
+	var free, ask time.Time
+	if k.Bucket != nil && !k.started.IsZero() {
+		ask = k.Bucket.due(now)
+	}
 	if k.promises != nil && !k.promises.found {
 		free = k.promises.freeAt()
 	}
-	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free} {
+	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free, ask} {
 		if now.Before(at) && (due.IsZero() || at.Before(due)) {
 			due = at
 		}
@@ -471,3 +494,6 @@ func (k *Keeper) voters() (names []string, needed int) {
 	names = slices.Concat(k.nodes, k.witnesses)
 	return names, (len(names) + 1) / 2
 }
+
+// BucketVotes reports whether a bucket can take the place of the other node's promise now.
+func (k *Keeper) BucketVotes() bool { return k.Bucket != nil && k.Bucket.Trouble() == nil }

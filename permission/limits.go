@@ -27,6 +27,16 @@ func (t *tokens) limit() time.Duration {
 	return longest
 }
 
+// passedLimit returns the limit to write into the bucket. What was read there is out of date if the other node is heard itself.
+func (t *tokens) passedLimit(heard bool) (longest time.Duration) {
+	for who, limit := range t.limits {
+		if !heard || who != fromBucket {
+			longest = max(longest, limit)
+		}
+	}
+	return longest
+}
+
 // Guards sets how long this node's own guarded services of the claim take to stop at most; 0: it has none.
 func (c *Claim) Guards(limit time.Duration) {
 	c.k.learnLimit(c.name, c.k.set.Name, limit)

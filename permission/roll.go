@@ -35,6 +35,8 @@ type Enrolled struct {
 	Dropped []arbiter.Member `json:"dropped,omitempty"`
 	// Apart has the nodes that took part in another cluster when they were last heard, and have not been heard in this one since.
 	Apart []string `json:"apart,omitempty"`
+	// Bucket names the object and the list of members with which both nodes of a pair were seen to use the same; empty: none.
+	Bucket string `json:"bucket,omitempty"`
 }
 
 // Roll is what one member knows about who belongs to the cluster.
@@ -52,6 +54,7 @@ type Roll struct {
 	retry time.Time      // after a failed write: when to try again
 	since time.Time      // when this member began to use the list
 	left  time.Time      // when a node was last seen to have been removed; zero: never
+	leans time.Time      // until when this member may hold by a bucket, which has no vote in the next list
 	wait  time.Duration  // after a change: how long others may still act by the previous list at most
 	sum   string         // Digest of the list
 	bar   arbiter.Reason // what Bars returns. It is asked at each event, and changes only with the lists

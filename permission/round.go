@@ -1,6 +1,7 @@
 package permission
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -33,6 +34,7 @@ const (
 // Obtain asks for permission for the claim, as far as that is possible now.
 func (c *Claim) Obtain(now time.Time, w Wish) {
 	k := c.k
+	c.obtainSeat(now)
 	if k.lease != nil && c.mayLease() {
 		s := k.lease.Standing(now, c.name)
 		free := !k.Silent(now) && s.State == witness.Free
@@ -84,9 +86,9 @@ func (c *Claim) bidAbove(now time.Time, priority uint8) {
 	c.ask(now, c.bid, priority)
 }
 
-// askAgain renews the promises for a held claim, once in each renewal period.
+// askAgain renews the promises for a held claim, once in each renewal period, and at once if it has other addresses.
 func (c *Claim) askAgain(now time.Time, token arbiter.Token, priority uint8) {
-	if now.Sub(c.ballot.Asked()) >= c.k.set.Timing.Renew {
+	if now.Sub(c.ballot.Asked()) >= c.k.set.Timing.Renew || c.has != c.asking {
 		c.ask(now, token, priority)
 	}
 }
@@ -98,7 +100,7 @@ func (c *Claim) ask(now time.Time, token arbiter.Token, priority uint8) {
 	r := arbiter.Request{ID: k.NewRequest(), Kind: arbiter.RequestPromise, Claim: c.name, Priority: priority, Token: token}
 	members, digest := k.roll.Members()
 	r.Epoch, r.Members, r.Has = members.Epoch, digest, c.has
-	r.Bind, c.boundTo = c.ballot.Open(now, r.ID), time.Time{}
+	r.Bind, c.boundTo, c.asking = c.ballot.Open(now, r.ID), time.Time{}, c.has
 	for _, name := range c.ballot.Voters() {
 		if k.PromiseLeft(now, name) {
 			c.ballot.Grant(name)
@@ -106,6 +108,14 @@ func (c *Claim) ask(now time.Time, token arbiter.Token, priority uint8) {
 		}
 		r.To = name
 		k.emit(Ask{r})
+	}
+	c.count()
+}
+
+// count notes what the promises cover, if the round is won.
+func (c *Claim) count() {
+	if c.ballot.Won() {
+		c.covered = c.asking
 	}
 }
 
@@ -196,6 +206,8 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 		return "this node is taking it"
 	case r.Token != r.Token.Bounded(c.Highest()):
 		return "the token is implausibly high"
+	case k.Voting() && r.Token < c.tokens.held: // the asker's host may have been paused
+		return fmt.Sprintf("it has been held with the higher token %d since", c.tokens.held)
 	case c.ballot.Running() && !ComesFirst(r, priority, k.set.Name) && k.promises.To(now, c.name).Node != r.From:
 		return "this node is asking for it too, and comes first"
 	}

@@ -156,6 +156,8 @@ func (r *Runs) Unread(q Inquiry) []string {
 	case q.first == 0:
 	case l != nil && witness.ReadSince(l, q.began):
 		return slices.DeleteFunc(missing, l.Met)
+	case r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.told.read.After(q.began):
+		return nil
 	case r.majority(r.stored.Whole, func(name string) bool { return answered(name) && r.answers[name].Whole }):
 		return nil
 	}
@@ -172,7 +174,7 @@ func (r *Runs) Counts(guard string, at succession.Mark, word bool) bool {
 	switch l := r.k.lease; {
 	case r.stored.Book[guard].At != at:
 		return false
-	case word, l != nil && has(witness.ToldRuns(l)), r.majority(true, confirms):
+	case word, l != nil && has(witness.ToldRuns(l)), r.k.Bucket != nil && has(r.k.Bucket.told.runs), r.majority(true, confirms):
 		return true
 	}
 	return !slices.ContainsFunc(r.k.nodes, func(name string) bool { return !confirms(name) })

@@ -51,11 +51,20 @@ func (c *Claim) Elsewhere(now time.Time, thing string) (witness.ClaimRecord, boo
 	return c.k.lease.Elsewhere(now, c.name, thing)
 }
 
-// Unrecorded reports whether the claim is held by a lease, and no record of this node lists the thing yet. Until one does, another node may
-// take the thing in a claim of another name.
+// Unrecorded reports whether the claim's permission does not cover the thing yet: no record of this node at the witness lists it, or it was
+// not named when the voters were asked. Until then another node may take the thing in a claim of another name.
 func (c *Claim) Unrecorded(now time.Time, thing string) bool {
 	_, by := c.Until(now)
-	return by == arbiter.ByLease && !c.k.lease.Lists(thing)
+	if by == arbiter.ByNothing || by == arbiter.ByWord {
+		return false
+	}
+	if node, _ := c.k.promises.taken(now, arbiter.Request{From: c.k.set.Name, Claim: c.name, Has: thing}); node != "" {
+		return true
+	}
+	if by == arbiter.ByLease {
+		return !c.k.lease.Lists(thing)
+	}
+	return !slices.Contains(strings.Fields(c.covered), thing)
 }
 
 // hasElsewhere returns the claim of another name in which this node has, or is about to have, something that r
@@ -63,7 +72,7 @@ func (c *Claim) Unrecorded(now time.Time, thing string) bool {
 func (c *Claim) hasElsewhere(r arbiter.Request) string {
 	for thing := range strings.FieldsSeq(r.Has) {
 		for _, o := range c.k.in[thing] {
-			if o != c && (o.busy || o.Doubtful() || o.ballot != nil && o.ballot.Running()) && slices.Contains(strings.Fields(o.has), thing) {
+			if o != c && (o.busy || o.Doubtful() || o.ballot != nil && o.ballot.Running() || !o.seat.since.IsZero()) && slices.Contains(strings.Fields(o.has), thing) {
 				return o.name
 			}
 		}

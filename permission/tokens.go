@@ -12,6 +12,7 @@ import (
 // another reload may bring it back.
 type tokens struct {
 	known   arbiter.Token            // the highest token of any holding that was ever seen
+	held    arbiter.Token            // the highest token with which another node was seen to hold in this run
 	bar     arbiter.Token            // the highest token with which anybody asked for promises, as far as is known
 	stored  arbiter.Token            // the highest token on this node's disk
 	storing arbiter.Token            // the highest token that is being written to disk
@@ -42,6 +43,14 @@ func (k *Keeper) Learn(claim string, token arbiter.Token) {
 	t.known = max(t.known, token.Bounded(t.known))
 	if k.away != nil && k.claims[claim] == nil {
 		*k.away = max(*k.away, t.known)
+	}
+}
+
+// sawHolding notes that another node holds the claim with the token, or has held it. Unlike a token on disk, that is no failed bid.
+func (k *Keeper) sawHolding(claim string, token arbiter.Token) {
+	if token != 0 {
+		t := k.tokensOf(claim)
+		t.held = max(t.held, min(token, t.known))
 	}
 }
 

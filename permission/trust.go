@@ -65,16 +65,20 @@ func (k *Keeper) Witness(now time.Time) (Witness, bool) {
 	return Witness{Answered: at, Err: err, Silent: k.Silent(now), Condition: k.lease.Condition(now), Timing: k.lease.Timing()}, true
 }
 
-// Beat returns when the witness last saw the node renew; false: it does not know the node.
+// Beat returns when the witness or the bucket last saw the node renew; false: it does not know the node.
 func (k *Keeper) Beat(node string) (time.Time, bool) {
 	if k.lease == nil {
-		return time.Time{}, false
+		at := Renewed(k, node)
+		return at, !at.IsZero()
 	}
 	return k.lease.Beat(node)
 }
 
 // Renewed returns when the node was last seen in the act of renewing at the witness; zero: never.
 func Renewed(k *Keeper, node string) time.Time {
+	if b := k.Bucket; b != nil && b.object().Record.Node == node {
+		return b.told.renewed
+	}
 	if k.lease == nil {
 		return time.Time{}
 	}
@@ -141,8 +145,11 @@ func (k *Keeper) allSee(now time.Time, id uint64) bool {
 	return true
 }
 
-// Store returns the etcd cluster that answers this node; 0: none has answered.
+// Store returns the etcd cluster that answers this node, or the stamp of the newest record in the bucket; 0: there is none.
 func (k *Keeper) Store() uint64 {
+	if k.Bucket != nil {
+		return k.Bucket.stamp()
+	}
 	if k.lease == nil {
 		return 0
 	}

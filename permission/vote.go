@@ -34,7 +34,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 		return
 	case arbiter.RequestReleased:
 		k.Learn(r.Claim, r.Token)
-		k.promises.Release(r)
+		ReleasedFormer(k, r)
 		a.Yes = true
 	case arbiter.RequestHolds, arbiter.RequestHandover:
 		a.Token, a.Why = k.tokensOf(r.Claim).known, "a witness holds nothing"

@@ -139,5 +139,8 @@ func (c *Claim) ordinary() (until time.Time, by arbiter.By) {
 	if leased, ok := c.leasedUntil(); ok && leased.After(until) {
 		until, by = leased, arbiter.ByLease
 	}
+	if c.seat.until.After(until) {
+		until, by = c.seat.until, arbiter.ByBucket
+	}
 	return until, by
 }

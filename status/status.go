@@ -25,6 +25,7 @@ type Snapshot struct {
 	Reload      *Reload   `json:"reload,omitempty"`       // the last one; nil: there was none
 	TakeOver    *TakeOver `json:"take_over,omitempty"`    // refused attempts to replace the program; nil: there was none
 	Witness     *Witness  `json:"witness,omitempty"`
+	Bucket      *Bucket   `json:"bucket,omitempty"`
 	Watchdog    *Watchdog `json:"watchdog,omitempty"`
 	Members     *Members  `json:"members,omitempty"`
 	Formats     Formats   `json:"formats,omitzero"` // zero: there are no other members
@@ -135,6 +136,14 @@ type Witness struct {
 	WaitMS    int64  `json:"wait_ms"`
 	// Requests counts the requests to the witness. The daemon fills it in.
 	Requests *Requests `json:"requests,omitempty"`
+}
+
+// Bucket is the state of the bucket, the third voter of a pair, as this node sees it.
+type Bucket struct {
+	AnsweredMS int64  `json:"answered_ms"`   // since its last answer
+	Votes      bool   `json:"votes"`         // this node could hold and take claims by it now
+	Slow       bool   `json:"slow"`          // its answers come so late that a holder may lose its claims while it renews by them
+	Why        string `json:"why,omitempty"` // why it does not vote
 }
 
 // Requests counts requests since the start of the daemon, and says how long they took.

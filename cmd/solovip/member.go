@@ -175,7 +175,7 @@ func keepsBlock() bool {
 
 // alsoWrite returns what else the cluster blocks need, so that they result in the mode that was agreed on.
 func alsoWrite(s status.Snapshot) string {
-	if s.Mode != arbiter.ModeQuorum.String() || len(s.Members.List) > 2 {
+	if s.Mode != arbiter.ModeQuorum.String() || len(s.Members.List) > 2 || s.Bucket != nil {
 		return ""
 	}
 	return ", and the line `mode quorum`: fewer than three members make another mode without it"
@@ -194,7 +194,7 @@ func leaves(s status.Snapshot, gone status.Member, next arbiter.Member) string {
 	case gone.Witness:
 		return gone.Name + " is a witness: nodes that are cut off from each other no longer hear each other through it. Its etcd remains in use as long as the witness blocks name it."
 	}
-	if s.Mode == arbiter.ModeQuorum.String() && next.Name == "" && len(s.Members.List) == 3 {
+	if s.Mode == arbiter.ModeQuorum.String() && next.Name == "" && len(s.Members.List) == 3 && s.Bucket == nil {
 		text += " After that both remaining members are needed: if one of them fails, nobody holds anything. To replace the member instead, use `solovip member replace`."
 	}
 	return text

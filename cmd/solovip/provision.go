@@ -45,12 +45,18 @@ func initCommand() *cli.Command {
 			"  solovip init lb01=10.0.0.11 lb02=10.0.0.12\n\n" +
 			"Then run the line that it prints on each balancer, first on the one that does not hold the addresses.\n\n" +
 			"On a host that is a witness already, it adds another cluster beside the first one:\n\n" +
-			"  solovip init --cluster edge lb11=10.0.0.21 lb12=10.0.0.22",
+			"  solovip init --cluster edge lb11=10.0.0.21 lb12=10.0.0.22\n\n" +
+			"Two balancers without a third host can use a bucket of an object store instead. Run this on either of them:\n\n" +
+			"  solovip init --bucket https://HOST/BUCKET --bucket-credentials FILE lb01=10.0.0.11 lb02=10.0.0.12",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
 			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the balancers reach this host (default: the one from which it reaches them)"},
 			&cli.BoolFlag{Name: "quorum", Usage: "a majority of all hosts decides who holds (mode quorum), instead of a lease of this host"},
+			&cli.StringFlag{Name: "bucket", Usage: "the `URL` of a bucket that votes in place of a third host"},
+			&cli.StringFlag{Name: "bucket-credentials", Usage: "with --bucket: the `FILE` with aws_access_key_id and aws_secret_access_key"},
+			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: its `REGION` (default: the one in the URL, or us-east-1)"},
+			&cli.StringFlag{Name: "bucket-ca", Usage: "with --bucket: the `FILE` with the authority of the store's certificate (default: those of the host)"},
 		},
 		Action: provisioning(initCluster),
 	}
@@ -68,13 +74,22 @@ func initCluster(c *cli.Context, h provision.Host) error {
 		}
 		opt.Nodes = append(opt.Nodes, m)
 	}
-	return h.Init(c.Context, opt)
+	b := config.Bucket{URL: c.String("bucket"), CredentialsFile: c.String("bucket-credentials"), Region: c.String("bucket-region"), CAFile: c.String("bucket-ca")}
+	switch {
+	case b == config.Bucket{} && !c.IsSet("bucket"):
+		return h.Init(c.Context, opt)
+	case b.URL == "" || b.CredentialsFile == "":
+		return cli.Exit("a bucket needs both --bucket URL and --bucket-credentials FILE", exitUsage)
+	case opt.Name != "" || opt.Address != "":
+		return cli.Exit("--name and --address are for a witness, and with --bucket there is none", exitUsage)
+	}
+	return h.InitPair(c.Context, opt.Cluster, opt.Nodes, b)
 }
 
 func inviteCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "invite",
-		Usage:     "on the witness's host: print another token with which balancers can join, for an hour; with NAME=ADDRESS, one more balancer",
+		Usage:     "on the witness's host, or on a balancer with a bucket: print another token with which balancers can join, for an hour; with NAME=ADDRESS, one more balancer",
 		ArgsUsage: "[NAME=ADDRESS]",
 		Description: "Without an argument, the balancers that the configuration names can join, for instance a new machine with the name and\n" +
 			"address of a dead one. With NAME=ADDRESS it first adds that balancer to the configuration:\n\n" +
@@ -121,12 +136,12 @@ func joinCommand() *cli.Command {
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "start without asking"},
 		},
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
-			token, err := tokenOf(c)
+			token, ticket, err := tokenOf(c)
 			if err != nil {
 				return cli.Exit(err, exitUsage)
 			}
 			return h.Join(c.Context, provision.JoinOptions{
-				Token: token, KeepalivedConf: c.String("config"), ConfChosen: c.IsSet("config"), Check: checkStart,
+				Token: token, Ticket: ticket, KeepalivedConf: c.String("config"), ConfChosen: c.IsSet("config"), Check: checkStart,
 				Status:  func(ctx context.Context) (status.Snapshot, error) { return snapshotAt(ctx, h.RunDir) },
 				Confirm: func(question string) bool { return c.Bool("yes") || agreed(c, question) },
 			})
@@ -135,7 +150,7 @@ func joinCommand() *cli.Command {
 }
 
 // tokenOf returns the token from the command line, or for - from the first line of standard input.
-func tokenOf(c *cli.Context) (enrol.Token, error) {
+func tokenOf(c *cli.Context) (token enrol.Token, ticket *provision.Ticket, err error) {
 	text := c.Args().First()
 	if text == "-" {
 		if isTerminal(c.App.Reader) {
@@ -145,7 +160,10 @@ func tokenOf(c *cli.Context) (enrol.Token, error) {
 		c.App.Reader = in             // the answer to a question may follow
 		text, _ = in.ReadString('\n') // what is missing makes it no token
 	}
-	return enrol.ParseToken(text)
+	if ticket, err = provision.ParseTicket(text); ticket == nil && err == nil {
+		token, err = enrol.ParseToken(text)
+	}
+	return token, ticket, err
 }
 
 // agreed asks a question, also without a terminal. No answer means no.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/internal/provision"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
@@ -40,7 +41,7 @@ func witnessSetupCommand() *cli.Command {
 	return &cli.Command{
 		Name: "setup",
 		Usage: "give the nodes of this cluster access to your own etcd, each by its certificate, and only to the cluster's records; " +
-			"reports each step, and can be repeated",
+			"reports each step, and can be repeated. With a bucket block it tests the store",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "read the cluster and witness blocks from `FILE`"},
 			launch.ConfigIDFlag(),
@@ -58,6 +59,9 @@ func setUpWitness(c *cli.Context) error {
 	cfg, err := loadConfig(c, c.String("use-file"))
 	if err != nil {
 		return cli.Exit(err, exitUsage)
+	}
+	if cfg.Bucket != nil && !c.Bool("dry-run") {
+		return provision.Host{Out: c.App.Writer}.TestBucket(c.Context, cfg.Bucket)
 	}
 	if cfg.Witness == nil {
 		return cli.Exit(c.String("use-file")+" has no witness block, which would name the etcd", exitUsage)

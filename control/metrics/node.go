@@ -22,6 +22,9 @@ func (s scrape) node(n status.Snapshot) {
 	if n.Witness != nil {
 		s.witness(*n.Witness)
 	}
+	if b := n.Bucket; b != nil {
+		s.gauge("solovip_bucket_votes", "Whether this node could hold and take claims by the bucket: 1 or 0. Only with a bucket.")(one(b.Votes))
+	}
 	s.host(n)
 	s.upkeep(n)
 }

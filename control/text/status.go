@@ -176,10 +176,14 @@ func (p *page) claim(s status.Snapshot, c status.Claim, now time.Time) {
 // the consequence.
 func (p *page) ifLost(s status.Snapshot, c status.Claim) {
 	witness, peers := lost(s)
+	third := "the witness is lost"
+	if s.Bucket != nil {
+		third, witness = "the bucket is lost", !s.Bucket.Votes
+	}
 	for _, l := range []struct {
 		what, follows string
 		lost          bool
-	}{{"the witness is lost", c.WitnessLost, witness}, {"the peers are lost", c.PeersLost, peers}} {
+	}{{third, c.WitnessLost, witness}, {"the peers are lost", c.PeersLost, peers}} {
 		switch {
 		case l.follows == "":
 		case l.lost:
@@ -372,6 +376,10 @@ func Reported(c arbiter.ClaimReport) string {
 
 func (p *page) witness(s status.Snapshot) {
 	w := s.Witness
+	if s.Bucket != nil {
+		p.line("bucket   ", bucket(*s.Bucket))
+		return
+	}
 	if w == nil {
 		p.line("witness  ", withoutEtcd(s))
 		return
@@ -388,6 +396,17 @@ func (p *page) witness(s status.Snapshot) {
 	if wrong := cmp.Or(w.Condition, w.Error); wrong != "" {
 		p.line("         ", wrong)
 	}
+}
+
+// bucket returns whether the bucket votes.
+func bucket(b status.Bucket) string {
+	switch {
+	case !b.Votes:
+		return "has NO VOTE, because " + b.Why
+	case b.Slow:
+		return "votes, but is SLOW; answered " + span(b.AnsweredMS) + " ago"
+	}
+	return "votes; answered " + span(b.AnsweredMS) + " ago"
 }
 
 // withoutEtcd describes the witnesses of a cluster without leases.

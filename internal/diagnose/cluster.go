@@ -34,6 +34,8 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	well := "never two holders; every voter is heard"
 	if n.Mode == arbiter.ModeLease {
 		well = "never two holders; the witness answers and every node is heard"
+	} else if n.Bucket != nil {
+		well = "never two holders; the bucket votes and both nodes are heard"
 	}
 	j.Judge(all, well)
 	return j

@@ -26,6 +26,7 @@ type Node struct {
 	Unlisted          bool            // the members have agreed on a list without it
 	MembersError      string          // what has to be corrected in the cluster block
 	Witness           Witness
+	Bucket            *Bucket
 	Peers             []Peer    // the nodes, then the witnesses
 	Claims            []Claim   // those that are not Healthy, sorted by name
 	Holdings          []Holding // all claims, sorted by name; Local does not need them
@@ -37,6 +38,12 @@ type Witness struct {
 	WarmingUp    bool   // it has not been watched for long enough to take a claim over
 	OtherUser    string // a node that uses another witness
 	FormerHolder string // a node whose records of format 1 delay the migration
+}
+
+// Bucket is the state of the third voter of a pair.
+type Bucket struct {
+	Why, Next string // why it has no vote, and the remedy; empty: it votes
+	Slow      bool
 }
 
 // Peer is another member.

@@ -15,7 +15,7 @@ const maxLocal = 64
 
 // Local returns the problems of the node itself. Each change of them causes a report, so they must not change with the time alone.
 func Local(n *Node) []health.Problem {
-	all := n.blockedWitness()
+	all := append(n.blockedWitness(), n.bucketTrouble()...)
 	if n.Standby {
 		all.add(standby, subject{})
 	}

@@ -96,7 +96,7 @@ func (n *Node) membership() (all problems) {
 	case miscast >= 0 && n.Mode.Permits():
 		m, _ := n.Agreed.Member(n.Peers[miscast].Name)
 		all.add(wrongRole, subject{}, n.Peers[miscast].Name, m.Address.String())
-	case n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2:
+	case n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2 && n.Bucket == nil:
 		all.add(twoVoters, subject{})
 	}
 	return all

@@ -63,6 +63,8 @@ var (
 	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}, so it could not take over from a node that dies", "the status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, here and there; else on {1}: systemctl status solovip-witness"}
 	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is silent, so " + noLeases, "systemctl status solovip-witness, on the witness"}
 	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
+	bucketMute     = Row{health.Witness, health.Degraded, "it cannot hold without the other node, because the bucket has no vote ({1})", "{2}"}
+	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may not hold on without the other one", "see to the way to the store, or use a nearer one: it has to answer within 0.4 s"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
 	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over yet, because it or the witness has just started", watch}
 

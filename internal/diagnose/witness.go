@@ -18,6 +18,18 @@ func (n *Node) blockedWitness() problems {
 	return problems{witnessBlocked.of(subject{about: n.Peers[i].Name}, n.Peers[i].Name)}
 }
 
+// bucketTrouble finds that the bucket could not take the other node's place as a voter.
+func (n *Node) bucketTrouble() (all problems) {
+	switch b := n.Bucket; {
+	case b == nil || n.Excluded.Code != "":
+	case b.Why != "":
+		all.add(bucketMute, subject{about: "bucket"}, b.Why, b.Next)
+	case b.Slow:
+		all.add(bucketSlow, subject{about: "bucket"})
+	}
+	return all
+}
+
 // witnessFailures finds why the witness gives no leases.
 func (n *Node) witnessFailures() (all problems) {
 	switch w := n.Witness; {

@@ -156,7 +156,7 @@ const (
 )
 
 // errCluster refuses a reload that changes what only a restart can change.
-var errCluster = errors.New("the cluster, witness or fencing block, or net_namespace, has changed, which needs a restart of solovip; nothing was changed")
+var errCluster = errors.New("the cluster, witness, bucket or fencing block, or net_namespace, has changed, which needs a restart of solovip; nothing was changed")
 
 // errEmpty refuses a reload after the file was emptied.
 var errEmpty = errors.New("the file has no vrrp_instance, no virtual_server and no cluster block; nothing was changed")

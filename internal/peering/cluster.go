@@ -7,6 +7,7 @@ import (
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/member"
+	"github.com/solovip/solovip/internal/s3store"
 	"github.com/solovip/solovip/internal/source"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node"
@@ -32,7 +33,8 @@ type Cluster struct {
 	opt     member.Options
 	meshKey member.MeshKey
 	roster  *member.Roster
-	source  *source.Chooser           // nil without a witness
+	store   *s3store.Store            // nil without a bucket
+	source  *source.Chooser           // nil without a witness or bucket
 	heard   map[string]arbiter.Report // incarnation and sequence number of each member's latest report; only for deliver
 }
 
@@ -41,7 +43,7 @@ func New(bg *background.Group, claims *executor.Claims, opt member.Options) *Clu
 	return &Cluster{bg: bg, claims: claims, opt: opt, Written: make(chan arbiter.Members), heard: map[string]arbiter.Report{}}
 }
 
-// Open creates the mesh and the witness client, if there is a cluster.
+// Open creates the mesh and the client of the witness or the bucket, if there is a cluster.
 func (p *Cluster) Open(restored node.Restored) error {
 	s := p.claims.Settings()
 	c := s.Config.Cluster
@@ -67,13 +69,20 @@ func (p *Cluster) Open(restored node.Restored) error {
 			Cluster: c.Name, ClusterID: p.ID, Node: s.Self.Name, Timeout: s.Node.Timing.Renew, Logger: p.bg.Log,
 			Trusted: restored.Trusted, Source: p.source,
 		})
-		return err
 	}
-	return nil
+	if b := s.Config.Bucket; b != nil {
+		p.source = source.New(s.Self.Addr)
+		p.use(s)
+		p.store, err = s3store.Open(b, p.source.Dialer())
+	}
+	return err
 }
 
-// Start runs the mesh, and watches the witness, the mesh key and the certificate.
+// Start runs the mesh, tests the bucket, and watches the witness, the mesh key and the certificate.
 func (p *Cluster) Start() {
+	if self := p.claims.Settings().Self.Name; p.store != nil {
+		p.bg.Go(func() { p.tryBucket(self) })
+	}
 	if p.Mesh != nil {
 		p.bg.Work.Go(func() error { return p.Mesh.Run(p.bg.Ctx) })
 		p.bg.Go(func() { p.meshKey.Watch(p.bg.Ctx, p.Mesh, p.bg.Log) })
@@ -112,7 +121,7 @@ func (p *Cluster) use(s *settings.Settings) {
 		}
 	}
 	p.source.Avoid(virtual)
-	p.History.compacts.Store(s.Config.Witness.Compact)
+	p.History.compacts.Store(s.Config.Witness != nil && s.Config.Witness.Compact)
 }
 
 // Do carries out an action that concerns the mesh.
@@ -137,8 +146,11 @@ func (p *Cluster) Do(a node.Action) {
 	}
 }
 
-// Close closes the connections to the witness.
+// Close closes the connections to the witness and the bucket.
 func (p *Cluster) Close() {
+	if p.store != nil {
+		p.store.Close()
+	}
 	if p.Witness != nil {
 		p.Witness.Close()
 	}

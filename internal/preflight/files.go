@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -14,9 +15,11 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control/remote"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/fifo"
 	"github.com/solovip/solovip/internal/mail"
 	"github.com/solovip/solovip/internal/member"
+	"github.com/solovip/solovip/internal/s3store"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/witness"
 	"github.com/solovip/solovip/witness/etcd"
@@ -36,6 +39,9 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 			found = append(found, checked(w.Pos, err, "the files are those of this host: deploy/README.md says how to make them"))
 		}
 		found = append(found, checkSecret(w.Pos, "cert_key_file", w.CertKeyFile)...)
+	}
+	if b := cfg.Bucket; b != nil {
+		found = append(found, checkBucket(b)...)
 	}
 	if a := cfg.API; a != nil {
 		if err := remote.Check(a); err != nil {
@@ -64,6 +70,18 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 		}
 	}
 	return found
+}
+
+// checkBucket opens the files of the bucket block. A node starts without keys: the pair then lacks only its third vote.
+func checkBucket(b *config.Bucket) []config.Finding {
+	store, err := s3store.Open(b, &net.Dialer{})
+	if err != nil {
+		return []config.Finding{checked(b.Pos, err, "")}
+	}
+	if wrong, is := errors.AsType[bucket.Trouble](store.CheckKeys()); is {
+		return []config.Finding{doubted(b.Pos, fmt.Errorf("the bucket has no vote, because %w", wrong), wrong.Next)}
+	}
+	return checkSecret(b.Pos, "credentials_file", b.CredentialsFile)
 }
 
 // checkSecret warns if every user of this host may read or write a file with a secret. A group may be there on purpose.

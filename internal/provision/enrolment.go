@@ -25,6 +25,9 @@ const tokenLifetime = time.Hour
 // Invite prints a token with which balancers can join. guest is the name of a cluster, or of a balancer with the address
 // in addrs; empty: all configured balancers. It also starts the witness's services, as is needed after a restore.
 func (h Host) Invite(ctx context.Context, guest string, addrs ...netip.Addr) error {
+	if cfg := h.pair(); cfg != nil {
+		return h.reinvitePair(ctx, cfg)
+	}
 	site, err := h.witnessSite()
 	if err != nil {
 		return err
@@ -79,6 +82,9 @@ func awaitEnrolment(ctx context.Context, at netip.AddrPort) error {
 // AddNode adds a balancer to the witness's block of the named cluster, unless it is there. The name may be empty if the
 // witness has one cluster.
 func (h Host) AddNode(ctx context.Context, name string, m config.Member) error {
+	if h.pair() != nil {
+		return UsageError{errors.New("a pair with a bucket takes no further balancer. Give a new machine the name and address of the one that it replaces, and run `solovip invite` without a name")}
+	}
 	site, err := h.witnessSite()
 	if err != nil {
 		return err

@@ -30,6 +30,9 @@ func (d Dir) key() string       { return filepath.Join(d.tls(), "host-key.pem") 
 func (d Dir) enrolment() string { return filepath.Join(string(d), "enrolment") }
 func (d Dir) clusters() string  { return filepath.Join(string(d), "clusters") } // a witness's further clusters
 
+func (d Dir) bucketKeys() string { return filepath.Join(string(d), "bucket.credentials") }
+func (d Dir) bucketCA() string   { return filepath.Join(d.tls(), "bucket-ca.pem") }
+
 // site loads the configuration from a file system with drafts; nil: from the real one.
 func (d Dir) site(files fs.FS) (*config.Site, *config.Report) {
 	return config.LoadSite(d.conf(), config.Options{FS: files})

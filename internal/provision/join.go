@@ -24,8 +24,9 @@ import (
 // JoinOptions says how a host joins a cluster.
 type JoinOptions struct {
 	Token          enrol.Token
-	KeepalivedConf string // the keepalived.conf to go on with; it need not exist
-	ConfChosen     bool   // the operator has named that file
+	Ticket         *Ticket // instead of Token, for a pair with a bucket
+	KeepalivedConf string  // the keepalived.conf to go on with; it need not exist
+	ConfChosen     bool    // the operator has named that file
 
 	Status  func(context.Context) (status.Snapshot, error) // queries the local node
 	Confirm func(question string) bool                     // asks the operator before a start or restart
@@ -35,11 +36,12 @@ type JoinOptions struct {
 // joiner is a host that has fetched its keys and configuration.
 type joiner struct {
 	Host
-	opt  JoinOptions
-	got  enrol.Host     // what the witness's host has sent
-	cfg  *config.Config // the configuration after the join
-	self config.Member
-	runs bool // solovip runs here already
+	opt     JoinOptions
+	got     enrol.Host        // what the witness's host has sent
+	secrets map[string][]byte // its keys and certificates, by path
+	cfg     *config.Config    // the configuration after the join
+	self    config.Member
+	runs    bool // solovip runs here already
 }
 
 // Join makes this host a balancer of the token's cluster, and starts solovip in place of keepalived. It writes nothing
@@ -49,7 +51,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return err
 	}
 	j := joiner{Host: h, opt: opt}
-	if j.got, err = enrol.Join(ctx, opt.Token); err != nil {
+	if j.got, j.secrets, err = j.fetch(ctx); err != nil {
 		return err
 	}
 	files, change, err := j.draftConfig()
@@ -63,7 +65,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	mode := j.runningMode(ctx)
 	j.runs = mode != ""
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
-	moves := !standalone && (!sameCluster || differs(h.ca(), j.got.CA))
+	moves := !standalone && (!sameCluster || opt.Ticket == nil && differs(h.ca(), j.got.CA))
 	if moves {
 		if err := j.confirmMove(ctx); err != nil {
 			return err
@@ -302,6 +304,9 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if j.cfg.Bucket != nil { // it has no certificate
+		return j.enable(ctx, "solovip.service")
+	}
 	return j.enable(ctx, "solovip.service", "solovip-renew.timer")
 }
 
@@ -320,6 +325,9 @@ func (j joiner) awaitReady(ctx context.Context) (status.Snapshot, error) {
 			uptime = max(uptime, time.Duration(s.Witness.WaitMS+s.Witness.HoldMS)*time.Millisecond)
 		}
 		heard := s.Witness == nil || !s.Witness.Silent || isolated(s)
+		if b := s.Bucket; b != nil && !b.Votes && !isolated(s) {
+			uptime = 3 * readyAfter // by then the store has been tested, and both nodes have seen its object
+		}
 		if stable := reason == "" || isolated(s) || time.Since(since) > stableAfter; err == nil && s.UptimeMS > uptime.Milliseconds() && heard && stable {
 			return s, nil
 		}
@@ -337,6 +345,8 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 	text := j.self.Name + " is ready to take over. `solovip status` shows who holds what."
 	if why := Ineligible(now); why != "" {
 		text = j.self.Name + " cannot take " + why + ". `solovip status` says what to do."
+	} else if b := now.Bucket; b != nil && !b.Votes {
+		text = j.self.Name + " could not take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
 	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
 		text = fmt.Sprintf("%s is ready to take over, but the configurations differ. %s: %s.\nCompare %s with that of another balancer: guards are not copied by themselves.",
 			j.self.Name, now.Problems[i].Member, now.Problems[i].Text, j.conf())

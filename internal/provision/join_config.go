@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -47,7 +48,7 @@ func (j joiner) draftConfig() (files drafts, change string, err error) {
 }
 
 // mergeClusterConf returns the cluster.conf that was sent, plus the local settings of the current one: metrics, alert,
-// and everything outside the cluster and witness blocks.
+// and everything outside the cluster, witness and bucket blocks.
 func (d Dir) mergeClusterConf(sent []byte) []byte {
 	present, err := os.ReadFile(d.cluster())
 	if err != nil {
@@ -61,7 +62,7 @@ func (d Dir) mergeClusterConf(sent []byte) []byte {
 	var own []*syntax.Node
 	rest := strings.SplitAfter(string(present)+"\n", "\n") // the lines outside the blocks
 	for _, n := range old.Nodes {
-		if n.Pos().File != d.cluster() || n.Keyword() != "cluster" && n.Keyword() != "witness" {
+		if n.Pos().File != d.cluster() || !slices.Contains([]string{"cluster", "witness", "bucket"}, n.Keyword()) {
 			continue
 		}
 		for line := n.Pos().Line; line <= min(n.Close.Line, len(rest)); line++ {
@@ -111,7 +112,7 @@ func (j joiner) validate(files drafts) (*config.Config, error) {
 	for _, f := range report.Errors() {
 		fmt.Fprintln(&text, f)
 	}
-	return nil, fmt.Errorf("nothing was changed: solovip could not start with %s and the blocks from the witness's host:\n%s", j.conf(), text.String())
+	return nil, fmt.Errorf("nothing was changed: solovip could not start with %s and the blocks of the cluster:\n%s", j.conf(), text.String())
 }
 
 // install writes the keys and the configuration. change is from draftConfig.
@@ -119,7 +120,9 @@ func (j joiner) install(meshKey []byte, files drafts, change string) error {
 	if err := j.backUpClusterConf(files[j.cluster()]); err != nil {
 		return err
 	}
-	if err := writeSecrets(map[string][]byte{j.ca(): j.got.CA, j.cert(): j.got.Cert, j.key(): j.got.Key, j.meshKey(): meshKey}); err != nil {
+	secrets := map[string][]byte{j.meshKey(): meshKey}
+	maps.Copy(secrets, j.secrets)
+	if err := writeSecrets(secrets); err != nil {
 		return err
 	}
 	if err := files.write(j.cluster(), j.conf()); err != nil {
@@ -145,7 +148,7 @@ func (j joiner) backUpClusterConf(next []byte) error {
 	if err := writeSecrets(map[string][]byte{backup: present}); err != nil {
 		return err
 	}
-	j.progress("%s gets the cluster and witness blocks of the witness's host. This host's metrics, alert and other blocks stay. The former file is kept as %s.", j.cluster(), backup)
+	j.progress("%s gets the blocks of the cluster that the token is for. This host's metrics, alert and other blocks stay. The former file is kept as %s.", j.cluster(), backup)
 	return nil
 }
 

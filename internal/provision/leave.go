@@ -66,7 +66,7 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 	if err := systemctl(ctx, "disable", "--now", "solovip.service", "solovip-renew.timer"); err != nil {
 		return err
 	}
-	if err := errors.Join(os.RemoveAll(h.tls()), os.Remove(h.meshKey())); err != nil {
+	if err := errors.Join(os.RemoveAll(h.tls()), os.RemoveAll(h.bucketKeys()), os.Remove(h.meshKey())); err != nil {
 		return err
 	}
 	return h.report("%s has left. The cluster blocks of the others follow by themselves, except where the members were written or edited by hand.\n"+

@@ -28,6 +28,11 @@ type RenewOptions struct {
 // Renew renews this host's certificate if it is due. On the witness's host it also updates the cluster blocks and takes
 // the next step in rotating the mesh keys. On a balancer it fetches the current mesh key.
 func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
+	if h.pair() != nil && opt == (RenewOptions{}) {
+		return h.report("A pair with a bucket has no certificate to renew.")
+	} else if h.pair() != nil {
+		return UsageError{errors.New("a pair with a bucket has no certificate, and its mesh key is changed by hand: see docs/bucket.md")}
+	}
 	cert, certErr := os.ReadFile(h.cert())
 	ca, caErr := os.ReadFile(h.ca())
 	key, keyErr := os.ReadFile(h.key())

@@ -58,13 +58,14 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"bfd", ""},
 	{"holding", ""},
 	{"witness", "arbiter internal/format internal/succession"},
-	{"permission", "arbiter internal/succession witness"},
+	{"internal/bucket", "arbiter internal/format internal/succession"},
+	{"permission", "arbiter internal/bucket internal/succession witness"},
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"status", "arbiter fencing health internal/format internal/shellword"},
 	{"internal/diagnose", "arbiter fencing health internal/shellword lvs permission status vrrp"},
-	{"node", "arbiter fencing health internal/diagnose internal/format internal/shellword internal/succession permission status vrrp witness"},
+	{"node", "arbiter fencing health internal/bucket internal/diagnose internal/format internal/shellword internal/succession permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// Configuration: from text to settings.
@@ -103,7 +104,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"fencing/selftest", "fencing/gate internal/boottime internal/descriptor internal/wait vrrp/vip witness"},
 
 	// A node's configuration, including what the adapters need.
-	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/numberfile internal/ocf node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
+	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/bucket internal/numberfile internal/ocf node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
 
 	// The status of a daemon: over the socket, and as text.
 	{"control", "arbiter health internal/descriptor internal/durable internal/fair lvs status"},
@@ -133,15 +134,16 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
 	{"internal/notify", "arbiter config config/reading internal/background internal/boottime internal/bus internal/durable internal/executor internal/fifo internal/format internal/mail internal/member internal/script node node/settings status"},
 	{"internal/records", "arbiter fencing fencing/ledger internal/background internal/boottime internal/member internal/runstate internal/wait node permission status status/history"},
-	{"internal/peering", "arbiter config health internal/background internal/durable internal/executor internal/member internal/source mesh node node/settings status witness witness/etcd"},
+	{"internal/s3store", "config internal/bucket internal/wait"},
+	{"internal/peering", "arbiter config health internal/background internal/bucket internal/durable internal/executor internal/member internal/s3store internal/source internal/wait mesh node node/settings status witness witness/etcd"},
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
 	{"internal/loader", "config control fencing/guard internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/ocf internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
 	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history vrrp/vip"},
-	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/fifo internal/guarding internal/hostnet internal/mail internal/member mesh node/settings vrrp/vip witness witness/etcd"},
+	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/bucket internal/fifo internal/guarding internal/hostnet internal/mail internal/member internal/s3store mesh node/settings vrrp/vip witness witness/etcd"},
 	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
-	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/durable internal/wait mesh node/settings status"},
+	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/bucket internal/durable internal/format internal/s3store internal/wait mesh node/settings status"},
 
 	// The shell: it connects everything above.
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
@@ -203,7 +205,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 }
 
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/diagnose", "internal/format", "internal/nearest", "internal/shellword", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
+var pure = []string{"internal/bucket", "internal/diagnose", "internal/format", "internal/nearest", "internal/shellword", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
 
 // pureStandard has the packages of the standard library that pure packages may import.
 const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +

@@ -70,6 +70,8 @@ func (d effects) Do(a node.Action) node.Event {
 	case node.AskWitness:
 		a.Operation.Swap.Format = node.Formats(d.node).InUse
 		d.cluster.AskWitness(a.Operation)
+	case node.AskBucket:
+		d.cluster.AskBucket(a.Operation)
 	case node.Tell:
 		d.tell(a)
 	case node.Begin, node.End, node.Moved, node.Stopped, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.ProbeAddresses:

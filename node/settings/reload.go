@@ -14,7 +14,8 @@ import (
 // of permission can change while the node runs.
 func (s *Settings) SameCluster(next *Settings) bool {
 	return reflect.DeepEqual(s.fixed(), next.fixed()) && s.Config.Process.Network == next.Config.Process.Network && s.Config.Fencing.Watchdog == next.Config.Fencing.Watchdog && s.Self.Addr == next.Self.Addr &&
-		reflect.DeepEqual(endpoints(s.Config.Witness), endpoints(next.Config.Witness)) && meshOf(s.Config.Cluster) == meshOf(next.Config.Cluster)
+		reflect.DeepEqual(endpoints(s.Config.Witness), endpoints(next.Config.Witness)) && meshOf(s.Config.Cluster) == meshOf(next.Config.Cluster) &&
+		storeOf(s.Config.Bucket) == storeOf(next.Config.Bucket)
 }
 
 // fixed returns the part of the node's configuration that a reload cannot change.
@@ -38,4 +39,12 @@ func meshOf(c *config.Cluster) string {
 		return ""
 	}
 	return fmt.Sprint(c.Name, c.MeshPort, c.Insecure, c.KeyFile)
+}
+
+// storeOf returns the settings that a running client of the bucket cannot change.
+func storeOf(b *config.Bucket) config.Bucket {
+	if b == nil {
+		return config.Bucket{}
+	}
+	return config.Bucket{URL: b.URL, Region: b.Region, CredentialsFile: b.CredentialsFile, CAFile: b.CAFile}
 }

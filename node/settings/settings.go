@@ -221,6 +221,9 @@ func (s *Settings) cluster(host []netip.Addr) error {
 	s.Node.Name = self.Name
 	s.Node.Mode = Mode(s.Config)
 	s.Node.Members = Members(c, s.Node.Mode)
+	if b := s.Config.Bucket; b != nil {
+		s.Node.Bucket = b.URL
+	}
 	s.Node.Agents = len(s.Config.Fencing.Agents) > 0
 	s.Node.Isolation = arbiter.IsolationHold // also for unknown values
 	switch s.Config.Fencing.OnIsolation {

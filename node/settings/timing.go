@@ -9,6 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -63,6 +64,9 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 			})
 			interval, adverts = shortest.AdvertInt, shortest.DownAdverts
 		}
+		if cfg.Bucket != nil && witness.Auto(interval, adverts).Hold < bucket.Hold { // the holder turns to the bucket while its promise lasts
+			interval, adverts = time.Second, vrrpDownAdverts
+		}
 		if t = witness.Auto(interval, adverts); byLifetime {
 			t = witness.AutoByLifetime(interval, adverts, late)
 		}
@@ -116,10 +120,11 @@ func Takeovers(cfg *config.Config, t witness.Timing) []Takeover {
 	var all []Takeover
 	for _, in := range cfg.Instances {
 		down := vrrp.MasterDownInterval(vrrp.Version(in.Version), in.Priority, in.AdvertInt, in.DownAdverts)
-		all = append(all, Takeover{
-			Instance: in.Name,
-			Expected: node.TakeOver(Mode(cfg), t, in.AdvertInt, down), VRRPAlone: node.TakeOver(arbiter.ModeVRRP, t, in.AdvertInt, down),
-		})
+		expected := node.TakeOver(Mode(cfg), t, in.AdvertInt, down)
+		if cfg.Bucket != nil {
+			expected = expected.ByBucket()
+		}
+		all = append(all, Takeover{Instance: in.Name, Expected: expected, VRRPAlone: node.TakeOver(arbiter.ModeVRRP, t, in.AdvertInt, down)})
 	}
 	return all
 }

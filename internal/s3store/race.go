@@ -1,0 +1,140 @@
+package s3store
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/wait"
+)
+
+const (
+	// racers is how many writers race for one version.
+	racers = 4
+	// raceWithin limits a whole race. Some stores hold the losers up for seconds.
+	raceWithin = 30 * time.Second
+	// throttles is how often a step of the race is tried if the store throttles it: some allow one write a second.
+	throttles = 3
+)
+
+// Lie is the error of a store that has broken a condition. Both nodes could hold by such a store.
+type Lie struct{ bucket.Trouble }
+
+// Unwrap returns the words for the operator.
+func (l Lie) Unwrap() error { return l.Trouble }
+
+func lie(format string, args ...any) Lie {
+	return Lie{bucket.Trouble{Why: "the store " + fmt.Sprintf(format, args...), Next: anotherStore}}
+}
+
+// Race tests whether the store keeps the conditions of writes, with an object that has the tester's name. The error is a [Lie] if it does
+// not. Any other error means that nothing is known.
+func (s *Store) Race(ctx context.Context, tester string) error {
+	ctx, cancel := context.WithTimeout(ctx, raceWithin)
+	defer cancel()
+	r := race{s, "test-" + tester}
+	if err := r.empty(ctx); err != nil {
+		return err
+	}
+	first, err := r.round(ctx, "")
+	if err == nil {
+		err = r.refused(ctx, "", "creates an object that exists")
+	}
+	var last string
+	if err == nil {
+		last, err = r.round(ctx, first)
+	}
+	if err == nil {
+		err = r.refused(ctx, first, "replaces a version that it no longer has")
+	}
+	if err == nil {
+		err = r.empty(ctx)
+	}
+	if err == nil {
+		err = r.refused(ctx, last, "replaces a version of a deleted object")
+	}
+	if err != nil {
+		_ = s.remove(ctx, r.name) // the next race does it, too
+	}
+	return err
+}
+
+// race is the test of a store with one object.
+type race struct {
+	*Store
+	name string
+}
+
+// patiently runs a step again if the store has throttled it.
+func patiently(ctx context.Context, step func() error) error {
+	err := step()
+	for try := 1; try < throttles && errors.Is(err, errThrottled) && wait.Pause(ctx, bucket.WriteEvery); try++ {
+		err = step()
+	}
+	return err
+}
+
+func (r race) empty(ctx context.Context) error {
+	return patiently(ctx, func() error { return r.remove(ctx, r.name) })
+}
+
+// round lets several writers swap the same version at once. It returns the winner's version.
+func (r race) round(ctx context.Context, version string) (won string, err error) {
+	err = patiently(ctx, func() error {
+		var texts [racers][]byte
+		var versions [racers]string
+		var errs [racers]error
+		var all sync.WaitGroup
+		for i := range racers {
+			texts[i] = []byte(rand.Text())
+			all.Go(func() { versions[i], errs[i] = r.swap(ctx, r.name, version, texts[i]) })
+		}
+		all.Wait()
+		var winners []int
+		var failure error = bucket.Trouble{Why: "the store refuses a write whose condition holds", Next: anotherStore}
+		for i, err := range errs {
+			if err == nil {
+				winners = append(winners, i)
+			} else if !errors.Is(err, errConflict) {
+				failure = err
+			}
+		}
+		switch len(winners) {
+		case 0:
+			return failure
+		case 1:
+			won = versions[winners[0]]
+			return r.shows(ctx, won, texts[winners[0]])
+		}
+		return lie("ignores the condition of a write, so that %d of %d writers won the same version", len(winners), racers)
+	})
+	return won, err
+}
+
+// shows returns an error unless a read has what was just written.
+func (r race) shows(ctx context.Context, version string, text []byte) error {
+	is, now, err := r.read(ctx, r.name)
+	if err == nil && (now != version || !bytes.Equal(is, text)) {
+		return lie("does not return the version that it has just confirmed")
+	}
+	return err
+}
+
+// refused returns an error unless the store refuses to swap the version. does says what it has done otherwise.
+func (r race) refused(ctx context.Context, version, does string) error {
+	return patiently(ctx, func() error {
+		switch _, err := r.swap(ctx, r.name, version, []byte(rand.Text())); {
+		case err == nil:
+			return lie("ignores the condition of a write, and %s", does)
+		case errors.Is(err, errConflict):
+			return nil
+		default:
+			return err
+		}
+	})
+}
