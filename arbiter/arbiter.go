@@ -232,6 +232,8 @@ type Request struct {
 	Ordered bool `json:"ordered,omitempty"`
 	// Unsettled, with RequestReleased, says that guarded services of a holder before From may still be stopping.
 	Unsettled bool `json:"unsettled,omitempty"`
+	// Restarted, with RequestReleased, says that the holding was one of a former run of From, which has not let go in order.
+	Restarted bool `json:"restarted,omitempty"`
 	// Runs, with RequestRuns, is as in a Report.
 	Runs succession.List `json:"runs,omitempty"`
 }

@@ -118,6 +118,10 @@ type Input struct {
 	// Outside names a member that takes no part in this cluster. It may be a holder that relies on another witness or on other
 	// promises. ARP then says whether it has addresses of the claim. Empty: there is none. ModeLease and ModeQuorum only.
 	Outside string
+	// Unmet names a member that this node has not heard since its start, while it knows of no holding since then. Unclaimed then says
+	// whether no other host answers for the addresses. Empty: there is none. ModeLease and ModeQuorum only.
+	Unmet     string
+	Unclaimed Tri
 }
 
 // Do is what a Verdict tells the node to do.
@@ -277,11 +281,19 @@ func decidePermission(in Input) Verdict {
 	case in.ARP == Unknown:
 		return Verdict{Do: Consult, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold it"}
 	}
-	switch {
+	switch wary := in.Unmet != "" && !in.Vouched; {
+	case !permitted && in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:
+		return Verdict{Peer: in.Lease.Holder, Why: waiting(in)}
+	case wary && in.Unclaimed == No:
+		return Verdict{Manual: true, Why: fmt.Sprintf("%s, and %s was not heard since this node started: restore the connection; if that station is no member, remove the address from it", in.ARPFrom, in.Unmet)}
+	case wary && in.Unclaimed == Unknown && permitted:
+		v := Verdict{Do: Consult, Why: "waiting for ARP answers for the address: " + in.Unmet + " was not heard since this node started"}
+		if in.By != ByLease {
+			v.Do = Obtain // otherwise the promises would be given back
+		}
+		return v
 	case permitted:
 		return Verdict{Do: Hold, Until: in.Until, Why: in.By.String()}
-	case in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:
-		return Verdict{Peer: in.Lease.Holder, Why: waiting(in)}
 	case in.Mode == ModeLease && in.Lease.State == LeaseSilent:
 		return Verdict{Do: Obtain, Why: "the witness is silent: asking all other nodes for a promise"}
 	}

@@ -88,6 +88,7 @@ type (
 	ProbeAddresses struct {
 		Claim   string
 		Members []netip.Addr
+		Proxies bool // it has to be known whether the stations answer for every address
 	}
 	// StartGuards starts the claim's guarded services: those that run only where it is held, or with Always those
 	// that run on every node. GuardsDone follows.

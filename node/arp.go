@@ -17,6 +17,8 @@ type link struct {
 	arbiter.Link
 	trouble string       // why the last probe could not be sent
 	members []netip.Addr // the members outside this cluster that answered the last probe
+	proxied bool         // only routers that answer for every address answered it
+	settled bool         // this node has held the claim since its start
 }
 
 // probe asks the link which stations have the claim's addresses, if the answer matters in this mode.
@@ -26,7 +28,7 @@ func (l *link) probe(now time.Time) {
 		for _, name := range l.c.n.keeper.Outside(now) {
 			members = append(members, l.c.n.peers.by[name].addr)
 		}
-		l.c.n.emit(ProbeAddresses{l.c.cfg.Name, members})
+		l.c.n.emit(ProbeAddresses{Claim: l.c.cfg.Name, Members: members, Proxies: l.unmet() != ""})
 	}
 	l.c.early(now, l.Asked().Add(arbiter.ProbeEvery))
 }
@@ -35,8 +37,9 @@ func (l *link) probe(now time.Time) {
 // which one.
 func (l *link) ask(now time.Time) {
 	wants := l.c.want != arbiter.WantNone || slices.ContainsFunc(l.c.instances, func(in *instance) bool { return in.machine.Wants() })
-	unheard := slices.ContainsFunc(l.c.instances, l.c.at(now).unheard) // the link may not have been ready at the first probe
-	if !wants && !unheard || l.c.at(now).barred().Code != "" {
+	unheard := slices.ContainsFunc(l.c.instances, l.c.at(now).unheard)      // the link may not have been ready at the first probe
+	soon := !wants && l.unmet() != "" && hearing(now, l.c.instances) == nil // the answer is to be there when the adverts are overdue
+	if !wants && !unheard && !soon || l.c.at(now).barred().Code != "" {
 		return
 	}
 	if l.c.verdict.Peer != "" && (!l.c.n.cfg.Mode.ByEvidence() || now.Sub(l.Word()) < l.c.n.keeper.Fresh()/2) {
@@ -46,9 +49,29 @@ func (l *link) ask(now time.Time) {
 	if state == arbiter.Yes && wants { // before that, the station may be a master whose next advert is not due yet
 		l.tellAnswers(now)
 	}
-	if state != arbiter.No {
+	if unclaimed, _ := l.unclaimed(now); state != arbiter.No || soon || l.unmet() != "" && unclaimed == arbiter.Unknown && l.c.permission.Permitted(now) {
 		l.probe(now)
 	}
+}
+
+// unmet returns a member that was not heard since this node's start, unless the claim was seen to be held in this cluster since then.
+func (l *link) unmet() string {
+	if _, former := l.c.n.kept.Former[l.c.cfg.Name]; l.settled || former || !l.Word().IsZero() || inherits(l.c) {
+		return ""
+	}
+	return l.c.n.keeper.Unmet()
+}
+
+// unclaimed says whether a recent probe has found no other host with the addresses. With No it describes one.
+func (l *link) unclaimed(now time.Time) (arbiter.Tri, string) {
+	switch state, from := l.Stands(now); {
+	case state == arbiter.Yes && !l.proxied:
+		return arbiter.No, from
+	case state == arbiter.No && now.Sub(l.Asked()) <= arbiter.ProbeEvery, // also if the probe could not be sent
+		(l.proxied || len(l.Answers()) == 0) && !l.Answered().IsZero() && now.Sub(l.Answered()) <= 2*arbiter.ProbeEvery:
+		return arbiter.Yes, ""
+	}
+	return arbiter.Unknown, ""
 }
 
 // tellAnswers logs, once for each station, that a station has an address of the claim although no holder is known.
@@ -66,6 +89,9 @@ func (l *link) tellAnswers(now time.Time) {
 	case arbiter.ModeVRRP:
 		then = fmt.Sprintf("with nopreempt this node waits until that station is gone, but %v at most", lateFor)
 	case arbiter.ModeNone, arbiter.ModeQuorum, arbiter.ModeLease:
+		if name := l.unmet(); name != "" && !l.proxied {
+			then = "this node waits until that station is gone, or " + name + " is heard"
+		}
 	}
 	for _, a := range l.Answers() {
 		if met := l.See(l.Answered(), a); met != nil && met.TellOnce(now) {
@@ -78,7 +104,7 @@ func (l *link) tellAnswers(now time.Time) {
 // is in conflict with it.
 func (l *link) probed(now time.Time, ev AddressesProbed) {
 	l.Answer(now, ev.Answers)
-	l.members = ev.Members
+	l.members, l.proxied = ev.Members, ev.Proxied
 	if l.c.is(Held) && l.Asked().After(l.c.since) {
 		for _, a := range ev.Answers {
 			l.sighted(now, a)
@@ -155,6 +181,7 @@ func (l *link) giveWay(now time.Time) {
 // settle logs stations that use the addresses of a claim held here, and announces the addresses against them from
 // time to time.
 func (l *link) settle(now time.Time) {
+	l.settled = true
 	if l.Again(now, l.c.since) {
 		l.probe(now)
 	}

@@ -185,6 +185,7 @@ type (
 		Answers []arbiter.Station
 		Members []netip.Addr
 		Err     error
+		Proxied bool // with Proxies: each of the stations also answers for this host's own address
 	}
 	// AddressSeen says that another station uses an address of the claim. If this node holds the claim, that is a
 	// conflict as in RFC 5227 section 2.4.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -72,6 +73,11 @@ func (s sight) complete(peers []arbiter.Peer) arbiter.Input {
 	in.Unheard = slices.ContainsFunc(s.instances, s.unheard)
 	if names := s.n.keeper.Outside(s.now); len(names) > 0 {
 		in.Outside, in.ARP, in.ARPFrom = s.link.outside(s.now, names)
+	}
+	if in.Unmet = s.link.unmet(); in.Unmet != "" {
+		var from string
+		in.Unclaimed, from = s.link.unclaimed(s.now)
+		in.ARPFrom = cmp.Or(in.ARPFrom, from)
 	}
 	in.Want = s.want(in)
 	return in
@@ -352,6 +358,10 @@ func (s sight) holder() (name, by string) {
 		name, _ := stationed(s, m.MasterAddr())
 		if p := s.n.peers.by[name]; denies(s, name) && p.seen.After(m.MasterHeard()) {
 			return "", "" // it has let go since its last advert, and its goodbye was lost
+		}
+		overdue := s.now.Sub(m.MasterHeard()) > m.MasterDownInterval()/2
+		if nodes := s.n.peers.nodes; overdue && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(name string) bool { return !denies(s, name) }) {
+			return "", "" // the same, by a node whose adverts had another source than its address in the cluster block
 		}
 	}
 	return s.advertises(s.now)

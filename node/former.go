@@ -77,7 +77,7 @@ func (f *former) settle(now time.Time) {
 		held := f.n.kept.Former[claim]
 		for _, name := range f.owed[claim].peers {
 			f.n.question(arbiter.Request{
-				ID: f.owed[claim].id, Kind: arbiter.RequestReleased, To: name, Claim: claim, Token: held.Token, Unsettled: !held.Settled,
+				ID: f.owed[claim].id, Kind: arbiter.RequestReleased, To: name, Claim: claim, Token: held.Token, Unsettled: !held.Settled, Restarted: true,
 			})
 		}
 	}

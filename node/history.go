@@ -213,7 +213,7 @@ func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 		t.why = fmt.Sprintf("%s stood still for %v", t.holder, now.Sub(t.sign).Round(100*time.Millisecond))
 		h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: -1, Why: t.why, Lost: true})
 	default:
-		t.how, t.why = h.end(now, c, t.holder)
+		t.how, t.why = h.end(now, c, t.holder, t.from)
 		t.let = t.how != endedUnheard
 		if t.gone = t.sign; t.let {
 			t.gone = h.goodbye(c.at(now), t, by)
@@ -268,8 +268,8 @@ const (
 	endedByStop                    // solovip was stopped there
 )
 
-// end says how the former holder's holding has ended, and why.
-func (h *history) end(now time.Time, c *claim, former string) (how tenureEnd, why string) {
+// end says how the former holder's holding has ended, and why. This node has known of the holding since the given instant.
+func (h *history) end(now time.Time, c *claim, former string, since time.Time) (how tenureEnd, why string) {
 	if former == h.n.cfg.Name {
 		switch p := c.phase.(type) {
 		case *leaving:
@@ -282,7 +282,7 @@ func (h *history) end(now time.Time, c *claim, former string) (how tenureEnd, wh
 	for _, in := range c.instances {
 		m := in.machine
 		switch from, _ := stationed(c.at(now), m.MasterAddr()); {
-		case from != former:
+		case from != former, m.MasterHeard().Before(since) && m.MasterPriority() == 0: // the goodbye of an earlier holding
 		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
 			if p := h.n.peers.by[former]; p != nil && !p.seen.IsZero() && !p.report.Leaving && m.MasterHeard().Sub(p.seen) > h.n.keeper.Fresh() {
 				return endedForCause, former + " was not heard, and has then let go" // as the successor of a worker that has hung does
@@ -312,7 +312,8 @@ func (h *history) end(now time.Time, c *claim, former string) (how tenureEnd, wh
 // moved notes a new holder.
 func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token arbiter.Token) {
 	began := h.began(now, c, holder)
-	if p := h.n.peers.by[t.holder]; p != nil && t.how == endedInOrder && t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start {
+	if p := h.n.peers.by[t.holder]; p != nil && t.how == endedInOrder &&
+		(p.restarted.After(t.from) || t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start) {
 		t.how, t.why = endedForCause, "solovip was restarted on "+t.holder+", and has released what its former run held"
 	}
 	e := status.Event{What: status.Holds, Claim: c.cfg.Name, Member: holder, Former: t.holder, Token: token, GapMS: -1, Why: t.why}

@@ -14,20 +14,21 @@ import (
 
 // peer is what is known about another member.
 type peer struct {
-	name    string
-	addr    netip.Addr
-	witness bool // a mesh witness: it votes and holds nothing
-	alive   arbiter.Tri
-	report  arbiter.Report
-	seen    time.Time // when the latest report came, or a message that it has released a claim
-	said    time.Time // the latest report was made after this instant
-	path    arbiter.Path
-	direct  time.Time // when it was last heard directly, not through a relay
-	release otherRelease
-	shot    fencing.Shot
-	power   power
-	record  fencing.Record // of the last shot at it
-	named   map[string]int // address or service -> index of the claim in the report that has it; nil: the report names none
+	restarted time.Time // when it last released what a former run of it had held
+	name      string
+	addr      netip.Addr
+	witness   bool // a mesh witness: it votes and holds nothing
+	alive     arbiter.Tri
+	report    arbiter.Report
+	seen      time.Time // when the latest report came, or a message that it has released a claim
+	said      time.Time // the latest report was made after this instant
+	path      arbiter.Path
+	direct    time.Time // when it was last heard directly, not through a relay
+	release   otherRelease
+	shot      fencing.Shot
+	power     power
+	record    fencing.Record // of the last shot at it
+	named     map[string]int // address or service -> index of the claim in the report that has it; nil: the report names none
 }
 
 // heard reports whether the peer was heard within that time and has not said goodbye.
@@ -216,6 +217,9 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 		}
 		a.Yes = a.Why == ""
 	case r.Kind == arbiter.RequestReleased:
+		if r.Restarted {
+			p.restarted = now
+		}
 		a.Yes = true
 		n.keeper.Learn(r.Claim, r.Token)
 		c.offeredBy(now, p, r)

@@ -45,7 +45,7 @@ import (
 //	                           (slow: its shortest timeout), pet; slow witness: replies come that much later than the watch
 //	pretimeout D               the watchdog warns the kernel that long before the reset
 //	script NAME up | down, link NAME up | down
-//	station [MAC]              from now on that device (or none) answers probes
+//	station [MAC [proxy]]      from now on that device (or none) answers probes; proxy: for every address
 //	seen CLAIM                 that device uses an address of the claim without being asked
 //	reload KEY=VALUE...        with other settings; `reload without NAME` removes a claim
 //	handover CLAIM [TO], standby on | off, trust-witness   commands of an operator
@@ -220,7 +220,7 @@ func (s *scriptRun) command(line string) error {
 	case "handover":
 		w.step(Handover{Claim: arg(1), To: arg(2)})
 	case "station":
-		w.station = arg(1)
+		w.station, w.proxy = arg(1), arg(2) == "proxy"
 	case "seen":
 		w.step(sighting(arg(1), w.station))
 	case "fence":

@@ -220,7 +220,7 @@ func (s sight) change() arbiter.Reason {
 			return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, or to be gone for as long as its permission lasts")
 		}
 	}
-	if in := s.evidence(); in.Outside != "" && in.ARP == arbiter.Yes {
+	if in := s.evidence(); in.Outside != "" && in.ARP == arbiter.Yes || in.Unclaimed == arbiter.No && s.verdict.Manual {
 		return s.verdict.Reason()
 	}
 	return arbiter.Because(arbiter.ReasonOther, "the holder's adverts have to be missing for "+s.patience().String()+", or it has to hand over ("+s.verdict.Why+")")

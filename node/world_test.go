@@ -39,6 +39,7 @@ type world struct {
 	rules   rules
 	names   time.Duration // the interval that adverts name; 0: the configured one
 	trace   func(string)  // gets each action in words
+	proxy   bool          // that device answers for every address
 	station string        // MAC address of another device that has the first address
 	timeout time.Duration // of the watchdog
 	early   time.Duration // its pretimeout
@@ -211,6 +212,7 @@ func (w *world) do(a Action) Event {
 	case ProbeAddresses:
 		probed := AddressesProbed{Claim: a.Claim}
 		if w.station != "" {
+			probed.Proxied = a.Proxies && w.proxy
 			probed.Answers = append(probed.Answers, sighting(a.Claim, w.station).Station)
 			if p := w.peers[w.station]; p != nil && slices.Contains(a.Members, w.node.peers.by[w.station].addr) {
 				probed.Members = append(probed.Members, w.node.peers.by[w.station].addr)

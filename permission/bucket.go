@@ -183,9 +183,9 @@ func (b *Bucket) need(now time.Time) (need bucket.Need) {
 		r, epoch := b.object().Record, b.k.roll.kept.Members.Epoch
 		need.Probe = !r.Whole || r.Epoch != epoch || b.k.roll.kept.Bucket == b.pairing()
 		need.Soon = !r.Whole || r.Epoch != epoch || !need.Probe
-		if need.Probe && b.writes.count > 0 {
-			need.Soon = true
-		}
+	}
+	if b.writes.count > 0 && b.barred() == nil { // only a write shows that they work again
+		need.Probe, need.Soon = true, true
 	}
 	return need
 }

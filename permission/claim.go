@@ -195,7 +195,7 @@ func (c *Claim) Take(now time.Time, w Wish) (arbiter.Token, bool) {
 	case c.Vouched(now):
 		token = c.wordToken()
 	}
-	c.busy, c.seat.token = true, token
+	c.busy, c.seat.token, c.tokens.held = true, token, max(c.tokens.held, token)
 	if k.lease != nil {
 		k.lease.Use(c.name) // not earlier: a claim that is not taken after all would never be released at the witness
 	}

@@ -150,6 +150,31 @@ func (k *Keeper) Outside(now time.Time) (names []string) {
 	return names
 }
 
+// Unmet returns a member that this node has not heard since its start, or the witness if that has not answered; empty: there is none. Such
+// a member may know of a holder that this node's disk does not.
+func (k *Keeper) Unmet() string {
+	if !k.Needed() {
+		return ""
+	}
+	for _, name := range k.nodes {
+		if k.others[name].seen.IsZero() && Renewed(k, name).IsZero() {
+			return name
+		}
+	}
+	if k.lease != nil {
+		if answered, _ := k.lease.Answered(); answered.IsZero() {
+			return "the witness"
+		}
+		return ""
+	}
+	for _, name := range k.witnesses {
+		if k.roll.heard[name].start == 0 {
+			return name
+		}
+	}
+	return ""
+}
+
 // mayFound reports whether this node may found the cluster at an empty witness.
 func (k *Keeper) mayFound(now time.Time) bool {
 	return now.Sub(k.started) >= foundAfter && k.Stranger(now) == ""

@@ -35,6 +35,8 @@ type Enrolled struct {
 	Dropped []arbiter.Member `json:"dropped,omitempty"`
 	// Apart has the nodes that took part in another cluster when they were last heard, and have not been heard in this one since.
 	Apart []string `json:"apart,omitempty"`
+	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet.
+	Unmoved []string `json:"unmoved,omitempty"`
 	// Bucket names the object and the list of members with which both nodes of a pair were seen to use the same; empty: none.
 	Bucket string `json:"bucket,omitempty"`
 }

@@ -12,7 +12,7 @@ import (
 // another reload may bring it back.
 type tokens struct {
 	known   arbiter.Token            // the highest token of any holding that was ever seen
-	held    arbiter.Token            // the highest token with which another node was seen to hold in this run
+	held    arbiter.Token            // the highest token with which any node was seen to hold in this run
 	bar     arbiter.Token            // the highest token with which anybody asked for promises, as far as is known
 	stored  arbiter.Token            // the highest token on this node's disk
 	storing arbiter.Token            // the highest token that is being written to disk

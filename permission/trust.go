@@ -2,6 +2,7 @@ package permission
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -118,7 +119,14 @@ func (k *Keeper) settleTrust(now time.Time) {
 	if k.lease == nil {
 		return
 	}
-	if id := k.lease.Stranger(); id != 0 && k.allSee(now, id) {
+	switch id := k.lease.Stranger(); {
+	case id == 0:
+		k.moved(func(name string) bool { return k.lease.Met(name) || k.others[name] == nil })
+	case !k.allSee(now, id):
+	case !slices.Equal(k.roll.draft.Unmoved, k.nodes): // to see it is not to trust it, and a restart must not forget that
+		k.roll.draft.Unmoved = slices.Clone(k.nodes)
+		k.roll.draft.Revision++
+	case k.roll.kept.Revision == k.roll.draft.Revision:
 		k.tell(true, "", "the witness is another etcd cluster from now on", fmt.Sprintf("%x; every node sees it", id))
 		k.lease.Trust(now)
 	}
@@ -131,6 +139,14 @@ func (k *Keeper) settleTrust(now time.Time) {
 		}
 		k.trusted = id
 		k.emit(StoreWitness{Cluster: id, Beat: k.disk.beat})
+	}
+}
+
+// moved notes which nodes cannot hold at a former witness.
+func (k *Keeper) moved(has func(name string) bool) {
+	if r := k.roll; slices.ContainsFunc(r.draft.Unmoved, has) {
+		r.draft.Unmoved = slices.DeleteFunc(slices.Clone(r.draft.Unmoved), has)
+		r.draft.Revision++
 	}
 }
 
@@ -159,13 +175,13 @@ func (k *Keeper) Store() uint64 {
 	return k.lease.Trusted()
 }
 
-// elsewhere returns a node that used another etcd cluster as its witness when it was last heard; empty: none is
-// known. A lease does not exclude such a node. If it has fallen silent it may still hold, until it has stopped in
+// elsewhere returns a node that used another etcd cluster as its witness when it was last heard, or has not come to this one yet; empty:
+// none is known. A lease does not exclude such a node. If it has fallen silent it may still hold, until it has stopped in
 // order, or an operator says that it is off.
 func (k *Keeper) elsewhere() string {
 	for _, name := range k.nodes {
 		o := k.others[name]
-		if o.store != 0 && o.store != k.lease.Trusted() && !o.leaving {
+		if o.store != 0 && o.store != k.lease.Trusted() && !o.leaving || slices.Contains(k.roll.draft.Unmoved, name) {
 			return name
 		}
 	}
@@ -215,6 +231,7 @@ func (k *Keeper) Trust(now time.Time) string {
 	for _, name := range k.nodes {
 		if o := k.others[name]; now.Sub(o.seen) > k.fresh {
 			o.store = 0
+			k.moved(func(unmoved string) bool { return unmoved == name })
 		}
 	}
 	switch {

@@ -176,7 +176,7 @@ func (l *layout) checkArmed(c *socket, deadlines map[netip.Addr]time.Time) error
 		for _, e := range elements {
 			a, _ := p.kind.addr(e.Key) // an invalid address is not armed
 			switch until, armed := deadlines[a]; {
-			case a == lateProbe():
+			case a == lateProbe(), a == ticketAddr():
 			case !armed:
 				return fmt.Errorf("check the gate: set %s has %s, which is not armed: %w", p.armed.Name, a, ErrGone)
 			case e.Timeout == 0, asked.Add(e.Expires).Sub(until) > armedBeyond:

@@ -209,8 +209,13 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		if left < minHold {
 			break
 		}
-		first := firstDeadline(g.armed, addrs)
-		lost, err := g.arm(left, until, addrs)
+		first, ticket := firstDeadline(g.armed, addrs), g.ticket(left, addrs)
+		if len(ticket) > 0 && boottime.Now().Sub(start) > slack {
+			continue // the ticket may outlast the deadline
+		} else if ends := start.Add(left); len(ticket) > 0 && ends.Before(first) {
+			first = ends
+		}
+		lost, err := g.arm(left, until, addrs, ticket)
 		if lost && first.Before(boottime.Now().Add(earlyBy)) { // nobody has removed it: it has expired
 			for _, a := range addrs {
 				delete(g.armed, a)
@@ -244,6 +249,21 @@ func firstDeadline(deadlines map[netip.Addr]time.Time, addrs []netip.Addr) time.
 	return first
 }
 
+// ticket arms an address that no host has, if one of the VIPs is shut, and returns it. Such a VIP has no element whose deletion could
+// fail in arm, so the ticket stands in for that.
+func (g *Gate) ticket(left time.Duration, addrs []netip.Addr) []netip.Addr {
+	if !slices.ContainsFunc(addrs, func(a netip.Addr) bool { _, armed := g.armed[a]; return !armed }) {
+		return nil
+	}
+	ticket := []netip.Addr{ticketAddr()}
+	_ = g.transact(func(c *socket) error { // without it arm fails, too, and says why
+		return errors.Join(g.remove(c, ticket, armedOf, left), g.eachSet(ticket, left, armedOf, c.SetAddElements))
+	})
+	return ticket
+}
+
+func ticketAddr() netip.Addr { return netip.AddrFrom4([4]byte{255, 255, 255, 255}) }
+
 // arm makes one attempt for Arm. It returns lost if tables or elements that should exist are missing in the
 // kernel. g.armed has the new deadline then.
 //
@@ -251,7 +271,7 @@ func firstDeadline(deadlines map[netip.Addr]time.Time, addrs []netip.Addr) time.
 // the old timeout on kernels before 6.12. Deleting also catches a process that was stopped just before it
 // sent the transaction and continued after the old deadline: the element has expired by then, so the whole
 // transaction fails. A check of the clock before sending could not detect this.
-func (g *Gate) arm(left time.Duration, until time.Time, addrs []netip.Addr) (lost bool, err error) {
+func (g *Gate) arm(left time.Duration, until time.Time, addrs, ticket []netip.Addr) (lost bool, err error) {
 	if len(g.armed) == 0 {
 		g.Nudge() // Watch looks more often from now on
 	}
@@ -266,7 +286,7 @@ func (g *Gate) arm(left time.Duration, until time.Time, addrs []netip.Addr) (los
 	err = g.transact(func(c *socket) error {
 		return errors.Join(
 			g.remove(c, fresh, armedOf, left), // an attempt without an answer may have left some
-			g.eachSet(known, 0, armedOf, c.SetDeleteElements),
+			g.eachSet(append(known, ticket...), 0, armedOf, c.SetDeleteElements),
 			g.eachSet(addrs, left, armedOf, c.SetAddElements))
 	})
 	if err != nil && !isNotThere(err) {

@@ -472,6 +472,23 @@ func TestArmAfterItsEnd(t *testing.T) {
 	}
 }
 
+// The daemon has read the clock to open a shut gate, and is frozen before its system call. It goes on after the deadline.
+func TestFrozenWhileArmingAShutGate(t *testing.T) {
+	newLink(t)
+	g := open(t)
+	vips := []netip.Addr{vip}
+	check(t, g.Guard(vips))
+	const left = 200 * time.Millisecond
+	deadline := boottime.Now().Add(left)
+	ticket := g.ticket(left, vips)
+	until(boottime.Now().Add(left + earlyBy))
+	lost, err := g.arm(left, deadline, vips, ticket)
+	check(t, err)
+	if margins, err := g.Margins(); err != nil || !lost || len(margins) > 0 {
+		t.Errorf("the kernel has armed %v after the deadline (refused: %t, %v)", margins, lost, err)
+	}
+}
+
 func vipsFrom(n int) []netip.Addr {
 	var all []netip.Addr
 	for a := netip.MustParseAddr("10.64.0.1"); len(all) < n; a = a.Next() {

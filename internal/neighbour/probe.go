@@ -50,7 +50,7 @@ type probing struct {
 	claim   string
 	addrs   []question
 	members []question // on the link of the first address
-	self    question   // with members: this host's own address
+	self    question   // this host's own address, if proxies have to be told from hosts
 }
 
 // Probe asks on the links, beside the loop, which stations have the addresses of claims, and whether members are among them.
@@ -62,7 +62,7 @@ func (n *Prober) Probe(actions []node.ProbeAddresses) {
 		for _, addr := range n.probeTargets(a.Claim) {
 			p.addrs = append(p.addrs, question{addr.Interface, addr.Prefix.Addr()})
 		}
-		if len(p.addrs) > 0 && len(a.Members) > 0 {
+		if len(p.addrs) > 0 && (len(a.Members) > 0 || a.Proxies) {
 			p.self = question{p.addrs[0].iface, n.claims.Settings().Self.Addr}
 			for _, member := range a.Members {
 				p.members = append(p.members, question{p.self.iface, member})
@@ -111,11 +111,12 @@ func (n *Prober) askLinks(questions []question) map[question]reply {
 
 // result returns what the replies say about the claim.
 func (p probing) result(replies map[question]reply) node.AddressesProbed {
-	ev := node.AddressesProbed{Claim: p.claim}
+	ev := node.AddressesProbed{Claim: p.claim, Proxied: len(replies[p.self].stations) > 0}
 	for _, q := range p.addrs {
 		ev.Err = cmp.Or(ev.Err, replies[q].err)
 		for _, mac := range replies[q].stations {
 			ev.Answers = append(ev.Answers, arbiter.Station{MAC: mac.String(), Address: q.addr})
+			ev.Proxied = ev.Proxied && slices.Contains(replies[p.self].stations, mac)
 		}
 	}
 	for _, member := range p.members { // on another link it does not answer

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,6 +47,8 @@ var aside = map[string]bool{ //nolint:gochecknoglobals // a table
 	// What follows from the others, or only says when addresses get a longer lifetime.
 	"node.claim.turn": true, "node.agenda.wide": true, "node.agenda.swept": true, "node.lifetime.extend": true, "explore.kernel.gone": true,
 	"node.held.extension": true, "node.instance.advert": true, "vrrp.Machine.advert": true,
+
+	"permission.Bucket.answered": true, "permission.Bucket.reads": true, "permission.failures.count": true, "permission.Bucket.troubled": true,
 
 	// Numbers that only have to grow.
 	"witness.NodeRecord.Beat": true, "witness.Lease.beat": true, "witness.flight.beat": true, "witness.Lease.nextID": true, "permission.age.beats": true, "permission.Keeper.request": true,
@@ -91,6 +94,11 @@ func (d *digest) name(x uint64) {
 }
 
 func (d *digest) text(s string) {
+	if stamp, isVersion := strings.CutPrefix(s, versionPrefix); isVersion {
+		number, _ := strconv.ParseUint(stamp, 10, 64) // objectStore has written it
+		d.name(number)
+		return
+	}
 	sum := uint64(len(s))
 	for i := range len(s) {
 		sum = (sum ^ uint64(s[i])) * 0x100000001b3

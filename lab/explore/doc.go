@@ -1,5 +1,5 @@
 // Package explore plays all stories of a small cluster instead of random ones: two nodes and a witness, in mode lease,
-// or two nodes and a voter, in mode quorum. It drives the same package node as the daemon, under virtual time.
+// or two nodes and a voter or a bucket, in mode quorum. It drives the same package node as the daemon, under virtual time.
 //
 // Without a fault there is only one story. At certain points something can go wrong, or right again: see turn. A run
 // plays one story to its end, and notes at each point what could have happened instead. Each alternative becomes a run

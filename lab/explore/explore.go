@@ -12,6 +12,7 @@ import (
 // Limits say which stories an exploration plays.
 type Limits struct {
 	Mode   arbiter.Mode // lease or quorum
+	Bucket bool         // in mode quorum: the third voter is a bucket
 	Faults int          // the most in one story
 	Length time.Duration
 	Only   string   // the kinds of faults, separated by commas; empty: all

@@ -16,7 +16,7 @@ var (
 	faults = flag.Int("faults", 1, "the most faults in one story")
 	length = flag.Duration("length", 4*time.Second, "the length of a story, in simulated time")
 	only   = flag.String("only", "", "the kinds of faults, separated by commas; empty: all")
-	mode   = flag.String("mode", "", "lease or quorum; empty: both")
+	mode   = flag.String("mode", "", "lease, quorum or bucket; empty: all")
 	find   = flag.String("find", "", "judge by the rule of this name alone")
 	play   = flag.String("play", "", "play this story instead of all")
 )
@@ -29,13 +29,18 @@ func TestMain(m *testing.M) {
 
 // TestExplore plays all stories of two nodes and a witness.
 func TestExplore(t *testing.T) {
-	for _, m := range []arbiter.Mode{arbiter.ModeLease, arbiter.ModeQuorum} {
-		if *mode != "" && *mode != m.String() {
+	for _, m := range []string{"lease", "quorum", "bucket"} {
+		if *mode != "" && *mode != m {
 			continue
 		}
-		t.Run(m.String(), func(t *testing.T) {
+		t.Run(m, func(t *testing.T) {
 			rule, _ := sim.RuleNamed(*find)
-			l := explore.Limits{Mode: m, Faults: *faults, Length: *length, Only: *only, Rule: rule}
+			l := explore.Limits{Mode: arbiter.ModeQuorum, Bucket: m == "bucket", Faults: *faults, Length: *length, Only: *only, Rule: rule}
+			if m == "lease" {
+				l.Mode = arbiter.ModeLease
+			} else if l.Bucket {
+				l.Length += time.Second // its take-over is that much slower
+			}
 			if *play != "" {
 				s, err := explore.ParseStory(*play)
 				if err != nil {
@@ -49,7 +54,7 @@ func TestExplore(t *testing.T) {
 			t.Logf("%d states, %d turns, %v", r.States, r.Turns, time.Since(begin).Round(time.Second))
 			if r.Problem != "" {
 				t.Errorf("%s\nreplay: go test ./lab/explore -run TestExplore -v -mode %v -length %v -play '%v'\n%s",
-					r.Problem, m, l.Length, r.Failing, explore.Replay(l, r.Failing))
+					r.Problem, m, *length, r.Failing, explore.Replay(l, r.Failing))
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
@@ -128,12 +129,15 @@ func (h *host) start() {
 	h.connect(cfg)
 	h.world.note("%s: the daemon starts", h.name())
 	h.step(node.Start{})
+	if cfg.Bucket != "" {
+		h.step(node.BucketTried{})
+	}
 	h.world.third.poll()
 }
 
 func (h *host) config() node.Config {
 	return node.Config{
-		Name: h.name(), Mode: h.world.mode, Members: h.world.members(), Timing: timing(), Isolation: arbiter.IsolationClaim, ClearAfter: 5 * time.Second,
+		Name: h.name(), Mode: h.world.mode, Bucket: h.world.bucket, Members: h.world.members(), Timing: h.timing(), Isolation: arbiter.IsolationClaim, ClearAfter: 5 * time.Second,
 		Claims: []node.ClaimConfig{{
 			Name: claimName, Guarded: true, GuardLimit: guardLimit, GuardTries: 3,
 			Instances: []node.InstanceConfig{{Address: memberAddress(h.number), VRRP: vrrp.Config{
@@ -149,6 +153,16 @@ func vip() netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, 100}) }
 // timing has short times, so that much happens in a short story. Renewals repeat with the beats.
 func timing() witness.Timing {
 	t := witness.Auto(advertEvery, downAdverts)
+	t.Renew = beatEvery
+	return t
+}
+
+// timing returns the node's timing. A pair with a bucket has none below that of the bucket.
+func (h *host) timing() witness.Timing {
+	if h.world.bucket == "" {
+		return timing()
+	}
+	t := witness.Auto(time.Second, downAdverts)
 	t.Renew = beatEvery
 	return t
 }
@@ -243,7 +257,7 @@ func (h *host) affects() bool {
 		return false
 	}
 	switch h.exec.Next()[0].(type) {
-	case node.StoreToken, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.StartGuards, node.StopGuards, node.AskWitness, node.Reply, node.StoreLeft:
+	case node.StoreToken, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.StartGuards, node.StopGuards, node.AskWitness, node.AskBucket, node.Reply, node.StoreLeft:
 		return true
 	default:
 		return false
@@ -263,9 +277,11 @@ func (h *host) receive(m message) {
 	case arbiter.Report:
 		h.hear(m.from, what)
 	case node.WitnessDone:
-		h.answered(what)
+		h.answered(what.ID, what)
+	case node.BucketDone:
+		h.answered(what.Result.ID, what)
 	case timeout:
-		h.answered(node.WitnessDone{ID: uint64(what), Err: errLost})
+		h.answered(uint64(what), h.lost(uint64(what)))
 	case node.WitnessSeen:
 		h.seen = max(h.seen, what.Observation.Revision)
 		h.step(what)
@@ -299,12 +315,22 @@ func (h *host) hear(from int, r arbiter.Report) {
 	}
 }
 
-// answered passes on the result of an operation at the witness, unless there was one before.
-func (h *host) answered(ev node.WitnessDone) {
-	if i := slices.Index(h.asked, ev.ID); i >= 0 {
+// lost returns the result of an operation without an answer.
+func (h *host) lost(id uint64) node.Event {
+	if h.world.bucket != "" {
+		return node.BucketDone{Result: bucket.Result{ID: id, Err: errLost}}
+	}
+	return node.WitnessDone{ID: id, Err: errLost}
+}
+
+// answered passes on the result of an operation at the witness or the bucket, unless there was one before.
+func (h *host) answered(id uint64, ev node.Event) {
+	if i := slices.Index(h.asked, id); i >= 0 {
 		h.asked = slices.Delete(h.asked, i, i+1)
-		h.world.flight = slices.DeleteFunc(h.world.flight, func(m message) bool { return m.to == h.number && m.what == timeout(ev.ID) })
-		h.seen = max(h.seen, ev.Outcome.Revision)
+		h.world.flight = slices.DeleteFunc(h.world.flight, func(m message) bool { return m.to == h.number && m.what == timeout(id) })
+		if done, is := ev.(node.WitnessDone); is {
+			h.seen = max(h.seen, done.Outcome.Revision)
+		}
 		h.step(ev)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
 )
@@ -23,7 +24,7 @@ const probeFor = 300 * time.Millisecond
 // soon followed by others, so only a lasting fault keeps them away.
 func matters(what any) bool {
 	switch what.(type) {
-	case request, node.WitnessDone, node.PeerAsked, node.PeerAnswered:
+	case request, bucket.Operation, node.WitnessDone, node.BucketDone, node.PeerAsked, node.PeerAnswered:
 		return true
 	default:
 		return false
@@ -47,6 +48,10 @@ func (h *host) Do(a node.Action) node.Event {
 		h.asked = append(h.asked, a.Operation.ID)
 		h.later(a.Operation.Timeout, timeout(a.Operation.ID))
 		w.send(message{from: h.number, to: w1, run: h.run, what: request(a.Operation)}, latency)
+	case node.AskBucket:
+		h.asked = append(h.asked, a.Operation.ID)
+		h.later(bucket.Timeout, timeout(a.Operation.ID))
+		w.send(message{from: h.number, to: w1, run: h.run, what: a.Operation}, latency)
 	case node.SendAdvert:
 		h.tell(1-h.number, node.Advert{Instance: a.Instance, Packet: a.Packet, Source: memberAddress(h.number)})
 	case node.Publish, node.Question, node.Reply:

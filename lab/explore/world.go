@@ -33,6 +33,7 @@ const (
 type World struct {
 	now    time.Time // the true time, which no node knows
 	mode   arbiter.Mode
+	bucket string // as in node.Config
 	hosts  [nodes]*host
 	third  third // the witness
 	flight []message
@@ -57,9 +58,12 @@ type message struct {
 func newWorld(l Limits, trace bool) *World {
 	w := &World{mode: l.Mode, check: sim.NewChecker(true), now: began, beat: began.Add(beatEvery), trace: trace}
 	w.check.Only = l.Rule
-	if l.Mode == arbiter.ModeLease {
+	switch {
+	case l.Mode == arbiter.ModeLease:
 		w.third = newStore(w)
-	} else {
+	case l.Bucket:
+		w.third, w.bucket = &objectStore{world: w}, "bucket"
+	default:
 		w.third = newVoter(w)
 	}
 	for i := range w.hosts {
@@ -77,8 +81,8 @@ func newWorld(l Limits, trace bool) *World {
 	return w
 }
 
-// third is the witness: an etcd in mode lease, a voter in mode quorum.
-type third interface { //nolint:interfacebloat // what both kinds of a third host do
+// third is the witness: an etcd in mode lease, a voter or a bucket in mode quorum.
+type third interface { //nolint:interfacebloat // what all kinds of a third host do
 	receive(m message)
 	due() time.Time // when it does something by itself
 	tick()
@@ -102,7 +106,7 @@ func memberAddress(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, 
 // members returns the list of members that all files have.
 func (w *World) members() arbiter.Members {
 	list := []arbiter.Member{{Name: memberName(0), Address: memberAddress(0)}, {Name: memberName(1), Address: memberAddress(1)}}
-	if w.mode == arbiter.ModeQuorum {
+	if w.mode == arbiter.ModeQuorum && w.bucket == "" {
 		list = append(list, arbiter.Member{Name: memberName(w1), Address: memberAddress(w1), Witness: true})
 	}
 	return arbiter.NewMembers(w.mode, list)
@@ -218,8 +222,13 @@ func (w *World) lasting() []turn {
 // awaited reports whether a message that was held up can still have an effect. An answer of the witness has none after
 // its time is over.
 func (w *World) awaited(m message) bool {
-	done, ok := m.what.(node.WitnessDone)
-	return !ok || slices.Contains(w.hosts[m.to].asked, done.ID)
+	switch done := m.what.(type) {
+	case node.WitnessDone:
+		return slices.Contains(w.hosts[m.to].asked, done.ID)
+	case node.BucketDone:
+		return slices.Contains(w.hosts[m.to].asked, done.Result.ID)
+	}
+	return true
 }
 
 // take has the story take this turn at what comes next.

@@ -18,7 +18,8 @@ type Bug struct {
 	Name  string
 	Rule  sim.Rule // the rule that the bug has to break
 	Edits []Edit
-	Story string // the test of lab/sim that finds the bug; empty: one of the first 3,000 random stories does
+	// Story is the test of lab/sim that finds the bug, or PACKAGE.TEST; empty: one of the first 3,000 random stories does.
+	Story string
 }
 
 // Edit replaces a text that occurs exactly once in its file. If a change to the source breaks that, adapt the edit.
@@ -124,6 +125,33 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	{"a holder goes by the record on its own disk", sim.FreshData, []Edit{
 		{"node/succession.go", "!l.vouched && len(names) > 0 {", "len(names) < 0 {"},
 	}, "TestSimFormerPrimaryAtAnEmptiedWitness"},
+	{"promises cover an address that they were not asked for", sim.OneHolder, []Edit{
+		{"permission/things.go", "if by == arbiter.ByNothing || by == arbiter.ByWord {", "if by != arbiter.ByLease {"},
+	}, "node.TestScripts"},
+	{"a restart forgets who may use the former witness", sim.OneHolder, []Edit{
+		{"permission/trust.go", " || slices.Contains(k.roll.draft.Unmoved, name) {", " {"},
+	}, "TestSimFormerWitnessOutlastsARestart"},
+	{"a node that has heard nobody takes what another host answers for", sim.OneHolder, []Edit{
+		{"arbiter/decide.go", "case wary && in.Unclaimed == No:", "case wary && false:"},
+	}, "TestSimTheLinkShowsTheHolder"},
+	{"a voter promises to a holder with an old token", sim.TokensGrow, []Edit{
+		{"permission/round.go", "case k.Voting() && r.Token < c.tokens.held:", "case false:"},
+	}, "TestSimPausedHostGetsNoPromises"},
+	{"a shut gate is opened without a ticket", sim.OneHolder, []Edit{
+		{"fencing/gate/gate_linux.go", "append(known, ticket...)", "known"},
+	}, "fencing/gate.TestFrozenWhileArmingAShutGate"},
+	{"the bucket gives a claim without the wait", sim.OneHolder, []Edit{
+		{"internal/bucket/pacer.go", "Wait = 3 * time.Second", "Wait = time.Second"},
+	}, "TestSimBucket"},
+	{"a write to the bucket is counted from its answer", sim.OneHolder, []Edit{
+		{"permission/seat.go", "c.seat.until = out.Sent.Add(bucket.Hold)", "c.seat.until = now.Add(bucket.Hold)"},
+	}, "TestSimBucketIsSlowAndThenGone"},
+	{"a restored object continues a chain of writes", sim.OneHolder, []Edit{
+		{"internal/bucket/pacer.go", "linkLimit = 2 * Wait", "linkLimit = time.Hour"},
+	}, "TestSimBucketObjectIsRestoredToABid"},
+	{"a bucket votes that only one node has seen", sim.OneHolder, []Edit{
+		{"permission/bucket.go", "case roll.kept.Bucket != b.pairing():", "case false:"},
+	}, "TestSimBucketVotesOnlyAfterBothHaveSeenIt"},
 	{"a claim rests although its permission has changed", sim.Attends, []Edit{
 		{"node/rest.go", "return until.Equal(c.verdict.Until)", "return !until.IsZero()"},
 		{"node/rest.go", "if by == arbiter.ByLease && until.After(c.verdict.Until)", "if by != arbiter.ByLease && until.After(c.verdict.Until)"},
@@ -133,7 +161,15 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 // Build builds the tests of the package in the present directory, which is two levels below the root, with the bug. It
 // puts the binary and what else it needs into dir, and returns the path of the binary.
 func (b Bug) Build(ctx context.Context, dir string) (string, error) {
-	return b.build(ctx, dir, []string{"test", "-c", "-vet=off"}, ".")
+	return b.build(ctx, dir, []string{"test", "-c", "-vet=off"}, b.Package())
+}
+
+// Package returns the directory of the package with the bug's Story, from the present one.
+func (b Bug) Package() string {
+	if other, _, elsewhere := strings.Cut(b.Story, "."); elsewhere {
+		return "../../" + other
+	}
+	return "."
 }
 
 // Program builds solovip with the bug, in the same way.

@@ -24,7 +24,7 @@ type Sighting struct {
 // Checker judges a run. It does not know how the facts come about, so its tests can tell it any history.
 type Checker struct {
 	Problems []Problem
-	// Only is the one rule to judge by; 0: all rules.
+	// Only is the one rule to judge by, beside NoSpin; 0: all rules.
 	Only Rule
 	// Overlap is how long two guards of a claim ran at once while one of them was excused: the exposure that a frozen
 	// daemon brings. Exposures counts how often two hosts answered while one of them was exposed.
@@ -58,7 +58,7 @@ func (c *Checker) Fine() bool { return len(c.Problems) == 0 }
 
 // Problem records a problem.
 func (c *Checker) Problem(now time.Duration, rule Rule, format string, args ...any) {
-	if c.Only == 0 || c.Only == rule {
+	if c.Only == 0 || c.Only == rule || rule == NoSpin {
 		c.Problems = append(c.Problems, Problem{now, rule, fmt.Sprintf(format, args...)})
 	}
 }

@@ -127,11 +127,11 @@ func (h *Host) beginAgain(life int) {
 }
 
 // misled reports whether this machine is new, or has a new disk, while the witness has lost its data. The machine would
-// take this for the first start of a cluster: see docs/limits.md, under Open cases. So the operator waits until the other
+// take this for the first start of a cluster: see docs/limits.md, under Assumptions. So the operator waits until the other
 // nodes have restored their list at the witness.
 func (h *Host) misled() bool {
 	w := h.world
-	return w.Shape.Mode == arbiter.ModeLease && h.disk.blank() && w.Store.data.members.Version == 0 &&
+	return w.Shape.Mode == arbiter.ModeLease && !h.Rash && h.disk.blank() && w.Store.data.members.Version == 0 &&
 		slices.ContainsFunc(w.Hosts, func(o *Host) bool { return w.planned(o) && !o.disk.blank() })
 }
 
@@ -191,6 +191,9 @@ func (h *Host) launch() {
 	if w.Shape.Mode == arbiter.ModeLease {
 		d.resync()
 	}
+	if w.Shape.Bucket {
+		tryBucket(d)
+	}
 }
 
 // settings returns the configuration from the host's file.
@@ -202,6 +205,9 @@ func (h *Host) settings() *settings.Settings {
 			Together: s.Together, Agents: s.Agents, Claims: h.claimConfigs(),
 		},
 		Claims: map[string]settings.Claim{}, Instances: map[string]settings.Instance{}, Trackers: []settings.Tracker{{Tracker: node.Tracker{Name: scriptName}}},
+	}
+	if s.Bucket {
+		all.Node.Bucket = bucketName
 	}
 	for _, c := range all.Node.Claims {
 		set := settings.Claim{Addresses: s.virtual(s.claim(c.Name))[:len(c.Instances)], Lifetime: node.FreeLifetime(h.file.Advert, downAdverts)}
@@ -317,7 +323,12 @@ func (d *daemon) run() {
 		return
 	}
 	d.busy = true
-	for d.runs() && (d.exec.Busy() || len(d.waiting) > 0) {
+	for turns := 0; d.runs() && (d.exec.Busy() || len(d.waiting) > 0); turns++ {
+		if turns > spinLimit {
+			d.host.world.problem(NoSpin, "the daemon of %s spins: %d steps without a pause", d.host.Name, spinLimit)
+			d.host.Kill()
+			break
+		}
 		if !d.exec.Busy() {
 			fn := d.waiting[0]
 			d.waiting = d.waiting[1:]
@@ -377,7 +388,7 @@ func (d *daemon) rereads(a node.Action) {
 func isEffect(a node.Action) bool {
 	switch a.(type) {
 	case node.StoreToken, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.StartGuards,
-		node.StopGuards, node.HurryGuards, node.AskWitness, node.SendAdvert, node.Reply, node.StoreLeft, node.StoreRuns:
+		node.StopGuards, node.HurryGuards, node.AskWitness, node.AskBucket, node.SendAdvert, node.Reply, node.StoreLeft, node.StoreRuns:
 		return true
 	default:
 		return false
@@ -478,8 +489,7 @@ func (d *daemon) poll() {
 		seeRole(d)
 		tendData(d)
 		if d.host.world.tended && (d.strange || d.parted || d.host.owesTheGone()) {
-			d.host.world.words++
-			d.step(node.TrustWitness{ID: d.host.world.words})
+			d.host.TrustWitness()
 		}
 	}
 	if d.host.daemon == d {

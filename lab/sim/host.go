@@ -21,6 +21,8 @@ type Host struct {
 	Name string
 	// Lags makes the host say that it runs a release of format 2.
 	Lags bool
+	// Rash lets the host start although it is misled.
+	Rash bool
 
 	world  *World
 	number int

@@ -279,7 +279,7 @@ func (d *daemon) say(a node.Action) {
 	switch a := a.(type) {
 	case node.SendAdvert:
 		for i, o := range w.Hosts {
-			if o == h || !w.passes(h.number, i, VRRP) {
+			if o == h || w.net.mute || !w.passes(h.number, i, VRRP) {
 				continue
 			}
 			copies := 1

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/solovip/solovip/lab/planted"
@@ -34,9 +35,11 @@ func TestPlantedBugs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if m.Story != "" {
-				out, err := exec.CommandContext(t.Context(), binary, "-test.run=^"+m.Story+"$").CombinedOutput()
-				if err == nil || !bytes.Contains(out, []byte("--- FAIL: "+m.Story)) {
+			if test := m.Story[strings.Index(m.Story, ".")+1:]; test != "" {
+				run := exec.CommandContext(t.Context(), binary, "-test.run=^"+test+"$")
+				run.Dir = m.Package()
+				out, err := run.CombinedOutput()
+				if err == nil || !bytes.Contains(out, []byte("--- FAIL: "+test)) {
 					t.Fatalf("%s does not find it: %v\n%s", m.Story, err, out)
 				}
 				return

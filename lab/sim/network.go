@@ -37,6 +37,7 @@ type network struct {
 	links [maxMembers][maxMembers]link
 	delay time.Duration // the longest time a message takes
 	loss  float64       // of adverts and mesh messages, on every link
+	mute  bool          // adverts are dropped everywhere, but ARP is not
 	twice float64       // how likely an advert or a mesh message arrives twice
 }
 
@@ -81,6 +82,18 @@ func (w *World) CutBoth(a, b string, ks ...Kind) {
 	w.Cut(a, b, ks...)
 	w.Cut(b, a, ks...)
 }
+
+// Delay holds up each message from one member to another, by up to the time.
+func (w *World) Delay(from, to string, most time.Duration) {
+	w.net.links[w.member(from)][w.member(to)].delay = most
+	w.look()
+}
+
+// DropAdverts drops all adverts until the network heals. Unlike a cut of VRRP it lets ARP pass.
+func (w *World) DropAdverts() { w.net.mute = true }
+
+// Join repairs the links between two members.
+func (w *World) Join(a, b string) { w.heal(w.member(a), w.member(b)) }
 
 // Heal makes the whole network healthy again.
 func (w *World) Heal() {

@@ -63,10 +63,10 @@ func (h *Host) belongs() bool {
 	return there && m.Address == h.addr
 }
 
-// witnessServes reports whether the host reaches an etcd that works without a fault.
+// witnessServes reports whether the host reaches an etcd or a bucket that works without a fault.
 func (w *World) witnessServes(h *Host) bool {
 	s := w.Store
-	return w.Shape.Mode == arbiter.ModeLease && h.disk.witness == s.data.id && s.Up && !s.ReadOnly && s.Slow == 0 && s.Loses == 0 &&
+	return (w.Shape.Mode == arbiter.ModeLease && h.disk.witness == s.data.id || w.paired()) && s.Up && !s.ReadOnly && s.Slow == 0 && s.Loses == 0 &&
 		w.reaches(h.number, len(w.Hosts), Etcd)
 }
 
@@ -138,6 +138,9 @@ func (w *World) lost(h *Host, claim int, cause string) {
 	// permission has ended.
 	if w.Shape.Mode == arbiter.ModeQuorum && w.Now-h.security[claim].taken <= w.most.Timing.Wait {
 		cause = "a voter may still be bound to a rival"
+	}
+	if w.rivalRenews(h, claim) {
+		cause = "both nodes hold something, and only one of them can by the bucket"
 	}
 	enough := 2*w.most.Timing.Wait + longDelay
 	w.Check.Lost(w.Now, w.Shape.Claims[claim].Name, h.Name, h.secure(claim), enough, cause)

@@ -20,6 +20,7 @@ type Shape struct {
 	Nodes  int  // 1 to 5
 	Spare  int  // hosts that are not members at first
 	Voter  bool // a mesh witness votes and relays
+	Bucket bool // a bucket is the third voter: see bucket.go
 	Claims []ClaimShape
 	Setting
 	Other     []Setting // other settings that files may have
@@ -35,7 +36,7 @@ type Shape struct {
 	Names bool
 	// Renames says that reloads rename the sync groups, which have no guards then. Only OneHolder can be judged, as with Names.
 	Renames bool
-	// Regroups says that reloads add an instance to the sync groups, and remove it. With Renames that shows open cases of docs/limits.md.
+	// Regroups says that reloads add an instance to the sync groups, and remove it.
 	Regroups bool
 	// Database says that the first claim guards a database: see data.go. It needs the mode lease or quorum.
 	Database bool
@@ -163,6 +164,12 @@ func (s Shape) String() string {
 	fmt.Fprintf(&b, "%v, %d nodes, %v", s.Mode, s.Nodes, s.Setting)
 	if s.Voter {
 		b.WriteString(", mesh witness")
+	}
+	if s.Bucket {
+		b.WriteString(", bucket")
+	}
+	if s.Database {
+		b.WriteString(", database")
 	}
 	if s.Spare > 0 {
 		fmt.Fprintf(&b, ", %d spare", s.Spare)

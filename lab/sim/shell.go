@@ -44,6 +44,8 @@ func (d *daemon) Do(a node.Action) node.Event {
 		rejoin(d, a)
 	case node.AskWitness:
 		d.askWitness(a.Operation)
+	case node.AskBucket:
+		askBucket(d, a.Operation)
 	case node.Tell:
 		d.parted = d.parted || a.Text == permission.NotByWitness
 		d.host.world.note("%s %s: %s (%s)", d.host.Name, a.Claim, a.Text, a.Why)
@@ -126,6 +128,9 @@ func (d *daemon) persist(a node.Action) {
 		d.after(wait, func() {
 			if err == nil {
 				h.disk.enrolled, d.mesh.dropped = a.Enrolled, a.Enrolled.Dropped
+				if h.world.Shape.Bucket {
+					h.world.look()
+				}
 			}
 			d.step(node.MembersStored{Enrolled: a.Enrolled, Err: err})
 		})

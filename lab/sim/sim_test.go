@@ -25,6 +25,7 @@ var (
 	length = flag.Duration("length", 5*time.Minute, "the length of a story, in simulated time")
 	lines  = flag.Int("lines", 120, "how many lines of a failing story to print")
 	find   = flag.String("find", "", "play only until a story breaks the rule of this name, whatever else happens")
+	pairs  = flag.Bool("bucket", false, "TestSimStories plays pairs with a bucket")
 	digest = flag.Bool("digest", false, "print a digest of each story's events and actions, and one of its status")
 	detail = flag.Duration("detail", 0, "from when on these lines have every event and action too, in simulated time")
 )
@@ -107,13 +108,18 @@ func TestSimNamesDiffer(t *testing.T) {
 // TestSimGroupsAreRenamed plays stories in which reloads rename the sync groups again and again, while all else may fail. A holder has
 // its addresses under both names for a moment. An address still has at most one holder.
 func TestSimGroupsAreRenamed(t *testing.T) {
-	moved := playGroups(t, true, *regroup)
+	moved := playGroups(t, true, false)
 	if t.Logf("%d instances stayed master through a reload", moved); moved == 0 && *seeds >= 100 {
 		t.Error("the stories show nothing")
 	}
 }
 
-var regroup = flag.Bool("regroup", false, "TestSimGroupsAreRenamed also changes the instances of groups, which shows open cases")
+// TestSimGroupsChangeInBoth: reloads change both the names and the instances of groups.
+func TestSimGroupsChangeInBoth(t *testing.T) {
+	defer func(many int) { *seeds = many }(*seeds)
+	*seeds /= 5
+	playGroups(t, true, true)
+}
 
 // TestSimGroupsChangeTheirInstances: the files of the nodes differ in the instances of a group, and reloads change that.
 func TestSimGroupsChangeTheirInstances(t *testing.T) { playGroups(t, false, true) }
@@ -212,7 +218,9 @@ func stories(rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
 // play plays the story of a seed, judged by one rule, or by all if rule is 0.
 func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
 	shape := sim.ShapeOf(seed)
-	if slices.Contains(slices.Collect(maps.Values(rareStories)), seed) {
+	if *pairs {
+		shape = sim.PairOf(seed)
+	} else if slices.Contains(slices.Collect(maps.Values(rareStories)), seed) {
 		shape.Together, shape.Agents, shape.Grace = false, false, 0 // they were found without these, which would make other stories of them
 		for i := range shape.Other {
 			shape.Other[i].Grace = 0
@@ -234,7 +242,7 @@ func failure(seed uint64) string {
 	w := play(seed, 0, true)
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d (%v): %v\n", seed, w.Shape, w.Check.Problems)
-	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v\n", seed, *length)
+	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v -bucket=%t\n", seed, *length, *pairs)
 	b.WriteString(w.Timeline(*lines))
 	return b.String()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
 )
@@ -18,6 +19,9 @@ type Store struct {
 	ReadOnly bool          // full: it answers, but refuses to write
 	Slow     time.Duration // the longest delay of a swap at the etcd, and again of its reply
 	Loses    float64       // how likely a reply is lost
+
+	Away    time.Duration // with Shape.Bucket: the time of a request and its answer
+	Traffic Traffic
 
 	world *World
 	run   int // numbers the starts; connections and the messages on them do not survive a restart
@@ -32,6 +36,7 @@ type records struct {
 	members  witness.Versioned[arbiter.Members]
 	nodes    map[string]witness.Versioned[witness.NodeRecord]
 	claims   map[string]witness.Versioned[witness.ClaimRecord]
+	object   bucket.Object
 }
 
 // firstTerm is the term of an etcd that has started with an empty disk.
@@ -70,10 +75,16 @@ func (s *Store) Wipe() {
 	s.put(emptyDisk(s.data.id + uint64(s.world.Rand.IntN(2))))
 }
 
+// Replace puts an empty etcd of another cluster in the place of this one.
+func (s *Store) Replace() { s.put(emptyDisk(s.data.id + 1)) }
+
 // Backup copies the data. The returned function restores the copy.
 func (s *Store) Backup() func() {
 	old, made := s.data, s.world.Now // nobody writes to the maps in it
 	return func() {
+		if s.world.Shape.Bucket && s.world.Now-made < youngestBackup {
+			return
+		}
 		s.world.note("the witness is restored from a backup, revision %d -> %d", s.data.revision, old.revision)
 		old.term++ // if the data directory was copied back
 		if s.world.chance(2) {
@@ -90,6 +101,11 @@ func (s *Store) put(r records) {
 	for name, had := range s.data.claims {
 		if had.Record.Token > r.claims[name].Record.Token {
 			s.world.Check.Unrecorded(name, had.Record.Token)
+		}
+	}
+	for name, had := range s.data.object.Record.Claims {
+		if had.Token > r.object.Record.Claims[name].Token {
+			s.world.Check.Unrecorded(name, had.Token)
 		}
 	}
 	s.data, s.view = r, nil
@@ -119,7 +135,7 @@ func (s *Store) do(by *daemon, swap witness.Swap) witness.Outcome {
 		done = done && s.data.claims[name].Version == version
 	}
 	// A new machine cannot tell a wiped witness from that of a new cluster, and knows no token of the holdings since the wipe: see
-	// "Open cases" in docs/limits.md. Two holders are an error all the same.
+	// "Lost disks" in docs/limits.md. Two holders are an error all the same.
 	if done && swap.Members != nil && s.data.members.Version == 0 && by.host.disk.enrolled.Members.Epoch == 0 {
 		s.world.Check.Forgot()
 	}

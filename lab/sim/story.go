@@ -217,7 +217,7 @@ func (w *World) oneFault() {
 			w.cutPeers(nil)
 		}
 	case 4:
-		if w.Shape.Mode == arbiter.ModeLease {
+		if w.Shape.Mode == arbiter.ModeLease || w.Shape.Bucket {
 			// Only when each claim has a holder: while the witness is silent, nobody takes a claim that nobody holds.
 			w.during(w.Shape.Bound(), func() { w.Store.Switch(false) })
 		}
@@ -262,8 +262,11 @@ func (w *World) reachesAny(h *Host) bool {
 	return w.voter != nil && w.reaches(h.number, len(w.Hosts), Mesh)
 }
 
-// votes returns how many members vote in mode quorum.
+// votes returns how many votes there are in mode quorum.
 func (w *World) votes() int {
+	if w.paired() {
+		return 3
+	}
 	return len(w.plan.List)
 }
 

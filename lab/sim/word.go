@@ -73,3 +73,12 @@ func (h *Host) Take() {
 		}
 	}
 }
+
+// TrustWitness gives the operator's word that no node that is not heard holds at another witness.
+func (h *Host) TrustWitness() {
+	h.world.words++
+	h.daemon.step(node.TrustWitness{ID: h.world.words})
+}
+
+// Standby puts the node into standby, or ends that.
+func (h *Host) Standby(on bool) { h.setStandby(on) }

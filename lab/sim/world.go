@@ -72,7 +72,9 @@ func NewWorld(seed uint64, shape Shape) *World {
 	for range shape.Claims {
 		w.minted = append(w.minted, map[arbiter.Token]string{})
 	}
-	w.Store = newStore(w)
+	if w.Store = newStore(w); shape.Bucket {
+		w.Store.Away = w.spread(200 * time.Millisecond)
+	}
 	for i := range shape.Nodes + shape.Spare {
 		w.Hosts = append(w.Hosts, newHost(w, i))
 	}
