@@ -9,7 +9,7 @@ GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 # a browser, and a virtual machine, whose kernel is downloaded and not installed.
 PACKAGES := arping curl dbus-daemon etcd-server iproute2 keepalived nftables nginx-light openssl postgresql procps psmisc rpm systemd tshark util-linux \
   ansible-core busybox-static chromium chromium-driver dnsmasq-base exim4-daemon-light ipvsadm kmod prometheus python3-apt python3-jsonschema \
-  python3-yaml qemu-system-x86 tcpdump xz-utils \
+  python3-yaml qemu-system-x86 qemu-user tcpdump xz-utils \
   bird2 conntrack conntrackd patroni python3-etcd python3-psycopg2 redis-sentinel redis-server resource-agents
 # While this file is there, the package postgresql creates and starts no server. The tests make their own, on hosts of their own.
 NO_DATABASE := /etc/postgresql-common/createcluster.d/solovip-deps.conf
@@ -48,7 +48,7 @@ build: ## build bin/solovip, one static binary
 # The version of packages has to grow with each commit until there is a tag.
 PACKAGE_VERSION := $(shell git describe --tags --exact-match 2>/dev/null | sed 's/^v//' | grep . || \
   echo "0.0.$$(git rev-list --count HEAD 2>/dev/null)")
-ARCHES ?= amd64 arm64
+ARCHES ?= amd64 arm64 arm7
 DIST ?= dist
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
@@ -56,7 +56,7 @@ INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
 # The same commit gives the same packages, byte for byte: nothing in them has the time or the place of the build.
 .PHONY: package
 package: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct)
-package: ## build packages for ARCHES (amd64 arm64) in DIST (dist): .deb and .rpm
+package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist): .deb and .rpm
 	rm -rf $(DIST) && mkdir -p $(DIST)
 	$(GO) run ./cmd/solovip manual | gzip -9n >$(DIST)/solovip.8.gz
 	$(GO) run ./cmd/solovip manual-conf docs/configuration.md | gzip -9n >$(DIST)/solovip.conf.5.gz
@@ -65,7 +65,7 @@ package: ## build packages for ARCHES (amd64 arm64) in DIST (dist): .deb and .rp
 	chmod -R u=rwX,go=rX $(DIST)/doc && find $(DIST)/doc -exec touch -d @$(SOURCE_DATE_EPOCH) {} +
 	$(INSTALL_NFPM)
 	for arch in $(ARCHES); do \
-	  mkdir $(DIST)/$$arch && GOARCH=$$arch $(GO) build -trimpath -tags urfave_cli_no_docs \
+	  mkdir $(DIST)/$$arch && GOARCH=$${arch%7} GOARM=7 $(GO) build -trimpath -tags urfave_cli_no_docs \
 	    -ldflags '-s -w -X main.version=$(PACKAGE_VERSION)' -o $(DIST)/$$arch/solovip ./cmd/solovip || exit 1; \
 	  for kind in deb rpm; do \
 	    DIST=$(DIST) ARCH=$$arch VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
@@ -101,6 +101,7 @@ test: test-tools ## install what the tests need, and run all but the longest: ea
 .PHONY: test-all
 test-all: test-tools ## the same with every test; 40 minutes
 	sh lab/vm/kernel.sh oldest
+	sh lab/outside.sh
 	SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
 
 # What tests build is compiled before they start, so that the compiler does not take the processors from them.
@@ -138,8 +139,9 @@ api: ## check that programs which use the Go packages of a release still compile
 	.ci/apidiff
 
 .PHONY: sim
-sim: ## play SEEDS (10000) random stories of faults on clusters under virtual time
+sim: ## play SEEDS (10000) random stories of faults on clusters under virtual time, and as many on pairs with a bucket
 	$(GO) test -count=1 -timeout 0 -v -run "^TestSimStories$$" ./lab/sim -seeds $(SEEDS)
+	$(GO) test -count=1 -timeout 0 -v -run "^TestSimStories$$" ./lab/sim -seeds $(SEEDS) -bucket
 
 FAULTS ?= 2
 .PHONY: explore
@@ -162,7 +164,7 @@ keywords: ## show the effect of each keyword of VRRP beside keepalived, and that
 # Wants a machine with nothing else to do. REPEAT=100 makes the figures better.
 REPEAT ?= 20
 .PHONY: accept
-accept: build ## play every scenario in the modes lease and quorum, and measure what CI tests once; half an hour: REPEAT (20) take-overs and handovers, a witness away for 60 s
+accept: build ## play every scenario in the modes lease and quorum and with a bucket, and measure what CI tests once; half an hour: REPEAT (20) take-overs and handovers, a witness away for 60 s
 	bin/solovip lab run --brief --all
 	bin/solovip lab run --brief --jobs 2 --repeat $(REPEAT) --system lease --system keepalived --ratio 1 power-off
 	bin/solovip lab run --brief --jobs 2 --repeat $(REPEAT) power-off-fast

@@ -32,6 +32,8 @@ func TestNoSecretIsShown(t *testing.T) {
 	script := func(args string) string { return "vrrp_script s {\nscript \"/nonexistent " + args + "\"\n}\n" }
 	cluster := "cluster c {\nnode a 10.0.0.11\nnode b 10.0.0.12\ninsecure on\n}\n"
 	for name, text := range map[string]string{
+		"in the url of a bucket": cluster + "bucket {\nurl https://id:" + secret + "@s3.example.com/votes\n}\n",
+		"a key in a bucket":      cluster + "bucket {\nsecret_key " + secret + "\n}\n",
 		"too long":               instance("auth_type PASS\nauth_pass " + secret),
 		"more than a word":       instance("auth_type PASS\nauth_pass x " + secret),
 		"without a blank":        instance("auth_type PASS\nauth_pass" + secret),

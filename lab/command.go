@@ -76,7 +76,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "all", Usage: "run every scenario"},
 			&cli.StringFlag{Name: "match", Usage: "run those whose names match the regular expression `RE`"},
 			&cli.DurationFlag{Name: "soak", Usage: "run scenarios of random faults, which last for `TIME` in all on each system"},
-			&cli.StringSliceFlag{Name: "system", Usage: "what to test: solovip in the `MODE` lease, quorum, veto or vrrp, or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease and quorum)"},
+			&cli.StringSliceFlag{Name: "system", Usage: "what to test: solovip in the `MODE` lease, quorum, veto or vrrp, or bucket for a pair with one, or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease, quorum and bucket)"},
 			&cli.BoolFlag{Name: "compare", Usage: "print one table with all systems side by side, for the scenarios that all of them play"},
 			&cli.BoolFlag{Name: "keepalived", Usage: "test keepalived too"},
 			&cli.IntFlag{Name: "repeat", Value: 1, Usage: "run each `N` times"},

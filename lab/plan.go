@@ -133,13 +133,13 @@ func find(name string) (scenario.Scenario, error) {
 	return s, nil
 }
 
-// chooseSystems returns the systems with the given names. The default is lease, and also quorum if no
+// chooseSystems returns the systems with the given names. The default is lease, and also quorum and bucket if no
 // scenario is named: then scenarios that a system does not play are left out.
 func chooseSystems(names []string, named, keepalived bool) ([]scenario.System, error) {
 	if len(names) == 0 {
 		names = []string{string(scenario.Lease)}
 		if !named {
-			names = append(names, string(scenario.Quorum))
+			names = append(names, string(scenario.Quorum), string(scenario.Bucket))
 		}
 	}
 	if keepalived {

@@ -17,7 +17,7 @@ const (
 	maxSyncLen    = 65507
 	defaultWeight = 1
 	maxWeight     = math.MaxInt32
-	maxMark       = math.MaxUint32
+	maxMark       = min(math.MaxUint32, math.MaxInt)
 	maxThreshold  = math.MaxInt32 // the kernel has 32 bits for it
 )
 

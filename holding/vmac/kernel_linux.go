@@ -218,7 +218,7 @@ func (k *Keeper) lendLinkLocals(link, base netlink.Link, local *linkLocals) erro
 	for _, a := range want {
 		if !slices.ContainsFunc(there, a.Equal) {
 			setIPv6(link.Attrs().Name, "disable_ipv6", "0") // the base has IPv6
-			errs = append(errs, k.kernel.AddrReplace(link, &netlink.Addr{IPNet: a.IPNet, Flags: unix.IFA_F_NODAD, ValidLft: math.MaxUint32, PreferedLft: 0}))
+			errs = append(errs, k.kernel.AddrReplace(link, &netlink.Addr{IPNet: a.IPNet, Flags: unix.IFA_F_NODAD, ValidLft: min(math.MaxUint32, math.MaxInt), PreferedLft: 0}))
 		}
 	}
 	for _, a := range there {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"unicode"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
@@ -70,7 +71,7 @@ func parseKeys(text string) credentials.Value {
 			if profiles[profile] == nil {
 				profiles[profile] = map[string]string{}
 			}
-			profiles[profile][name] = strings.Trim(value, " \t\"'")
+			profiles[profile][name] = strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || r == '"' || r == '\'' })
 		}
 	}
 	keys := profiles["default"]

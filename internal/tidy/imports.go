@@ -134,6 +134,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
 	{"internal/notify", "arbiter config config/reading internal/background internal/boottime internal/bus internal/durable internal/executor internal/fifo internal/format internal/mail internal/member internal/script node node/settings status"},
 	{"internal/records", "arbiter fencing fencing/ledger internal/background internal/boottime internal/member internal/runstate internal/wait node permission status status/history"},
+	{"internal/tinystore", "internal/wait"},
 	{"internal/s3store", "config internal/bucket internal/wait"},
 	{"internal/peering", "arbiter config health internal/background internal/bucket internal/durable internal/executor internal/member internal/s3store internal/source internal/wait mesh node node/settings status witness witness/etcd"},
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
@@ -158,10 +159,10 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/disk", ""},
 	{"lab/scenario", "internal/nearest lab/verify"},
 	{"lab/split", ""},
-	{"lab/netns", "health internal/boottime lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
+	{"lab/netns", "health internal/boottime internal/tinystore lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter fencing holding holding/placer internal/executor internal/format internal/succession mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
-	{"lab/explore", "arbiter fencing holding holding/placer internal/executor lab/sim node node/settings permission vrrp witness"},                                                    // as the simulator
+	{"lab/sim", "arbiter fencing holding holding/placer internal/bucket internal/executor internal/format internal/succession mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
+	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor lab/sim node node/settings permission vrrp witness"},                                                    // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},
@@ -175,7 +176,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 }
 
 // anyTest has the tools that every test may import.
-const anyTest = "internal/authority internal/await internal/browser internal/cable internal/conftest internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release"
+const anyTest = "internal/authority internal/await internal/browser internal/cable internal/conftest internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release internal/tinystore"
 
 // testsToo has the packages of this repository that a package's tests may import in addition to its own line and to
 // the package itself.

@@ -137,6 +137,9 @@ func (s *setup) blocks(b *strings.Builder, h *host, system scenario.System) {
 		}
 		block(b, "witness", s.settings(h, system, []string{scenario.WitnessBlock}, strings.Join(endpoints, " ")))
 	}
+	if system == scenario.Bucket {
+		s.bucketBlock(b)
+	}
 	// With this a fenced node that is preferred returns during the run.
 	block(b, "fencing", s.settings(h, system, []string{scenario.FencingBlock}, "clear_after 2", "gate on"), s.agents(h, system))
 	if s.job.Scenario.Web {

@@ -16,7 +16,9 @@ import (
 
 // Helpers returns the names of the commands with which a run calls its own binary, as in "BINARY lab NAME ...". Every
 // binary that calls Run has to pass them to Helper.
-func Helpers() []string { return []string{stageName, serviceName, agentName, diskName, serverName} }
+func Helpers() []string {
+	return []string{stageName, serviceName, agentName, diskName, serverName, storeName}
+}
 
 const (
 	stageName   = "stage"
@@ -24,6 +26,7 @@ const (
 	agentName   = "agent"
 	diskName    = "disk"
 	serverName  = "server"
+	storeName   = "store"
 )
 
 // Helper runs a helper command. args are its name and its arguments.
@@ -37,6 +40,8 @@ func Helper(ctx context.Context, args []string, in io.Reader, out io.Writer) err
 		ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 		defer stop()
 		return Service{Node: args[1]}.serve(ctx, os.Stdout) // writes "ready" to its log
+	case len(args) == 2 && args[0] == storeName:
+		return serveStore(ctx, args[1], out)
 	case len(args) == 2 && args[0] == agentName:
 		status, err := runAgent(strings.TrimPrefix(args[1], "--report="), in, out)
 		if err == nil && status != 0 {

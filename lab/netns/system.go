@@ -59,6 +59,9 @@ func (s *setup) prepare() error {
 			return err
 		}
 	}
+	if err := s.writeBucketKeys(); err != nil {
+		return err
+	}
 	out, err := exec.Command(s.job.Solovip, "keygen", "-o", s.keyFile()).CombinedOutput() //nolint:noctx // writes a file
 	if err != nil {
 		return fmt.Errorf("make a mesh key: %w: %s", err, out)
@@ -124,6 +127,8 @@ func (s *setup) command(h *host) []string {
 		return s.solovip("node", h, s.configFile(h))
 	case h.Role == scenario.Witness && s.votes():
 		return s.solovip("witness", h, s.witnessFile())
+	case h.Role == scenario.Witness && s.job.System == scenario.Bucket:
+		return []string{s.job.Lab, "lab", storeName, h.stateDir()}
 	case h.Role == scenario.Etcd && s.job.System == scenario.Lease:
 		return s.member(h)
 	case h.Role == scenario.Server:

@@ -73,15 +73,17 @@ func blockedExpect(traffic Traffic, way Way, peer string) map[System]verify.Expe
 	splits := verify.Expect{TwoAtLeast: time.Second, TwoAtMost: time.Hour, Holder: "n1"}
 	permitted := stays
 	permitted.Ledger = "none"
-	expect := map[System]verify.Expect{Lease: permitted, Quorum: permitted}
+	expect := map[System]verify.Expect{Lease: permitted, Quorum: permitted, Bucket: permitted}
 	switch {
 	case peer == "c1":
 		unheard := verify.Expect{Stays: true, NobodyAtLeast: 7 * time.Second, Holder: "n1"}
 		expect[Keepalived] = unheard
 		unheard.Ledger = "none"
-		expect[Lease], expect[Quorum] = unheard, unheard
+		expect[Lease], expect[Quorum], expect[Bucket] = unheard, unheard, unheard
 	case peer == "w1" && traffic == WitnessTraffic:
 		delete(expect, Quorum) // its witness only votes
+	case peer == "w1" && traffic == MeshTraffic:
+		delete(expect, Bucket) // its store is no member of the mesh
 	case peer == "n2":
 		expect[Veto] = stays
 		if traffic == MeshTraffic {

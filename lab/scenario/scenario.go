@@ -17,22 +17,23 @@ type System string
 const (
 	Lease      System = "lease"      // solovip with a witness
 	Quorum     System = "quorum"     // solovip with a third voter: a witness without an etcd
+	Bucket     System = "bucket"     // solovip in mode quorum, with an object store as the third voter
 	Veto       System = "veto"       // solovip with a cluster of two nodes and no third member
 	VRRP       System = "vrrp"       // solovip with a plain keepalived.conf
 	Keepalived System = "keepalived" // the distribution's keepalived
 )
 
 // Systems returns all systems that the lab can run.
-func Systems() []System { return []System{Lease, Quorum, Veto, VRRP, Keepalived} }
+func Systems() []System { return []System{Lease, Quorum, Bucket, Veto, VRRP, Keepalived} }
 
 // Solovip reports whether the system is solovip, in any mode.
 func (s System) Solovip() bool { return s != Keepalived }
 
 // Clustered reports whether the system has a cluster block, and therefore a mesh.
-func (s System) Clustered() bool { return s == Lease || s == Quorum || s == Veto }
+func (s System) Clustered() bool { return s.Permits() || s == Veto }
 
 // Permits reports whether a node of the system needs permission to hold, so that two nodes never hold.
-func (s System) Permits() bool { return s == Lease || s == Quorum }
+func (s System) Permits() bool { return s == Lease || s == Quorum || s == Bucket }
 
 // String returns the name for reports.
 func (s System) String() string {

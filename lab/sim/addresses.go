@@ -33,7 +33,7 @@ func (k addresses) find(a holding.Address) (claim, number int) {
 	panic("sim: there is no address " + a.String())
 }
 
-// Entries returns the virtual addresses on the interface. The host's own address does not matter.
+// Entries returns the virtual addresses on the interface, the oldest first. The host's own address does not matter.
 func (k addresses) Entries(string) ([]holding.Entry, error) {
 	if k.h.unplumbed {
 		return nil, vip.ErrInterface
@@ -46,6 +46,8 @@ func (k addresses) Entries(string) ([]holding.Entry, error) {
 			}
 		}
 	}
+	added := func(e holding.Entry) int { claim, i := k.find(e.Address); return k.h.kernel[claim].addrs[i].order }
+	slices.SortFunc(all, func(a, b holding.Entry) int { return added(a) - added(b) })
 	return all, nil
 }
 
@@ -63,6 +65,7 @@ func (k addresses) Add(a holding.Address, lifetime time.Duration) error {
 	h.kernel[claim].addrs[i].add(h.mono(), lifetime, h.world.upTo(lifetimeLate))
 	h.world.changed(claim)
 	if fresh {
+		h.kernel[claim].addrs[i].order = h.world.order
 		k.report(a, true)
 	}
 	return nil

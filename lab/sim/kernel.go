@@ -10,6 +10,7 @@ type kernel struct {
 
 // slot is an address with its lifetime, and its element in the gate. The deadlines are on the clock that stands still during a suspension.
 type slot struct {
+	order   int           // grows with each address that is added
 	guarded bool          // the gate knows it
 	armed   time.Duration // the gate lets it through until then; 0: it does not
 	until   time.Time     // the same on the boot clock

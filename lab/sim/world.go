@@ -115,6 +115,10 @@ func (w *World) Run(length time.Duration) {
 			w.problem(NoSpin, "a host spins: %d events without time passing", spinLimit)
 			return
 		}
+		if len(w.queue) > 10*spinLimit {
+			w.problem(NoSpin, "messages multiply: %d are under way", len(w.queue))
+			return
+		}
 		w.Now = it.at
 		it.fn()
 	}

@@ -73,7 +73,7 @@ steps
     power-off n1
     await n2 serves for 100ms within 10s
 
-expect lease
+expect lease bucket
     two-holders never
     holder n2
 
@@ -89,7 +89,7 @@ expect vrrp keepalived
 func BenchmarkPowerOff(b *testing.B) {
 	for _, advert := range []string{"1", "0.1", "0.02"} {
 		b.Run(advert, func(b *testing.B) {
-			took := takeovers(b, fmt.Sprintf(powerOff, advert))
+			took := takeovers(b, fmt.Sprintf(powerOff, advert), "keepalived", "vrrp", "lease")
 			for _, system := range []string{"keepalived", "vrrp", "lease"} {
 				b.Run(system, func(b *testing.B) {
 					for name, share := range map[string]float64{"median": 0.5, "p99": 0.99} {
@@ -105,7 +105,7 @@ func BenchmarkPowerOff(b *testing.B) {
 }
 
 // takeovers plays a scenario again and again, and returns the sorted times of each system's take-overs.
-func takeovers(b *testing.B, scenario string) map[string][]time.Duration {
+func takeovers(b *testing.B, scenario string, systems ...string) map[string][]time.Duration {
 	b.Helper()
 	need(b, "keepalived")
 	bin, err := binary()
@@ -116,8 +116,11 @@ func takeovers(b *testing.B, scenario string) map[string][]time.Duration {
 	if err := os.WriteFile(file, []byte(scenario), 0o644); err != nil {
 		b.Fatal(err)
 	}
-	out, failed := exec.Command(bin, "lab", "run", "--json", "--jobs", "3", "--repeat", strconv.Itoa(*powerOffs),
-		"--system", "keepalived", "--system", "vrrp", "--system", "lease", file).Output()
+	args := []string{"lab", "run", "--json", "--jobs", "3", "--repeat", strconv.Itoa(*powerOffs)}
+	for _, system := range systems {
+		args = append(args, "--system", system)
+	}
+	out, failed := exec.Command(bin, append(args, file)...).Output()
 	var runs []struct {
 		System  string
 		Verdict struct {
@@ -141,7 +144,7 @@ func takeovers(b *testing.B, scenario string) map[string][]time.Duration {
 		took[r.System] = append(took[r.System], r.Verdict.Figures.Takeovers[0].ARP)
 		slices.Sort(took[r.System])
 	}
-	if len(took) < 3 {
+	if len(took) < len(systems) {
 		b.Fatal("a system has never taken over")
 	}
 	return took
