@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -273,5 +274,17 @@ func TestManyHandoversTakeTurns(t *testing.T) {
 	}
 	if len(asked) != claims || most > 30 || w.problem != "" {
 		t.Errorf("%d of %d claims were asked for, and up to %d in %v; want all, and at most 30. %s", len(asked), claims, most, window, w.problem)
+	}
+}
+
+// A successor would add an address that the claim is held without.
+func TestNoUpgradeWhileAnAddressIsLeftOut(t *testing.T) {
+	m := newMany(t, 1)
+	for m.sent < 10 {
+		m.tick()
+	}
+	m.node.inOrder()[0].sharing.without = []string{"10.0.0.101"}
+	if _, err := m.node.Keep(m.now); err == nil || !strings.Contains(err.Error(), "held without 10.0.0.101") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -147,7 +147,7 @@ func (c *Claim) offer(now time.Time, ripe bool) (offer, bool) {
 	case c.busy:
 		return offer{c.seat.token, c.has, true}, c.seat.token >= c.tokens.held
 	}
-	return offer{c.floor() + 1, c.has, true}, true
+	return offer{max(c.floor(), c.tokens.spent) + 1, c.has, true}, true
 }
 
 // written gives the claims the permission that a successful write has asked for.

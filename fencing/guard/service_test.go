@@ -259,7 +259,7 @@ func TestAStartThatFails(t *testing.T) {
 		{"its own words", func(*place) Config { return Config{Start: sh("echo no such site; exit 1")} }, "exit status 1: no such site"},
 		{"port in use", func(*place) Config {
 			return Config{Start: sh("echo '12:30:00 bind() to 0.0.0.0:%s failed (98: Address already in use)'; echo giving up; exit 1", port)}
-		}, fmt.Sprintf(" (process %d), so its start command has failed (exit status 1), after it said “12:30:00 bind() to 0.0.0.0:%s", os.Getpid(), port)},
+		}, fmt.Sprintf(" (process %d), so its start command has failed (exit status 1), after it said \u201c12:30:00 bind() to 0.0.0.0:%s", os.Getpid(), port)},
 		{"hangs", func(p *place) Config {
 			return Config{Start: sh(stays, p.path("pid")), Status: sh("exit 3"), StartTimeout: 300 * time.Millisecond}
 		}, "not up"},

@@ -138,6 +138,7 @@ func (s *Store) swap(ctx context.Context, name, version string, text []byte) (st
 	next, err := s.put(ctx, name, text, only)
 	switch answer := minio.ToErrorResponse(err); {
 	case answer.StatusCode == http.StatusPreconditionFailed, answer.StatusCode == http.StatusConflict, answer.Code == minio.NoSuchKey:
+		s.transport.CloseIdleConnections() // MinIO refuses before it has read the request, and then resets the connection
 		return "", errConflict
 	case err != nil:
 		return "", explain(err)

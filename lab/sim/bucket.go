@@ -129,6 +129,9 @@ func (s *Store) operate(op bucket.Operation) bucket.Result {
 		return bucket.Result{ID: op.ID, Conflict: true}
 	default:
 		s.data.object = bucket.Object{Version: op.Write.Node + strconv.FormatUint(op.Write.Stamp, 10), Record: *op.Write}
+		if op.Write.Purpose == bucket.Holds {
+			s.holds[op.Write.Node] = s.world.Now
+		}
 		s.world.note("the bucket has a record of %s: %s, epoch %d, %v", op.Write.Node, op.Write.Purpose, op.Write.Epoch, op.Write.Claims)
 	}
 	return bucket.Result{ID: op.ID, Object: s.data.object}
@@ -137,8 +140,18 @@ func (s *Store) operate(op bucket.Operation) bucket.Result {
 // Writer returns the node whose record the bucket has.
 func (s *Store) Writer() string { return s.data.object.Record.Node }
 
-// rivalRenews reports whether the other node holds another claim by the bucket.
-func (w *World) rivalRenews(h *Host, claim int) bool {
-	r := w.Store.data.object.Record
-	return r.Node != h.Name && slices.ContainsFunc(w.Shape.Claims, func(c ClaimShape) bool { return c != w.Shape.Claims[claim] && r.Claims[c.Name].Held })
+// rivalRenews reports whether the other node may just have held another claim by the bucket.
+func (w *World) rivalRenews(h *Host) bool {
+	return len(w.Shape.Claims) > 1 && slices.ContainsFunc(w.Hosts, func(o *Host) bool {
+		at, wrote := w.Store.holds[o.Name]
+		return o.Name != h.Name && wrote && w.Now-at <= bucket.Wait
+	})
+}
+
+// twins reports whether two machines of a pair with a bucket have one name. If the other node then loses its disk, it makes a new cluster
+// with one of them: docs/limits.md has that case.
+func (w *World) twins() bool {
+	return w.Shape.Bucket && slices.ContainsFunc(w.Hosts, func(h *Host) bool {
+		return slices.ContainsFunc(w.Hosts, func(o *Host) bool { return o != h && o.Name == h.Name })
+	})
 }

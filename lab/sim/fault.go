@@ -172,7 +172,7 @@ func (w *World) faultPower(h *Host) {
 		return
 	}
 	h.Crash()
-	if w.chance(3) {
+	if w.chance(3) && !w.twins() {
 		h.LoseDisk()
 	}
 	w.jumpClock(h)

@@ -179,6 +179,9 @@ func (w *World) succeed(h, by *Host) {
 	if h == by || by.on || w.planned(by) || !w.planned(h) {
 		return
 	}
+	if w.Shape.Bucket && slices.ContainsFunc(w.Hosts, func(o *Host) bool { return o != h && o.disk.replaced }) {
+		return // see twins
+	}
 	by.Succeed(h)
 	if !w.chance(3) {
 		h.Crash()

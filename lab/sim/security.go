@@ -139,7 +139,7 @@ func (w *World) lost(h *Host, claim int, cause string) {
 	if w.Shape.Mode == arbiter.ModeQuorum && w.Now-h.security[claim].taken <= w.most.Timing.Wait {
 		cause = "a voter may still be bound to a rival"
 	}
-	if w.rivalRenews(h, claim) {
+	if w.rivalRenews(h) {
 		cause = "both nodes hold something, and only one of them can by the bucket"
 	}
 	enough := 2*w.most.Timing.Wait + longDelay

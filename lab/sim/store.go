@@ -15,6 +15,8 @@ import (
 
 // Store is an etcd as package witness sees it: versions, comparisons, one revision, and streams that report changes.
 type Store struct {
+	holds map[string]time.Duration // by node: when the bucket last got a record by which it holds or takes
+
 	Up       bool
 	ReadOnly bool          // full: it answers, but refuses to write
 	Slow     time.Duration // the longest delay of a swap at the etcd, and again of its reply
@@ -43,7 +45,7 @@ type records struct {
 const firstTerm = 2
 
 func newStore(w *World) *Store {
-	return &Store{Up: true, world: w, data: emptyDisk(1)}
+	return &Store{holds: map[string]time.Duration{}, Up: true, world: w, data: emptyDisk(1)}
 }
 
 // emptyDisk returns the data of a new etcd with this cluster ID.
