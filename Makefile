@@ -56,7 +56,7 @@ INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
 # The same commit gives the same packages, byte for byte: nothing in them has the time or the place of the build.
 .PHONY: package
 package: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct)
-package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist): .deb and .rpm
+package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and solovip-keepalived: .deb and .rpm
 	rm -rf $(DIST) && mkdir -p $(DIST)
 	$(GO) run ./cmd/solovip manual | gzip -9n >$(DIST)/solovip.8.gz
 	$(GO) run ./cmd/solovip manual-conf docs/configuration.md | gzip -9n >$(DIST)/solovip.conf.5.gz
@@ -70,6 +70,9 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist): .deb an
 	  for kind in deb rpm; do \
 	    DIST=$(DIST) ARCH=$$arch VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
 	  done; \
+	done
+	for kind in deb rpm; do \
+	  VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/keepalived/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
 	done
 
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0

@@ -161,11 +161,11 @@ func (l *loader) milliseconds(n *syntax.Node, least int, to *time.Duration) {
 		l.Warn(w, remedy, "%s %s is not a time in milliseconds: it is ignored", n.Keyword(), quote(w.Text))
 		return
 	}
-	micros := 0
+	var micros int64
 	for _, d := range whole + (fraction + "000")[:3] {
-		micros = micros*10 + int(d-'0')
+		micros = micros*10 + int64(d-'0')
 	}
-	if micros < least*1000 || micros > mostBFDMillis*1000 {
+	if micros < int64(least)*1000 || micros > mostBFDMillis*1000 {
 		l.Warn(w, remedy, "%s %s is not between %d and %d milliseconds: it is ignored", n.Keyword(), w.Text, least, mostBFDMillis)
 		return
 	}

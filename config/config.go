@@ -76,6 +76,7 @@ type Global struct {
 	DBus           DBus
 	Mail           Mail // zero without smtp_server
 	Firewall       Firewall
+	Insecure       bool `json:"-"` // scripts are run without enable_script_security
 	LogUnknown     bool // log_unknown_vrids: log adverts of virtual routers that are not configured
 }
 
@@ -132,6 +133,7 @@ type Instance struct {
 	GARP           GARP
 	DownAdverts    int // number of missed adverts before a take-over; default 3
 	SkipAddrs      bool
+	Strict         bool `json:",omitempty"` // strict_mode or vrrp_strict
 	// NoAccept (no_accept) drops packets to the virtual addresses, which are then only used for routing.
 	NoAccept bool
 	// ResetConnections (reset_connections) resets the TCP connections with the virtual addresses at an orderly release.

@@ -52,7 +52,7 @@ func TestDefaults(t *testing.T) {
 	want := &Config{
 		Global: Global{
 			RouterID: "node1.example.com", Version: 2, McastGroup: addr("224.0.0.18"),
-			McastGroup6: addr("ff02::12"), Dumps: Dumps{"/tmp/keepalived.data", "/tmp/keepalived.stats", "/tmp/keepalived.json"}, Firewall: Firewall{Priority: -1}, DefaultIface: "eth0",
+			McastGroup6: addr("ff02::12"), Dumps: Dumps{"/tmp/keepalived.data", "/tmp/keepalived.stats", "/tmp/keepalived.json"}, Firewall: Firewall{Priority: -1}, Insecure: true, DefaultIface: "eth0",
 		},
 		Scripts: []Script{{
 			Name: "s", Command: reading.Command{Args: []string{"/bin/true"}, Text: "/bin/true"},
@@ -175,7 +175,7 @@ vrrp_sync_group G {
 	want := &Config{
 		Global: Global{
 			RouterID: "here", ScriptUser: "daemon:root", Version: 3, McastGroup: addr("224.0.0.99"),
-			McastGroup6: addr("ff02::99"), Dumps: Dumps{"/tmp/keepalived.data", "/tmp/keepalived.stats", "/tmp/keepalived.json"}, Firewall: Firewall{Priority: -1}, DefaultIface: "eth7", StartupDelay: 2500 * time.Millisecond,
+			McastGroup6: addr("ff02::99"), Dumps: Dumps{"/tmp/keepalived.data", "/tmp/keepalived.stats", "/tmp/keepalived.json"}, Firewall: Firewall{Priority: -1}, Insecure: true, DefaultIface: "eth7", StartupDelay: 2500 * time.Millisecond,
 		},
 		Scripts: []Script{{
 			Name:     "s",

@@ -158,14 +158,21 @@ func (l *loader) crossMembers() {
 
 // crossVRIDs looks for two instances that would receive each other's adverts with the same VRID.
 func (l *loader) crossVRIDs() {
+	type router struct {
+		link string
+		vrid uint8
+		six  bool
+	}
+	before := map[router][]*draft{}
 	for i, d := range l.drafts {
-		for _, o := range l.drafts[:i] {
-			if d.VRID == 0 || d.VRID != o.VRID || d.Interface != o.Interface || d.family.Is6() != o.family.Is6() || !sameAudience(d, o) {
-				continue
-			}
+		at := router{d.Interface, d.VRID, d.family.Is6()}
+		if o := slices.IndexFunc(before[at], func(o *draft) bool { return sameAudience(d, o) }); o >= 0 {
 			l.Fail(d.vrid, "give each instance on an interface its own number, the same on all nodes",
-				"virtual_router_id %d is used twice on %s: %s already has it", d.VRID, d.Interface, quote(o.Name))
+				"virtual_router_id %d is used twice on %s: %s already has it", d.VRID, d.Interface, quote(before[at][o].Name))
 			l.cfg.Instances[i].VRID = 0 // not this one's: see complete
+		}
+		if d.VRID != 0 {
+			before[at] = append(before[at], d)
 		}
 	}
 }

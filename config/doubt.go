@@ -30,6 +30,10 @@ func (l *loader) doubt(nodes []*syntax.Node) {
 	if len(errs) > 1 {
 		l.cfg.Flaw += fmt.Sprintf(" (the first of %d errors)", len(errs))
 	}
+	if last := errs[len(errs)-1]; last.Pos.IsZero() { // there are too many to tell what they concern
+		l.refuse(errs[0])
+		return
+	}
 	for _, f := range errs {
 		all := concerned(nodes, f)
 		if len(all) == 0 {
@@ -44,8 +48,8 @@ func (l *loader) doubt(nodes []*syntax.Node) {
 			case n.Keyword() == "vrrp_instance" && len(n.Args()) > 0:
 				l.restrain(n.Args()[0].Text, why)
 			default:
-				for _, d := range l.drafts {
-					l.restrain(d.Name, why)
+				for i := range l.cfg.Instances {
+					l.cfg.Instances[i].restrain(why)
 				}
 			}
 		}
@@ -124,15 +128,20 @@ func (l *loader) restrain(name, why string) {
 		members = g.Instances
 	}
 	for i := range l.cfg.Instances {
-		in := &l.cfg.Instances[i]
-		if !slices.Contains(members, in.Name) || in.Doubt != "" {
-			continue
+		if in := &l.cfg.Instances[i]; slices.Contains(members, in.Name) {
+			in.restrain(why)
 		}
-		in.WasOwner = in.Priority == ownerPriority
-		in.Doubt, in.State, in.Priority, in.NoPreempt, in.PreemptDelay = why, "BACKUP", 1, false, 0
-		for _, tracks := range []*[]Track{&in.TrackScripts, &in.TrackIfaces, &in.TrackFiles, &in.TrackProcs, &in.TrackBFD} {
-			*tracks = slices.DeleteFunc(*tracks, func(t Track) bool { return t.Weight != 0 }) // the priority stays
-		}
+	}
+}
+
+func (in *Instance) restrain(why string) {
+	if in.Doubt != "" {
+		return
+	}
+	in.WasOwner = in.Priority == ownerPriority
+	in.Doubt, in.State, in.Priority, in.NoPreempt, in.PreemptDelay = why, "BACKUP", 1, false, 0
+	for _, tracks := range []*[]Track{&in.TrackScripts, &in.TrackIfaces, &in.TrackFiles, &in.TrackProcs, &in.TrackBFD} {
+		*tracks = slices.DeleteFunc(*tracks, func(t Track) bool { return t.Weight != 0 }) // the priority stays
 	}
 }
 

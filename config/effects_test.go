@@ -12,9 +12,9 @@ import (
 
 // otherPart are the keywords that have no line in effects.txt, because they are about load balancing, or are not
 // keepalived's: whole sections, and keywords elsewhere.
-var otherPart = regexp.MustCompile(`^(virtual_server|real_server|[A-Z]+_(CHECK|GET)|url|host|SSL|cluster|witness|guard|fencing|mail|api)/` +
+var otherPart = regexp.MustCompile(`^(virtual_server|real_server|[A-Z]+_(CHECK|GET)|url|host|SSL|cluster|witness|bucket|guard|fencing|mail|api)/` +
 	`|^global_defs/(lvs_|checker_|smtp_alert_checker|rs_init_notifies|net_namespace_ipvs)` +
-	`|^root/(virtual_server|SSL|net_namespace_ipvs|cluster|witness|guard|fencing|mail|api)`)
+	`|^root/(virtual_server|SSL|net_namespace_ipvs|cluster|witness|bucket|guard|fencing|mail|api)`)
 
 // TestEachKeywordIsShown checks that each supported keyword of VRRP, and each option of addresses, routes and rules, has
 // a line in effects.txt: with statements that show its effect, or with the name of a test that does.

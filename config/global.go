@@ -129,7 +129,7 @@ func (l *loader) readGARP(g *garp, n *syntax.Node, keyword string) {
 	}
 	count := func(to **int, least int) {
 		w := n.Args()[0]
-		v, ok := l.Number(Warning, n.Keyword(), w, 0, math.MaxUint32, "it is ignored")
+		v, ok := l.Number(Warning, n.Keyword(), w, 0, min(math.MaxUint32, math.MaxInt), "it is ignored")
 		if !ok {
 			return
 		}

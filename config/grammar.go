@@ -29,11 +29,15 @@ func (l *loader) check(nodes []*syntax.Node, section string, supported bool) {
 			continue
 		}
 		r, ok := find(section, n.Keyword())
-		if !ok {
-			if r, ok = l.unknown(nodes, i, section, supported); !ok {
-				l.Bad[n] = true
-				continue
+		if !ok && len(l.strange) <= mostUnknown && (l.strange[n.Keyword()] < mostUnknown || n.Block || slices.Contains(ours, section)) {
+			if l.strange[n.Keyword()]++; len(l.strange) > mostUnknown {
+				l.Fail(n.Head(), "name the right file", "more than %d different unknown keywords: this is no configuration", mostUnknown)
 			}
+			r, ok = l.unknown(nodes, i, section, supported)
+		}
+		if !ok {
+			l.Bad[n] = true
+			continue
 		}
 		l.checkNode(n, r, section, supported && !moot(n, nodes), nodes[i+1:])
 	}
@@ -318,6 +322,9 @@ var keywords = sync.OnceValue(func() map[string]bool { //nolint:gochecknoglobals
 	return all
 })
 
+// mostUnknown is how many different unknown keywords a configuration may have, and how often one is reported. Each costs a search for the one that was meant.
+const mostUnknown = 1000
+
 // unknown adds a finding for a keyword that is not valid in its block. If the word clearly stands for the keyword of a
 // block, it returns that keyword's row and true, and the content of the block is checked as well.
 func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported bool) (row, bool) {
@@ -350,7 +357,7 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 	case n.Block && section == "root":
 		effect = "keepalived drops its whole content"
 		if minor(meant.keyword, n) {
-			l.Add(sev, word, remedy, "unknown keyword %s outside of blocks: %s", quote(word.Text), effect)
+			l.Mistake(sev, word, remedy, "unknown keyword %s outside of blocks: %s", quote(word.Text), effect)
 			return row{}, false
 		}
 		if meant.block() || loses {
@@ -377,7 +384,7 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 	if section == "root" {
 		where = "outside of blocks"
 	}
-	l.Add(sev, word, remedy, "unknown keyword %s %s: %s", quote(word.Text), where, effect)
+	l.Mistake(sev, word, remedy, "unknown keyword %s %s: %s", quote(word.Text), where, effect)
 	if n.Block && meant.block() && sev == Error { // else the block has no effect, as in keepalived
 		l.repair(n, meant)
 		return meant, true
@@ -441,10 +448,15 @@ func commentSign(word string) bool {
 	return slices.ContainsFunc([]string{"//", "/*", ";", "--"}, func(sign string) bool { return strings.HasPrefix(word, sign) })
 }
 
+// longestGuess is the length of the longest word for which a keyword is looked for.
+const longestGuess = 200
+
 // guess returns the keyword that was probably meant by an unknown word, and the remedy. args are the words after it.
 func guess(section, word string, args []syntax.Word) (row, string) {
 	var names []string
 	switch {
+	case len(word) > longestGuess:
+		return unknownRow(), ""
 	case word == ";":
 		return unknownRow(), "remove it"
 	case commentSign(word):

@@ -38,8 +38,8 @@ type draft struct {
 // readInstance reads the parts of a vrrp_instance that do not depend on others.
 func (l *loader) readInstance(block *syntax.Node) {
 	name := block.Args()[0]
-	if i := slices.IndexFunc(l.drafts, func(d *draft) bool { return d.Name == name.Text }); i >= 0 {
-		if l.drafts[i].hasAll(block) {
+	if first := l.draftOf[name.Text]; first != nil {
+		if first.hasAll(block) {
 			l.Warn(name, "remove one of the two", "vrrp_instance %s is defined twice: the second one is ignored, as in keepalived", quote(name.Text))
 			return
 		}
@@ -79,7 +79,7 @@ func (l *loader) readInstance(block *syntax.Node) {
 			l.readLists(d, n)
 		}
 	}
-	l.drafts = append(l.drafts, d)
+	l.drafts, l.draftOf[d.Name] = append(l.drafts, d), d
 }
 
 // hasAll reports whether the instance has all virtual addresses in the block of another one.
@@ -338,7 +338,7 @@ func (l *loader) readAuth(d *draft, n *syntax.Node) {
 		d.AuthPass = w.Text
 		if len(w.Text) > maxAuthPass {
 			d.AuthPass = w.Text[:maxAuthPass]
-			l.Warn(w, "write only the first 8 characters", "auth_pass is longer than 8 characters: the rest is cut off, as in keepalived")
+			l.Mistake(Warning, w, "write only the first 8 characters", "auth_pass is longer than 8 characters: the rest is cut off, as in keepalived")
 		}
 		if w.Quoted && len(n.Args()) > 1 && n.Args()[1].Glued || !w.Quoted && len(n.Args()) > 1 {
 			l.Warn(n.Args()[1], "put a password with blanks in double quotes", "auth_pass is one word: the text after it is ignored")

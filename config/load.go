@@ -69,6 +69,8 @@ type Options struct {
 	// Running are the interfaces with a virtual MAC that the node has now. They keep their names, whatever comes before their
 	// instances in the file. Default: none.
 	Running []holding.Link
+	// Keepalived is set if the program runs under that name.
+	Keepalived *Keepalived
 }
 
 func (o Options) filled() Options {
@@ -147,7 +149,7 @@ func loadTree(path string, opt Options) (*loader, *syntax.Tree) {
 	l := &loader{
 		Reader: reading.New(report, opt.host()), opt: opt, cfg: &Config{Defects: Defects{Unfinished: tree.Unfinished, Missing: tree.Missing}}, uneven: tree.Uneven,
 		conduct: make(map[string]bool), scripts: make(map[string]bool), unranked: make(map[*syntax.Node]int), iproute2: iproute2(),
-		idle: make(map[string][]syntax.Word),
+		idle: make(map[string][]syntax.Word), strange: make(map[string]int), draftOf: make(map[string]*draft),
 	}
 	secrets, arguments := tree.Secrets(), tree.Arguments(mayBeCommand)
 	tree.Nodes = l.dropRepeated(tree.Nodes)
@@ -155,11 +157,17 @@ func loadTree(path string, opt Options) (*loader, *syntax.Tree) {
 		l.last = tree.Nodes[n-1].Pos()
 	}
 	l.check(tree.Nodes, "root", true)
+	if len(l.strange) > mostUnknown {
+		tree.Nodes = nil
+	}
 	l.reportIdle()
 	l.read(tree.Nodes)
 	l.cross()
+	l.cfg.Global.Insecure = l.Insecure()
+	opt.Keepalived.finish(l.cfg)
 	report.Sort()
 	report.Merge()
+	report.Trim()
 	report.Hide(secrets)
 	report.HideArguments(arguments)
 	l.doubt(tree.Nodes)
@@ -178,11 +186,11 @@ func (l *loader) dropRepeated(nodes []*syntax.Node) []*syntax.Node {
 		at[n.Pos()]++
 	}
 	return slices.DeleteFunc(nodes, func(n *syntax.Node) bool {
-		if at[n.Pos()] == 1 {
+		if at[n.Pos()] == 1 || !n.Block {
 			return false // as nearly always: that saves printing it
 		}
 		b := block{n.Pos(), n.Head().Via, n.String()}
-		if !n.Block || !seen[b] {
+		if !seen[b] {
 			seen[b] = true
 			return false
 		}
@@ -200,7 +208,9 @@ const clusterFile = "cluster.conf"
 
 // parse reads a file with all files that it includes. The options are filled in.
 func (o Options) parse(path string) (*syntax.Tree, *Report) {
-	return syntax.Parse(path, o.syntax())
+	tree, report := syntax.Parse(path, o.syntax())
+	o.Keepalived.complete(tree, report, o.syntax())
+	return tree, report
 }
 
 func (o Options) syntax() syntax.Options {
@@ -208,6 +218,7 @@ func (o Options) syntax() syntax.Options {
 	return syntax.Options{
 		FS: o.FS, Dir: o.Dir, ID: id, Getenv: o.Getenv, Random: o.Random, MaxLines: o.MaxLines, Level: level, Block: needsBlock, Harmless: harmless, Minor: func(n *syntax.Node) bool { return minor(n.Keyword(), n) }, Strict: ours, Agreed: agreed,
 		Vital: func(name string) bool { return filepath.Base(name) == clusterFile },
+		Skips: o.Keepalived != nil, AllFiles: o.Keepalived != nil && o.Keepalived.AllFiles,
 	}
 }
 
@@ -224,20 +235,22 @@ type loader struct {
 	garp      garp            // of global_defs
 	readers   []fifoReader    // of named pipes
 	alerts    alerts
-	hooks     []*syntax.Node // startup_script and shutdown_script
-	mailBlock bool           // a mail block was given
-	down      int            // vrrp_down_timer_adverts
-	skip      bool           // vrrp_skip_check_adv_addr
-	strict    bool           // vrrp_strict
-	drafts    []*draft       // instances that are not complete yet
-	groups    []groupDraft   // sync groups, with their words in the file
-	clusters  []*Cluster     // all of them, because a witness may serve several
-	leases    bool           // there is a witness block
-	fencing   *syntax.Node   // the fencing block
-	gate      syntax.Word    // the value of its gate
+	hooks     []*syntax.Node    // startup_script and shutdown_script
+	mailBlock bool              // a mail block was given
+	down      int               // vrrp_down_timer_adverts
+	skip      bool              // vrrp_skip_check_adv_addr
+	strict    bool              // vrrp_strict
+	drafts    []*draft          // instances that are not complete yet
+	draftOf   map[string]*draft // the same by name
+	groups    []groupDraft      // sync groups, with their words in the file
+	clusters  []*Cluster        // all of them, because a witness may serve several
+	leases    bool              // there is a witness block
+	fencing   *syntax.Node      // the fencing block
+	gate      syntax.Word       // the value of its gate
 
-	idle  map[string][]syntax.Word // keywords without effect, by their note in the table
-	syncs []virtual.InstanceSync   // lvs_sync_daemon_interface of all instances
+	strange map[string]int           // the unknown keywords: how often each was found
+	idle    map[string][]syntax.Word // keywords without effect, by their note in the table
+	syncs   []virtual.InstanceSync   // lvs_sync_daemon_interface of all instances
 
 	conduct     map[string]bool           // the BOOLs in global_defs that apply to all instances
 	names       map[string]map[string]int // names from iproute2's tables, as far as they were needed

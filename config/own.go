@@ -21,6 +21,8 @@ type Process struct {
 	SaveDir string      // config_save_dir: keep a copy of each configuration that was applied here; empty: keep none
 	VRRP    own.Favour  // for the process with VRRP, claims and BFD: vrrp_priority and similar keywords
 	Checks  own.Favour  // for the process with IPVS and checks
+	// Permanent says that virtual addresses have no lifetime, as with keepalived: the kernel reports each extension to all who watch.
+	Permanent bool `json:",omitempty"`
 }
 
 // Apply applies the umask and the settings f to the current process.
@@ -34,6 +36,10 @@ func (p Process) Apply(f own.Favour) error {
 // Outline is what has to be known of a configuration before the workers are started.
 type Outline struct {
 	Network own.Network
+	// The following are only read with Options.Keepalived.
+	Instance string // instance: the name that tells the daemons of a host apart; empty: none
+	PIDDir   bool   // use_pid_dir
+	Cluster  string // the file with the cluster block; empty: there is none
 	// OnlyBalances is always false.
 	//
 	// Deprecated: the workers start at the same time, whatever the file has.
@@ -45,8 +51,11 @@ func ReadOutline(path string, opt Options) Outline {
 	opt = opt.filled()
 	l := &loader{Reader: reading.New(&Report{}, opt.host()), opt: opt, cfg: &Config{}}
 	how := opt.syntax()
-	how.Only = "net_namespace"
-	tree, _ := syntax.Parse(path, how)
+	if opt.Keepalived == nil {
+		how.Only = "net_namespace"
+	}
+	tree, report := syntax.Parse(path, how)
+	opt.Keepalived.complete(tree, report, how)
 	nodes := tree.Nodes
 	for _, n := range tree.Nodes {
 		if n.Keyword() == "global_defs" {
@@ -54,7 +63,21 @@ func ReadOutline(path string, opt Options) Outline {
 		}
 	}
 	l.Each(nodes, "net_namespace", func(n *syntax.Node) { l.readOwn(n) })
-	return Outline{Network: l.cfg.Process.Network}
+	outline := Outline{Network: opt.Keepalived.network(l.cfg.Process.Network)}
+	if opt.Keepalived == nil {
+		return outline
+	}
+	for _, n := range nodes {
+		switch word := n.Keyword(); {
+		case word == "instance" && len(n.Args()) > 0:
+			outline.Instance = n.Args()[0].Text
+		case word == "use_pid_dir":
+			outline.PIDDir = true
+		case word == "cluster":
+			outline.Cluster = n.Pos().File
+		}
+	}
+	return outline
 }
 
 // readOwn reads a keyword about the daemon's own processes. It returns false for any other keyword.

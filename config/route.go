@@ -192,14 +192,15 @@ func (l *loader) routeOption(r *routeDraft, name string, w *words) bool {
 			r.metric(name, 1)
 		}
 	default:
-		if w.Text == "lock" && w.next() && name == "mtu" {
-			name = "mtu lock"
+		lock := ""
+		if w.Text == "lock" && w.next() {
+			lock = " lock"
 		}
 		n, ok := metricTime(name, w.Text)
 		if !ok && !number(&n, "", math.MaxInt32) {
 			return false
 		}
-		r.metric(name, n)
+		r.metric(name+lock, n)
 	}
 	return true
 }

@@ -28,7 +28,11 @@ func (l *loader) readRules(block *syntax.Node, to *holding.Extras) {
 		if !l.readRule(&r, &words{rest: n.Words}) {
 			continue
 		}
-		if r.Type == "" && r.Table == 0 {
+		if r.L3MDev && (r.Type != "" || r.Table != 0) {
+			l.Warn(n.Words[0], "remove one of the two", "a rule with l3mdev and another action: it is ignored")
+			continue
+		}
+		if r.Type == "" && r.Table == 0 && !r.L3MDev {
 			l.Warn(n.Words[0], "write table and its number or name", "a rule without an action: it is ignored")
 			continue
 		}
@@ -77,7 +81,9 @@ func (l *loader) readRule(r *ruleDraft, w *words) bool {
 			r.IPv6 = name.Text == "inet6"
 		case "blackhole", "unreachable", "prohibit", "nop":
 			r.Type = name.Text
-		case "l3mdev", "nat", "tunnel-id":
+		case "l3mdev":
+			r.L3MDev = true
+		case "nat", "tunnel-id":
 			l.Warn(name, "set the rule in a notify script", "%s is not supported yet: the rule is ignored", name.Text)
 			return false
 		default:

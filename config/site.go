@@ -25,7 +25,7 @@ type Site struct {
 // does not affect the others.
 func LoadSite(path string, opt Options) (*Site, *Report) {
 	s, report := loadSite(path, opt)
-	if s.Sound {
+	if s.Sound || len(s.LeftOut) == 0 {
 		return s, report
 	}
 	// A block without its } also contains everything after it. Without the files that have
@@ -38,7 +38,7 @@ func LoadSite(path string, opt Options) (*Site, *Report) {
 		without.files = append(without.files, "/"+strings.TrimPrefix(f.Pos.File, "/"))
 	}
 	opt.FS = without
-	if rest, _ := loadSite(path, opt); rest.Sound && len(without.files) > 0 {
+	if rest, _ := loadSite(path, opt); rest.Sound {
 		rest.LeftOut = append(s.LeftOut, rest.LeftOut...)
 		return rest, report
 	}
@@ -81,17 +81,18 @@ func loadSite(path string, opt Options) (*Site, *Report) {
 		}
 	}
 	bad := map[syntax.Pos]bool{}
+	clusters := slices.DeleteFunc(slices.Clone(tree.Nodes), func(n *syntax.Node) bool { return n.Keyword() != "cluster" })
 	for _, f := range l.Report.Findings {
 		if f.Severity != Error {
 			continue
 		}
 		found := false
-		for _, n := range tree.Nodes {
-			if n.Keyword() == "cluster" && within(f, n) {
+		for _, n := range clusters {
+			if within(f, n) {
 				found, bad[n.Pos()] = true, true
 			}
 		}
-		if !found && shared[f.Pos.File] {
+		if !found && (shared[f.Pos.File] || f.Pos.IsZero()) {
 			s.Sound = false
 			continue
 		}

@@ -64,6 +64,7 @@ func (l *loader) readStrict(s *strict, n *syntax.Node) bool {
 func (l *loader) finishStrict(d *draft) {
 	owner := d.Priority == 255 || d.priority.Pos.IsZero() && d.State == "MASTER"
 	on := reading.First(d.strict.on, &l.strict, false)
+	d.Strict = on
 	d.NoAccept = !owner && (d.strict.accept.Text == "no_accept" || on && d.strict.accept.Text == "")
 	if !on {
 		return

@@ -101,8 +101,8 @@ func harmless(keyword string) bool {
 	}) {
 		return false
 	}
-	return keyword != "interface" && keyword != "virtual_router_id" &&
-		!slices.ContainsFunc(in, func(section string) bool { return slices.Contains(ours, section) })
+	return keyword == "url" || // that of a checker, although a bucket has one, too
+		keyword != "interface" && keyword != "virtual_router_id" && !slices.ContainsFunc(in, func(section string) bool { return slices.Contains(ours, section) })
 }
 
 // level tells the parser to which of the open blocks a statement belongs, so that a missing } is reported at

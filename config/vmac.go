@@ -64,12 +64,12 @@ func (l *loader) vmacOptions(v *vmac, args []syntax.Word) {
 // mayName reports whether the text is valid as the name of an interface.
 func mayName(text string) bool { return len(text) <= maxLabel && !strings.ContainsAny(text, ":/") }
 
-// linkPrefix reads the prefix for names of interfaces. With the largest number after it, the
+// linkPrefix reads the prefix for names of interfaces. With a digit and the virtual_router_id after it, the
 // name must not exceed 15 characters.
 func (l *loader) linkPrefix(w syntax.Word) string {
-	const most = maxLabel - len("999.255")
+	const most = maxLabel - len("9.255")
 	if len(w.Text) > most || w.Text == "" {
-		l.Warn(w, fmt.Sprintf("write at most %d characters", most), "%s is too long for names of interfaces: vrrp is used", quote(w.Text))
+		l.Warn(w, fmt.Sprintf("write at most %d characters", most), "%s is too long for names of interfaces: it is ignored", quote(w.Text))
 		return ""
 	}
 	return w.Text
@@ -180,7 +180,8 @@ func (l *loader) linkName(d *draft, six bool, prefix, name string) string {
 				name = fmt.Sprintf("%s6.%d", prefix, d.VRID)
 			}
 		default:
-			name = fmt.Sprintf("%s%d.%d", prefix, i, d.VRID)
+			number := fmt.Sprintf("%d.%d", i, d.VRID)
+			name = prefix[:min(len(prefix), maxLabel-len(number))] + number
 		}
 	}
 	l.links[name] = true

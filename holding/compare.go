@@ -18,31 +18,38 @@ type Step struct {
 // was is what has been added for the claim so far. there is everything on its interfaces, in the kernel's order.
 // host reports which entries are the host's own: they stay, and no other entry is needed at their place.
 func Compare(want, was []Address, there []Entry, host func(Entry) bool) (steps []Step, found []string) {
+	at, had, wanted, leading := map[Place][]Entry{}, map[Place][]Address{}, map[Place]bool{}, leaders(there, host)
+	for _, e := range there {
+		at[e.Place()] = append(at[e.Place()], e)
+	}
+	for _, a := range was {
+		had[a.Place()] = append(had[a.Place()], a)
+	}
 	for _, w := range want {
-		more, why := settle(w, there, host)
+		wanted[w.Place()] = true
+		more, why := settle(w, at[w.Place()], leading, host)
 		steps = append(steps, more...)
-		if why != "" && slices.ContainsFunc(was, w.same) {
+		if why != "" && slices.ContainsFunc(had[w.Place()], w.same) {
 			found = append(found, fmt.Sprintf("%v: %s", w, why))
 		}
 	}
 	for _, e := range there {
-		at := func(a Address) bool { return a.Place() == e.Place() }
-		if slices.ContainsFunc(was, at) && !slices.ContainsFunc(want, at) && !host(e) {
+		if had[e.Place()] != nil && !wanted[e.Place()] && !host(e) {
 			steps = append(steps, Step{Address: e.Address})
 		}
 	}
 	return steps, found
 }
 
-// settle returns the steps for one wanted address, and what differed from it.
-func settle(w Address, there []Entry, host func(Entry) bool) (steps []Step, found string) {
-	hosts := slices.ContainsFunc(there, func(e Entry) bool { return e.Place() == w.Place() && host(e) })
+// settle returns the steps for one wanted address, and what differed from it. there are the entries at its place.
+func settle(w Address, there []Entry, leading map[Address]bool, host func(Entry) bool) (steps []Step, found string) {
+	hosts := slices.ContainsFunc(there, host)
 	on := hosts
 	for _, e := range there {
-		if e.Place() != w.Place() || host(e) {
+		if host(e) {
 			continue
 		}
-		switch why := e.misfit(w, there, host); {
+		switch why := e.misfit(w, leading[e.Address]); {
 		case why != "" || hosts:
 			steps, found = append(steps, Step{Address: e.Address}), why
 		default:
@@ -60,7 +67,7 @@ func settle(w Address, there []Entry, host func(Entry) bool) (steps []Step, foun
 }
 
 // misfit returns why an entry at the place of w cannot stay; empty: it can.
-func (e Entry) misfit(w Address, there []Entry, host func(Entry) bool) string {
+func (e Entry) misfit(w Address, leads bool) string {
 	switch {
 	case e.Prefix != w.Prefix:
 		return fmt.Sprintf("it was there as %v", e.Prefix)
@@ -68,30 +75,30 @@ func (e Entry) misfit(w Address, there []Entry, host func(Entry) bool) string {
 		return fmt.Sprintf("it had the label %q", e.Label)
 	case !e.same(w):
 		return fmt.Sprintf("it had broadcast %v and scope %s", e.Broadcast, e.Scope)
-	case e.leads(there, host):
+	case leads:
 		return "it came before the host's own address, and the host spoke from it"
 	}
 	return ""
 }
 
-// leads reports whether the entry comes before the first of the host's own addresses in its subnet. Linux uses the
+// leaders returns the entries that come before the first of the host's own addresses in their subnet. Linux uses the
 // first address of a subnet as source, and the next one when the first is removed. For IPv6 the order does not
 // matter: vip.Kernel makes the host use its own addresses.
-func (e Entry) leads(there []Entry, host func(Entry) bool) bool {
-	if e.Prefix.Addr().Is6() {
-		return false
-	}
-	before := false
-	for _, o := range there {
-		switch {
-		case o.Interface != e.Interface || o.Prefix.Masked() != e.Prefix.Masked():
-		case host(o):
-			return before
-		case o.Prefix == e.Prefix:
-			before = true
+func leaders(there []Entry, host func(Entry) bool) map[Address]bool {
+	leading, before, reached := map[Address]bool{}, map[Address][]Address{}, map[Address]bool{}
+	for _, e := range there {
+		switch subnet := (Address{Prefix: e.Prefix.Masked(), Interface: e.Interface}); {
+		case e.Prefix.Addr().Is6() || reached[subnet]:
+		case host(e):
+			reached[subnet] = true
+			for _, a := range before[subnet] {
+				leading[a] = true
+			}
+		default:
+			before[subnet] = append(before[subnet], e.Address)
 		}
 	}
-	return false
+	return leading
 }
 
 // OfHost reports whether an address found at the place of a wanted one, when the node starts, is the host's own. An

@@ -175,7 +175,7 @@ func TestCompareConverges(t *testing.T) {
 			}
 		}
 		for _, e := range k {
-			if e.leads(k, host) && slices.ContainsFunc(want, e.same) {
+			if leaders(k, host)[e.Address] && slices.ContainsFunc(want, e.same) {
 				t.Fatalf("seed %d: the host speaks from %v: %v", seed, e, k)
 			}
 		}

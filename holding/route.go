@@ -134,8 +134,8 @@ type Route struct {
 	Congctl   string     `json:"congctl,omitempty"` // congestion control algorithm for its connections
 	Append    bool       `json:"append,omitempty"`  // add it behind other routes to the same destination, not before them
 	Untracked bool       `json:"untracked,omitempty"`
-	// Metrics are those of ip-route(8) by name, such as mtu. "mtu lock" is an mtu that path MTU discovery does not
-	// change.
+	// Metrics are those of ip-route(8) by name, such as mtu. With " lock" after the name, the kernel does not
+	// change the value.
 	Metrics map[string]int `json:"metrics,omitempty"`
 }
 
@@ -213,6 +213,7 @@ type Rule struct {
 	SuppressLength int  `json:"suppress_length,omitempty"`
 	SuppressGroup  int  `json:"suppress_group,omitempty"`
 	Untracked      bool `json:"untracked,omitempty"`
+	L3MDev         bool `json:"l3mdev,omitempty"` // look up the table of the packet's VRF, not Table
 }
 
 // Range is a range of numbers, including both ends. The zero Range is not set.
@@ -248,7 +249,9 @@ func (r Rule) String() string {
 	word("uidrange", r.UIDs, r.UIDs.Given)
 	switch r.Type {
 	case "":
-		word("table", r.Table, true)
+		if word("table", r.Table, !r.L3MDev); r.L3MDev {
+			b.WriteString(" l3mdev")
+		}
 	case "goto":
 		word("goto", r.Goto, true)
 	default:

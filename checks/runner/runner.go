@@ -106,7 +106,7 @@ func (noticed) message() {}
 // check is a check that was added and not removed yet.
 type check struct {
 	id      lvs.CheckID
-	checker virtual.Checker
+	logs    bool           // log_all_failures
 	probers []probe.Prober // one for each page
 	polled  *probe.Attempt // the last attempt that the poller has begun; nil: none
 	lane    *lane
@@ -275,7 +275,7 @@ func (r *Runner) end(now time.Time, m ended) {
 // add starts a check. Its warmup is a multiple of slot.
 func (r *Runner) add(ctx context.Context, now time.Time, slot time.Duration, m add) {
 	r.remove(now, m.id)
-	c := &check{id: m.id, checker: m.c, lane: &r.network, limit: probe.Limit(m.c)}
+	c := &check{id: m.id, logs: m.c.LogAllFailures, lane: &r.network, limit: probe.Limit(m.c)}
 	if _, script := m.c.Check.(virtual.MiscCheck); script {
 		c.lane = &r.scripts
 	}
@@ -402,7 +402,7 @@ func (r *Runner) logFailure(c *check, o probe.Outcome) {
 		}
 		return
 	}
-	if !o.OK && !c.down && c.checker.LogAllFailures && c.ctx.Err() == nil {
+	if !o.OK && !c.down && c.logs && c.ctx.Err() == nil {
 		r.cfg.Log.Warn("a check failed", "check", c.id, "why", o.Why)
 	}
 }

@@ -190,9 +190,22 @@ func checkStart(site *config.Site, report *config.Report, node string) {
 	}
 }
 
-// checkConfig prints all findings, then a summary line.
+// checkConfig prints the findings, and returns the exit code for them.
 func checkConfig(c *cli.Context, file string, strict bool) error {
-	opt := config.Options{ConfigID: c.String("config-id")}
+	_, report, err := printFindings(c, file, config.Options{ConfigID: c.String("config-id")})
+	switch {
+	case err != nil:
+		return err
+	case report.HasErrors():
+		return cli.Exit("", exitUsage)
+	case strict && len(report.Findings) > 0:
+		return cli.Exit("", exitFailed)
+	}
+	return nil
+}
+
+// printFindings checks a configuration. It prints all findings, then a summary line.
+func printFindings(c *cli.Context, file string, opt config.Options) (*config.Config, *config.Report, error) {
 	var away error
 	if c.String("node") == "" { // for this host: check in the network namespace in which the daemon would run
 		away = config.ReadOutline(file, opt).Network.Enter()
@@ -211,21 +224,19 @@ func checkConfig(c *cli.Context, file string, strict bool) error {
 	if len(site.Scripts) > 0 {
 		checkScripts(file, opt, report)
 	}
+	if !report.HasErrors() && site.Cluster == nil && site.Static.Empty() && len(site.Instances)+len(site.Virtual.Servers)+len(site.BFDInstances) == 0 {
+		report.Add(config.Finding{
+			Pos: config.Pos{File: file, Line: 1, Col: 1}, Severity: config.Warning,
+			Text: "there is nothing to run: no vrrp_instance and no virtual_server", Remedy: "name the right file, and look at its includes and @ conditions",
+		})
+		report.Findings[len(report.Findings)-1].Line = "" // it may have a password
+	}
 	report.Sort()
-	if err := report.Render(c.App.Writer); err != nil {
-		return err
+	err := report.Render(c.App.Writer)
+	if err == nil {
+		_, err = fmt.Fprintf(c.App.Writer, "%s: %s, %s\n", file, count(len(report.Errors()), "error"), count(len(report.Warnings()), "warning"))
 	}
-	found, warned := len(report.Errors()), len(report.Warnings())
-	if _, err := fmt.Fprintf(c.App.Writer, "%s: %s, %s\n", file, count(found, "error"), count(warned, "warning")); err != nil {
-		return err
-	}
-	switch {
-	case found > 0:
-		return cli.Exit("", exitUsage)
-	case strict && warned > 0:
-		return cli.Exit("", exitFailed)
-	}
-	return nil
+	return site.Config, report, err
 }
 
 // checkScripts adds the warnings about what the tracked scripts do.

@@ -30,7 +30,7 @@ func daemonCommand(name, usage string, runDaemon func(*cli.Context, launch.Optio
 		Flags: launch.DaemonFlags(),
 		Action: func(c *cli.Context) error {
 			if c.Bool(launch.ConfigTestFlag) {
-				return configTest(c)
+				return configTest(c, func() error { return checkConfig(c, c.String("use-file"), false) })
 			}
 			opt, err := launch.ReadOptions(c)
 			if err != nil {
@@ -47,7 +47,7 @@ func daemonCommand(name, usage string, runDaemon func(*cli.Context, launch.Optio
 
 // daemonOptions returns the options for package daemon.
 func daemonOptions(opt launch.Options) daemon.Options {
-	return daemon.Options{File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, Version: versionText(), Logger: opt.Logger}
+	return daemon.Options{File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, Version: versionText(), Logger: opt.Logger, Keepalived: opt.Keepalived}
 }
 
 // catchSignals returns a context that ends with the first SIGTERM or SIGINT, and a channel that receives a value

@@ -79,16 +79,16 @@ func runVRRPWorker(c *cli.Context, opt daemon.Options) error {
 
 // dumps has the file that each signal requests.
 var dumps = map[os.Signal]daemon.Dump{ //nolint:gochecknoglobals // a table
-	syscall.SIGUSR1: daemon.DumpState, syscall.SIGUSR2: daemon.DumpStats, launch.SigJSON: daemon.DumpJSON,
+	syscall.SIGUSR1: daemon.DumpState, syscall.SIGUSR2: daemon.DumpStats, launch.SigJSON: daemon.DumpJSON, launch.SigStatsClear: daemon.DumpStatsAndClear,
 }
 
 // signum prints the number of a signal, given keepalived's name for it.
 func signum(c *cli.Context) error {
 	number, known := map[string]syscall.Signal{
-		"STOP": syscall.SIGTERM, "RELOAD": syscall.SIGHUP, "DATA": syscall.SIGUSR1, "STATS": syscall.SIGUSR2, "JSON": launch.SigJSON,
+		"STOP": syscall.SIGTERM, "RELOAD": syscall.SIGHUP, "DATA": syscall.SIGUSR1, "STATS": syscall.SIGUSR2, "STATS_CLEAR": launch.SigStatsClear, "JSON": launch.SigJSON,
 	}[c.String(launch.SignumFlag)]
 	if !known {
-		return cli.Exit(fmt.Sprintf("there is no signal %q: write STOP, RELOAD, DATA, STATS or JSON", c.String(launch.SignumFlag)), exitUsage)
+		return cli.Exit(fmt.Sprintf("there is no signal %q: write STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON", c.String(launch.SignumFlag)), exitUsage)
 	}
 	_, err := fmt.Fprintln(c.App.Writer, int(number))
 	return err

@@ -25,17 +25,17 @@ func splitConfigTest(args []string) []string {
 }
 
 // configTest checks the configuration of a daemon. If the command line names a file, the findings go there, as in keepalived.
-func configTest(c *cli.Context) error {
+func configTest(c *cli.Context, check func() error) error {
 	name := c.String(launch.TestLogFlag)
 	if name == "" {
-		return checkConfig(c, c.String("use-file"), false)
+		return check()
 	}
 	log, err := os.Create(name)
 	if err != nil {
 		return fmt.Errorf("--config-test: %w", err)
 	}
 	c.App.Writer = log
-	err = checkConfig(c, c.String("use-file"), false)
+	err = check()
 	if closing := log.Close(); closing != nil {
 		return errors.Join(err, closing)
 	}

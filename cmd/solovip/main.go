@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -45,6 +46,14 @@ func main() {
 
 // run executes the command in args and returns the exit code.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
+	switch {
+	case calledAs("keepalived", args) && len(args) > 1 && (args[1] == "-T" || args[1] == "--genhash"):
+		args = append([]string{args[0], "genhash"}, args[2:]...)
+	case calledAs("genhash", args):
+		args = append([]string{args[0], "genhash"}, args[1:]...)
+	case calledAs("keepalived", args):
+		return runKeepalived(ctx, args, out, errOut)
+	}
 	if last := len(args) - 1; last > 0 && args[last] == launch.CompletionFlag {
 		_, _ = fmt.Fprintln(out, strings.Join(completions(ctx, newApp(out, errOut).Commands, args[1:last]), "\n")) // nobody reads an error
 		return 0
@@ -61,6 +70,11 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	}
 	err := app.RunContext(ctx, flagsFirst(app.Commands, splitConfigTest(args)))
 	return launch.ExitCode(errors.Join(err, noTopic), errOut)
+}
+
+// calledAs reports whether the program was started by a link of that name, and without one of solovip's commands.
+func calledAs(name string, args []string) bool {
+	return filepath.Base(args[0]) == name && (len(args) == 1 || strings.HasPrefix(args[1], "-"))
 }
 
 // newApp returns the program with all its commands.

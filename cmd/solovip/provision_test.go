@@ -54,7 +54,7 @@ func TestTokenFromStandardInput(t *testing.T) {
 	app := newApp(io.Discard, io.Discard)
 	app.Reader = strings.NewReader(want.String() + "\nyes\n")
 	find(app.Commands, "join").Action = func(c *cli.Context) error {
-		got, err := tokenOf(c)
+		got, _, err := tokenOf(c)
 		if got != want || !agreed(c, "") {
 			t.Errorf("the token is %v, or the answer is lost", got)
 		}

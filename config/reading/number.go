@@ -37,7 +37,7 @@ func (r *Reader) cutNumber(keyword string, w syntax.Word, digits string) syntax.
 	}
 	number := w
 	number.Text = w.Text[:n]
-	r.Warn(w, numberRemedy(w.Text, "write "+number.Text), "%s %s is not a number: %s is used, as in keepalived", keyword, quote(w.Text), number.Text)
+	r.Mistake(syntax.Warning, w, numberRemedy(w.Text, "write "+number.Text), "%s %s is not a number: %s is used, as in keepalived", keyword, quote(w.Text), number.Text)
 	return number
 }
 
@@ -47,7 +47,7 @@ func (r *Reader) WholeNumber(sev syntax.Severity, keyword string, w syntax.Word,
 	negative := strings.HasPrefix(digits, "-")
 	digits = strings.TrimPrefix(digits, "-")
 	if digits == "" || len(digits) > 10 || strings.Trim(digits, "0123456789") != "" {
-		r.Add(sev, w, numberRemedy(w.Text, fmt.Sprintf("write a number from %d to %d", lo, hi)), "%s %s is not a number: %s", keyword, quote(w.Text), effect)
+		r.Mistake(sev, w, numberRemedy(w.Text, fmt.Sprintf("write a number from %d to %d", lo, hi)), "%s %s is not a number: %s", keyword, quote(w.Text), effect)
 		return 0, false
 	}
 	for _, d := range digits {
@@ -57,7 +57,7 @@ func (r *Reader) WholeNumber(sev syntax.Severity, keyword string, w syntax.Word,
 		n = -n
 	}
 	if n < lo || n > hi {
-		r.Add(sev, w, fmt.Sprintf("write a number from %d to %d", lo, hi), "%s %s is not between %d and %d: %s", keyword, w.Text, lo, hi, effect)
+		r.Mistake(sev, w, fmt.Sprintf("write a number from %d to %d", lo, hi), "%s %s is not between %d and %d: %s", keyword, w.Text, lo, hi, effect)
 		return 0, false
 	}
 	return n, true
@@ -104,7 +104,7 @@ func (r *Reader) Seconds(sev syntax.Severity, keyword string, w syntax.Word, lo,
 func (r *Reader) WholeSeconds(sev syntax.Severity, keyword string, w syntax.Word, lo, hi time.Duration, effect string) (time.Duration, bool) {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(w.Text, "+"), ".")
 	if whole+fraction == "" || len(whole) > 10 || strings.Trim(whole+fraction, "0123456789") != "" {
-		r.Add(sev, w, numberRemedy(w.Text, fmt.Sprintf("write a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi))), "%s %s is not a time in seconds: %s", keyword, quote(w.Text), effect)
+		r.Mistake(sev, w, numberRemedy(w.Text, fmt.Sprintf("write a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi))), "%s %s is not a time in seconds: %s", keyword, quote(w.Text), effect)
 		return 0, false
 	}
 	micros := 0
@@ -113,7 +113,7 @@ func (r *Reader) WholeSeconds(sev syntax.Severity, keyword string, w syntax.Word
 	}
 	t := time.Duration(micros) * time.Microsecond
 	if t < lo || t > hi {
-		r.Add(sev, w, fmt.Sprintf("write a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi)),
+		r.Mistake(sev, w, fmt.Sprintf("write a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi)),
 			"%s %s is not between %s and %s seconds: %s", keyword, w.Text, InSeconds(lo), InSeconds(hi), effect)
 		return 0, false
 	}
@@ -138,7 +138,7 @@ func (r *Reader) Boolean(n *syntax.Node) (on, ok bool) {
 	case "off", "false", "no":
 		return false, true
 	}
-	r.Warn(w, "write on or off", "%s %s is neither on nor off: it is ignored", n.Keyword(), quote(w.Text))
+	r.Mistake(syntax.Warning, w, "write on or off", "%s %s is neither on nor off: it is ignored", n.Keyword(), quote(w.Text))
 	return false, false
 }
 

@@ -90,6 +90,12 @@ func (r *Reader) Add(sev syntax.Severity, w syntax.Word, remedy, format string, 
 	})
 }
 
+// Mistake is Add for what keepalived's own test objects to as well.
+func (r *Reader) Mistake(sev syntax.Severity, w syntax.Word, remedy, format string, args ...any) {
+	r.Add(sev, w, remedy, format, args...)
+	r.Report.Findings[len(r.Report.Findings)-1].Mistake = true
+}
+
 // Fail adds an error about a word.
 func (r *Reader) Fail(w syntax.Word, remedy, format string, args ...any) {
 	r.Add(syntax.Error, w, remedy, format, args...)

@@ -18,6 +18,7 @@ type scriptRules struct {
 	named  syntax.Word // script_user; zero: not given
 	noUser string      // why there is no user for scripts that name none; empty: there is one
 	told   bool        // it was reported that scripts are dropped for this reason
+	asked  bool        // there is a script that can be run
 	warned bool        // without enable_script_security: a warning was given about a script that others can change
 }
 
@@ -63,6 +64,7 @@ func (r *Reader) userExists(name string) bool {
 // the script's statement. If it may not run, a warning ends with effect.
 func (r *Reader) MayRun(n *syntax.Node, c Command, user, effect string) bool {
 	rules := &r.rules
+	rules.asked = rules.asked || len(c.Args) > 0 && r.host.Program(c.Args[0], user) == nil
 	if user == "" {
 		if rules.noUser != "" {
 			r.reportNoUser()
@@ -90,6 +92,9 @@ func (r *Reader) MayRun(n *syntax.Node, c Command, user, effect string) bool {
 	}
 	return true
 }
+
+// Insecure reports whether there are scripts, and no enable_script_security.
+func (r *Reader) Insecure() bool { return r.rules.asked && r.rules.secure.Pos.IsZero() }
 
 // reportNoUser reports once that scripts are dropped because there is no user to run them.
 func (r *Reader) reportNoUser() {

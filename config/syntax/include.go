@@ -44,43 +44,64 @@ func severity(forbidden bool) Severity {
 	return Warning
 }
 
+// inclusion is an include line.
+type inclusion struct {
+	*lexer
+	src     *source
+	word    string // include, or a variant
+	strict  strictness
+	pattern text
+}
+
 // include processes an include line. It returns false if t is not one.
 func (l *lexer) include(src *source, t text) bool {
 	end := strings.IndexAny(t.s, blanks)
 	if end < 0 {
 		return false
 	}
-	word := t.s[:end]
-	strict, ok := includeKeyword(word)
+	strict, ok := includeKeyword(t.s[:end])
 	if !ok {
 		return false
 	}
-	at := t.slice(end, len(t.s)).trim()
-	pattern := at.s
-	pos, via := at.at(0)
-	add := func(sev Severity, text, remedy string) {
-		l.report.Add(Finding{
-			Pos: pos, Via: via, Severity: sev, Width: len([]rune(pattern)), Text: text, Remedy: remedy,
-		})
+	if l.opt.AllFiles {
+		strict.readable, strict.match = true, true
 	}
-	lacks := func(strict bool, name, text, remedy string) {
-		l.absent = cmp.Or(l.absent, text)
-		add(severity(strict || l.opt.Vital != nil && l.opt.Vital(name)), text, remedy)
+	in := inclusion{l, src, t.s[:end], strict, t.slice(end, len(t.s)).trim()}
+	switch names := braces(in.pattern.s); {
+	case src.depth+1 > maxIncludeDepth:
+		in.add(Error, fmt.Sprintf("includes are nested more than %d files deep", maxIncludeDepth), "a file includes itself, or a file that includes it")
+	case len(names) > maxFiles:
+		in.add(Error, fmt.Sprintf("the braces result in more than %d names", maxFiles), "write a pattern with *")
+	default:
+		in.read(in.find(names))
 	}
-	if src.depth+1 > maxIncludeDepth {
-		add(Error, fmt.Sprintf("includes are nested more than %d files deep", maxIncludeDepth), "a file includes itself, or a file that includes it")
-		return true
-	}
-	var files []string
-	for _, alt := range braces(pattern) {
-		got := l.glob(src, alt)
+	return true
+}
+
+// add adds a finding about the pattern.
+func (in inclusion) add(sev Severity, text, remedy string) {
+	pos, via := in.pattern.at(0)
+	in.report.Add(Finding{Pos: pos, Via: via, Severity: sev, Width: len([]rune(in.pattern.s)), Text: text, Remedy: remedy})
+}
+
+// lacks adds the finding that a file is not read.
+func (in inclusion) lacks(strict bool, name, text, remedy string) {
+	in.absent = cmp.Or(in.absent, text)
+	in.add(severity(strict || in.opt.Vital != nil && in.opt.Vital(name)), text, remedy)
+}
+
+// find returns the files that match the alternatives of the pattern.
+func (in inclusion) find(alternatives []string) (files []string) {
+	pattern := in.pattern.s
+	for _, alt := range alternatives {
+		got := in.glob(in.src, alt)
 		wild := strings.ContainsAny(alt, "*?[")
 		switch {
 		case len(got) > 0:
 		case alt != pattern:
-			add(severity(strict.brace), fmt.Sprintf("%s finds no file %q", word, alt), "")
-		case wild && strict.wildcard:
-			add(Error, fmt.Sprintf("%s finds no file that matches %q", word, pattern), "")
+			in.add(severity(in.strict.brace), fmt.Sprintf("%s finds no file %q", in.word, alt), "")
+		case wild && in.strict.wildcard:
+			in.add(Error, fmt.Sprintf("%s finds no file that matches %q", in.word, pattern), "")
 		case !wild:
 			remedy := "relative names start at the directory of the file with the include"
 			if strings.HasPrefix(pattern, "/") {
@@ -89,22 +110,58 @@ func (l *lexer) include(src *source, t text) bool {
 			if strings.ContainsAny(pattern, `"' `) {
 				remedy = "an include takes one name without quotes: the rest of the line is the name"
 			}
-			lacks(strict.match, pattern, fmt.Sprintf("%s finds no file %q", word, pattern), remedy)
+			in.lacks(in.strict.match, pattern, fmt.Sprintf("%s finds no file %q", in.word, pattern), remedy)
 		}
 		files = append(files, got...)
 	}
+	return files
+}
+
+// read makes the files the next sources. After a limit nothing more is read.
+func (in inclusion) read(files []string) {
+	l, src := in.lexer, in.src
 	bottom := len(l.stack)
 	for _, name := range files {
-		if p := l.resolve(src, name); slices.ContainsFunc(l.stack[:bottom], func(s *source) bool { return s.path == p && s.next > 0 }) {
-			add(Error, fmt.Sprintf("%s %s: the file includes itself: keepalived reads it without end", word, name), "remove it here, or write a pattern that does not match this file")
+		full := l.resolve(src, name)
+		if slices.ContainsFunc(l.stack[:bottom], func(s *source) bool { return s.path == full && s.next > 0 }) {
+			in.add(Error, fmt.Sprintf("%s %s: the file includes itself: keepalived reads it without end", in.word, name), "remove it here, or write a pattern that does not match this file")
+			if l.circles++; l.circles >= maxCircles {
+				l.stack = nil
+				return
+			}
 			continue
 		}
-		if err := l.open(show(src, name), l.resolve(src, name), src.depth+1); err != nil {
-			lacks(strict.readable, name, fmt.Sprintf("include %s: %v", name, err), "")
+		switch skipped := l.skipped(full); {
+		case skipped != "" && l.opt.Skips:
+			in.lacks(in.strict.readable, name, fmt.Sprintf("include %s: it is %s, so it is skipped, as in keepalived", name, skipped), "")
+			continue
+		case skipped == executable:
+			in.add(Warning, fmt.Sprintf("include %s: it is executable: solovip reads it, and keepalived skips it", name), "remove the x bits of the file, or move it away")
+		}
+		switch err := l.open(show(src, name), full, src.depth+1); {
+		case remedyFor(err, "") != "":
+			in.add(Error, fmt.Sprintf("include %s: %v: the rest is not read", name, err), remedyFor(err, ""))
+			l.stack = nil
+			return
+		case err != nil:
+			in.lacks(in.strict.readable, name, fmt.Sprintf("include %s: %v", name, err), "")
 		}
 	}
 	slices.Reverse(l.stack[bottom:]) // so that the first file is read first
-	return true
+}
+
+const executable = "executable"
+
+// skipped returns why keepalived does not read an included file; empty: it does.
+func (l *lexer) skipped(fspath string) string {
+	switch info, err := fs.Stat(l.opt.FS, fspath); {
+	case err != nil:
+	case !info.Mode().IsRegular():
+		return "no regular file"
+	case info.Mode()&0o111 != 0:
+		return executable
+	}
+	return ""
 }
 
 // exists reports whether a file with that name exists, even if it cannot be read.

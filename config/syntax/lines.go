@@ -32,13 +32,15 @@ type lexer struct {
 	stack  []*source           // the last one is being read
 	opened int                 // number of files
 	count  int                 // number of lines
+	listed int                 // number of lines in files
+	size   int                 // number of bytes in files
 	odd    []*oddity
 	last   Pos  // the end of the file that was read last
 	inside bool // the next line is inside a block
 
 	absent string // see Tree.Missing
 
-	circles int // number of definitions that use themselves
+	circles int // number of definitions that use themselves, and of files that include themselves
 }
 
 // next returns the next line that is neither empty nor a directive of the lexer.
@@ -109,7 +111,7 @@ func (l *lexer) digest(src *source, it item) (item, bool) {
 		return it, false
 	}
 	before := it.t.s
-	t, more, ok := l.substitute(src, it.t)
+	t, more, ok := l.substitute(src, it.t, it.kept)
 	if !ok {
 		return it, false
 	}
@@ -257,8 +259,9 @@ func dropBackslash(t text) text {
 
 // substitute replaces definitions in a line: ${NAME} anywhere, $NAME only before a blank, a comma, a closing
 // parenthesis or the end. Values may contain further definitions. A definition with several lines ends the
-// line; more contains its other lines. Undefined names are left unchanged.
-func (l *lexer) substitute(src *source, t text) (out text, more []text, ok bool) {
+// line; more contains its other lines. Undefined names are left unchanged. So is the rest of a line that has become a directive:
+// ~SEQ has to repeat all lines of a definition behind it. kept is as in item.
+func (l *lexer) substitute(src *source, t text, kept bool) (out text, more []text, ok bool) {
 	done := 0
 	for i := 0; i < len(t.s); i++ {
 		if t.s[i] != '$' {
@@ -286,13 +289,17 @@ func (l *lexer) substitute(src *source, t text) (out text, more []text, ok bool)
 					Remedy: "give the definition a line of its own",
 				})
 			}
+			var lines []text
 			for _, v := range value[1:] {
-				more = append(more, v.usedAt(at))
+				lines = append(lines, v.usedAt(at))
 			}
-			more[len(more)-1] = more[len(more)-1].join(tail)
-			tail = text{}
+			lines[len(lines)-1] = lines[len(lines)-1].join(tail)
+			more, tail = append(lines, more...), text{} // an inner definition ends before the outer one goes on
 		}
 		t = head.join(value[0].usedAt(at)).join(tail)
+		if i == 0 && directive(t.s, kept) {
+			break
+		}
 		i-- // the value may begin with another definition
 	}
 	return t, more, true

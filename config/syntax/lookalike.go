@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 )
 
 // oddity is a character that only looks like the right one, with its count in one file. It is reported once,
@@ -56,6 +57,31 @@ func lookalike(r rune, s string, quoted bool) (name, as string) {
 	return "", s
 }
 
+// legacy has the look-alikes as they are saved in GBK, which has two bytes for them, and in Latin-1 or Windows-1252.
+var legacy = map[string]rune{ //nolint:gochecknoglobals // a table
+	"\xa1\xa1": 0x3000, "\xa1\xb0": 0x201c, "\xa1\xb1": 0x201d, "\xa1\xae": 0x2018, "\xa1\xaf": 0x2019,
+	"\xa3\xa1": 0xff01, "\xa3\xa2": 0xff02, "\xa3\xa3": 0xff03, "\xa3\xfb": 0xff5b, "\xa3\xfd": 0xff5d,
+	"\xa0": 0x00a0, "\x93": 0x201c, "\x94": 0x201d, "\x91": 0x2018, "\x92": 0x2019,
+}
+
+// character returns the first character of s and its length in bytes. If it is a look-alike that is not in UTF-8, encoding
+// has words for the finding. In plain double quotes such bytes are just text.
+func character(s string, quoted bool) (r rune, size int, encoding string) {
+	if r, size = utf8.DecodeRuneInString(s); r != utf8.RuneError || size > 1 || quoted {
+		return r, size, ""
+	}
+	pair := s[:min(2, len(s))]
+	switch {
+	case len(pair) == 2 && legacy[pair] != 0:
+		return legacy[pair], 2, " in GBK"
+	case legacy[s[:1]] != 0:
+		return legacy[s[:1]], 1, " in Latin-1"
+	case len(pair) == 2 && pair[1] >= utf8.RuneSelf: // the second byte of a Chinese character is no look-alike
+		return r, 2, ""
+	}
+	return r, 1, ""
+}
+
 // note counts the oddities of a line.
 func (l *lexer) note(src *source, odd []oddity) {
 	for _, n := range odd {
@@ -79,7 +105,7 @@ func (l *lexer) reportOddities(minor func(*oddity) bool) {
 			times = fmt.Sprintf("%d times in this file, first here", o.count)
 		}
 		_, as := lookalike(o.r, "", false)
-		f := Finding{Pos: o.first, Text: fmt.Sprintf("a %s (U+%04X), %s: ", o.name, o.r, times)}
+		f := Finding{Pos: o.first, Mistake: !o.mild, Text: fmt.Sprintf("a %s (U+%04X), %s: ", o.name, o.r, times)}
 		if o.name[0] == 'i' {
 			f.Text = "an" + f.Text[1:]
 		}

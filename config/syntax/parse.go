@@ -47,6 +47,10 @@ type Options struct {
 	Agreed []string
 	// Strict contains the keywords of outermost blocks in which every wrong brace is an error.
 	Strict []string
+	// Skips leaves out included files that keepalived leaves out: those that are executable, or no regular files.
+	Skips bool
+	// AllFiles makes every include an includem.
+	AllFiles bool
 	// Only is the one keyword that the caller looks for. If the file cannot result in it, the tree is empty, which saves time.
 	Only string
 }
@@ -190,7 +194,7 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 	if err := p.open(name, full, 0); err != nil {
 		p.report.Add(Finding{
 			Pos: Pos{File: name, Line: 1, Col: 1}, Text: fmt.Sprintf("open %s: %v", name, err),
-			Remedy: "name a file that this user can read",
+			Remedy: remedyFor(err, "name a file that this user can read"),
 		})
 		return p
 	}
@@ -406,7 +410,7 @@ func (p *parser) missing(n *Node, level int, block bool) {
 	o := p.blocks[len(p.blocks)-1]
 	pos, via := n.line.at(0)
 	f := Finding{
-		Pos: pos, Via: via, Of: o.Pos(), Width: n.Words[0].Width,
+		Pos: pos, Via: via, Of: o.Pos(), Width: n.Words[0].Width, Mistake: true,
 		Text:   fmt.Sprintf("} is missing before %q: the block %q of line %d is still open", n.Keyword(), o.title(), o.Pos().Line),
 		Remedy: fmt.Sprintf("close the block that begins at %s", o.Pos()),
 	}
@@ -473,7 +477,7 @@ func (p *parser) closeBlock(pos Pos) {
 	p.uneven = true
 	p.surplus++
 	// keepalived ignores this }. If an earlier } is the wrong one, the caller reports each statement that is lost.
-	f := Finding{Pos: pos, Severity: Warning, Text: "} without an open block", Remedy: "remove it, or write the { it belongs to"}
+	f := Finding{Pos: pos, Severity: Warning, Mistake: true, Text: "} without an open block", Remedy: "remove it, or write the { it belongs to"}
 	if p.shut != nil {
 		f.Text = fmt.Sprintf("} too many: the last block, %q of line %d, was closed in line %d", p.shut.title(), p.shut.Pos().Line, p.shut.Close.Line)
 		f.Remedy = "remove one of the two, or write the { that is missing between them"
@@ -511,6 +515,7 @@ func (p *parser) end() {
 	if slices.Contains(p.opt.Strict, n.Keyword()) {
 		f.Severity = Error
 	}
+	f.Mistake = true
 	p.tree.Unfinished = fmt.Sprintf("%s: %s", f.Pos, f.Text)
 	p.report.Add(f)
 }

@@ -16,6 +16,7 @@ import (
 // and the excess is not read.
 const (
 	maxFileBytes    = 16 << 20 // size of a file
+	maxTotalBytes   = 64 << 20 // size of all files
 	maxLineBytes    = 8 << 10  // length of a line, before and after expansion
 	keepalivedLine  = 1023     // keepalived splits longer lines
 	maxIncludeDepth = 32       // nested includes
@@ -49,35 +50,42 @@ func (s *source) eof() Pos {
 	return Pos{File: s.name, Line: n, Col: col}
 }
 
-// errTooLarge means that a file exceeds maxFileBytes.
-var errTooLarge = errors.New("larger than 16 MiB")
+// refusalError says that a file is beyond a limit, or no text that can be read. That is an error wherever the file is named.
+type refusalError struct{ why, remedy string }
+
+func (e refusalError) Error() string { return e.why }
+
+// remedyFor returns the remedy of a refusalError, and for any other error the given one.
+func remedyFor(err error, other string) string {
+	if refused, is := errors.AsType[refusalError](err); is {
+		return refused.remedy
+	}
+	return other
+}
+
+// divide is the remedy for a configuration that is too large.
+const divide = "name the right file, or divide the configuration among several pairs of hosts"
 
 // open reads the file at fspath and makes it the current source.
 func (l *lexer) open(name, fspath string, depth int) error {
 	if l.opened++; l.opened > maxFiles {
-		return fmt.Errorf("more than %d files", maxFiles)
+		return refusalError{fmt.Sprintf("more than %d files", maxFiles), "put several blocks into one file"}
 	}
 	lines, ok := l.files[fspath]
 	if !ok {
 		var err error
-		if lines, err = l.readLines(fspath); err != nil {
+		if lines, err = l.readLines(name, fspath); err != nil {
 			return err
 		}
 		l.files[fspath] = lines
 	}
-	if l.report.lines == nil {
-		l.report.lines = make(map[string][]string)
-	}
-	if _, ok := l.report.lines[name]; !ok {
-		l.report.files = append(l.report.files, name)
-	}
-	l.report.lines[name] = lines
+	l.report.note(name, lines)
 	l.stack = append(l.stack, &source{name: name, path: fspath, depth: depth, lines: lines})
 	return nil
 }
 
 // readLines reads the lines of a file.
-func (l *lexer) readLines(fspath string) ([]string, error) {
+func (l *lexer) readLines(name, fspath string) ([]string, error) {
 	f, err := l.opt.FS.Open(fspath)
 	if err != nil {
 		return nil, unwrapPath(err)
@@ -92,10 +100,39 @@ func (l *lexer) readLines(fspath string) ([]string, error) {
 	if _, err := data.ReadFrom(io.LimitReader(f, maxFileBytes+1)); err != nil {
 		return nil, unwrapPath(err)
 	}
-	if data.Len() > maxFileBytes {
-		return nil, errTooLarge
+	switch l.size += data.Len(); {
+	case data.Len() > maxFileBytes:
+		return nil, refusalError{"larger than 16 MiB", divide}
+	case l.size > maxTotalBytes:
+		return nil, refusalError{"more than 64 MiB in all files", divide}
+	case isUTF16(data.Bytes()):
+		return nil, refusalError{"the file is saved as UTF-16", "save it as UTF-8: iconv -f UTF-16 -t UTF-8"}
 	}
-	lines := strings.Split(data.String(), "\n")
+	return l.split(name, data.String())
+}
+
+// isUTF16 reports whether a file begins with the byte order mark of UTF-16, or with ASCII characters in that encoding.
+func isUTF16(data []byte) bool {
+	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
+		return true
+	}
+	const look = 16
+	return len(data) >= look && bytes.Count(data[:look], []byte{0}) == look/2 && !bytes.Contains(data[:look], []byte{0, 0})
+}
+
+// split returns the lines of a file. They end with LF or CR LF, unless most of them end with CR alone.
+func (l *lexer) split(name, data string) ([]string, error) {
+	if feeds := strings.Count(data, "\n"); strings.Count(data, "\r") > 2*feeds+1 {
+		data = strings.NewReplacer("\r", "\n").Replace(strings.ReplaceAll(data, "\r\n", "\n"))
+		l.report.Add(Finding{
+			Pos: Pos{File: name, Line: 1, Col: 1}, Severity: Warning,
+			Text: "the lines of this file end with CR alone: solovip reads them as intended, and keepalived as one line", Remedy: "save it with LF line ends",
+		})
+	}
+	if l.listed += strings.Count(data, "\n"); l.listed > max(l.opt.MaxLines, defaultMaxLines) {
+		return nil, refusalError{fmt.Sprintf("more than %d lines", max(l.opt.MaxLines, defaultMaxLines)), divide}
+	}
+	lines := strings.Split(data, "\n")
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}
@@ -125,6 +162,11 @@ func (l *lexer) physical(src *source) (t text, goesOn bool) {
 	}
 	t, end := l.clean(src, raw[indent:min(len(raw), indent+maxLineBytes)], Pos{File: pos.File, Line: pos.Line, Col: 1 + indent})
 	l.checkLength(t, raw, indent+end, pos)
+	if _, hidden, _ := strings.Cut(raw[indent+end:], "\r"); strings.Trim(hidden, blanks) != "" {
+		l.report.Add(Finding{
+			Pos: pos, Severity: Warning, Text: "a comment has a CR, which does not end a line: the text after it is a part of the comment", Remedy: "save the file with LF line ends",
+		})
+	}
 	if i := strings.IndexByte(t.s, 0); i >= 0 {
 		if strings.Trim(t.s[i:], blanks+"\x00") != "" {
 			l.report.Add(Finding{
@@ -221,7 +263,7 @@ func (l *lexer) clean(src *source, raw string, pos Pos) (t text, end int) {
 	var odd []oddity
 	quote := rune(0) // the type of the open double quote: '"' or '\u201c'
 	for end < len(raw) {
-		r, size := utf8.DecodeRuneInString(raw[end:])
+		r, size, encoding := character(raw[end:], quote == '"')
 		as, name := raw[end:end+size], ""
 		switch {
 		case r == '\\' && end+1 < len(raw) && strings.IndexByte(`#!"\`, raw[end+1]) >= 0:
@@ -242,7 +284,7 @@ func (l *lexer) clean(src *source, raw string, pos Pos) (t text, end int) {
 		}
 		if name != "" {
 			odd = append(odd, oddity{
-				r: r, name: name, first: Pos{File: pos.File, Line: pos.Line, Col: b.pos.Col}, count: 1,
+				r: r, name: name + encoding, first: Pos{File: pos.File, Line: pos.Line, Col: b.pos.Col}, count: 1,
 				mild: (as == " " || as == "") && strings.TrimSpace(raw[end+size:]) == "",
 			})
 			if as == `"` && quote == 0 {
@@ -255,6 +297,9 @@ func (l *lexer) clean(src *source, raw string, pos Pos) (t text, end int) {
 			break
 		}
 		b.addAs(as)
+		for range utf8.RuneCountInString(raw[end:end+size]) - 1 { // each byte of another encoding has a column
+			b.skip()
+		}
 		end += size
 	}
 	t = b.text()

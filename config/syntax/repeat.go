@@ -101,7 +101,7 @@ func (l *lexer) substituteArgs(src *source, t text) (out text, more []text, ok b
 	if end < 0 {
 		return t, nil, true
 	}
-	args, more, ok := l.substitute(src, t.slice(0, end+1))
+	args, more, ok := l.substitute(src, t.slice(0, end+1), true)
 	return args.join(t.slice(end+1, len(t.s))), more, ok
 }
 

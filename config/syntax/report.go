@@ -38,6 +38,8 @@ type Finding struct {
 	Unexpanded bool   `json:"-"` // it is about a parameter at Pos that is defined, but not replaced
 	// Cause means that all other findings about the same line follow from this one. Merge drops them.
 	Cause bool
+	// Mistake means that keepalived's own test fails because of this warning, although keepalived runs.
+	Mistake bool `json:"-"`
 }
 
 // Report is the list of findings for a configuration, with the source lines needed to show them. The zero
@@ -54,8 +56,59 @@ func (r *Report) Add(f Finding) {
 	if lines := r.lines[f.Pos.File]; f.Pos.Line >= 1 && f.Pos.Line <= len(lines) {
 		f.Line = lines[f.Pos.Line-1]
 	}
+	if len(f.Line) > keepalivedLine && f.Pos.Col <= shownBytes {
+		f.Line, f.Width = f.Line[:shownBytes], min(f.Width, shownBytes)
+	} else if len(f.Line) > keepalivedLine {
+		f.Line = ""
+	}
+	if len(f.Text) > keepalivedLine { // it quotes a word of that length
+		f.Text, _, _ = strings.Cut(f.Text[:shownBytes], `"`)
+		f.Text += `"..."`
+	}
 	f.Width = max(f.Width, 1)
 	r.Findings = append(r.Findings, f)
+}
+
+// Limits of a report, so that the answer to a file that is no configuration comes soon, and can be read.
+const (
+	shownBytes    = 120  // of a line that is too long
+	keptFindings  = 1000 // of each severity
+	shownFindings = 100  // of each severity
+)
+
+// Trim drops the findings of each severity after the first thousand, and adds one that counts them.
+func (r *Report) Trim() {
+	var count [Warning + 1]int
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
+		count[f.Severity]++
+		return count[f.Severity] > keptFindings
+	})
+	for _, s := range []Severity{Error, Warning} {
+		if count[s] > keptFindings {
+			r.Add(Finding{Severity: s, Text: fmt.Sprintf("there are %d more %vs", count[s]-keptFindings, s)})
+		}
+	}
+}
+
+// Join adds the findings and the files of another report.
+func (r *Report) Join(other *Report) {
+	r.Findings = append(r.Findings, other.Findings...)
+	for _, name := range other.files {
+		if _, known := r.lines[name]; !known {
+			r.note(name, other.lines[name])
+		}
+	}
+}
+
+// note records the lines of a file.
+func (r *Report) note(name string, lines []string) {
+	if r.lines == nil {
+		r.lines = make(map[string][]string)
+	}
+	if _, known := r.lines[name]; !known {
+		r.files = append(r.files, name)
+	}
+	r.lines[name] = lines
 }
 
 // Files returns the names of the files that were read, in that order.
@@ -87,9 +140,13 @@ func (r *Report) HasErrors() bool {
 
 // Sort sorts the findings by file, in the order in which the files were opened, and by position.
 func (r *Report) Sort() {
+	rank := make(map[string]int, len(r.files))
+	for i, name := range r.files {
+		rank[name] = i + 1
+	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(
-			cmp.Compare(r.rank(a.Pos.File), r.rank(b.Pos.File)),
+			cmp.Compare(rank[a.Pos.File], rank[b.Pos.File]),
 			cmp.Compare(a.Pos.Line, b.Pos.Line),
 			cmp.Compare(a.Pos.Col, b.Pos.Col),
 		)
@@ -124,8 +181,6 @@ func (r *Report) Merge() {
 	r.Findings = all
 }
 
-func (r *Report) rank(file string) int { return slices.Index(r.files, file) }
-
 // Render writes each finding in this form:
 //
 //	file:line:column: error|warning: text
@@ -133,14 +188,23 @@ func (r *Report) rank(file string) int { return slices.Index(r.files, file) }
 //	  caret line
 //	  remedy: what to do
 //
-// It returns the first error of w.
+// It writes the first hundred errors and the first hundred warnings, and returns the error of w.
 func (r *Report) Render(w io.Writer) error {
+	var text strings.Builder
+	var count [Warning + 1]int
 	for _, f := range r.Findings {
-		if _, err := io.WriteString(w, f.String()); err != nil {
-			return err
+		if count[f.Severity]++; count[f.Severity] <= shownFindings {
+			text.WriteString(f.String())
 		}
 	}
-	return nil
+	if max(count[Error], count[Warning]) > shownFindings {
+		fmt.Fprintf(&text, "only the first %d errors and the first %[1]d warnings are shown\n", shownFindings)
+	}
+	if text.Len() == 0 {
+		return nil
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
 }
 
 // String returns the finding in the format of Render.

@@ -65,7 +65,7 @@ func (s *secrets) add(n *Node, block string) {
 	keyword := n.Keyword()
 	before, known := s.before[keyword]
 	if !known {
-		before = secretWords().MatchString(keyword)
+		before = strings.ContainsAny(keyword, "pPsSyY") && secretWords().MatchString(keyword[:min(len(keyword), keepalivedLine)]) // the first test saves time
 		s.before[keyword] = before
 	}
 	switch {
@@ -142,7 +142,7 @@ func (r *Report) Hide(secrets []Word) {
 		if !ok || from > len(f.Line) {
 			continue
 		}
-		parts := strings.FieldsFunc(f.Line[from:], func(c rune) bool { return strings.ContainsRune(" \t\"'{}=@;,", c) })
+		parts := strings.FieldsFunc(withoutComment(f.Line, from), func(c rune) bool { return strings.ContainsRune(" \t\"'{}=@;,", c) })
 		slices.SortFunc(parts, func(a, b string) int { return len(b) - len(a) })
 		parts = slices.DeleteFunc(parts, func(p string) bool {
 			return authType().MatchString(p) || p == "auth_type" || p == "auth_pass" || p == "$"
@@ -153,6 +153,17 @@ func (r *Report) Hide(secrets []Word) {
 		f.Line = f.Line[:from] + stars(f.Line[from:])
 	}
 }
+
+// withoutComment returns a line from an offset up to what is certainly a comment. No finding quotes that.
+func withoutComment(line string, from int) string {
+	if at := commentStart().FindStringIndex(line); at != nil {
+		return line[from:max(from, at[1]-1)]
+	}
+	return line[from:]
+}
+
+// commentStart matches a line up to the sign of its comment, unless a quote comes first.
+var commentStart = Pattern(`^[^"']*?\s[#!]`) //nolint:gochecknoglobals // a pattern
 
 // hideIn replaces secrets of commands and URLs in a finding by stars, also where the text quotes a part of the line.
 func hideIn(f *Finding) {

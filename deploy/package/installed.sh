@@ -19,7 +19,7 @@ elif [ -z "$upgrade" ]; then
     exit 0
 fi
 # The running node starts the new program and keeps what it holds.
-if systemctl --quiet is-active solovip.service; then
+if systemctl --quiet is-active solovip.service || { [ /usr/sbin/keepalived -ef /usr/bin/solovip ] && [ -S /run/solovip/control.sock ]; }; then
     solovip node --take-over ||
         echo "solovip: the former version goes on, with what it holds. Once this is mended: solovip node --take-over" >&2
 fi

@@ -55,7 +55,8 @@ func (pl *Placer) yield(at placed) error {
 	}
 	on, err := pl.entries(at.want.Interface)
 	for _, e := range on {
-		ours := e.Lifetime != 0 && slices.ContainsFunc(h.addresses, func(a holding.Address) bool { return a.Prefix == e.Prefix })
+		ours := e.Place() == at.want.Place() && (e.Lifetime != 0 || pl.Lifetimes == Permanent) &&
+			slices.ContainsFunc(h.addresses, func(a holding.Address) bool { return a.Prefix == e.Prefix })
 		byHand := e.Prefix.IsSingleIP() && e.Prefix != at.want.Prefix
 		if e.Place() == at.want.Place() && !ours && !byHand {
 			pl.places.keep(e.Address, true)

@@ -44,8 +44,9 @@ type Config struct {
 // ClaimOf and Expected, which are safe for concurrent use.
 type Placer struct {
 	Config
-	places places
-	held   map[string]*held
+	Lifetimes Lifetimes // may be changed before Configure
+	places    places
+	held      map[string]*held
 	// strays are addresses that this process added and no longer looks after, with the name of their interface. That may have been
 	// renamed with the address on it: then the kernel reports the address under the new name.
 	strays map[netip.Prefix]string
@@ -62,6 +63,7 @@ type Placer struct {
 type held struct {
 	addresses []holding.Address
 	lifetime  func() time.Duration
+	turn      int               // how often lifetimes were extended
 	disturbed bool              // somebody may have changed something
 	missing   []holding.Address // those that the host cannot have yet: see unready
 }
@@ -86,8 +88,9 @@ func (pl *Placer) Hold(claim string, want []holding.Address, lifetime func() tim
 		h = &held{}
 		pl.held[claim] = h
 	}
-	h.lifetime = lifetime
+	whole := len(h.addresses) > 0 && pl.stands(claim, want)
 	want = pl.Wanted(claim, want)
+	h.lifetime = func() time.Duration { return pl.Lifetimes.of(lifetime(), len(want)) }
 	if !slices.Equal(h.addresses, want) {
 		if err := pl.Record(claim, union(h.addresses, want)); err != nil {
 			return err
@@ -98,25 +101,37 @@ func (pl *Placer) Hold(claim string, want []holding.Address, lifetime func() tim
 		}
 		h.disturbed = h.disturbed || len(h.addresses) > 0
 	}
-	if h.disturbed {
-		if err := pl.converge(claim, h, want); err != nil {
+	due := want
+	if whole {
+		due = pl.Lifetimes.due(h)
+	} else if h.disturbed {
+		var err error
+		if due, err = pl.converge(claim, h, want); err != nil {
 			return err
 		}
 	}
 	h.addresses, h.disturbed = want, false
+	return pl.extendEach(claim, h, due)
+}
+
+// extendEach adds or extends these addresses of a claim, one after the other.
+func (pl *Placer) extendEach(claim string, h *held, due []holding.Address) error {
 	var missing []holding.Address
 	var why []error
-	for _, a := range want {
+	missed := setOf(h.missing)
+	for _, a := range due {
 		pl.Beat()
-		switch err := pl.extend(a, lifetime()); {
+		switch err := pl.extend(a, h.lifetime()); {
 		case unready(err):
 			missing, why = append(missing, a), append(why, err)
 		case err != nil:
+			h.disturbed = h.disturbed || pl.Lifetimes != Exact // else the rest would wait for its turn
 			return err
-		case slices.Contains(h.missing, a):
+		case missed[a]:
 			pl.Greet(a)
 		}
 	}
+	h.turn++
 	return pl.without(claim, h, missing, errors.Join(why...))
 }
 
@@ -139,18 +154,25 @@ func (pl *Placer) Extend(claims []Extension) map[string]bool {
 			continue
 		}
 		h := pl.held[c.Claim]
-		for _, a := range h.addresses {
-			all = append(all, vip.Extension{Address: a, Lifetime: c.For})
+		due := pl.Lifetimes.due(h)
+		if slices.ContainsFunc(due, func(a holding.Address) bool { return !a.Prefix.Addr().Is4() }) {
+			continue
+		}
+		for _, a := range due {
+			all = append(all, vip.Extension{Address: a, Lifetime: pl.Lifetimes.of(c.For, len(h.addresses))})
 		}
 		extended[c.Claim] = true
 	}
 	if pl.extensions = all; len(all) > 0 && pl.Kernel.Extend(all) != nil {
 		return nil // Hold finds the cause
 	}
+	for claim := range extended {
+		pl.held[claim].turn++
+	}
 	return extended
 }
 
-// stands reports whether a claim has all its addresses on, as far as is known, and all are IPv4.
+// stands reports whether a claim has all its addresses on, as far as is known.
 func (pl *Placer) stands(claim string, want []holding.Address) bool {
 	h := pl.held[claim]
 	if h == nil || h.disturbed || len(h.missing) > 0 {
@@ -158,7 +180,7 @@ func (pl *Placer) stands(claim string, want []holding.Address) bool {
 	}
 	i := 0
 	for a := range pl.places.wanted(pl.answers(claim, want)) {
-		if i == len(h.addresses) || h.addresses[i] != a || !a.Prefix.Addr().Is4() {
+		if i == len(h.addresses) || h.addresses[i] != a {
 			return false
 		}
 		i++
@@ -198,13 +220,21 @@ func (pl *Placer) Missing(claim string) []holding.Address {
 
 // union returns a, followed by what only b has.
 func union(a, b []holding.Address) []holding.Address {
-	all := slices.Clone(a)
+	all, has := slices.Clone(a), setOf(a)
 	for _, x := range b {
-		if !slices.Contains(all, x) {
-			all = append(all, x)
+		if !has[x] {
+			all, has[x] = append(all, x), true
 		}
 	}
 	return all
+}
+
+func setOf(list []holding.Address) map[holding.Address]bool {
+	set := make(map[holding.Address]bool, len(list))
+	for _, a := range list {
+		set[a] = true
+	}
+	return set
 }
 
 // extend sets a new lifetime, and adds the address if it is missing. If the kernel refuses the scope, the address
@@ -261,8 +291,9 @@ func (pl *Placer) listing(iface string) ([]holding.Entry, error) {
 	return on, err
 }
 
-// converge changes the kernel's addresses of a held claim to the wanted ones, and reports what others had changed.
-func (pl *Placer) converge(claim string, h *held, want []holding.Address) error {
+// converge changes the kernel's addresses of a held claim to the wanted ones, and reports what others had changed. It returns the
+// addresses that still need a lifetime, or may be missing.
+func (pl *Placer) converge(claim string, h *held, want []holding.Address) (due []holding.Address, err error) {
 	var there []holding.Entry
 	var listed []string
 	for _, a := range slices.Concat(want, h.addresses) {
@@ -272,9 +303,15 @@ func (pl *Placer) converge(claim string, h *held, want []holding.Address) error 
 		listed = append(listed, a.Interface)
 		on, err := pl.listing(a.Interface)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		there = append(there, on...)
+	}
+	lasting := map[holding.Address]bool{}
+	for i, e := range there {
+		if pl.Lifetimes == Permanent && e.Lifetime == 0 {
+			there[i].Lifetime, lasting[holding.Address{Prefix: e.Prefix, Interface: e.Interface}] = vip.Forever, true
+		}
 	}
 	steps, found := holding.Compare(want, h.addresses, there, pl.places.isHost)
 	if len(steps) > 0 {
@@ -282,6 +319,18 @@ func (pl *Placer) converge(claim string, h *held, want []holding.Address) error 
 	}
 	for _, what := range found {
 		pl.Mended(claim, what)
+	}
+	due = slices.DeleteFunc(slices.Clone(want), func(a holding.Address) bool {
+		return lasting[holding.Address{Prefix: a.Prefix, Interface: a.Interface}]
+	})
+	return due, pl.carryOut(claim, h, want, steps, there)
+}
+
+// carryOut applies the steps that lead from there to the wanted addresses of a claim.
+func (pl *Placer) carryOut(claim string, h *held, want []holding.Address, steps []holding.Step, there []holding.Entry) error {
+	wanted := map[holding.Place]bool{}
+	for _, a := range want {
+		wanted[a.Place()] = true
 	}
 	defer pl.bridge(steps, there, h.lifetime())()
 	var gone []holding.Address
@@ -298,7 +347,7 @@ func (pl *Placer) converge(claim string, h *held, want []holding.Address) error 
 			pl.Greet(s.Address)
 			continue
 		}
-		dropped := !slices.ContainsFunc(want, func(w holding.Address) bool { return w.Place() == s.Place() })
+		dropped := !wanted[s.Place()]
 		if dropped && pl.heldByAnother(claim, s.Place()) {
 			continue
 		}

@@ -103,13 +103,19 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			free = append(free, old.want)
 		}
 	}
-	for place, now := range next {
-		for _, e := range listed[place.Interface] {
-			if e.Place() != place || now.put || slices.ContainsFunc(left, func(a holding.Address) bool { return a.Place() == place && a.Prefix == e.Prefix }) {
+	added := map[holding.Address]bool{}
+	for _, a := range left {
+		added[holding.Address{Prefix: a.Prefix, Interface: a.Interface}] = true
+	}
+	for _, there := range listed {
+		for _, e := range there {
+			place := e.Place()
+			now := next[place]
+			if now == nil || now.put || added[holding.Address{Prefix: e.Prefix, Interface: e.Interface}] {
 				continue
 			}
 			inherited := slices.Contains(p.inherited, holding.Address{Prefix: e.Prefix, Interface: e.Interface})
-			if before := p.all[place]; inherited || before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, listed[place.Interface]) {
+			if before := p.all[place]; inherited || before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, there) {
 				now.host, now.there = e.Prefix, true
 				p.log.Warn("an address of the configuration is this host's own, and stays as it is", "claim", now.claim, "address", e.String())
 			}

@@ -32,7 +32,7 @@ func (k *Keeper) addRoute(h *kept, r holding.Route) (undo func() error, err erro
 		return undo, err
 	}
 	if former := k.moved(text, r.Hops[0], err); former != 0 {
-		if err := k.kernel.removeRouteFrom(former, r); err != nil {
+		if err := deleteRoute(r, []int{former}); err != nil {
 			k.Log.Error("removing a route or rule of a claim", "what", text, "err", err)
 		}
 	}

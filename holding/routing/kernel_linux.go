@@ -1,7 +1,6 @@
 package routing
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -170,43 +169,6 @@ func address(a holding.Address) *netlink.Addr {
 	return out
 }
 
-// addRoute adds a route before others to the same destination, or behind them. It returns errThere if the route exists.
-// undo removes it, whatever names its interfaces have by then.
-func (k kernel) addRoute(r holding.Route) (undo func() error, err error) {
-	route, err := k.route(r)
-	if err != nil {
-		return nil, err
-	}
-	if r.Append {
-		err = k.RouteAppend(route)
-	} else {
-		err = k.RouteAddEcmp(route) // without flags the kernel puts it before the others
-	}
-	return func() error { return gone(k.RouteDel(route)) }, explain(err)
-}
-
-// removeRoute removes exactly this route. A missing one is no error.
-func (k kernel) removeRoute(r holding.Route) error {
-	route, err := k.route(r)
-	if errors.As(err, new(netlink.LinkNotFoundError)) {
-		return nil // the route was removed with its interface
-	}
-	if err == nil {
-		err = gone(k.RouteDel(route))
-	}
-	return err
-}
-
-// removeRouteFrom removes a route with one hop from the interface with this index. A missing one is no error.
-func (k kernel) removeRouteFrom(index int, r holding.Route) error {
-	route, err := k.route(r)
-	if err != nil {
-		return err
-	}
-	route.LinkIndex = index
-	return gone(k.RouteDel(route))
-}
-
 // linkOf returns the index of the interface that a hop names, or else of the one that leads to its gateway; 0: it is not known.
 func (k kernel) linkOf(h holding.Hop) int {
 	if h.Interface != "" {
@@ -219,10 +181,20 @@ func (k kernel) linkOf(h holding.Hop) int {
 	return 0
 }
 
-func (k kernel) addRule(r holding.Rule) error { return explain(k.RuleAdd(rule(r))) }
+func (k kernel) addRule(r holding.Rule) error {
+	if r.L3MDev { // the netlink package does not know it
+		return explain(rawOf(r).send(unix.RTM_NEWRULE, unix.NLM_F_EXCL))
+	}
+	return explain(k.RuleAdd(rule(r)))
+}
 
 // removeRule removes the first rule that has all selectors of this one. A missing one is no error.
-func (k kernel) removeRule(r holding.Rule) error { return gone(k.RuleDel(rule(r))) }
+func (k kernel) removeRule(r holding.Rule) error {
+	if r.L3MDev {
+		return gone(rawOf(r).send(unix.RTM_DELRULE, 0))
+	}
+	return gone(k.RuleDel(rule(r)))
+}
 
 // explain adds the probable cause to an error of the kernel about a route or rule.
 func explain(err error) error {
@@ -245,87 +217,6 @@ func gone(err error) error {
 		return nil
 	}
 	return err
-}
-
-// types are the kernel's numbers for the types of routes.
-var types = map[string]int{ //nolint:gochecknoglobals // a table
-	"": unix.RTN_UNICAST, "blackhole": unix.RTN_BLACKHOLE, "unreachable": unix.RTN_UNREACHABLE, "prohibit": unix.RTN_PROHIBIT, "throw": unix.RTN_THROW,
-	"local": unix.RTN_LOCAL, "broadcast": unix.RTN_BROADCAST, "anycast": unix.RTN_ANYCAST, "multicast": unix.RTN_MULTICAST,
-}
-
-// route converts a route for netlink. The error is a netlink.LinkNotFoundError if an interface is missing.
-func (k kernel) route(r holding.Route) (*netlink.Route, error) {
-	family := netlink.FAMILY_V4
-	if r.To.Addr().Is6() {
-		family = netlink.FAMILY_V6
-	}
-	out := &netlink.Route{
-		Dst: network(r.To), Family: family, Type: types[r.Type], Table: r.Table, Priority: r.Priority, Scope: netlink.Scope(r.Scope),
-		Tos: r.TOS, Realm: r.Realm, Protocol: netlink.RouteProtocol(r.Protocol), Congctl: r.Congctl, Src: ip(r.Source),
-	}
-	out.Table = cmp.Or(out.Table, unix.RT_TABLE_MAIN)
-	var hops []*netlink.NexthopInfo
-	for _, h := range r.Hops {
-		hop := &netlink.NexthopInfo{Gw: ip(h.Via), Hops: max(h.Weight-1, 0)}
-		if h.Onlink {
-			hop.Flags = unix.RTNH_F_ONLINK
-		}
-		if h.Interface != "" {
-			link, err := k.LinkByName(h.Interface)
-			if err != nil {
-				return nil, fmt.Errorf("interface %s: %w", h.Interface, err)
-			}
-			hop.LinkIndex = link.Attrs().Index
-		}
-		hops = append(hops, hop)
-	}
-	if len(hops) == 1 {
-		out.Gw, out.LinkIndex, out.Flags = hops[0].Gw, hops[0].LinkIndex, hops[0].Flags
-	} else {
-		out.MultiPath = hops
-	}
-	for name, value := range r.Metrics {
-		setMetric(out, name, value)
-	}
-	return out, nil
-}
-
-// setMetric sets a metric by its name in ip-route(8).
-func setMetric(r *netlink.Route, name string, value int) {
-	switch name {
-	case "mtu":
-		r.MTU = value
-	case "mtu lock":
-		r.MTU, r.MTULock = value, true
-	case "window":
-		r.Window = value
-	case "rtt":
-		r.Rtt = value
-	case "rttvar":
-		r.RttVar = value
-	case "ssthresh":
-		r.Ssthresh = value
-	case "cwnd":
-		r.Cwnd = value
-	case "advmss":
-		r.AdvMSS = value
-	case "reordering":
-		r.Reordering = value
-	case "hoplimit":
-		r.Hoplimit = value
-	case "initcwnd":
-		r.InitCwnd = value
-	case "initrwnd":
-		r.InitRwnd = value
-	case "features":
-		r.Features = value
-	case "quickack":
-		r.QuickACK = value
-	case "rto_min":
-		r.RtoMin = value
-	case "fastopen_no_cookie":
-		r.FastOpenNoCookie = value
-	}
 }
 
 // actions are the kernel's numbers for the actions of rules.

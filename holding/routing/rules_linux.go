@@ -32,7 +32,7 @@ func (k *Keeper) addRule(r holding.Rule) error {
 	if len(there) == 0 { // kernels before 4.17 list no protocol
 		return errThere
 	}
-	return explain(want.send(unix.RTM_NEWRULE))
+	return explain(want.send(unix.RTM_NEWRULE, 0))
 }
 
 // removeRule removes exactly this rule. A missing one is no error. leaving are rules that no claim has, and that may still be there.
@@ -50,10 +50,10 @@ func (k *Keeper) removeRule(r holding.Rule, leaving []holding.Rule) error {
 	}
 	// Only the first rule cannot be mistaken. So append copies of those that stay, and remove the originals from the front.
 	for _, stays := range slices.DeleteFunc(slices.Clone(there), unwanted.equal) {
-		err = errors.Join(err, stays.send(unix.RTM_NEWRULE))
+		err = errors.Join(err, stays.send(unix.RTM_NEWRULE, 0))
 	}
 	for _, original := range there {
-		err = errors.Join(err, gone(original.send(unix.RTM_DELRULE)))
+		err = errors.Join(err, gone(original.send(unix.RTM_DELRULE, 0)))
 	}
 	return err
 }
@@ -99,7 +99,6 @@ func rawOf(r holding.Rule) rawRule {
 			out.attributes[kind] = slices.Concat(value...)
 		}
 	}
-	number := func(n int) []byte { return nl.Uint32Attr(uint32(n)) }
 	set(unix.FRA_SRC, r.From.Bits() > 0, r.From.Masked().Addr().AsSlice())
 	set(unix.FRA_DST, r.To.Bits() > 0, r.To.Masked().Addr().AsSlice())
 	set(unix.FRA_IIFNAME, r.In != "", nl.ZeroTerminated(r.In))
@@ -112,6 +111,7 @@ func rawOf(r holding.Rule) rawRule {
 	set(unix.FRA_UID_RANGE, r.UIDs.Given, nl.Uint32Attr(r.UIDs.First), nl.Uint32Attr(r.UIDs.Last))
 	set(unix.FRA_PRIORITY, true, number(r.Priority))
 	set(unix.FRA_TABLE, true, number(r.Table))
+	set(unix.FRA_L3MDEV, r.L3MDev, []byte{1})
 	set(unix.FRA_GOTO, r.Type == "goto", number(r.Goto))
 	set(unix.FRA_PROTOCOL, true, []byte{byte(r.Protocol)})
 	set(unix.FRA_FLOW, r.Realm != 0, number(r.Realm))
@@ -149,9 +149,9 @@ func (r rawRule) siblings() (all []rawRule, err error) {
 	return all, err
 }
 
-// send removes the first rule that matches, or adds the rule even if it exists.
-func (r rawRule) send(kind int) error {
-	request := nl.NewNetlinkRequest(kind, unix.NLM_F_ACK)
+// send removes the first rule that matches, or adds the rule: without NLM_F_EXCL even if it exists.
+func (r rawRule) send(kind, flags int) error {
+	request := nl.NewNetlinkRequest(kind, flags|unix.NLM_F_ACK)
 	request.AddData(&nl.RtMsg{RtMsg: r.head})
 	for attribute, value := range r.attributes {
 		if value != nil {

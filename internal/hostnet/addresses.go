@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -53,6 +54,12 @@ func (h *Host) ConfigurePlacer() error {
 	var left []holding.Address
 	for _, c := range h.Run.Data.Claims {
 		left = append(left, c.Addresses...)
+	}
+	switch s := h.claims.Settings(); {
+	case s.Config.Process.Permanent:
+		h.Placer.Lifetimes = placer.Permanent
+	case !s.Node.ByLifetime: // else they are the only thing that ends a permission
+		h.Placer.Lifetimes = placer.InTurns
 	}
 	// With gate lifetime nothing could silence an address of the host's own configuration.
 	if err := h.Placer.Configure(executor.PlacerClaims(h.claims.Settings()), left, !h.claims.Settings().Node.ByLifetime); err != nil {

@@ -23,7 +23,8 @@ const Prefix = "SOLOVIP_"
 type Journal struct {
 	fd int
 	// The journal's address is looked up for each entry: its socket may be replaced.
-	to *unix.SockaddrUnix
+	to    *unix.SockaddrUnix
+	entry func(line string) []byte
 }
 
 // Open returns a way to the journal that receives at a socket. There need not be one yet.
@@ -32,12 +33,28 @@ func Open(socket string) (*Journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open a socket for the journal: %w", err)
 	}
-	return &Journal{fd: fd, to: &unix.SockaddrUnix{Name: socket}}, nil
+	return &Journal{fd: fd, to: &unix.SockaddrUnix{Name: socket}, entry: entry}, nil
+}
+
+// OpenSyslog is Open for a socket that takes the format of syslog(3). facility is one of its numbers, such as 3 for daemon.
+func OpenSyslog(socket, tag string, facility int) (*Journal, error) {
+	j, err := Open(socket)
+	if err != nil {
+		return nil, err
+	}
+	j.entry = func(line string) []byte {
+		if key, _, rest, _ := attribute(line); key == "time" { // syslog has its own
+			line = rest
+		}
+		_, level, _, _ := attribute(line)
+		return fmt.Appendf(nil, "<%d>%s[%d]: %s", facility<<3|int(priorityOf(level)[0]-'0'), tag, os.Getpid(), line)
+	}
+	return j, nil
 }
 
 // Send sends a line. It waits as long as the journal does not read. After an error the journal does not have the line.
 func (j *Journal) Send(line string) error {
-	e := entry(strings.TrimSuffix(line, "\n"))
+	e := j.entry(strings.TrimSuffix(line, "\n"))
 	for {
 		if err := unix.Sendto(j.fd, e, 0, j.to); !errors.Is(err, unix.EINTR) {
 			return err

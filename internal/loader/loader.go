@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/internal/hostnet"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/member"
+	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/peering"
 	"github.com/solovip/solovip/internal/recovery"
 	"github.com/solovip/solovip/node/settings"
@@ -75,10 +76,13 @@ type Configuration struct {
 
 // readConfig reads the configuration and logs its findings.
 func (l *Loader) readConfig(from fs.FS) (*config.Config, error) {
-	cfg, report := config.Load(l.opt.File, config.Options{ConfigID: l.opt.ConfigID, FS: from, Running: l.parts.Host.Linked()})
+	cfg, report := config.Load(l.opt.File, config.Options{ConfigID: l.opt.ConfigID, FS: from, Running: l.parts.Host.Linked(), Keepalived: l.opt.Keepalived})
 	member.LogFindings(l.bg.Log, report)
 	if err := cfg.Start(); err != nil {
 		return nil, l.opt.BrokenBy(report)
+	}
+	if len(cfg.Virtual.Servers) > 0 {
+		own.SpareSoon()
 	}
 	for i := range cfg.Virtual.Servers {
 		cfg.Virtual.Servers[i].RealServers = nil // they belong to the other worker, and may take more memory than everything else

@@ -22,6 +22,8 @@ type Options struct {
 	Logger           *slog.Logger
 	Reload           <-chan struct{}
 	Notify           func(state string) // as sd_notify(3)
+	// Keepalived is set if the program runs under that name.
+	Keepalived *config.Keepalived
 }
 
 // Broken returns the error for a configuration whose errors have been logged.

@@ -22,6 +22,9 @@ func (m *Monitor) DumpStats() {
 	m.dump(m.claims.Settings().Config.Global.Dumps.Stats, m.dumped().Stats(), nil)
 }
 
+// ClearStats makes the counters of the dump files begin at 0. Those of the status and the metrics go on.
+func (m *Monitor) ClearStats() { m.cleared = m.Node.Counters() }
+
 // DumpJSON writes both as JSON.
 func (m *Monitor) DumpJSON() {
 	text, err := m.dumped().JSON()
@@ -56,7 +59,7 @@ func (m *Monitor) dumped() dump.Node {
 				}
 				one := dump.Instance{
 					Config: in, Status: s, Changed: now.Add(-time.Duration(s.SinceMS) * time.Millisecond), On: s.State == "MASTER", Counters: counters[s.Name],
-					Heard: heard[s.Name],
+					Heard: heard[s.Name], Cleared: m.cleared[s.Name],
 				}
 				if c.Name != s.Name {
 					one.Group = c.Name
@@ -80,12 +83,11 @@ func replaceShared(path string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Close()); err == nil {
+	if _, err = f.Write(text); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, errors.Join(err, os.Remove(f.Name())))
+		return fmt.Errorf("%s: %w", path, errors.Join(err, f.Close(), os.Remove(f.Name())))
 	}
-	return nil
+	return f.Close() // only now: watchers wait until a file of that name is closed
 }

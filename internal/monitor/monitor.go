@@ -25,6 +25,7 @@ import (
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/status/history"
+	"github.com/solovip/solovip/vrrp"
 )
 
 // Parts are the parts of the daemon that a Monitor reads.
@@ -48,6 +49,7 @@ type Monitor struct {
 	bg        *background.Group
 	claims    *executor.Claims
 	opt       member.Options
+	cleared   map[string]vrrp.Counters // by instance: see ClearStats
 	metrics   *ports.Server
 	api       *remote.Server
 	alerts    member.Alerts

@@ -29,6 +29,9 @@ func SpareMemory() {
 	}()
 }
 
+// SpareSoon returns the memory of a piece of work that has just ended, such as reading a large configuration.
+func SpareSoon() { time.AfterFunc(2*time.Second, debug.FreeOSMemory) }
+
 // releaseMemory returns the free part of the heap, and unmaps the pages of the program's file. The kernel maps
 // sixteen of those at each access, and a start uses most of the program. The pages stay in the page cache, so the
 // next access costs only a microsecond.

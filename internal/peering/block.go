@@ -39,7 +39,7 @@ func (p *Cluster) KeepBlock() {
 // writeNodes writes the nodes into the cluster block on disk. It returns false if the block has other members afterwards, as when somebody has
 // edited it.
 func writeNodes(opt member.Options, agreed arbiter.Members) (bool, error) {
-	cfg, _ := config.Load(opt.File, config.Options{ConfigID: opt.ConfigID})
+	cfg, _ := config.Load(opt.File, config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived})
 	c := cfg.Cluster
 	if c == nil || !c.Kept {
 		return false, nil

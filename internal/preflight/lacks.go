@@ -19,6 +19,7 @@ import (
 
 // lack is an interface or an address that this host does not have, with all that depends on it.
 type lack struct {
+	link   bool   // it is an interface
 	text   string // of the finding, with %s for the effects
 	remedy string
 	at     config.Pos // where it is needed first
@@ -74,7 +75,7 @@ func (v *inventory) link(name string, at config.Pos) *lack {
 		return &lack{}
 	}
 	return v.note(&lack{
-		at: at, text: "this host has no interface " + name + ": %s until there is one",
+		link: true, at: at, text: "this host has no interface " + name + ": %s until there is one",
 		remedy: fmt.Sprintf("write one of %s, or dynamic_interfaces in global_defs if it appears later", strings.Join(v.names, ", ")),
 	})
 }
@@ -153,7 +154,9 @@ func checkInterfaces(cfg *config.Config, host []netip.Addr) []config.Finding {
 	}
 	var found []config.Finding
 	for _, l := range v.lacks {
-		found = append(found, l.finding())
+		f := l.finding()
+		f.Mistake = l.link
+		found = append(found, f)
 	}
 	return found
 }

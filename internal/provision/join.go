@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -88,7 +89,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return j.start(ctx)
 	case moves:
 		h.progress("solovip restarts in the new cluster. Run this on the other balancers at once, unless they have joined: they may lose what they hold.")
-		return systemctl(ctx, "restart", "solovip.service")
+		return systemctl(ctx, "restart", nodeUnit())
 	}
 	return j.rejoin(ctx)
 }
@@ -97,10 +98,10 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 func (j joiner) rejoin(ctx context.Context) error {
 	if now, err := j.opt.Status(ctx); err == nil && now.Node != j.got.Name {
 		j.progress("solovip restarts, because this host was %s until now.", now.Node)
-		return systemctl(ctx, "restart", "solovip.service")
+		return systemctl(ctx, "restart", nodeUnit())
 	}
 	j.progress("solovip runs already, and reads the new files.")
-	err := systemctl(ctx, "reload", "solovip.service")
+	err := systemctl(ctx, "reload", nodeUnit())
 	switch now, _ := j.opt.Status(ctx); {
 	case err != nil && now.Reload != nil && now.Reload.Error != "":
 		return fmt.Errorf("solovip goes on with its former configuration: %s", now.Reload.Error)
@@ -168,7 +169,7 @@ func differs(path string, text []byte) bool {
 
 // runningMode returns the mode of the local daemon; empty: it does not run.
 func (j joiner) runningMode(ctx context.Context) string {
-	if systemctl(ctx, "--quiet", "is-active", "solovip.service") != nil {
+	if systemctl(ctx, "--quiet", "is-active", nodeUnit()) != nil {
 		return ""
 	}
 	s, err := j.opt.Status(ctx)
@@ -288,6 +289,17 @@ func (j joiner) checkPeerCanHold(ctx context.Context) error {
 	return fmt.Errorf("this host holds %v now, and no other balancer answers at TCP port %d: join %s first, with the same token, then run this again. If it has joined, open that port between the balancers", vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
 }
 
+const keepalivedUnit = "keepalived.service"
+
+// nodeUnit returns the unit that runs the node. Where solovip stands in for keepalived, whatever drives keepalived goes on doing so.
+func nodeUnit() string {
+	program, err := filepath.EvalSymlinks("/usr/sbin/keepalived")
+	if _, missing := os.Lstat("/etc/systemd/system/multi-user.target.wants/solovip.service"); err == nil && missing != nil && filepath.Base(program) == "solovip" {
+		return keepalivedUnit
+	}
+	return "solovip.service"
+}
+
 // switchUnits disables keepalived and the units that guards start, and enables solovip, restarting it if it runs.
 func (j joiner) switchUnits(ctx context.Context) (err error) {
 	for _, g := range j.cfg.Guards {
@@ -295,19 +307,19 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 			err = systemctl(ctx, "disable", g.Systemd)
 		}
 	}
-	if err == nil && systemctl(ctx, "cat", "keepalived.service") == nil {
+	if err == nil && nodeUnit() != keepalivedUnit && systemctl(ctx, "cat", keepalivedUnit) == nil {
 		err = systemctl(ctx, "disable", "--now", "keepalived.service")
 	}
 	if err == nil && j.runs {
-		err = systemctl(ctx, "restart", "solovip.service")
+		err = systemctl(ctx, "restart", nodeUnit())
 	}
 	if err != nil {
 		return err
 	}
 	if j.cfg.Bucket != nil { // it has no certificate
-		return j.enable(ctx, "solovip.service")
+		return j.enable(ctx, nodeUnit())
 	}
-	return j.enable(ctx, "solovip.service", "solovip-renew.timer")
+	return j.enable(ctx, nodeUnit(), "solovip-renew.timer")
 }
 
 // awaitReady returns the node's status once it could take over, is isolated, or stays ineligible. Only then may the next

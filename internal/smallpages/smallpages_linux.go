@@ -2,6 +2,7 @@ package smallpages
 
 import (
 	"os"
+	"path/filepath"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -22,7 +23,7 @@ var pauses struct { //nolint:gochecknoglobals // the same
 func init() { //nolint:gochecknoinits // main would be too late
 	if _, small = os.LookupEnv(inheritedName); small {
 		_ = os.Unsetenv(inheritedName) // cannot fail for a constant name
-	} else if len(os.Args) > 1 && os.Args[1] == "node" {
+	} else if len(os.Args) > 1 && os.Args[1] == "node" || filepath.Base(os.Args[0]) == "keepalived" {
 		off, err := unix.PrctlRetInt(unix.PR_GET_THP_DISABLE, 0, 0, 0, 0)
 		small = err == nil && off == 0 && refuse(1) == nil
 	}

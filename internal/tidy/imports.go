@@ -75,7 +75,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"config/virtual", "config/reading config/syntax"},
 	{"config", "arbiter config/reading config/syntax config/virtual holding internal/altname internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
 	{"config/upgrade", "config config/reading config/syntax"},
-	{"status/dump", "config holding status vrrp"},
+	{"status/dump", "config config/reading holding status vrrp"},
 	{"lvs/settings", "config config/reading config/virtual lvs"},
 
 	// Adapters: each one handles one part of the outside world and knows nothing about the others.
@@ -140,8 +140,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/track", "arbiter bfd/speaker config/syntax internal/background internal/executor internal/hostnet internal/numberfile internal/runstate internal/script node node/settings status"},
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
-	{"internal/loader", "config control fencing/guard internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/ocf internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
-	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history vrrp/vip"},
+	{"internal/loader", "config control fencing/guard internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/ocf internal/own internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
+	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history vrrp vrrp/vip"},
 	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/bucket internal/fifo internal/guarding internal/hostnet internal/mail internal/member internal/s3store mesh node/settings vrrp/vip witness witness/etcd"},
 	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
 	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/bucket internal/durable internal/format internal/s3store internal/wait mesh node/settings status"},
@@ -150,6 +150,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
+	{"internal/keepalived", "config control internal/journal internal/outlet internal/smallpages internal/wait node/guardian node/launch"},
 	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lacks internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
@@ -172,7 +173,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/provision internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/filewatch internal/keepalived internal/provision internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

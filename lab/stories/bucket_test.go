@@ -151,8 +151,8 @@ func TestPairJoinsByABucket(t *testing.T) {
 	b.await(20*time.Second, "keepalived holds the address", func() bool { return has(lb01) && !has(lb02) })
 	client.oneHolder(t, "10.97.0.30")
 
-	lb01.must("sh", "-c", "cat >/root/keys <<E\n"+bucketKeys+"E")
-	setup := []string{"solovip", "init", "--bucket", store.url, "--bucket-credentials", "/root/keys", "lb01=10.97.0.11", "lb02=10.97.0.12"}
+	lb01.must("sh", "-c", "cat >/srv/keys <<E\n"+bucketKeys+"E")
+	setup := []string{"solovip", "init", "--bucket", store.url, "--bucket-credentials", "/srv/keys", "lb01=10.97.0.11", "lb02=10.97.0.12"}
 	if out, err := lb01.in(setup...); err == nil || !strings.Contains(out, "a deleted object") {
 		t.Errorf("a store that lies is accepted: %s", out)
 	}

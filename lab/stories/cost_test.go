@@ -107,6 +107,8 @@ func manyPair(b *testing.B, instances int, system string) (n1, n2 *machine, star
 		start = (*machine).keepalived
 	case "lease":
 		extra = leaseBlocks(net, n1, n2)
+	case "quorum":
+		extra = fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n mode quorum\n insecure on\n}\n", n1.addr, n2.addr)
 	}
 	return n1, n2, start, extra
 }
@@ -154,6 +156,22 @@ func BenchmarkMoves(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 		})
 	}
+}
+
+// BenchmarkPromises measures the processor time of a node that holds 1020 claims by the promises of one other node, in percent of a core.
+//
+//	go test ./lab/stories -run - -bench Promises -benchtime 1x
+func BenchmarkPromises(b *testing.B) {
+	const instances = 4 * perLink
+	n1, n2, start, extra := manyPair(b, instances, "quorum")
+	start(n1, n1.write("a.conf", extra+manyInstances(instances, 200), 0o644))
+	start(n2, n2.write("a.conf", extra+manyInstances(instances, 100), 0o644))
+	<-time.After(20 * time.Second) // it may never have all of them
+	before, at := n1.processorTime(), time.Now()
+	<-time.After(15 * time.Second)
+	b.ReportMetric(100*(n1.processorTime()-before).Seconds()/time.Since(at).Seconds(), "cpu-%")
+	b.ReportMetric(float64(instances-n1.virtual()), "lost")
+	b.ReportMetric(0, "ns/op")
 }
 
 // manyInstances returns the configuration of n instances, each with one address.

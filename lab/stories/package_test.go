@@ -90,7 +90,10 @@ func makePackage(dist, version string) (map[string][]byte, error) {
 // readPackage returns the texts of the .deb and .rpm in dist.
 func readPackage(dist, version string) (all map[string][]byte, err error) {
 	all = map[string][]byte{}
-	for kind, name := range map[string]string{".deb": "solovip_" + version + "_amd64.deb", ".rpm": "solovip-" + version + "-1.x86_64.rpm"} {
+	for kind, name := range map[string]string{
+		".deb": "solovip_" + version + "_amd64.deb", ".rpm": "solovip-" + version + "-1.x86_64.rpm",
+		"-keepalived.deb": "solovip-keepalived_" + version + "_all.deb", "-keepalived.rpm": "solovip-keepalived-" + version + "-1.noarch.rpm",
+	} {
 		if all[version+kind], err = os.ReadFile(filepath.Join(dist, name)); err != nil {
 			return nil, err
 		}

@@ -44,6 +44,8 @@ type Options struct {
 	Leave <-chan struct{}
 	// Pause is how long to wait before doing anything, because earlier workers have died.
 	Pause time.Duration
+	// Keepalived is set if the program runs under that name.
+	Keepalived *config.Keepalived
 }
 
 // ErrRest is returned by Run if the configuration has no virtual servers, or no longer any. There is nothing
@@ -199,7 +201,7 @@ func (e fileError) Error() string {
 // read reads the configuration. It runs beside the loop, because a configuration with
 // thousands of servers takes a while.
 func (d *daemon) read(context.Context) (settings.Settings, error) {
-	cfg, _ := config.Load(d.opt.File, config.Options{ConfigID: d.opt.ConfigID})
+	cfg, _ := config.Load(d.opt.File, config.Options{ConfigID: d.opt.ConfigID, Keepalived: d.opt.Keepalived})
 	if cfg.Start() != nil {
 		return settings.Settings{}, fileError{file: d.opt.File, idle: len(cfg.Virtual.Servers) == 0}
 	}

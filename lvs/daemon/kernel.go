@@ -44,6 +44,9 @@ const openAgain = 5 * time.Second
 // dropped; the table is then read again and corrected.
 const maxSteps = 200_000
 
+// manySteps is how many steps leave enough garbage to matter.
+const manySteps = 1000
+
 func newKernel(where own.Network, post func(lvs.Event)) *kernel {
 	k := &kernel{where: where, post: post, pending: make(chan struct{}, 1)}
 	k.idle = sync.NewCond(&k.mu)
@@ -137,6 +140,9 @@ func (k *kernel) serve(ctx context.Context, todo work) {
 			applied = k.conn.Apply(todo.steps)
 		}
 		k.post(lvs.Applied{Err: text(applied)})
+		if len(todo.steps) > manySteps {
+			own.SpareSoon()
+		}
 	}
 	if todo.id != 0 {
 		var state lvs.State

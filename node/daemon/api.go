@@ -34,11 +34,13 @@ type Options struct {
 	TakeOver <-chan struct{}
 	// Pause is the time to wait between the clean-up and taking part.
 	Pause time.Duration
+	// Keepalived is set if the program runs under that name.
+	Keepalived *config.Keepalived
 }
 
 // shared returns what the parts of a daemon need.
 func (o Options) shared() member.Options {
-	return member.Options{File: o.File, ConfigID: o.ConfigID, RunDir: o.RunDir, StateDir: o.StateDir, Version: o.Version, Logger: o.Logger, Reload: o.Reload, Notify: o.Notify}
+	return member.Options{File: o.File, ConfigID: o.ConfigID, RunDir: o.RunDir, StateDir: o.StateDir, Version: o.Version, Logger: o.Logger, Reload: o.Reload, Notify: o.Notify, Keepalived: o.Keepalived}
 }
 
 // Dump is one of keepalived's dump files.
@@ -46,9 +48,10 @@ type Dump uint8
 
 // The dump files.
 const (
-	DumpState Dump = iota // configuration and state of all instances
-	DumpStats             // the counters
-	DumpJSON              // both
+	DumpState         Dump = iota // configuration and state of all instances
+	DumpStats                     // the counters
+	DumpJSON                      // both
+	DumpStatsAndClear             // the counters, which then begin at 0 in the dump files
 )
 
 // ErrConfig says that the configuration cannot be used. Its findings have been logged.

@@ -129,5 +129,8 @@ func (d *daemon) dump(what Dump) {
 		d.monitor.DumpStats()
 	case DumpJSON:
 		d.monitor.DumpJSON()
+	case DumpStatsAndClear:
+		d.monitor.DumpStats()
+		d.monitor.ClearStats()
 	}
 }

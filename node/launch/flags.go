@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/solovip/solovip/config"
 )
 
 // The places that a command uses if its flags name no others.
@@ -76,7 +78,7 @@ func NodeFlags() []cli.Flag {
 		&cli.BoolFlag{Name: CleanUpFlag, Usage: "remove what a dead node left on this host (addresses, guarded services), and start nothing"},
 		&cli.BoolFlag{Name: keepTableFlag, Aliases: []string{"I"}, Usage: "leave the IPVS table as it is when the node stops"},
 		&cli.StringFlag{Name: pidFlag, Aliases: []string{"p"}, Usage: "write the ID of the main process to `FILE` while it runs"},
-		&cli.StringFlag{Name: SignumFlag, Usage: "print the number of the signal `NAME` as keepalived does (STOP, RELOAD, DATA, STATS or JSON), and exit"},
+		&cli.StringFlag{Name: SignumFlag, Usage: "print the number of the signal `NAME` as keepalived does (STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON), and exit"},
 		&cli.StringFlag{Name: WorkerFlag, Hidden: true, Usage: "used by the guardian: run as its worker `NAME`"})
 	flags = append(flags, keepalivedFlags()...)
 	rememberNames(flags)
@@ -156,6 +158,8 @@ type Options struct {
 	StateDir string
 	ConfigID string // for @id lines; empty: the host name
 	Logger   *slog.Logger
+	// Keepalived is set if the program runs under that name.
+	Keepalived *config.Keepalived
 }
 
 // ReadOptions returns the values of DaemonFlags.

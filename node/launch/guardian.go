@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"slices"
 	"syscall"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
@@ -28,6 +29,9 @@ func runGuardian(c *cli.Context, opt Options) error {
 	if err != nil {
 		return err
 	}
+	signals := make(chan os.Signal, 16)
+	signal.Notify(signals, nodeSignals()...) // whoever finds the pid file may send one at once
+	defer signal.Stop(signals)
 	removePID, err := writePID(c.String(pidFlag))
 	if err != nil {
 		return err
@@ -36,14 +40,12 @@ func runGuardian(c *cli.Context, opt Options) error {
 	if c.Bool(snmpFlag) {
 		opt.Logger.Warn("there is no SNMP agent: use a metrics exporter, `solovip status --json` or a notify script")
 	}
-	workers := []guardian.Worker{worker(vrrpWorker)}
+	workers := []guardian.Worker{worker(c, opt, vrrpWorker)}
 	if !c.Bool(onlyVRRPFlag) {
-		workers = append(workers, worker(lvsWorker))
+		workers = append(workers, worker(c, opt, lvsWorker))
 	}
 	runtime.GOMAXPROCS(1) // it mostly waits, and does one thing at a time
 	own.SpareMemory()     // it no longer needs the memory that the configuration took
-	signals := make(chan os.Signal, 16)
-	defer signal.Stop(signals)
 	watchdog, err := sd.SdWatchdogEnabled(false)
 	if err != nil {
 		opt.Logger.Warn("the settings of the service manager's watchdog cannot be read: it is not petted", "err", err)
@@ -82,7 +84,7 @@ func runGuardian(c *cli.Context, opt Options) error {
 //
 // mayWait is always false. It remains for callers of earlier releases.
 func EnterNetwork(opt Options) (mayWait bool, err error) {
-	by := config.Options{ConfigID: opt.ConfigID}
+	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
 	if former := control.ConfigCopy(opt.RunDir); exists(former) {
 		by.FS = os.DirFS(former)
 	}
@@ -96,17 +98,25 @@ func exists(path string) bool {
 
 // worker returns the command line of a worker. The worker for balancing and checks is marked as Beside, so that its
 // failures never affect an address.
-func worker(name string) guardian.Worker {
-	args := append(os.Args[1:len(os.Args):len(os.Args)], "--"+WorkerFlag, name)
-	return guardian.Worker{Name: name, Args: args, Beside: name == lvsWorker}
+func worker(c *cli.Context, opt Options, name string) guardian.Worker {
+	args := slices.Clone(os.Args[1:])
+	if opt.Keepalived != nil { // their defaults depend on the file, which may change
+		for _, flag := range append([]string{"run-dir", "state-dir"}, workerPIDs[name]...) {
+			args = append(args, "--"+flag+"="+c.String(flag))
+		}
+	}
+	return guardian.Worker{Name: name, Args: append(args, "--"+WorkerFlag, name), Beside: name == lvsWorker}
 }
 
 // SigJSON is keepalived's signal for its JSON file: SIGRTMIN+2 in the numbering of the C library.
 const SigJSON = syscall.Signal(36)
 
+// SigStatsClear is keepalived's signal that writes the counters and clears them: SIGRTMAX-1.
+const SigStatsClear = syscall.Signal(63)
+
 // nodeSignals returns the signals that the guardian passes on to a node's worker.
 func nodeSignals() []os.Signal {
-	return []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, guardian.TakeOver}
+	return []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, SigStatsClear, guardian.TakeOver}
 }
 
 // execSelf replaces this program with the present version of its file.
@@ -117,7 +127,7 @@ func execSelf() error {
 	}
 	// The default action of these signals would end the new program before it handles them. It reads the
 	// configuration anyway.
-	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, guardian.TakeOver)
+	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, SigStatsClear, guardian.TakeOver)
 	defer smallpages.Usual()()
 	return syscall.Exec(path, os.Args, os.Environ())
 }

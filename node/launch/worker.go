@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -40,6 +41,7 @@ func Work(c *cli.Context, log *slog.Logger, dump func(os.Signal), run func(conte
 			continue
 		}
 		defer remove()
+		go touchAtReloads(c.String(flag))
 	}
 	link, err := guardian.Inherit()
 	if err != nil {
@@ -47,6 +49,18 @@ func Work(c *cli.Context, log *slog.Logger, dump func(os.Signal), run func(conte
 	}
 	ctx, wants := listen(c.Context, link, log, dump)
 	return run(ctx, link, wants)
+}
+
+// touchAtReloads gives a pid file the time of each SIGHUP. Octavia compares it with that of the configuration.
+func touchAtReloads(file string) {
+	if file == "" {
+		return
+	}
+	reloads := make(chan os.Signal, 1)
+	signal.Notify(reloads, syscall.SIGHUP)
+	for range reloads {
+		_ = os.Chtimes(file, time.Now(), time.Now()) // somebody may have removed it
+	}
 }
 
 // listen handles the signals of a worker, and the death of its guardian.
@@ -67,7 +81,7 @@ func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump 
 					wait.Wake(wants.Reload)
 				case guardian.TakeOver:
 					wait.Wake(wants.Leave)
-				case syscall.SIGUSR1, syscall.SIGUSR2, SigJSON:
+				case syscall.SIGUSR1, syscall.SIGUSR2, SigJSON, SigStatsClear:
 					dump(s)
 				}
 			case <-link.Gone():
@@ -85,7 +99,7 @@ func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump 
 func runLVSWorker(c *cli.Context, opt Options) error {
 	return Work(c, opt.Logger, func(os.Signal) {}, func(ctx context.Context, link *guardian.Link, wants Wishes) error {
 		err := lvsdaemon.Run(ctx, lvsdaemon.Options{
-			File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, KeepTable: c.Bool(keepTableFlag),
+			File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, KeepTable: c.Bool(keepTableFlag), Keepalived: opt.Keepalived,
 			Logger: opt.Logger, Reload: wants.Reload, Leave: wants.Leave, Beat: link.Beat, Pause: link.Pause,
 		})
 		switch {

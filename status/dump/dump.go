@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -28,6 +29,7 @@ type Instance struct {
 	Heard    uint8     // priority of the last advert of another node; 0: none was heard
 	On       bool      // its addresses are on this host
 	Counters vrrp.Counters
+	Cleared  vrrp.Counters // what the counters were when they were last cleared
 }
 
 // Script is a vrrp_script that is tracked.
@@ -59,7 +61,11 @@ func (in Instance) addresses(list []config.Address) []string {
 			text = a.Prefix.Addr().String()
 		}
 		scope := cmp.Or(a.Scope, "global")
-		text += " dev " + a.Interface + " scope " + scope
+		text += " dev " + a.Interface
+		if i := slices.IndexFunc(in.Config.Links, func(l holding.Link) bool { return l.Name == a.Interface }); i >= 0 {
+			text += "@" + in.Config.Links[i].Base
+		}
+		text += " scope " + scope
 		if a.Label != "" {
 			text += " label " + a.Label
 		}
@@ -73,33 +79,39 @@ func (in Instance) addresses(list []config.Address) []string {
 
 // instanceJSON is an element of the JSON file.
 type instanceJSON struct {
-	Data struct {
-		Name         string      `json:"iname"`
-		Interface    string      `json:"ifp_ifname"`
-		Changed      json.Number `json:"last_transition"`
-		GARPDelay    int         `json:"garp_delay"`
-		GARPRefresh  int         `json:"garp_refresh"`
-		GARPRepeat   int         `json:"garp_rep"`
-		VRID         uint8       `json:"vrid"`
-		Priority     uint8       `json:"base_priority"`
-		Effective    uint8       `json:"effective_priority"`
-		Heard        uint8       `json:"master_priority"`
-		On           bool        `json:"vipset"`
-		AdvertInt    float64     `json:"adver_int"`
-		NoPreempt    bool        `json:"nopreempt"`
-		PreemptDelay float64     `json:"preempt_delay"`
-		State        int         `json:"state"`
-		Wanted       int         `json:"wantstate"`
-		Version      int         `json:"version"`
-		Mail         bool        `json:"smtp_alert"`
-		Addresses    []string    `json:"vips,omitempty"`
-		Excluded     []string    `json:"evips,omitempty"`
-		Routes       []string    `json:"vroutes,omitempty"`
-		Rules        []string    `json:"vrules,omitempty"`
-		Interfaces   []string    `json:"track_ifp,omitempty"`
-		Scripts      []string    `json:"track_script,omitempty"`
-	} `json:"data"`
+	Data  dataJSON          `json:"data"`
 	Stats map[string]uint64 `json:"stats"`
+}
+
+// dataJSON is the configuration and state of an instance.
+//
+// Large: the format is keepalived's.
+type dataJSON struct {
+	settingsJSON
+	Name         string      `json:"iname"`
+	Interface    string      `json:"ifp_ifname"`
+	Changed      json.Number `json:"last_transition"`
+	GARPDelay    int         `json:"garp_delay"`
+	GARPRefresh  int         `json:"garp_refresh"`
+	GARPRepeat   int         `json:"garp_rep"`
+	VRID         uint8       `json:"vrid"`
+	Priority     uint8       `json:"base_priority"`
+	Effective    uint8       `json:"effective_priority"`
+	Heard        uint8       `json:"master_priority"`
+	On           bool        `json:"vipset"`
+	AdvertInt    float64     `json:"adver_int"`
+	NoPreempt    bool        `json:"nopreempt"`
+	PreemptDelay float64     `json:"preempt_delay"`
+	State        int         `json:"state"`
+	Wanted       int         `json:"wantstate"`
+	Version      int         `json:"version"`
+	Mail         bool        `json:"smtp_alert"`
+	Addresses    []string    `json:"vips,omitempty"`
+	Excluded     []string    `json:"evips,omitempty"`
+	Routes       []string    `json:"vroutes,omitempty"`
+	Rules        []string    `json:"vrules,omitempty"`
+	Interfaces   []string    `json:"track_ifp,omitempty"`
+	Scripts      []string    `json:"track_script,omitempty"`
 }
 
 // counters returns the counters by their names in the JSON file. Packets that are not VRRP packets are dropped before
@@ -114,13 +126,24 @@ func counters(c vrrp.Counters) map[string]uint64 {
 	}
 }
 
+// counted returns the counters since they were last cleared. Those of an instance that has begun anew may be lower than they were then.
+func (in Instance) counted() map[string]uint64 {
+	all := counters(in.Counters)
+	for name, before := range counters(in.Cleared) {
+		if all[name] >= before {
+			all[name] -= before
+		}
+	}
+	return all
+}
+
 // JSON returns what keepalived writes for SIGRTMIN+2.
 func (n Node) JSON() ([]byte, error) {
 	all := make([]instanceJSON, 0, len(n.Instances))
 	for _, in := range n.Instances {
-		c, out := in.Config, instanceJSON{Stats: counters(in.Counters)}
+		c, out := in.Config, instanceJSON{Stats: in.counted(), Data: dataJSON{settingsJSON: settingsOf(in.Config)}}
 		d := &out.Data
-		d.Name, d.Interface, d.Changed, d.VRID, d.Version = c.Name, c.Interface, json.Number(seconds(in.Changed)), c.VRID, c.Version
+		d.Name, d.Interface, d.Changed, d.VRID, d.Version = c.Name, cmp.Or(virtualInterface(c), c.Interface), json.Number(seconds(in.Changed)), c.VRID, c.Version
 		d.GARPDelay, d.GARPRefresh, d.GARPRepeat = int(c.GARP.Delay.Seconds()), int(c.GARP.Refresh.Seconds()), c.GARP.Repeat
 		d.Priority, d.Effective, d.Heard, d.On, d.Mail = c.Priority, in.Status.Priority, in.Heard, in.On, c.Notify.Mail
 		d.AdvertInt, d.NoPreempt, d.PreemptDelay = c.AdvertInt.Seconds(), c.NoPreempt, c.PreemptDelay.Seconds()
@@ -142,7 +165,7 @@ func (n Node) JSON() ([]byte, error) {
 func (n Node) Stats() []byte {
 	var b strings.Builder
 	for _, in := range n.Instances {
-		c := counters(in.Counters)
+		c := in.counted()
 		fmt.Fprintf(&b, "VRRP Instance: %s\n", in.Config.Name)
 		for _, line := range []struct{ text, counter string }{
 			{"  Advertisements:", ""},
@@ -195,7 +218,11 @@ func (n Node) Data() []byte {
 			line("   Master priority = %d", in.Heard)
 		}
 		line("   Last transition = %s (%s)", seconds(in.Changed), in.Changed.Format("Mon Jan _2 15:04:05.000000 2006"))
-		line("   Interface = %s", c.Interface)
+		if name := virtualInterface(c); name != "" {
+			line("   Interface = %s, vmac on %s", name, c.Interface)
+		} else {
+			line("   Interface = %s", c.Interface)
+		}
 		line("   Gratuitous ARP delay = %d\n   Gratuitous ARP repeat = %d", int(c.GARP.Delay.Seconds()), c.GARP.Repeat)
 		line("   Gratuitous ARP refresh = %d\n   Gratuitous ARP refresh repeat = %d", int(c.GARP.Refresh.Seconds()), c.GARP.RefreshRepeat)
 		line("   Virtual Router ID = %d", c.VRID)

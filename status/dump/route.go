@@ -110,7 +110,8 @@ func rule(r holding.Rule) string {
 	w.add(r.Realm != 0, "realms %d/%d", r.Realm>>16, r.Realm&0xffff)
 	switch r.Type {
 	case "":
-		w.add(true, "lookup %d", r.Table)
+		w.add(!r.L3MDev, "lookup %d", r.Table)
+		w.add(r.L3MDev, "l3mdev")
 	case "goto":
 		w.add(true, "goto %d", r.Goto)
 	default:

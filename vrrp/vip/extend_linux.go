@@ -83,7 +83,7 @@ func (k *Kernel) message(e Extension, index int) ([]byte, error) {
 }
 
 // maxMessages limits how many messages are kept.
-const maxMessages = 8192
+const maxMessages = 32768
 
 // request4 returns the request for an IPv4 address on an interface, with a lifetime in seconds; 0: for ever.
 func (k *Kernel) request4(index int, a Address, seconds, flags int) *nl.NetlinkRequest {

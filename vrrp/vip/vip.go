@@ -30,12 +30,18 @@ type Address = holding.Address
 // most once a second, and combines what is due within a quarter of a second.
 const LifetimeLate = 1300 * time.Millisecond
 
+// Forever is a lifetime without an end, for those to whom 0 means something else.
+const Forever time.Duration = math.MaxInt64
+
 // validSeconds converts a lifetime to the kernel's valid_lft in whole seconds. It rounds up, because an address
 // must not disappear before its permission ends: the gate is exact, and the lifetime is only the safety net
 // below it. 0 means for ever. Lifetimes above 68 years are cut.
 func validSeconds(lifetime time.Duration) (int, error) {
 	if lifetime < 0 {
 		return 0, fmt.Errorf("lifetime %s is over already", lifetime)
+	}
+	if lifetime == Forever {
+		return 0, nil
 	}
 	seconds := lifetime / time.Second
 	if lifetime%time.Second != 0 {

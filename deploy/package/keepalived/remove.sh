@@ -1,0 +1,9 @@
+#!/bin/sh
+# Before the files of the package are removed. The unit stays enabled, for a keepalived that takes the place of this package.
+set -e
+case "$1" in
+remove | 0) ;;
+*) exit 0 ;;
+esac
+[ -d /run/systemd/system ] || exit 0
+systemctl stop keepalived.service

@@ -1,0 +1,60 @@
+package keepalived
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/smallpages"
+	"github.com/solovip/solovip/internal/wait"
+)
+
+// forkPatience is how long Fork waits for a daemon that neither answers nor ends. A startup_script may take longer.
+const forkPatience = 5 * time.Second
+
+// Fork starts this program again with --dont-fork, in a session of its own. It returns when the daemon answers in its run directory, and
+// with an error if the daemon ends before that. With console the daemon keeps standard error.
+func Fork(ctx context.Context, args []string, runDir string, console bool) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(program, append(args[1:len(args):len(args)], "--dont-fork")...) //nolint:noctx,gosec // it has to outlast this process
+	cmd.Args[0], cmd.SysProcAttr = args[0], &syscall.SysProcAttr{Setsid: true}
+	if console {
+		cmd.Stderr = os.Stderr
+	}
+	done := smallpages.Usual()
+	err = cmd.Start()
+	if done(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, forkPatience)
+	defer cancel()
+	result := make(chan error, 2)
+	go func() { result <- cmd.Wait() }()
+	go func() {
+		for !answers(ctx, runDir) && wait.Pause(ctx, 10*time.Millisecond) {
+			continue
+		}
+		result <- nil
+	}()
+	if err := <-result; err != nil {
+		return fmt.Errorf("the daemon has ended at its start (%w): see syslog, or add -nl to the command line", err)
+	}
+	return nil
+}
+
+// answers reports whether a daemon has read its configuration.
+func answers(ctx context.Context, runDir string) bool {
+	client, err := control.Dial(runDir)
+	if err != nil {
+		return false
+	}
+	_, err = client.Snapshot(ctx)
+	return err == nil || control.Excused(err) != nil
+}
