@@ -119,6 +119,7 @@ linters:
             - github.com/solovip/solovip/internal/diagnose$
             - github.com/solovip/solovip/internal/shellword$
             - github.com/solovip/solovip/internal/format$
+            - github.com/solovip/solovip/internal/bucket$
             - github.com/solovip/solovip/internal/succession$
             - github.com/solovip/solovip/vrrp$
             - github.com/solovip/solovip/witness$

@@ -116,8 +116,6 @@ func (b *Bucket) pair(now time.Time) {
 }
 
 // The reasons why the bucket has no vote that are no error of the store.
-//
-//nolint:gochecknoglobals // errors
 var (
 	errNoPair     = bucket.Trouble{Why: "the members are not two nodes without a witness", Next: "solovip member list; if that is intended, remove the bucket block and restart solovip"}
 	errUnpaired   = bucket.Trouble{Why: "the two nodes have not seen the same object there yet", Next: "solovip status --watch; if it lasts, start both nodes with the same bucket block"}

@@ -141,10 +141,10 @@ witness/cert_file = ca_file /d/ca | cert_key_file /d/key
 witness/cert_key_file = ca_file /d/ca | cert_file /d/cert
 `
 
-// special keywords need a context that no other keyword needs. The tests of package config cover them.
+// special keywords and blocks need a context that no other keyword needs. The tests of package config cover them.
 var special = []string{
 	"enable_script_security", "replaces", "ip_family", "no_virtual_ipaddress", "accept", "iproute_etc_dir", "iproute_usr_dir",
-	"promote", "demote", "role", "stay_out", "rejoin", "ocf", "promotable",
+	"promote", "demote", "role", "stay_out", "rejoin", "ocf", "promotable", "bucket",
 }
 
 // TestEachKeywordCounts: removing any supported keyword changes the configuration. Other tests check what each
@@ -155,7 +155,8 @@ func TestEachKeywordCounts(t *testing.T) {
 	with, _ := choices(beside)
 	for _, section := range slices.Sorted(maps.Keys(s.sections)) {
 		for _, k := range s.sections[section] {
-			if k.state == "yes" && (k.block == "-" || k.block == "*") && !slices.Contains(special, k.name) && !s.counts(section, k, with[section+"/"+k.name][0]) {
+			if k.state == "yes" && (k.block == "-" || k.block == "*") && !slices.Contains(special, k.name) && !slices.Contains(special, section) &&
+				!s.counts(section, k, with[section+"/"+k.name][0]) {
 				t.Errorf("%s in %s changes nothing", k.name, section)
 			}
 		}

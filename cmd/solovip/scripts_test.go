@@ -12,11 +12,19 @@ import (
 	"github.com/solovip/solovip/internal/provision"
 )
 
-// putFile writes an executable file and returns its path.
+// modeOf returns the mode of a test's file: all but a configuration are executable.
+func modeOf(name string) os.FileMode {
+	if filepath.Ext(name) == ".conf" {
+		return 0o644
+	}
+	return 0o755
+}
+
+// putFile writes a file and returns its path.
 func putFile(t *testing.T, dir, name, text string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "@DIR@", dir)), 0o755); err != nil {
+	if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "@DIR@", dir)), modeOf(name)); err != nil {
 		t.Fatal(err)
 	}
 	return path

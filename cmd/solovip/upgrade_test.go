@@ -44,7 +44,7 @@ func TestConfigUpgrade(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "@DIR@", dir)), 0o755); err != nil {
+		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "@DIR@", dir)), modeOf(name)); err != nil {
 			t.Fatal(err)
 		}
 		return path
@@ -99,7 +99,7 @@ func TestConfigUpgradeWithoutThePrograms(t *testing.T) {
 	file := filepath.Join(dir, "keepalived.conf")
 	text := strings.ReplaceAll(strings.Replace(nginxPair, "@DIR@/check.sh", "/usr/bin/missing-killall -0 nginx", 1), "@DIR@", dir)
 	for path, text := range map[string]string{file: text, filepath.Join(dir, "notify.sh"): "#!/bin/sh\ncase $1 in\nmaster) systemctl start nginx ;;\n*) systemctl stop nginx ;;\nesac\n"} {
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+		if err := os.WriteFile(path, []byte(text), modeOf(path)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -202,7 +202,7 @@ func TestConfigUpgradeMissesNoService(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		for file, text := range map[string]string{"x.conf": strings.ReplaceAll(nginxPair, "@DIR@", dir), "notify.sh": tt.script} {
-			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o755); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), modeOf(file)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -42,10 +42,10 @@ type Claim struct {
 const MaxSize = 1 << 20
 
 // ErrForeign means that the object has something else than a record.
-var ErrForeign = Trouble{"the object was not written by solovip", "delete it, or write another url into the bucket block"} //nolint:gochecknoglobals // an error
+var ErrForeign = Trouble{"the object was not written by solovip", "delete it, or write another url into the bucket block"}
 
 // Trouble is why a bucket has no vote, with the remedy. It has no secret, and is the same for as long as its cause lasts.
-type Trouble struct{ Why, Next string }
+type Trouble struct{ Why, Next string } //nolint:errname // the word of the status
 
 // Error returns the reason.
 func (t Trouble) Error() string { return t.Why }

@@ -23,7 +23,7 @@ const (
 )
 
 // Lie is the error of a store that has broken a condition. Both nodes could hold by such a store.
-type Lie struct{ bucket.Trouble }
+type Lie struct{ bucket.Trouble } //nolint:errname // the word of the docs
 
 // Unwrap returns the words for the operator.
 func (l Lie) Unwrap() error { return l.Trouble }

@@ -83,7 +83,7 @@ func TestRealSeaweedFSIsHonest(t *testing.T) {
 		"server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-dir=.", "-master.telemetry=false", "-master.volumeSizeLimitMB=16", "-master.raftHashicorp",
 		"-s3", "-s3.port=" + strconv.Itoa(int(at.Port())), "-s3.port.iceberg=0", "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
 	}
-	for _, flag := range strings.Fields("master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc s3.port.grpc") {
+	for flag := range strings.FieldsSeq("master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc s3.port.grpc") {
 		args = append(args, fmt.Sprintf("-%s=%d", flag, port.Hold(t, "127.0.0.1").Port()))
 	}
 	serve(t, program(t, "weed", args...))

@@ -22,7 +22,6 @@ const (
 	anotherStore = "use a store that keeps the conditions If-Match and If-None-Match of a write: see docs/bucket.md"
 )
 
-//nolint:gochecknoglobals // errors
 var (
 	errNoVersion = bucket.Trouble{Why: "the store's answer has no ETag", Next: anotherStore}
 	errThrottled = bucket.Trouble{Why: "the store throttles its requests", Next: "raise its limit: a pair needs one write and three reads a second"}

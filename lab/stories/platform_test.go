@@ -108,7 +108,7 @@ func TestPlatformPair(t *testing.T) {
 	const (
 		holds    = "ip -o addr | grep -q 10.97.0.30/"
 		ours     = "readlink /proc/$(systemctl show --value -p MainPID keepalived)/exe | grep -qx /usr/bin/solovip"
-		safe     = `solovip status | grep -q "^OK: never two holders" && solovip status --json | grep -Eq '"mode": ?"lease"'`
+		safe     = `solovip fence status | grep -q "^OK: never two holders" && solovip status --json | grep -Eq '"mode": ?"lease"'`
 		confFile = "/etc/keepalived/keepalived.conf"
 	)
 	conf := strings.Replace(clusterConf, "priority PRIORITY", "nopreempt", 1)
