@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/standin"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
 )
@@ -64,7 +65,11 @@ type Client struct {
 // Dial returns a client for the daemon that uses the run directory. Its error is meant for an operator and wraps
 // ErrUnreachable.
 func Dial(runDir string) (*Client, error) {
-	c, err := find(runDir, "solovip", "start it with 'systemctl start solovip', on a witness with 'systemctl start solovip-witness', or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. If it does not start, 'journalctl -u solovip' says why")
+	remedy := "start it with 'systemctl start solovip', on a witness with 'systemctl start solovip-witness', or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. If it does not start, 'journalctl -u solovip' says why"
+	if standin.Unit() == standin.KeepalivedUnit {
+		remedy = "start it with 'systemctl start keepalived', or name another directory with --run-dir. If it does not start, 'journalctl -u keepalived' says why"
+	}
+	c, err := find(runDir, "solovip", remedy)
 	if errors.Is(err, fs.ErrNotExist) {
 		switch _, witness := DialWitness(runDir); {
 		case witness == nil:

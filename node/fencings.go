@@ -137,7 +137,7 @@ func (s sight) cause() fencing.Cause {
 			return fencing.Outranked
 		}
 	}
-	if name, _ := s.permission.Holder(s.now); name != "" {
+	if name, renewed := s.permission.Holder(s.now); name != "" && (s.n.keeper.Bucket == nil || renewed.After(s.since)) { // a bucket keeps old records
 		return fencing.Lost
 	}
 	return fencing.Permission

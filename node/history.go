@@ -23,7 +23,7 @@ type history struct {
 	members map[string]*contact
 	epoch   uint64 // of the members; 0: not seen yet
 	standby bool
-	silent  bool      // the etcd witness
+	silent  bool      // the etcd witness, or the bucket
 	ended   bool      // that this node stops has been noted
 	stepped time.Time // when the previous Step was
 
@@ -441,7 +441,7 @@ func (h *history) contact(now time.Time, p *peer) {
 	}
 }
 
-// cluster notes changes of the members, and of the etcd witness.
+// cluster notes changes of the members, and of the etcd witness or the bucket.
 func (h *history) cluster(now time.Time) {
 	if members, _ := h.n.keeper.Members(); members.Epoch != h.epoch {
 		if h.epoch != 0 {
@@ -452,6 +452,14 @@ func (h *history) cluster(now time.Time) {
 			h.add(now, status.Event{What: status.MembersNew, GapMS: -1, Why: fmt.Sprintf("%s (epoch %d)", strings.Join(names, ", "), members.Epoch)})
 		}
 		h.epoch = members.Epoch
+	}
+	if b := h.n.keeper.Bucket; b != nil && b.Troubled() != h.silent {
+		h.silent = b.Troubled()
+		e := status.Event{What: status.BucketBack, Member: h.n.cfg.Name, GapMS: -1}
+		if err := b.Trouble(); h.silent && err != nil {
+			e.What, e.Why = status.BucketOut, err.Error()
+		}
+		h.add(now, e)
 	}
 	if w, ok := h.n.keeper.Witness(now); ok && !w.Answered.IsZero() && w.Silent != h.silent {
 		h.silent = w.Silent

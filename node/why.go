@@ -205,6 +205,9 @@ func (s sight) change() arbiter.Reason {
 	case arbiter.Hold:
 		return arbiter.Because(arbiter.ReasonOther, "nothing: it is being taken")
 	case arbiter.Obtain:
+		if s.n.keeper.Bucket != nil {
+			return arbiter.Because(arbiter.ReasonOther, "the bucket or the other node has to give permission")
+		}
 		return arbiter.Because(arbiter.ReasonOther, "the witness or enough nodes have to give permission")
 	case arbiter.Handover:
 		return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, and is being asked")

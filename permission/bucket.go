@@ -160,6 +160,9 @@ func (b *Bucket) Trouble() error {
 	return nil
 }
 
+// Troubled reports whether the operator has been told of a Trouble that lasts.
+func (b *Bucket) Troubled() bool { return b.troubled }
+
 // Slow reports whether the store's last answers came so late that a holder could lose its claims while it renews by them.
 func (b *Bucket) Slow() bool { return b.slow >= 2 }
 

@@ -54,6 +54,8 @@ const (
 	Removed       What = "removed"         // a reload has removed Claim on Member, which does not hold or watch it any more
 	WitnessQuiet  What = "witness silent"  // the etcd witness does not answer Member
 	WitnessBack   What = "witness answers" // it answers again
+	BucketOut     What = "bucket out"      // the bucket has no vote for Member
+	BucketBack    What = "bucket votes"    // it has one again
 	WasFenced     What = "fenced"          // Member had to let go of Claim by force; from the ledger
 	WasCleared    What = "cleared"         // it takes part again
 	WasShot       What = "switched off"    // Member was to be switched off by a fence agent

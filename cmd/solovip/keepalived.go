@@ -138,7 +138,7 @@ func testAsKeepalived(c *cli.Context, by config.Options) error {
 		_, _ = fmt.Fprintln(c.App.Writer, "scripts are run, and global_defs has no enable_script_security") // the exit code says it, too
 		return cli.Exit("", exitInsecure)
 	case slices.ContainsFunc(report.Findings, func(f config.Finding) bool { return f.Severity == config.Error || f.Mistake }):
-		return cli.Exit("", exitMistakes)
+		return cli.Exit("keepalived's test fails because of these findings, and so does this one", exitMistakes)
 	}
 	return nil
 }

@@ -91,6 +91,10 @@ func happenedToMember(e status.Event) (text string) {
 		text = "reload refused on " + e.Member
 	case status.Removed:
 		text = "a reload has removed it on " + e.Member + ", which does not hold or watch it any more"
+	case status.BucketOut:
+		text = "the bucket cannot vote for " + e.Member
+	case status.BucketBack:
+		text = "the bucket can vote for " + e.Member + " again"
 	case status.WitnessQuiet:
 		text = "the witness does not answer " + e.Member
 	case status.WitnessBack:

@@ -14,6 +14,8 @@ systemctl daemon-reload
 if [ -z "$upgrade" ] && systemctl --quiet is-active solovip.service solovip-witness.service; then
     echo "solovip: a program from before this package runs. /usr/share/doc/solovip/docs/upgrading.md says how to replace it."
     exit 0
+elif [ -z "$upgrade" ] && [ /usr/sbin/keepalived -ef /usr/bin/solovip ]; then
+    exit 0 # the package solovip-keepalived goes on
 elif [ -z "$upgrade" ]; then
     echo "solovip: nothing runs yet. /etc/solovip/solovip.conf says what to do next."
     exit 0

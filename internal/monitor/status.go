@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/standin"
 	"github.com/solovip/solovip/status"
 )
 
@@ -41,5 +42,11 @@ func (m *Monitor) snapshotNow() status.Snapshot {
 		s.Certificates = append(s.Certificates, *c)
 	}
 	s.Scripts, s.Metrics, s.API = m.Trackers.Scripts(), m.metrics.Status(), m.api.Status()
+	if m.opt.Keepalived != nil {
+		s.Problems = slices.Clone(s.Problems)
+		for i := range s.Problems {
+			s.Problems[i].Next = standin.Remedy(s.Problems[i].Next)
+		}
+	}
 	return s
 }

@@ -52,6 +52,9 @@ func (h Host) TestBucket(ctx context.Context, b *config.Bucket) error {
 	if err := store.Race(ctx, "setup-"+strings.ToLower(rand.Text()[:8])); err != nil {
 		return withRemedy(err)
 	}
+	if strings.HasPrefix(b.URL, "http://") {
+		h.progress("The connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold. Use https:// if the store has it.")
+	}
 	return h.report("The store keeps the conditions of writes, so %s can vote.", b.URL)
 }
 

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/standin"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/status"
@@ -89,7 +89,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return j.start(ctx)
 	case moves:
 		h.progress("solovip restarts in the new cluster. Run this on the other balancers at once, unless they have joined: they may lose what they hold.")
-		return systemctl(ctx, "restart", nodeUnit())
+		return systemctl(ctx, "restart", standin.Unit())
 	}
 	return j.rejoin(ctx)
 }
@@ -98,10 +98,10 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 func (j joiner) rejoin(ctx context.Context) error {
 	if now, err := j.opt.Status(ctx); err == nil && now.Node != j.got.Name {
 		j.progress("solovip restarts, because this host was %s until now.", now.Node)
-		return systemctl(ctx, "restart", nodeUnit())
+		return systemctl(ctx, "restart", standin.Unit())
 	}
 	j.progress("solovip runs already, and reads the new files.")
-	err := systemctl(ctx, "reload", nodeUnit())
+	err := systemctl(ctx, "reload", standin.Unit())
 	switch now, _ := j.opt.Status(ctx); {
 	case err != nil && now.Reload != nil && now.Reload.Error != "":
 		return fmt.Errorf("solovip goes on with its former configuration: %s", now.Reload.Error)
@@ -169,7 +169,7 @@ func differs(path string, text []byte) bool {
 
 // runningMode returns the mode of the local daemon; empty: it does not run.
 func (j joiner) runningMode(ctx context.Context) string {
-	if systemctl(ctx, "--quiet", "is-active", nodeUnit()) != nil {
+	if systemctl(ctx, "--quiet", "is-active", standin.Unit()) != nil {
 		return ""
 	}
 	s, err := j.opt.Status(ctx)
@@ -289,17 +289,6 @@ func (j joiner) checkPeerCanHold(ctx context.Context) error {
 	return fmt.Errorf("this host holds %v now, and no other balancer answers at TCP port %d: join %s first, with the same token, then run this again. If it has joined, open that port between the balancers", vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
 }
 
-const keepalivedUnit = "keepalived.service"
-
-// nodeUnit returns the unit that runs the node. Where solovip stands in for keepalived, whatever drives keepalived goes on doing so.
-func nodeUnit() string {
-	program, err := filepath.EvalSymlinks("/usr/sbin/keepalived")
-	if _, missing := os.Lstat("/etc/systemd/system/multi-user.target.wants/solovip.service"); err == nil && missing != nil && filepath.Base(program) == "solovip" {
-		return keepalivedUnit
-	}
-	return "solovip.service"
-}
-
 // switchUnits disables keepalived and the units that guards start, and enables solovip, restarting it if it runs.
 func (j joiner) switchUnits(ctx context.Context) (err error) {
 	for _, g := range j.cfg.Guards {
@@ -307,19 +296,19 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 			err = systemctl(ctx, "disable", g.Systemd)
 		}
 	}
-	if err == nil && nodeUnit() != keepalivedUnit && systemctl(ctx, "cat", keepalivedUnit) == nil {
+	if err == nil && standin.Unit() != standin.KeepalivedUnit && systemctl(ctx, "cat", standin.KeepalivedUnit) == nil {
 		err = systemctl(ctx, "disable", "--now", "keepalived.service")
 	}
 	if err == nil && j.runs {
-		err = systemctl(ctx, "restart", nodeUnit())
+		err = systemctl(ctx, "restart", standin.Unit())
 	}
 	if err != nil {
 		return err
 	}
 	if j.cfg.Bucket != nil { // it has no certificate
-		return j.enable(ctx, nodeUnit())
+		return j.enable(ctx, standin.Unit())
 	}
-	return j.enable(ctx, nodeUnit(), "solovip-renew.timer")
+	return j.enable(ctx, standin.Unit(), "solovip-renew.timer")
 }
 
 // awaitReady returns the node's status once it could take over, is isolated, or stays ineligible. Only then may the next

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/standin"
 	"github.com/solovip/solovip/status"
 )
 
@@ -63,7 +64,7 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 	if err = errors.Join(resignErr, err); err != nil {
 		return fmt.Errorf("%w. solovip goes on here, with its keys. `solovip member list` shows whether it is still a member: if so, mend what `solovip status` names and run this again; if not, run %s", err, h.manualLeave())
 	}
-	if err := systemctl(ctx, "disable", "--now", nodeUnit(), "solovip-renew.timer"); err != nil {
+	if err := systemctl(ctx, "disable", "--now", standin.Unit(), "solovip-renew.timer"); err != nil {
 		return err
 	}
 	if err := errors.Join(os.RemoveAll(h.tls()), os.RemoveAll(h.bucketKeys()), os.Remove(h.meshKey())); err != nil {

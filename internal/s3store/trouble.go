@@ -17,8 +17,8 @@ import (
 
 // The remedies that several errors share.
 const (
-	seeToWay     = "see to the store, and to the way there: curl -v with the url of the bucket block"
-	newKeys      = "put valid keys into credentials_file; they count at once"
+	seeToWay     = "see to the store, and to the way there; solovip witness setup tests both"
+	newKeys      = "put valid keys into the file with the credentials, which after a join is /etc/solovip/bucket.credentials"
 	anotherStore = "use a store that keeps the conditions If-Match and If-None-Match of a write: see docs/bucket.md"
 )
 

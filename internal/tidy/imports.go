@@ -24,6 +24,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/filewatch", "internal/descriptor internal/wait"},
 	{"internal/numberfile", "internal/filewatch internal/wait"}, // reads the changed file
 	{"internal/smallpages", ""},
+	{"internal/standin", ""},
 	{"internal/own", "internal/smallpages"},
 	{"internal/script", "internal/own internal/wait"}, // starts programs that are not part of the daemon
 	{"internal/processes", ""},
@@ -107,7 +108,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/bucket internal/numberfile internal/ocf node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
 
 	// The status of a daemon: over the socket, and as text.
-	{"control", "arbiter health internal/descriptor internal/durable internal/fair lvs status"},
+	{"control", "arbiter health internal/descriptor internal/durable internal/fair internal/standin lvs status"},
 	{"control/text", "arbiter fencing health lvs status"},
 	{"control/page", "arbiter control health lvs status"},
 	{"control/ports", "internal/fair internal/wait status"},
@@ -141,10 +142,10 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/power", "config fencing/agent fencing/watchdog internal/background internal/executor node"},
 	{"internal/operator", "control internal/background node"},
 	{"internal/loader", "config control fencing/guard internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/latest internal/member internal/ocf internal/own internal/peering internal/recovery internal/script internal/shellword internal/wait node node/settings permission status vrrp/vip"},
-	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/track lvs node node/settings status status/dump status/history vrrp vrrp/vip"},
+	{"internal/monitor", "arbiter control control/metrics control/ports control/remote health internal/adverts internal/background internal/boottime internal/diagnose internal/executor internal/fifo internal/format internal/hostnet internal/lacks internal/loader internal/member internal/peering internal/records internal/standin internal/track lvs node node/settings status status/dump status/history vrrp vrrp/vip"},
 	{"internal/preflight", "config config/virtual control/remote fencing/gate fencing/guard holding holding/vmac internal/bucket internal/fifo internal/guarding internal/hostnet internal/mail internal/member internal/s3store mesh node/settings vrrp/vip witness witness/etcd"},
 	{"internal/witnessd", "arbiter config control control/metrics control/ports control/remote health internal/background internal/boottime internal/format internal/latest internal/member internal/repeats internal/wait mesh node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"},
-	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/bucket internal/durable internal/format internal/s3store internal/wait mesh node/settings status"},
+	{"internal/provision", "arbiter config config/syntax config/upgrade control enrol health internal/bucket internal/durable internal/format internal/s3store internal/standin internal/wait mesh node/settings status"},
 
 	// The shell: it connects everything above.
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},

@@ -114,6 +114,9 @@ func TestBucketTroublesAreToldBeforeTheyMatter(t *testing.T) {
 		p.store.Behave(tinystore.Conduct{})
 		p.awaitVerdict("OK: ")
 	}
+	if said := p.n1.must("events"); !strings.Contains(said, "the bucket cannot vote for n1") || !strings.Contains(said, "can vote for n1 again") {
+		t.Errorf("the events are\n%s", said)
+	}
 	deleted := time.Now()
 	if err := os.Remove(filepath.Join(p.store.dir, "%2Fvotes%2Fvote")); err != nil {
 		t.Fatal(err)

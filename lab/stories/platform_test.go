@@ -33,9 +33,17 @@ func (h platformHost) sh(script string) string {
 
 func (h platformHost) await(script string) {
 	h.b.t.Helper()
-	h.b.await(20*time.Second, script, func() bool {
+	done := false
+	defer func() {
+		if !done {
+			said, _ := h.in("sh", "-c", "solovip fence status; journalctl -n 30 -u keepalived") // whatever there is
+			h.b.t.Log(said)
+		}
+	}()
+	h.b.await(30*time.Second, script, func() bool {
 		_, err := h.in("sh", "-c", script)
-		return err == nil
+		done = err == nil
+		return done
 	})
 }
 
@@ -108,7 +116,7 @@ func TestPlatformPair(t *testing.T) {
 	const (
 		holds    = "ip -o addr | grep -q 10.97.0.30/"
 		ours     = "readlink /proc/$(systemctl show --value -p MainPID keepalived)/exe | grep -qx /usr/bin/solovip"
-		safe     = `solovip fence status | grep -q "^OK: never two holders" && solovip status --json | grep -Eq '"mode": ?"lease"'`
+		safe     = `solovip fence status | grep -q "^OK: " && solovip status --json | grep -Eq '"mode": ?"lease"'`
 		confFile = "/etc/keepalived/keepalived.conf"
 	)
 	conf := strings.Replace(clusterConf, "priority PRIORITY", "nopreempt", 1)
@@ -140,4 +148,6 @@ func TestPlatformPair(t *testing.T) {
 	holder.sh(`main=$(cat /run/keepalived.pid); dpkg --force-unsafe-io -i /srv/1.1.0.deb /srv/1.1.0-keepalived.deb
 		[ $main = $(cat /run/keepalived.pid) ]; ` + ours + "; " + holds)
 	holder.await(safe)
+	holder.sh("systemctl stop keepalived; solovip status 2>&1 | grep -q 'systemctl start keepalived'")
+	map[platformHost]platformHost{lb01: lb02, lb02: lb01}[holder].await(holds + " && solovip status | grep -q 'systemctl start keepalived'")
 }

@@ -30,6 +30,7 @@ contents:
   - {dst: /etc/keepalived, type: dir, file_info: {mode: 0755}}
   - {src: deploy/systemd/keepalived.service, dst: /usr/lib/systemd/system/keepalived.service}
   - {src: deploy/systemd/keepalived.service, dst: /usr/share/solovip/keepalived.service}
+  - {src: deploy/systemd/keepalived.service.d/stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/stand-in.conf}
   - {src: LICENSE, dst: /usr/share/doc/solovip-keepalived/copyright}
 
 scripts:
