@@ -114,7 +114,7 @@ func TestBucketTroublesAreToldBeforeTheyMatter(t *testing.T) {
 		p.store.Behave(tinystore.Conduct{})
 		p.awaitVerdict("OK: ")
 	}
-	if said := p.n1.must("events"); !strings.Contains(said, "the bucket cannot vote for n1") || !strings.Contains(said, "can vote for n1 again") {
+	if said := textOf(t, filepath.Join(p.n1.dir, "state/events/events.jsonl")); !strings.Contains(said, `"bucket out"`) || !strings.Contains(said, `"bucket votes"`) {
 		t.Errorf("the events are\n%s", said)
 	}
 	deleted := time.Now()

@@ -135,8 +135,9 @@ func TestPlatformPair(t *testing.T) {
 	for _, h := range []platformHost{lb01, lb02} {
 		h.must("solovip", "join", "--yes", token)
 	}
+	lb01.await(safe)
+	lb02.await(safe)
 	for _, h := range []platformHost{lb01, lb02} {
-		h.await(safe)
 		h.write(confFile, strings.Replace(conf, "/24\n", "/24\n    }\n    virtual_ipaddress_excluded {\n        10.97.0.31/24\n", 1))
 		h.sh("keepalived -t; systemctl reload keepalived; ! systemctl is-active solovip")
 	}
