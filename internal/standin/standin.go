@@ -1,4 +1,3 @@
-// Package standin knows by which unit a host runs solovip: its own, or that of the package solovip-keepalived.
 package standin
 
 import (
