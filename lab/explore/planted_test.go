@@ -22,7 +22,7 @@ func TestPlantedBugs(t *testing.T) {
 		"the hold is counted from the reply":                               {Mode: lease, Faults: 2, Only: "delay,freeze", Length: 2600 * time.Millisecond},
 		"no wait after the start":                                          {Mode: lease, Faults: 2, Only: "part,wipe", Length: 3 * time.Second},
 		"a promise binds for less than it says":                            {Mode: quorum, Faults: 1, Only: "freeze", Length: 3 * time.Second},
-		"the bucket gives a claim without the wait":                        {Mode: quorum, Bucket: true, Faults: 2, Only: "part,freeze", Length: 3 * time.Second},
+		"the bucket gives a claim without the wait":                        {Mode: quorum, Bucket: true, Faults: 2, Only: "part,wipe", Length: 4 * time.Second},
 		"the address is added before the gate is armed":                    {Mode: lease, Length: time.Second},
 		"the claim is released before the guard has stopped":               {Mode: lease, Length: time.Second},
 		"a token is used again after the witness was wiped":                {Mode: lease, Faults: 2, Only: "wipe,crash", Length: 3 * time.Second},

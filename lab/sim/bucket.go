@@ -140,6 +140,9 @@ func (s *Store) operate(op bucket.Operation) bucket.Result {
 // Writer returns the node whose record the bucket has.
 func (s *Store) Writer() string { return s.data.object.Record.Node }
 
+// Version returns the version of that record.
+func (s *Store) Version() string { return s.data.object.Version }
+
 // rivalRenews reports whether the other node may just have held another claim by the bucket.
 func (w *World) rivalRenews(h *Host) bool {
 	return len(w.Shape.Claims) > 1 && slices.ContainsFunc(w.Hosts, func(o *Host) bool {

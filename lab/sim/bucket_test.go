@@ -77,10 +77,14 @@ func TestSimBucketIsSlowAndThenGone(t *testing.T) {
 	for seed := range uint64(30) {
 		s := pair(t, seed)
 		s.CutBoth("n1", "n2", sim.All()...)
+		s.once(5 * time.Second)
 		s.Store.Away = 0
 		s.Delay("w1", "n1", 800*time.Millisecond)
-		s.once(5 * time.Second)
-		s.CutBoth("n1", "w1", sim.All()...)
+		s.once(2 * time.Second)
+		last := s.Store.Version()
+		s.RunUntil(5*time.Second, func() bool { return s.Store.Version() != last })
+		s.Cut("n1", "w1", sim.All()...)
+		s.Store.Wipe() // else n2 would yield to the holder's record for longer
 		s.await(10*time.Second, "n2")
 	}
 }

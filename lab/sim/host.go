@@ -103,6 +103,9 @@ func (h *Host) LoseDisk() {
 	h.world.Check.Forgot()
 }
 
+// FillDisk makes each write to the host's disk fail.
+func (h *Host) FillDisk() { h.trouble.storeFails = true }
+
 // trouble is what goes wrong on a host, apart from the network.
 type trouble struct {
 	slowStore      time.Duration // the longest time that a write to the disk takes

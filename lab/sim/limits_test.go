@@ -173,8 +173,7 @@ func TestSimEachNodeHasAWitness(t *testing.T) {
 // n2 has moved to another witness, because n1 said that it sees that one, too. But n1 has not moved, and may go on at the former one.
 func TestSimFormerWitnessOutlastsARestart(t *testing.T) {
 	s := cluster(t, sim.Plain(arbiter.ModeLease, 2))
-	s.Cut("n2", "n1", sim.Mesh)
-	s.once(2 * time.Second)
+	s.Hosts[0].FillDisk() // so it cannot move
 	s.Store.Replace()
 	s.once(2 * time.Second)
 	parting(sim.All()...)(s, []string{"n1"}, []string{"n2", "w1"})
