@@ -18,6 +18,9 @@ func (pl *Placer) Changed(ev vip.Event) (look []string, err error) {
 		return nil, pl.recount(ev.Interface)
 	case vip.LifetimeEvent:
 		if at := pl.places.get(holding.Place{Interface: ev.Interface, Addr: ev.Prefix.Addr()}); at.put {
+			if h := pl.held[at.claim]; h != nil && pl.Lifetimes.turns(len(h.addresses)) > 1 {
+				return nil, pl.yield(at) // its turn sets the lifetime right. Hold would make such an event itself, again and again
+			}
 			return pl.disturb(at.claim), pl.yield(at)
 		}
 	case vip.AddressEvent:

@@ -60,6 +60,9 @@ func TestManyAddressesAreExtendedInTurns(t *testing.T) {
 	if len(kernel.given) != len(want) || len(setOf(kernel.given)) != len(want) {
 		t.Errorf("two turns extend %d addresses, %d different ones, of %d", len(kernel.given), len(setOf(kernel.given)), len(want))
 	}
+	if look, err := h.placer.Changed(vip.LifetimeEvent{Interface: "veth0", Prefix: h.want[0].Prefix}); len(look) > 0 || err != nil {
+		t.Errorf("a long lifetime makes it add all addresses again: %v, %v", look, err)
+	}
 	there, err := h.kernel.Entries("veth0")
 	if must(t, err); !slices.ContainsFunc(there, func(e holding.Entry) bool { return e.Lifetime > fiveSeconds() }) {
 		t.Error("the lifetimes do not allow for the second turn")
