@@ -133,7 +133,7 @@ func (r *role) probe(ctx context.Context, _ time.Duration) error {
 // change runs the promote or demote command, and waits until the service has the role.
 func (r *role) change(ctx context.Context, what string, c Command, to State) error {
 	if said, err := runSaying(ctx, r.cfg.Logger, what, c.Args, r.cfg.timed(ctx, r.env(), 0)); err != nil {
-		return fmt.Errorf("%s command: %w", what, explain(ctx, r.cfg.inWords(err), said))
+		return fmt.Errorf("its %s command has failed (%w)", what, explain(ctx, r.cfg.inWords(err), said))
 	}
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		s, err := r.state(ctx)

@@ -153,7 +153,7 @@ func TestRoleIsStoppedAfterAnInterruptedPromotion(t *testing.T) {
 
 func TestRoleSaysWhyItWasNotPromoted(t *testing.T) {
 	for promote, why := range map[string]string{
-		"echo no space left >&2; exit 3": "promote command: exit status 3: no space left",
+		"echo no space left >&2; exit 3": "its promote command has failed (exit status 3, after it said \u201cno space left",
 		"true":                           "the role has not changed, and start_timeout (2s) is over",
 	} {
 		if err := newReplica(t, promote, demotes, "").role.Start(t.Context(), nil); err == nil || !strings.Contains(err.Error(), why) {

@@ -17,7 +17,7 @@ import (
 
 // The remedies that several errors share.
 const (
-	seeToWay     = "see to the store, and to the way there; solovip witness setup tests both"
+	seeToWay     = "see to the store, and to the way there; then test both with `solovip witness setup`"
 	newKeys      = "put valid keys into the file with the credentials, which after a join is /etc/solovip/bucket.credentials"
 	anotherStore = "use a store that keeps the conditions If-Match and If-None-Match of a write: see docs/bucket.md"
 )

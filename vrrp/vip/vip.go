@@ -31,7 +31,7 @@ type Address = holding.Address
 const LifetimeLate = 1300 * time.Millisecond
 
 // Forever is a lifetime without an end, for those to whom 0 means something else.
-const Forever time.Duration = math.MaxInt64
+const Forever time.Duration = math.MaxInt64 - 1
 
 // validSeconds converts a lifetime to the kernel's valid_lft in whole seconds. It rounds up, because an address
 // must not disappear before its permission ends: the gate is exact, and the lifetime is only the safety net

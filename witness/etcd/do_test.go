@@ -198,7 +198,7 @@ func TestFullDatabase(t *testing.T) {
 		_, err = kv.Put(within(t), "/junk", strings.Repeat("v", 50<<10))
 	}
 	_, err := c.Do(t.Context(), renew("lb01", 0, 1))
-	if err == nil || errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), "database space exceeded: restart solovip-witness") {
+	if err == nil || errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), "database space exceeded; restart solovip-witness") {
 		t.Errorf("Do = %v, want an error in doubt with a remedy", err)
 	}
 	t.Log(err)
@@ -219,7 +219,7 @@ func TestTooManyRecords(t *testing.T) {
 		s.Claims = append(s.Claims, claim(fmt.Sprint("VI_", i), "lb01"))
 	}
 	_, err := c.Do(t.Context(), s)
-	if !errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), "too many operations in txn request: raise etcd's --max-txn-ops") {
+	if !errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), "too many operations in txn request; raise etcd's --max-txn-ops") {
 		t.Errorf("Do = %v, want it refused with a remedy", err)
 	}
 	s.Claims = s.Claims[:4000]

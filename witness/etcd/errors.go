@@ -38,7 +38,7 @@ const noAnswer = "no answer in time"
 
 // remedies says what to do about an error whose text contains has. The first match counts.
 var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
-	{"space exceeded", "restart solovip-witness, which frees it; on an etcd of your own; compact, defrag and disarm the alarm with etcdctl, and raise --quota-backend-bytes"},
+	{"space exceeded", "restart solovip-witness, which frees it; on an etcd of your own, compact, defrag and disarm the alarm with etcdctl, and raise --quota-backend-bytes"},
 	{"too many operations", "raise etcd's --max-txn-ops to its default of 128"},
 	{"not supported for learner", "add a voting member of the etcd to endpoints"},
 	{"user name is empty", "etcd requires a client certificate; set cert_file and cert_key_file"},

@@ -33,7 +33,7 @@ func TestStoppedWitness(t *testing.T) {
 	// The first call may still use the connection that is just ending.
 	_, _ = c.Do(t.Context(), witness.Swap{})
 	err := endsInTime(t, c, timeout, renew("lb01", 0, 1))
-	if !errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), u+": ") || !strings.Contains(err.Error(), "connection refused: is the witness running") {
+	if !errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), u+": ") || !strings.Contains(err.Error(), "connection refused; is the witness running") {
 		t.Errorf("Do = %v, want it refused, with endpoint and remedy", err)
 	}
 }
