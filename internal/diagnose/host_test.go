@@ -35,8 +35,8 @@ func TestHostProblems(t *testing.T) {
 		"network: the host has lost 10.0.0.11, its address in the cluster block, without which the mesh does not work",
 		"certificate: it ends soon",
 		"reload: the last reload was refused (unknown word {2})", // a detail is not a template
-		"reload: VI_2 is left out, because the configuration has an error at a.conf:3",
-		"reload: VI_3 yields to every other node, because the configuration has an error at a.conf:9",
+		"reload: VI_2 is left out, because the configuration has an error (a.conf:3)",
+		"reload: VI_3 yields to every other node, because the configuration has an error (a.conf:9)",
 		"program: the former version of the program still runs (it is paused)",
 		"version: the witness has a record of a newer release (format 9)",
 		"network: web: route r is missing (no gateway)",

@@ -114,8 +114,8 @@ var (
 	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell who runs", "ip route; then restore the host's routes"}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}
 	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused ({1})", "{2}"}
-	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error at {1}", checkFile}
-	yields          = Row{health.Reload, health.Degraded, "{about} yields to every other node, because the configuration has an error at {1}", checkFile}
+	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error ({1})", checkFile}
+	yields          = Row{health.Reload, health.Degraded, "{about} yields to every other node, because the configuration has an error ({1})", checkFile}
 	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs ({1})", "solovip node --take-over"}
 	newerRecord     = Row{health.Version, health.Degraded, "the witness has a record of a newer release ({1})", "upgrade solovip: see upgrading.md"}
 	routeMissing    = Row{health.Network, health.Degraded, "{about} is missing ({1})", "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip"}

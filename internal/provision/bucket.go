@@ -112,7 +112,7 @@ func (h Host) invitePair(ctx context.Context, c *config.Cluster, b *config.Bucke
 			return err
 		}
 	}
-	var t Ticket
+	t := newTicket()
 	sealed, err := t.seal(i)
 	if err != nil {
 		return err

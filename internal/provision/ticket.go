@@ -37,7 +37,7 @@ type invitation struct {
 }
 
 // String returns the ticket as an operator copies it.
-func (t *Ticket) String() string {
+func (t Ticket) String() string {
 	encode := base64.RawURLEncoding.EncodeToString
 	return ticketPrefix + encode([]byte(t.url)) + "/" + encode(t.key[:])
 }
@@ -59,7 +59,7 @@ func ParseTicket(text string) (*Ticket, error) {
 	return t, nil
 }
 
-func (t *Ticket) cipher() (cipher.AEAD, error) {
+func (t Ticket) cipher() (cipher.AEAD, error) {
 	block, err := aes.NewCipher(t.key[:])
 	if err != nil {
 		return nil, err
@@ -67,11 +67,14 @@ func (t *Ticket) cipher() (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-// seal draws the ticket's key, and encrypts the invitation with it.
-func (t *Ticket) seal(i invitation) ([]byte, error) {
-	if _, err := rand.Read(t.key[:]); err != nil {
-		return nil, fmt.Errorf("draw a token: %w", err)
-	}
+// newTicket returns a ticket with a new key.
+func newTicket() (t Ticket) {
+	_, _ = rand.Read(t.key[:]) // it never fails
+	return t
+}
+
+// seal encrypts the invitation with the ticket's key.
+func (t Ticket) seal(i invitation) ([]byte, error) {
 	box, err := t.cipher()
 	if err != nil {
 		return nil, err
@@ -84,7 +87,7 @@ func (t *Ticket) seal(i invitation) ([]byte, error) {
 const anotherTicket = "`solovip invite` on a balancer that has joined makes another; if none has, run `solovip init` again"
 
 // redeem fetches and decrypts the invitation.
-func (t *Ticket) redeem(ctx context.Context) (i invitation, err error) {
+func (t Ticket) redeem(ctx context.Context) (i invitation, err error) {
 	sealed, err := t.fetch(ctx)
 	if err != nil {
 		return i, err
@@ -103,7 +106,7 @@ func (t *Ticket) redeem(ctx context.Context) (i invitation, err error) {
 	return i, nil
 }
 
-func (t *Ticket) fetch(ctx context.Context) ([]byte, error) {
+func (t Ticket) fetch(ctx context.Context) ([]byte, error) {
 	const maxInvitation, within = 1 << 20, 20 * time.Second
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.url, nil)
 	if err != nil {

@@ -345,7 +345,7 @@ func TestReloadChangesAHealthCheck(t *testing.T) {
 		return strings.Contains(strings.Join(strings.Fields(m.says("--json")), ""), `"guards":"running"`)
 	}, m)
 	m.write("solovip.conf", with("health_interval 0.1\nhealth /usr/bin/crul"), 0o644)
-	if out, code := m.command("node", "--reload"); code == 0 || !strings.Contains(out, "the new health command cannot be run") {
+	if out, code := m.command("node", "--reload"); code == 0 || !strings.Contains(out, "the new health command of guard sleeper at ") {
 		t.Errorf("a reload with a typing error: %d, %s", code, out)
 	}
 	m.write("solovip.conf", with("health_interval 0.1\nhealth_timeout 5\nstart_timeout 3\nhealth \"/bin/sh -c 'test ! -e @DIR@/ill'\""), 0o644)

@@ -262,7 +262,9 @@ func (s *site) play(t *testing.T, broken state, want row, alerts *alertTests) {
 		}
 	}
 	for _, name := range living(broken.gone) {
-		s.plain(t, name)
+		if name != "w1" { // a witness repeats what the nodes say, in a JSON of its own
+			s.plain(t, name)
+		}
 	}
 	for _, step := range broken.undo {
 		t.Logf("%s\n%s", step, s.do(step))
