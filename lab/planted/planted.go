@@ -44,7 +44,8 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	{"no wait after the start", sim.OneHolder, []Edit{
 		{"permission/promise.go", "case now.Before(free):", "case false:"},
 		{"witness/view.go", "s.At = later(l.freeAt(now, c), l.watched())", "s.At = l.freeAt(now, c)"},
-	}, ""},
+		{"permission/promise.go", "Forgotten: now.Before(p.freeAt())", "Forgotten: false"},
+	}, "TestSimStartedTwiceWithinAPromise"},
 	{"a node record is renewed without noticing that a claim was taken", sim.OneHolder, []Edit{
 		{"witness/lease.go", "if r.Holder == \"\" || r.Holder == l.cfg.Node || r.Released {", "if true {"},
 		{"witness/view.go", "if r.Holder != l.cfg.Node || r.Incarnation != l.cfg.Incarnation || r.Token != token || r.Released {", "if r.Token > token+1_000_000 {"},
@@ -91,7 +92,7 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	{"what was recorded in the mesh counts", sim.KeepsHealthy, []Edit{
 		{"mesh/fresh/fresh.go", "if p.Echo.Run != b.run || p.Echo.At > nowAt || nowAt-p.Echo.At > uint64(Limit.Milliseconds()) {", "if nowAt == 0 {"},
 		{"mesh/fresh/fresh.go", "said := time.UnixMilli(int64(p.Echo.At)).UTC()", "said := now"},
-	}, ""},
+	}, "mesh/fresh.TestNothingOldIsEverTaken"},
 	{"the services of a former holder get the time that one's own need", sim.OneGuard, []Edit{
 		{"permission/limits.go", "return witness.WaitFor(c.tokens.limit(), 0)", "return witness.WaitFor(c.tokens.limits[c.k.set.Name], 0)"},
 	}, "TestSimServicesOfTheFormerHolder"},

@@ -18,12 +18,10 @@ var lastFound = map[string]string{
 	"the hold is counted from the reply":                               "57",
 	"a lost reply is taken for a failure":                              "245",
 	"a promise is given while a swap is in flight":                     "245",
-	"no wait after the start":                                          "114",
 	"a node record is renewed without noticing that a claim was taken": "88",
 	"the address is added although the gate could not be armed":        "469",
 	"an address that cannot be removed counts as gone":                 "31",
 	"a token is used again after the witness was wiped":                "27",
-	"what was recorded in the mesh counts":                             "40",
 }
 
 // TestPlantedBugs plants one bug after the other, and plays stories until one of the first 3,000 breaks the expected
