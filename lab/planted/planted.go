@@ -88,6 +88,7 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimRemovedWhileOff"},
 	{"a new member takes at once", sim.OneHolder, []Edit{
 		{"permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):", "case false:"},
+		{"arbiter/decide.go", `wary := in.Unmet != "" && !in.Vouched;`, "wary := false;"}, // asking the link takes time, which hides the bug
 	}, "TestSimNewMemberWaitsForWhoDoesNotKnowIt"},
 	{"what was recorded in the mesh counts", sim.KeepsHealthy, []Edit{
 		{"mesh/fresh/fresh.go", "if p.Echo.Run != b.run || p.Echo.At > nowAt || nowAt-p.Echo.At > uint64(Limit.Milliseconds()) {", "if nowAt == 0 {"},
