@@ -78,7 +78,8 @@ func TestScriptsThatMoveAnAddress(t *testing.T) {
 }
 
 // TestScriptEndsWithThePermission: the cloud's API does not answer the script of the holder, which is then cut off, or whose
-// worker dies. When the next holder's script begins, that script is gone: it cannot move the address back.
+// worker dies. When the next holder's script begins, that script is gone: it cannot move the address back. After the death of
+// a worker either node may be the next holder.
 func TestScriptEndsWithThePermission(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(*machine){
@@ -95,10 +96,12 @@ func TestScriptEndsWithThePermission(t *testing.T) {
 				m.solovip(m.write("a.conf", fmt.Sprintf(movedConf, priority, m.name), 0o644))
 			}
 			b.await(30*time.Second, "the script of n1 runs", func() bool { return lives(n1.number("moves")) }, n1, n2)
+			first := n1.number("moves")
+			_ = os.Remove(n1.dir + "/moves")
 			_ = os.Remove(n2.dir + "/moves") // n2 may have held first, if it was started first
 			fault(n1)
-			b.await(15*time.Second, "the script of n2 runs", func() bool { return lives(n2.number("moves")) }, n1, n2)
-			b.await(time.Second, "the script of n1 is gone", func() bool { return !lives(n1.number("moves")) }, n1, n2)
+			b.await(15*time.Second, "the next holder's script runs", func() bool { return lives(n1.number("moves")) || lives(n2.number("moves")) }, n1, n2)
+			b.await(time.Second, "the first script is gone", func() bool { return !lives(first) }, n1, n2)
 		})
 	}
 }
