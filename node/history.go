@@ -271,13 +271,17 @@ const (
 // end says how the former holder's holding has ended, and why. This node has known of the holding since the given instant.
 func (h *history) end(now time.Time, c *claim, former string, since time.Time) (how tenureEnd, why string) {
 	if former == h.n.cfg.Name {
+		why = c.verdict.Why
 		switch p := c.phase.(type) {
 		case *leaving:
-			return endedForCause, p.why
+			why = p.why
 		case *releasing:
-			return endedForCause, p.why
+			why = p.why
 		}
-		return endedForCause, c.verdict.Why
+		if why != "" && why == c.at(now).barred().Text { // the same words as the other nodes have
+			why = about(former, why)
+		}
+		return endedForCause, why
 	}
 	for _, in := range c.instances {
 		m := in.machine
@@ -364,7 +368,7 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	if t.vague || why == "" {
 		why = "no holder was heard since the start"
 	}
-	if barred := c.at(now).barred().Text; barred != "" && barred != t.why {
+	if barred := c.at(now).barred().Text; barred != "" && about(h.n.cfg.Name, barred) != status.Named(t.why, h.n.cfg.Name) {
 		why += "; " + about(h.n.cfg.Name, barred)
 	}
 	unsure := missesNodes(h.n, now) || t.holder != "" && !t.let

@@ -16,6 +16,7 @@ type service struct {
 	on     string    // the node on which they run; empty: none is known to
 	down   time.Time // since when they have run nowhere; zero: that is not known
 	failed string    // the holder on which they have failed since they last ran
+	why    string    // the reason of the last failure that an event has
 	unsure bool      // they may have run on a node that was not heard
 }
 
@@ -72,7 +73,10 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	switch is, why := conditionOn(c.at(now), t.holder); {
 	case is == arbiter.Failing && v.failed != t.holder:
 		v.ends(now, false)
-		v.failed, e.What, e.Why = t.holder, status.ServiceFailed, why
+		v.failed, v.why, e.What, e.Why = t.holder, why, status.ServiceFailed, why
+		h.add(now, e)
+	case is == arbiter.Failing && t.holder == h.n.cfg.Name && why != v.why: // each reason once: restarts may fail for days
+		v.why, e.What, e.Why = why, status.ServiceFailed, "after a restart, "+why
 		h.add(now, e)
 	case is == arbiter.Serving && v.on != t.holder:
 		if e.What = status.ServiceRuns; v.failed == t.holder {
