@@ -15,13 +15,14 @@ import (
 // lastFound has the seeds at which the bugs were found that take long. They are tried first. One that is out of date only costs
 // time: `make mutants` prints the new one.
 var lastFound = map[string]string{
-	"the hold is counted from the reply":                               "57",
-	"a lost reply is taken for a failure":                              "245",
-	"a promise is given while a swap is in flight":                     "245",
-	"a node record is renewed without noticing that a claim was taken": "88",
-	"the address is added although the gate could not be armed":        "469",
+	"the hold is counted from the reply":                               "84",
+	"a lost reply is taken for a failure":                              "8",
+	"a promise is given while a swap is in flight":                     "67",
+	"a node record is renewed without noticing that a claim was taken": "13",
+	"the address is added although the gate could not be armed":        "78",
 	"an address that cannot be removed counts as gone":                 "31",
-	"a token is used again after the witness was wiped":                "27",
+	"a token is used again after the witness was wiped":                "111",
+	"a service whose main process has ended counts as stopped":         "71",
 }
 
 // TestPlantedBugs plants one bug after the other, and plays stories until one of the first 3,000 breaks the expected
