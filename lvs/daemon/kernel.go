@@ -141,6 +141,7 @@ func (k *kernel) serve(ctx context.Context, todo work) {
 		}
 		k.post(lvs.Applied{Err: text(applied)})
 		if len(todo.steps) > manySteps {
+			own.Thrift() // a large table is most of the heap, and lives long
 			own.SpareSoon()
 		}
 	}

@@ -3,6 +3,7 @@ package ipvs
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	moby "github.com/moby/ipvs"
 	"golang.org/x/sys/unix"
@@ -26,7 +27,7 @@ type Key struct {
 
 // Read returns the kernel's state. It is not atomic: a concurrent change by others may be included only in part.
 func (c *Conn) Read() (lvs.State, error) {
-	table, _, err := c.table()
+	table, err := c.table(func(Key, Connections) {})
 	if err != nil {
 		return lvs.State{Table: make(lvs.Table)}, err
 	}
@@ -42,43 +43,45 @@ func (c *Conn) Read() (lvs.State, error) {
 
 // Traffic returns the numbers of connections of all destinations.
 func (c *Conn) Traffic() (map[Key]Connections, error) {
-	_, traffic, err := c.table()
-	return traffic, err
+	traffic := make(map[Key]Connections)
+	if _, err := c.table(func(k Key, n Connections) { traffic[k] = n }); err != nil {
+		return nil, err
+	}
+	return traffic, nil
 }
 
-// table lists the services with their destinations.
-func (c *Conn) table() (lvs.Table, map[Key]Connections, error) {
+// table lists the services with their destinations, and passes the connections of each destination to count.
+func (c *Conn) table(count func(Key, Connections)) (lvs.Table, error) {
 	var services []*moby.Service
 	err := c.by(answerLimit, func(h *moby.Handle) (err error) {
 		services, err = h.GetServices()
 		return err
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("list the services of IPVS: %w", err)
+		return nil, fmt.Errorf("list the services of IPVS: %w", err)
 	}
-	table := make(lvs.Table)
-	traffic := make(map[Key]Connections)
+	table := make(lvs.Table, len(services))
 	for _, s := range services {
 		key, service, err := fromService(s)
 		if err != nil {
-			return nil, nil, fmt.Errorf("list the services of IPVS: %w", err)
+			return nil, fmt.Errorf("list the services of IPVS: %w", err)
 		}
 		if service.Persistence != 0 { // an engine is only valid with persistence
 			if service.Engine, err = c.engine(key); err != nil {
-				return nil, nil, fmt.Errorf("read service %s of IPVS: %w", key, err)
+				return nil, fmt.Errorf("read service %s of IPVS: %w", key, err)
 			}
 		}
 		e := lvs.Entry{Service: service}
-		if e.Destinations, err = c.destinations(key, s, traffic); err != nil {
-			return nil, nil, fmt.Errorf("list the destinations of %s: %w", key, err)
+		if e.Destinations, err = c.destinations(key, s, count); err != nil {
+			return nil, fmt.Errorf("list the destinations of %s: %w", key, err)
 		}
 		table[key] = e
 	}
-	return table, traffic, nil
+	return table, nil
 }
 
 // destinations lists the destinations of a service.
-func (c *Conn) destinations(key lvs.ServiceKey, of *moby.Service, traffic map[Key]Connections) ([]lvs.Destination, error) {
+func (c *Conn) destinations(key lvs.ServiceKey, of *moby.Service, count func(Key, Connections)) ([]lvs.Destination, error) {
 	var found []*moby.Destination
 	err := c.by(answerLimit, func(h *moby.Handle) (err error) {
 		found, err = h.GetDestinations(of)
@@ -87,33 +90,26 @@ func (c *Conn) destinations(key lvs.ServiceKey, of *moby.Service, traffic map[Ke
 	if err != nil {
 		return nil, err
 	}
-	var out []lvs.Destination
-	more := of.Flags&flagPersistent != 0
+	var rests map[netip.AddrPort]rest // what moby/ipvs does not read; only some services need it
+	out := slices.Grow([]lvs.Destination(nil), len(found))
 	for _, f := range found {
 		d, connections, err := fromDestination(f)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, d)
-		traffic[Key{key, d.Addr}] = connections
-		more = more || d.Forwarding.Method == lvs.TUN
-	}
-	if !more {
-		return out, nil
-	}
-	rests, err := c.rests(key)
-	if err != nil {
-		return nil, err
-	}
-	for i := range out {
-		r, there := rests[out[i].Addr]
-		if f := &out[i].Forwarding; f.Method == lvs.TUN && there { // it may have been deleted since
-			*f = r.tunnel
+		tunnel := d.Forwarding.Method == lvs.TUN
+		if rests == nil && (tunnel || of.Flags&flagPersistent != 0) {
+			if rests, err = c.rests(key); err != nil {
+				return nil, err
+			}
 		}
-		at := Key{key, out[i].Addr}
-		connections := traffic[at]
+		r, there := rests[d.Addr] // it may have been deleted since
+		if tunnel && there {
+			d.Forwarding = r.tunnel
+		}
 		connections.Persistent = r.persistent
-		traffic[at] = connections
+		count(Key{key, d.Addr}, connections)
+		out = append(out, d)
 	}
 	return out, nil
 }

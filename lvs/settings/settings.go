@@ -19,12 +19,34 @@ type Settings struct {
 	// Checks contains each check once. Identical checks of several real servers are shared.
 	Checks map[lvs.CheckID]virtual.Checker
 
-	Process    config.Process            // for the balancer's own process
-	FIFOs      config.FIFOs              // which receive all notifications
-	Mail       config.Mail               // the recipients of alerts
-	Whole      error                     // why these settings must not replace others, see [config.Config.Whole]
-	servers    map[string]virtual.Server // by their names in LVS
-	scriptUser string                    // for scripts without a user
+	Process    config.Process      // for the balancer's own process
+	FIFOs      config.FIFOs        // which receive all notifications
+	Mail       config.Mail         // the recipients of alerts
+	Whole      error               // why these settings must not replace others, see [config.Config.Whole]
+	servers    map[string]notified // by their names in LVS
+	scriptUser string              // for scripts without a user
+}
+
+// notified is what notifications need of a virtual server. Its RealServers are only those with a script: all of them would take a
+// quarter of the memory of a large site.
+type notified struct {
+	virtual.Server
+
+	mailed []netip.AddrPort // the real servers with smtp_alert
+}
+
+func newNotified(v virtual.Server) notified {
+	n := notified{Server: v}
+	n.RealServers = nil
+	for _, r := range v.RealServers {
+		if len(r.NotifyUp.Args)+len(r.NotifyDown.Args) > 0 {
+			n.RealServers = append(n.RealServers, r)
+		}
+		if r.Alert {
+			n.mailed = append(n.mailed, r.Addr)
+		}
+	}
+	return n
 }
 
 // New returns the settings for a configuration without errors. The caller fills in LVS.Overrides.
@@ -34,7 +56,7 @@ func New(cfg *config.Config) Settings {
 		reals += len(v.RealServers)
 	}
 	s := Settings{
-		Checks: make(map[lvs.CheckID]virtual.Checker, reals), servers: make(map[string]virtual.Server, len(cfg.Virtual.Servers)), scriptUser: cfg.Global.ScriptUser,
+		Checks: make(map[lvs.CheckID]virtual.Checker, reals), servers: make(map[string]notified, len(cfg.Virtual.Servers)), scriptUser: cfg.Global.ScriptUser,
 		FIFOs: cfg.Global.FIFOs, Mail: cfg.Global.Mail, Process: cfg.Process, Whole: cfg.Whole(),
 		LVS: lvs.Config{
 			Timeouts: lvs.Timeouts(cfg.Virtual.Global.Timeouts), Flush: cfg.Virtual.Global.Flush, InitNotifies: cfg.Virtual.Global.InitNotifies,
@@ -61,7 +83,7 @@ func New(cfg *config.Config) Settings {
 			}
 			server.Name = fmt.Sprintf("%s #%d", name, n)
 		}
-		s.servers[server.Name] = v
+		s.servers[server.Name] = newNotified(v)
 		s.LVS.Servers = append(s.LVS.Servers, server)
 	}
 	return s
@@ -159,7 +181,7 @@ func (s Settings) Alert(n lvs.Notify) (subject, body string) {
 		if n.What == lvs.RealDown {
 			state, text = "DOWN", "failed"
 		}
-		if slices.ContainsFunc(v.RealServers, func(r virtual.RealServer) bool { return r.Addr == n.Real && r.Alert }) {
+		if slices.Contains(v.mailed, n.Real) {
 			return fmt.Sprintf("Realserver %s of virtual server %s - %s", real, service, state), fmt.Sprintf("=> CHECK %s on service: %s <=", text, n.Why)
 		}
 	}
