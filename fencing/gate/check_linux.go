@@ -115,7 +115,7 @@ func install(g *Gate) error {
 		if err := g.rebuild(); err != nil {
 			return err
 		}
-		if err := g.layout.noteChains(); err != nil {
+		if err := g.layout.noteChains(g.sock); err != nil {
 			return err
 		}
 		if after, err := g.gen.now(); err != nil || after == before+1 { // nobody else has changed anything meanwhile
@@ -125,12 +125,11 @@ func install(g *Gate) error {
 	return nil
 }
 
-func (l *layout) noteChains() error {
-	c, err := dial()
+func (l *layout) noteChains(c *socket) error {
+	err := c.raw.SetReadDeadline(time.Now().Add(answerLimit))
 	if err != nil {
 		return err
 	}
-	defer c.close()
 	l.intact = make([]listing, len(l.chains))
 	for i, ch := range l.chains {
 		if l.intact[i], err = c.listing(ch.chain); err != nil && !isNotThere(err) { // the next check finds one that is gone

@@ -83,6 +83,7 @@ func Open(table string, log *slog.Logger) (*Gate, error) {
 		return nil, fmt.Errorf("open gate %s: %w", table, err)
 	}
 	if err := install(g); err != nil {
+		g.drop()
 		_ = g.gen.socket.Close() // report the first error
 		return nil, fmt.Errorf("open gate %s: %w", table, cmp.Or(Missing(), err))
 	}
@@ -437,13 +438,20 @@ func (g *Gate) rebuild() error {
 }
 
 // replace makes one attempt for rebuild. Timeouts are counted from the given time. It
-// returns when the kernel answered.
+// returns when the kernel answered. Its socket serves the next transaction: while it was closed, the VIPs of a live upgrade
+// would wait for their deadlines.
 func (g *Gate) replace(from time.Time) (answer time.Time, err error) {
 	c, err := dial()
 	if err != nil {
 		return time.Time{}, err
 	}
-	defer c.close()
+	defer func() {
+		if err != nil || g.sock != nil {
+			c.close()
+		} else {
+			g.sock = c
+		}
+	}()
 	if err := g.layout.install(c.Conn); err != nil {
 		return time.Time{}, err
 	}
