@@ -147,6 +147,9 @@ func (h *history) look(now time.Time, claims []*claim) {
 		}
 		h.compare(now, c, t)
 		holder, token, sign := tenant(c.at(now))
+		if !t.gone.IsZero() && stillPrepares(c, holder) {
+			holder = ""
+		}
 		switch {
 		case holder == "":
 			h.vacate(now, c, t, now)

@@ -51,6 +51,16 @@ func unprepared(s sight) bool {
 	return prepares(s.claim) || peerThat(s, func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
 }
 
+// stillPrepares reports whether another node has the claim, and says that its address waits for guards.
+func stillPrepares(c *claim, node string) bool {
+	p := c.n.peers.by[node]
+	if p == nil || !comesEarly(c) {
+		return false
+	}
+	r, _ := p.report.Claim(c.cfg.Name)
+	return r.Holds && r.Since == 0
+}
+
 // comesEarly reports whether some guards of the claim start before its address.
 func comesEarly(c *claim) bool { return c.cfg.Stateful.Early && Lagging(c.n) == "" }
 

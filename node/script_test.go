@@ -726,6 +726,8 @@ func setting(cfg *setup, key, value string) error {
 		each(func(in *InstanceConfig) { in.VRRP.Preempt = false })
 	case "guarded":
 		claims(func(c *ClaimConfig) { c.Guarded, c.Services = true, []string{"nginx"} })
+	case "before-address":
+		claims(func(c *ClaimConfig) { c.Stateful.Early = true })
 	case "overlap":
 		claims(func(c *ClaimConfig) { c.Overlap = true })
 	case "advert": // the interval, with the timing that follows the witness

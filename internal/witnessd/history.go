@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/internal/repeats"
@@ -21,9 +22,10 @@ func (c *cluster) keepHistory(ctx context.Context, log *slog.Logger) {
 	log = repeats.New(log)
 	for wait.Pause(ctx, time.Second) {
 		var events []status.Event
-		now := time.Now()
-		for _, claim := range claimsOf(c.heard()) {
+		now, heard := time.Now(), c.heard()
+		for _, claim := range claimsOf(heard) {
 			if e, news := diary.Look(now, claim.Name, claim.Holders); news {
+				e.Unsure = e.What == status.Nobody && slices.ContainsFunc(heard, mayHoldUnheard)
 				events = append(events, e)
 			}
 		}
@@ -61,3 +63,6 @@ func (s *site) events() (all []status.Event, err error) {
 	}
 	return all, err
 }
+
+// mayHoldUnheard reports whether a member is silent without having said goodbye. It may run keepalived, or be cut off from the witness alone.
+func mayHoldUnheard(h status.Heard) bool { return !h.Fresh && !h.Report.Leaving && !h.Report.Witness }
