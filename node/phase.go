@@ -22,7 +22,7 @@ const (
 
 // String returns the phase in lower case.
 func (p Phase) String() string {
-	names := [...]string{status.Idle, "storing", "adding", status.Held, "leaving", "releasing"}
+	names := [...]string{status.Idle, "storing", status.Adding, status.Held, "leaving", "releasing"}
 	if int(p) < len(names) {
 		return names[p]
 	}

@@ -78,7 +78,7 @@ func (r *roles) bars(s sight) arbiter.Reason {
 	case other != "" && primary && s.is(Idle):
 		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("%s is a primary here and on %s: stop the one with the older data", guard, other))
 	case other != "" && !primary && (s.is(Idle) || r.seen == arbiter.RoleStandby):
-		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s is the primary on %s", guard, other))
+		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("this node leaves %s to its primary on %s", guard, other))
 	case !s.is(Idle) || primary || last == s.n.cfg.Name:
 	case s.services.always.state != guardsOn:
 		return arbiter.Because(arbiter.ReasonOther, guard+" does not run here")

@@ -29,6 +29,7 @@ func servicesOf(s sight) status.Services {
 	}
 	if line := &s.services.succession; line.guard() != "" {
 		is.LastRan, is.StaysOut = line.last().Node, line.keepsOut()
+		is.Undecided = successionFacts(s).Problem == diagnose.ServiceUnsure
 	}
 	if is.Role = string(s.services.roles.seen); s.cfg.Stateful.Roles && s.services.held.state == guardsOn {
 		is.Role = string(arbiter.RolePrimary)
@@ -57,10 +58,10 @@ func servicesLater(s sight) string {
 
 // called returns the claim's guards as an operator knows them.
 func called(c ClaimConfig) string {
-	if units := strings.Join(c.Services, " "); len(c.Guards) == 0 || len(c.Services) == len(c.Guards) {
+	if units := strings.Join(c.Services, " with "); len(c.Guards) == 0 || len(c.Services) == len(c.Guards) {
 		return units
 	}
-	return strings.Join(c.Guards, " ")
+	return strings.Join(c.Guards, " with ")
 }
 
 // serviceFacts returns what is wrong with the guarded services.

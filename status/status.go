@@ -284,6 +284,8 @@ type Services struct {
 	Role       string `json:"role,omitempty"`      // of services with roles on this node: primary or standby; empty: not known, or there are none
 	LastRan    string `json:"last_ran,omitempty"`  // the node that last ran them, if they have roles or stay_out
 	StaysOut   bool   `json:"stays_out,omitempty"` // another node has run them since, and this one is not cleared
+	// Undecided says that this holder starts nothing, because it cannot learn who last ran them.
+	Undecided bool `json:"undecided,omitempty"`
 }
 
 // Values of Services.Guards that other packages use.
@@ -298,8 +300,9 @@ func (c Claim) Served() bool { return c.Phase == Held || c.Holder != "" }
 
 // Phases of a claim that other packages use.
 const (
-	Idle = "idle" // nothing of the claim is on this node
-	Held = "held" // the addresses are on, and adverts are sent
+	Idle   = "idle"   // nothing of the claim is on this node
+	Adding = "adding" // the node has permission, and the addresses are not on yet
+	Held   = "held"   // the addresses are on, and adverts are sent
 )
 
 // Init is the State of a claim while its node is starting or stopping.

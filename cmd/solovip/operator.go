@@ -16,6 +16,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
@@ -147,18 +148,31 @@ func takeCommand() *cli.Command {
 			if err := confirm(c, effect); err != nil {
 				return err
 			}
-			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
-				return client.Take(ctx, control.TakeRequest{Claim: claim, Off: off, Forged: c.Bool("forged")})
-			}, func(s status.Snapshot) (string, bool) {
-				for _, held := range s.Claims {
-					if held.Name == claim && held.Phase == status.Held {
-						return claim + " is held by this node", true
-					}
-				}
-				return moved(s, claim) // a living node was faster
-			})
+			return take(c, control.TakeRequest{Claim: claim, Off: off, Forged: c.Bool("forged")})
 		},
 	}
+}
+
+// take sends the request, and waits until a node holds the claim, or until this one needs another word of the operator.
+func take(c *cli.Context, r control.TakeRequest) error {
+	var undecided error
+	err := operate(c, func(ctx context.Context, client *control.Client) (string, error) {
+		return client.Take(ctx, r)
+	}, func(s status.Snapshot) (string, bool) {
+		for _, claim := range s.Claims {
+			switch {
+			case claim.Name != r.Claim:
+			case claim.Phase == status.Held:
+				return r.Claim + " is held by this node", true
+			case claim.Undecided:
+				undecided = fmt.Errorf("%s is not served yet, because a node that is off may have newer data. Only if this node has the newest data, run: solovip guard clear %s",
+					r.Claim, shellword.Quote(r.Claim))
+				return "", true
+			}
+		}
+		return moved(s, r.Claim) // a living node was faster
+	})
+	return cmp.Or(err, undecided)
 }
 
 // snapshot returns the status of the node on this host.

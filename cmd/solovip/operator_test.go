@@ -205,3 +205,17 @@ func TestMembersOfAQuorum(t *testing.T) {
 		})
 	}
 }
+
+// `solovip take` does not decide who has the newest data. It says so, and does not wait for what will not happen.
+func TestTakeNamesTheNextWord(t *testing.T) {
+	snap, dir := lease(), t.TempDir()
+	claim := &snap.Load().Claims[0]
+	claim.Phase, claim.Undecided = "adding", true
+	serveAs(t, dir, control.Server{
+		Snapshot: func() status.Snapshot { return *snap.Load() },
+		Take:     func(context.Context, control.TakeRequest) (string, error) { return "taking VI_1", nil },
+	})
+	if code, _, errOut := solovip(t, "take", "VI_1", "--yes", "--run-dir", dir); code != 1 || !strings.HasSuffix(errOut, "solovip guard clear VI_1\n") {
+		t.Errorf("exit code %d, want 1 and the next command:\n%s", code, errOut)
+	}
+}

@@ -224,6 +224,8 @@ func holder(s status.Snapshot, c status.Claim, now time.Time) string {
 	switch {
 	case held(c):
 		return fmt.Sprintf("%s: held by %s, this node, since %s", c.Name, s.Node, since(now, c.SinceMS))
+	case c.Holder != "" && c.Holder == s.Node && c.Phase == status.Adding:
+		return fmt.Sprintf("%s: being taken by %s, this node; the address is not on yet", c.Name, s.Node)
 	case c.Holder != "":
 		return fmt.Sprintf("%s: held by %s (%s)", c.Name, c.Holder, c.HolderBy)
 	}
