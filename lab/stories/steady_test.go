@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	steadyFor = flag.Duration("steady", 30*time.Minute, "for how long BenchmarkSteady watches")
+	steadyFor = flag.Duration("steady", 10*time.Minute, "for how long BenchmarkSteady watches")
 	burn      = flag.String("burn", "sha256sum /dev/zero", "the `command` by which BenchmarkSteady keeps each processor busy")
 )
 
@@ -27,7 +27,8 @@ var (
 // the same time:
 //
 //	busy      advert_int 0.1
-//	realtime  the same with vrrp_rt_priority and vrrp_no_swap
+//	fast      advert_int 0.02
+//	realtime  as busy, with vrrp_rt_priority and vrrp_no_swap
 //	lossy     advert_int 1, and each host loses a fifth of the IP packets that come to it
 //
 //	go test ./lab/stories -run - -bench Steady -steady 5m
@@ -35,6 +36,7 @@ func BenchmarkSteady(b *testing.B) {
 	var pairs []*steadyPair
 	for _, p := range []steadyPair{
 		{name: "busy", advert: 100 * time.Millisecond},
+		{name: "fast", advert: 20 * time.Millisecond},
 		{name: "realtime", advert: 100 * time.Millisecond, global: "vrrp_rt_priority 50\nvrrp_no_swap"},
 		{name: "lossy", advert: time.Second, loses: 20},
 	} {
