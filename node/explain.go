@@ -21,7 +21,7 @@ type outlook struct {
 
 func lookAhead(s sight) outlook {
 	o := outlook{sight: s}
-	o.holder, _, _ = tenant(s)
+	o.holder = tenant(s).name
 	if o.holder == "" {
 		o.giver = lettingGo(s)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -46,6 +45,8 @@ type tenure struct {
 	let     bool      // the holder itself has let go, as opposed to not being heard
 	told    bool      // an event says that nobody holds it
 	toldAt  time.Time // when this node noted that without hearing all other nodes; zero: it did not
+	doubted time.Time // toldAt of the tenure before, until the holder has said since when it holds
+	record  occupant  // the first sight of a record that names another holder
 	how     tenureEnd // how the last holding ended in this run
 	start   uint64    // the incarnation of the holder, if that is another node
 	service service
@@ -146,12 +147,11 @@ func (h *history) look(now time.Time, claims []*claim) {
 			h.tenures[c.cfg.Name] = t
 		}
 		h.compare(now, c, t)
-		holder, token, sign := tenant(c.at(now))
-		if !t.gone.IsZero() && stillPrepares(c, holder) {
-			holder = ""
-		}
+		seen := tenant(c.at(now))
+		holder, token, sign := seen.name, seen.token, seen.sign
 		switch {
-		case holder == "":
+		case holder == "" || !t.believes(c, seen):
+			holder = ""
 			h.vacate(now, c, t, now)
 		case holder == t.holder && h.goesOn(now, c, t, token):
 			if !t.gone.IsZero() && t.service.failed == "" && !t.service.down.IsZero() { // it was only not heard for a moment
@@ -163,16 +163,18 @@ func (h *history) look(now time.Time, claims []*claim) {
 					t.start = p.report.Incarnation
 				}
 			}
+			h.correct(now, c, t)
 		default:
 			h.vacate(now, c, t, sign)
 			if t.froze && holder != self && now.Sub(t.noted) < time.Second && h.began(now, c, holder).Equal(now) {
 				continue // it has held for a while, and will say since when
 			}
-			h.moved(now, c, t, holder, token)
+			h.moved(now, c, t, seen)
 			if t.service.ends(t.gone, !t.let); holder != t.holder {
 				t.service.unsure = t.service.unsure || token > t.token+1
 			}
-			*t = tenure{holder: holder, token: token, from: now, sign: sign, service: t.service}
+			*t = tenure{holder: holder, token: token, from: now, sign: sign, service: t.service, doubted: t.toldAt}
+			h.correct(now, c, t)
 		}
 		if p := h.n.peers.by[holder]; p != nil && t.start == 0 {
 			t.start = p.report.Incarnation
@@ -317,8 +319,10 @@ func (h *history) end(now time.Time, c *claim, former string, since time.Time) (
 }
 
 // moved notes a new holder.
-func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token arbiter.Token) {
+func (h *history) moved(now time.Time, c *claim, t *tenure, seen occupant) {
+	holder, token := seen.name, seen.token
 	began := h.began(now, c, holder)
+	undated := seen.by == byRecord && began.Equal(now) // a record does not say since when
 	if p := h.n.peers.by[t.holder]; p != nil && t.how == endedInOrder &&
 		(p.restarted.After(t.from) || t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start) {
 		t.how, t.why = endedForCause, "solovip was restarted on "+t.holder+", and has released what its former run held"
@@ -334,8 +338,8 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 		e.GapMS = max(0, began.Sub(t.gone).Milliseconds())
 		deaf := holder != h.n.cfg.Name && began.Equal(now) && now.Sub(t.gone) > c.instances[0].machine.MasterDownInterval() // it may have held for longer
 		between := token > t.token+1 && t.token != 0 && (t.told || began.Sub(t.gone) > time.Second)                         // another node may have held with a token in between
-		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || !t.toldAt.IsZero() || between, t.how == endedInOrder || t.how == endedByStop
-	case here && t.vague && longer > 0:
+		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || undated || !t.toldAt.IsZero() || between, t.how == endedInOrder || t.how == endedByStop
+	case here && t.vague && longer > 0 && !undated:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}
 	switch {
@@ -347,9 +351,20 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, holder string, token
 	if wrong := began.Before(t.toldAt); !wrong || holder != t.holder || began.After(t.gone) { // else the holding has never ended
 		h.add(began, e)
 	}
-	if began.Before(t.toldAt) {
-		h.add(now, status.Event{What: status.Corrected, Claim: c.cfg.Name, Member: holder, Token: token, GapMS: -1, Why: "this node could not reach " + holder})
+}
+
+// correct takes back that nobody held the claim, if its holder says that it did.
+func (h *history) correct(now time.Time, c *claim, t *tenure) {
+	if t.doubted.IsZero() {
+		return
+	}
+	began := h.began(now, c, t.holder)
+	if began.Before(t.doubted) {
+		h.add(now, status.Event{What: status.Corrected, Claim: c.cfg.Name, Member: t.holder, Token: t.token, GapMS: -1, Why: "this node could not reach " + t.holder})
 		t.service.down = time.Time{}
+	}
+	if began.Before(now) {
+		t.doubted = time.Time{}
 	}
 }
 
@@ -480,88 +495,4 @@ func (h *history) cluster(now time.Time) {
 		}
 		h.add(now, e)
 	}
-}
-
-// tenant returns who holds the claim, with which token, and when the latest sign of that came; empty: nobody is known
-// to.
-// A node that is heard and says that it does not hold outweighs the witness's records and adverts, which are older.
-func tenant(s sight) (name string, token arbiter.Token, sign time.Time) {
-	if s.is(Held) {
-		return s.n.cfg.Name, s.token, s.now
-	}
-	for _, other := range s.n.peers.nodes {
-		p := s.peer(s.n.peers.by[other])
-		if p.Holds == arbiter.Yes && (name == "" || p.Token > token) {
-			name, token, sign = p.Name, p.Token, s.now.Add(-p.Age)
-		}
-	}
-	if name != "" {
-		return name, token, sign
-	}
-	if p := underOtherName(s); p != nil {
-		return p.name, s.permission.Known(), p.seen
-	}
-	if holder, _ := s.permission.Holder(s.now); holder != "" && !denies(s, holder) {
-		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
-			return holder, s.permission.Known(), at
-		}
-	}
-	m := hearing(s.now, s.instances)
-	if m == nil {
-		return "", 0, time.Time{}
-	}
-	holder, known := advertiser(s, m)
-	if holder == s.n.cfg.Name || denies(s, holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
-		return "", 0, time.Time{} // an old advert, or a forged one
-	}
-	return holder, s.permission.Known(), m.MasterHeard()
-}
-
-// underOtherName returns the peer that has all addresses of the claim in other claims, as between the reloads of two nodes; nil: none has.
-func underOtherName(s sight) *peer {
-	if !s.n.reports.differs() {
-		return nil
-	}
-	addrs := s.cfg.addresses()
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		lacks := func(a string) bool { _, has := p.has(a, s.cfg.Name); return !has }
-		if len(addrs) > 0 && p.heard(s.now, s.n.keeper.Fresh()) && !slices.ContainsFunc(addrs, lacks) {
-			return p
-		}
-	}
-	return nil
-}
-
-// advertiser returns who sends the adverts that a machine hears. Those of IPv6 come from a link-local address, which nobody knows by heart.
-// So the other instances of the claim are asked, and then the only node is meant that does not run solovip yet.
-func advertiser(s sight, m *vrrp.Machine) (name string, known bool) {
-	if name, known = stationed(s, m.MasterAddr()); known || !m.MasterAddr().IsLinkLocalUnicast() {
-		return name, known
-	}
-	for _, in := range s.instances {
-		if o := in.machine; o.MasterAddr().Is4() && m.MasterHeard().Sub(o.MasterHeard()).Abs() < m.MasterDownInterval() {
-			return stationed(s, o.MasterAddr())
-		}
-	}
-	switch unmet := slices.DeleteFunc(slices.Clone(s.n.peers.nodes), func(name string) bool { return !s.n.peers.by[name].seen.IsZero() }); len(unmet) {
-	case 0:
-		return name, false
-	case 1:
-		return unmet[0], true
-	default:
-		return strings.Join(unmet, " or "), false
-	}
-}
-
-// stationed returns the name of the node that sends adverts from an address, or else the address.
-func stationed(s sight, from netip.Addr) (name string, known bool) {
-	address := from.String()
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		if r, _ := p.report.Claim(s.cfg.Name); r.Address == address || p.addr == from {
-			return name, true
-		}
-	}
-	return address, false
 }

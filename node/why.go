@@ -123,7 +123,7 @@ func keepsAway(s sight) string {
 	if holder := leavesForLack(s); holder != "" {
 		return fmt.Sprintf("%s would be missing here, so %s keeps it", s.failed.lack.what, holder)
 	}
-	holder, _, _ := tenant(s)
+	holder := tenant(s).name
 	p := s.n.peers.by[holder]
 	if p == nil || !s.given.ordered {
 		return ""

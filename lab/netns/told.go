@@ -118,6 +118,11 @@ func (p *player) nameOf(called string) string {
 			return name
 		}
 	}
+	for _, step := range p.job.Scenario.Steps { // an address that it had for a while
+		if step.Do == scenario.ChangeAddress && step.Addr.String() == called {
+			return step.Host
+		}
+	}
 	return called
 }
 

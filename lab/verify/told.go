@@ -136,7 +136,7 @@ func covered(spans []Span, node string, from, to time.Duration) (sum time.Durati
 func wasEnded(h History, e Event) bool {
 	var last Span
 	for _, s := range h.of(ARP) {
-		if s.Node == e.Former && s.From < e.At-dated {
+		if s.Node == e.Former && (s.From < e.At-dated || s.From < e.At && e.Member != e.Former) {
 			last = s
 		}
 	}

@@ -53,3 +53,14 @@ func TestWhatMembersTellIsJudged(t *testing.T) {
 		}
 	}
 }
+
+// A node that was killed during an earlier holding may well end a later one in order, however short that was.
+func TestShortHoldingEndsInOrder(t *testing.T) {
+	const s = time.Second
+	h := powerFailure()
+	h.Spans = append(h.Spans, verify.Span{Source: verify.ARP, Node: "n1", From: 13500 * time.Millisecond, To: 13900 * time.Millisecond})
+	h.Told.Events = []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", InOrder: true}}
+	if got := verify.Judge(h, verify.Expect{}).Failures; len(got) > 0 {
+		t.Errorf("failures: %q", got)
+	}
+}

@@ -1,0 +1,130 @@
+package node
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// occupant says who holds a claim, for people. Nothing is decided by it.
+type occupant struct {
+	name  string // empty: nobody is known to
+	token arbiter.Token
+	sign  time.Time // when the latest sign of that came
+	by    signKind
+}
+
+// signKind is what shows a holder.
+type signKind uint8
+
+const (
+	byItself signKind = iota // this node holds, or the holder has reported it
+	byRecord                 // at the witness, or in the bucket
+	byAdvert
+)
+
+// tenant returns who holds the claim.
+// A node that is heard and says that it does not hold outweighs the witness's records and adverts, which are older.
+func tenant(s sight) (seen occupant) {
+	if s.is(Held) {
+		return occupant{s.n.cfg.Name, s.token, s.now, byItself}
+	}
+	for _, other := range s.n.peers.nodes {
+		p := s.peer(s.n.peers.by[other])
+		if p.Holds == arbiter.Yes && (seen.name == "" || p.Token > seen.token) {
+			seen = occupant{p.Name, p.Token, s.now.Add(-p.Age), byItself}
+		}
+	}
+	if seen.name != "" {
+		return seen
+	}
+	if p := underOtherName(s); p != nil {
+		return occupant{p.name, s.permission.Known(), p.seen, byItself}
+	}
+	if holder, _ := s.permission.Holder(s.now); holder != "" && !denies(s, holder) {
+		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
+			return occupant{holder, s.permission.Known(), at, byRecord}
+		}
+	}
+	m := hearing(s.now, s.instances)
+	if m == nil {
+		return occupant{}
+	}
+	holder, known := advertiser(s, m)
+	if holder == s.n.cfg.Name || denies(s, holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
+		return occupant{} // an old advert, or a forged one
+	}
+	return occupant{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
+}
+
+// believes reports whether the sign of an occupant is enough for the history. A new holding needs a sign that is newer than the last holding. A record
+// has to be renewed once more: at first sight it may be that of a holder that has died since.
+func (t *tenure) believes(c *claim, seen occupant) bool {
+	switch {
+	case seen.name == t.holder && t.gone.IsZero():
+		return true
+	case seen.by == byItself:
+		return t.gone.IsZero() || !stillPrepares(c, seen.name)
+	case seen.sign.Before(t.sign), seen.name == t.holder && t.let && !seen.sign.After(t.noted):
+		return false
+	case seen.by == byAdvert:
+		return true
+	case t.record.name != seen.name || t.record.token != seen.token || seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait:
+		t.record = seen
+	}
+	return seen.sign.After(t.record.sign)
+}
+
+// underOtherName returns the peer that has all addresses of the claim in other claims, as between the reloads of two nodes; nil: none has.
+func underOtherName(s sight) *peer {
+	if !s.n.reports.differs() {
+		return nil
+	}
+	addrs := s.cfg.addresses()
+	for _, name := range s.n.peers.nodes {
+		p := s.n.peers.by[name]
+		lacks := func(a string) bool { _, has := p.has(a, s.cfg.Name); return !has }
+		if len(addrs) > 0 && p.heard(s.now, s.n.keeper.Fresh()) && !slices.ContainsFunc(addrs, lacks) {
+			return p
+		}
+	}
+	return nil
+}
+
+// advertiser returns who sends the adverts that a machine hears. Those of IPv6 come from a link-local address, which nobody knows by heart.
+// So the other instances of the claim are asked, and then the only node is meant that does not run solovip yet.
+func advertiser(s sight, m *vrrp.Machine) (name string, known bool) {
+	if name, known = stationed(s, m.MasterAddr()); known || !m.MasterAddr().IsLinkLocalUnicast() {
+		return name, known
+	}
+	for _, in := range s.instances {
+		if o := in.machine; o.MasterAddr().Is4() && m.MasterHeard().Sub(o.MasterHeard()).Abs() < m.MasterDownInterval() {
+			return stationed(s, o.MasterAddr())
+		}
+	}
+	switch unmet := slices.DeleteFunc(slices.Clone(s.n.peers.nodes), func(name string) bool { return !s.n.peers.by[name].seen.IsZero() }); len(unmet) {
+	case 0:
+		return name, false
+	case 1:
+		return unmet[0], true
+	default:
+		return strings.Join(unmet, " or "), false
+	}
+}
+
+// stationed returns the name of the node that sends adverts from an address, or else the address.
+func stationed(s sight, from netip.Addr) (name string, known bool) {
+	address := from.String()
+	for _, name := range s.n.peers.nodes {
+		p := s.n.peers.by[name]
+		if r, _ := p.report.Claim(s.cfg.Name); r.Address == address || p.addr == from {
+			return name, true
+		}
+	}
+	return address, false
+}

@@ -1,0 +1,24 @@
+package node
+
+import (
+	"testing"
+	"time"
+)
+
+// A node that returns finds a record in the bucket. Its holder may have died since, so the history waits for a renewal.
+func TestRecordCountsWhenItIsRenewed(t *testing.T) {
+	w, err := newWorld(defaultConfig())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, last := w.node.claims["VI_1"], &tenure{holder: "n1", gone: w.now}
+	seen := occupant{name: "n2", token: 2, sign: w.now.Add(time.Minute), by: byRecord}
+	for range 2 {
+		if last.believes(c, seen) {
+			t.Error("a record counts that was not renewed")
+		}
+	}
+	if seen.sign = seen.sign.Add(time.Second); !last.believes(c, seen) {
+		t.Error("a record that was renewed does not count")
+	}
+}
