@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -125,16 +126,21 @@ func (h *host) signal(sig syscall.Signal, services bool) error {
 	return fmt.Errorf("signal %v to %s: new processes came for %d rounds", sig, h.Name, rounds)
 }
 
-// signalNode sends a signal to the worker of the host's node, or to its guardian.
+// signalNode sends a signal to the worker of the host's node, or to its guardian. It waits for a node that has only just been started.
 func (h *host) signalNode(worker bool, sig syscall.Signal) error {
-	pids, err := h.processes(false)
-	if err != nil {
-		return err
-	}
-	for _, pid := range pids {
-		cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-		if err == nil && bytes.Contains(cmdline, []byte("\x00node\x00")) && worker == bytes.Contains(cmdline, []byte("\x00--worker\x00")) {
-			return unix.Kill(pid, sig)
+	const startsWithin = 5 * time.Second
+	look := time.NewTicker(10 * time.Millisecond)
+	defer look.Stop()
+	for end := time.Now().Add(startsWithin); time.Now().Before(end); <-look.C {
+		pids, err := h.processes(false)
+		if err != nil {
+			return err
+		}
+		for _, pid := range pids {
+			cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+			if err == nil && bytes.Contains(cmdline, []byte("\x00node\x00")) && worker == bytes.Contains(cmdline, []byte("\x00--worker\x00")) {
+				return unix.Kill(pid, sig)
+			}
 		}
 	}
 	return fmt.Errorf("signal %v to a process of the node on %s: there is none", sig, h.Name)
