@@ -121,8 +121,12 @@ func TestConnectionsAreReset(t *testing.T) {
 	for _, name := range []string{"w1", "n1", "n2"} {
 		s.hosts[name].install(underTest(t))
 	}
-	holds(n1)
+	s.await("a node holds", func() bool { return n1.has("10.96.0.101", "") || n2.has("10.96.0.101", "") })
 	s.awaitWell("the start")
+	if n2.has("10.96.0.101", "") { // with nopreempt the node keeps it whose duplicate address detection ended first
+		s.must("n2", "handover", "G", "--to", "n1", "--yes")
+	}
+	holds(n1)
 
 	idle := func(addr string) (c net.Conn) {
 		t.Helper()
