@@ -41,7 +41,8 @@ func BenchmarkSteady(b *testing.B) {
 		{name: "lossy", advert: time.Second, loses: 20},
 	} {
 		for _, p.system = range []string{"keepalived", "vrrp", "lease"} {
-			pairs = append(pairs, p.start(b))
+			own := p // each system has a pair of its own
+			pairs = append(pairs, own.start(b))
 		}
 	}
 	<-time.After(5 * time.Second) // until each standby has heard its holder
@@ -69,7 +70,7 @@ type steadyPair struct {
 	heard          *capture
 }
 
-// start starts a copy of the pair, and waits until n1 holds.
+// start starts the pair, and waits until n1 holds.
 func (p *steadyPair) start(b *testing.B) *steadyPair {
 	b.Helper()
 	lan := newBench(b, "10.96.0")
