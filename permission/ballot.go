@@ -17,14 +17,20 @@ type Ballot struct {
 	needed int
 	voters []string
 
+	round           // the present one
+	earlier []round // renewals before it whose answers still count; none while no round is open
+	until   time.Time
+	lasts   time.Duration // how long the promises bind that permit this node to hold until then
+}
+
+// round is one request to all voters, with their answers.
+type round struct {
 	id    uint64
 	asked time.Time
-	hold  time.Duration // how long a won round permits this node to hold
+	hold  time.Duration // how long it permits this node to hold, if it is won
 	bind  time.Duration // how long each promise has to last
 	yes   map[string]bool
 	no    map[string]string
-	until time.Time
-	lasts time.Duration // how long the promises bind that permit this node to hold until then
 }
 
 // NewBallot returns a ballot among the voters, which do not include this node. A round is won when needed of
@@ -37,60 +43,81 @@ func NewBallot(timing witness.Timing, voters []string, needed int) *Ballot {
 // Ask changes the voters from the next round on. Permission from earlier rounds stays valid.
 func (b *Ballot) Ask(voters []string, needed int) {
 	b.voters, b.needed = voters, needed
-	b.id, b.asked = 0, time.Time{}
+	b.id, b.asked, b.earlier = 0, time.Time{}, nil
 }
 
 // Retime changes the timing from the next round on. The next round is due at once: with a slower timing the
 // present permission could expire before the regular next round.
 func (b *Ballot) Retime(t witness.Timing) {
 	b.timing = t
-	b.id, b.asked = 0, time.Time{}
+	b.id, b.asked, b.earlier = 0, time.Time{}, nil
 }
 
 // Open starts a round with the given request ID; now has to be an instant before the request is sent. It
 // returns how long each promise has to last. Permission from earlier rounds stays valid.
 func (b *Ballot) Open(now time.Time, id uint64) (bind time.Duration) {
 	b.id, b.asked, b.hold, b.bind = id, now, b.timing.Hold, b.timing.Wait
-	b.yes, b.no = map[string]bool{}, map[string]string{}
-	b.count()
+	b.yes, b.no, b.earlier = map[string]bool{}, map[string]string{}, nil
+	b.count(b.round)
 	return b.bind
 }
 
-// Answered counts an answer. It ignores answers to earlier rounds, answers while no round is open, and answers
+// renew is Open for a request that repeats the last one. The rounds before it stay open for as long as they could permit
+// anything, because a voter may be further away than one renewal period.
+func (b *Ballot) renew(now time.Time, id uint64) (bind time.Duration) {
+	open := b.earlier
+	if b.Running() {
+		open = append(open, b.round)
+	}
+	bind = b.Open(now, id)
+	b.earlier = slices.DeleteFunc(open, func(r round) bool { return !r.asked.Add(r.hold).After(now) })
+	return bind
+}
+
+// Answered counts an answer for the round that it belongs to. It ignores answers to rounds that are not open, and answers
 // of members that have no vote.
 func (b *Ballot) Answered(a arbiter.Answer) {
-	if b.id == 0 || a.ID != b.id || !slices.Contains(b.voters, a.From) {
+	r := b.round
+	if i := slices.IndexFunc(b.earlier, func(r round) bool { return r.id == a.ID }); i >= 0 {
+		r = b.earlier[i]
+	}
+	if r.id == 0 || a.ID != r.id || !slices.Contains(b.voters, a.From) {
 		return
 	}
 	switch {
-	case a.Yes && a.Bind >= b.bind:
-		b.yes[a.From] = true
-		delete(b.no, a.From)
-	case b.yes[a.From]:
+	case a.Yes && a.Bind >= r.bind:
+		r.yes[a.From] = true
+		delete(r.no, a.From)
+	case r.yes[a.From]:
 	case a.Yes:
-		b.no[a.From] = "promises it for " + a.Bind.String() + " only"
+		r.no[a.From] = "promises it for " + a.Bind.String() + " only"
 	default:
-		b.no[a.From] = a.Why
+		r.no[a.From] = a.Why
 	}
-	b.count()
+	b.count(r)
 }
 
 // Grant counts a promise that needs no request: the voter has stopped and left an open-ended promise.
 func (b *Ballot) Grant(voter string) {
 	if b.id != 0 && slices.Contains(b.voters, voter) {
 		b.yes[voter] = true
-		b.count()
+		b.count(b.round)
 	}
 }
 
-func (b *Ballot) count() {
-	if until := b.asked.Add(b.hold); len(b.yes) >= b.needed && until.After(b.until) {
-		b.until, b.lasts = until, b.bind
+func (b *Ballot) count(r round) {
+	if until := r.asked.Add(r.hold); b.enough(r) && until.After(b.until) {
+		b.until, b.lasts = until, r.bind
 	}
 }
+
+func (b *Ballot) enough(r round) bool { return len(r.yes) >= b.needed }
 
 // Won reports whether the present round has enough promises.
-func (b *Ballot) Won() bool { return b.Running() && len(b.yes) >= b.needed }
+func (b *Ballot) Won() bool { return b.Running() && b.enough(b.round) }
+
+// wonAny reports whether any open round has enough promises.
+func (b *Ballot) wonAny() bool { return b.Won() || slices.ContainsFunc(b.earlier, b.enough) }
 
 // Failed reports whether the present round can no longer get enough promises, because too many voters have
 // refused, or are gone and will not answer.
@@ -116,8 +143,9 @@ func (b *Ballot) Running() bool { return b.id != 0 }
 // Asked returns when the last round was opened.
 func (b *Ballot) Asked() time.Time { return b.asked }
 
-// End discards all promises: this node has let go of the claim.
-func (b *Ballot) End() { b.id, b.until = 0, time.Time{} }
+// End discards all promises: this node has let go of the claim. Its release frees the voters, so no answer that is still on
+// its way may count.
+func (b *Ballot) End() { b.id, b.until, b.earlier = 0, time.Time{}, nil }
 
 // Voters returns the other members that have a vote.
 func (b *Ballot) Voters() []string { return b.voters }

@@ -28,6 +28,7 @@ type Bucket struct {
 	answered time.Time
 	reads    failures
 	writes   failures
+	refused  bool // the last swap has had a conflict, and no read has shown why yet
 	slow     int  // how many operations in a row were slow
 	troubled bool // the operator was told that it cannot vote
 
@@ -240,11 +241,7 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	if !expected {
 		return
 	}
-	if out.Write == nil {
-		b.reads.note(r.Err)
-	} else {
-		b.writes.note(r.Err)
-	}
+	b.judge(r, out, before)
 	if r.Err != nil {
 		return
 	}
@@ -259,6 +256,29 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 		b.learn(now, r.Object, before)
 	}
 }
+
+// judge counts the failures. A swap that was refused has only lost a race if the next read shows another version.
+func (b *Bucket) judge(r bucket.Result, out bucket.Outcome, before bucket.Object) {
+	switch {
+	case r.Conflict:
+		b.refused = true
+	case out.Write != nil:
+		b.writes.note(r.Err)
+	default:
+		b.reads.note(r.Err)
+		if r.Err != nil || !b.refused {
+			return
+		}
+		if b.refused = false; r.Object.Version == before.Version {
+			b.writes.note(errRefused)
+		} else {
+			b.writes.note(nil)
+		}
+	}
+}
+
+// errRefused is what a proxy looks like that answers writes itself, or reads from its cache.
+var errRefused = bucket.Trouble{Why: "the store refuses to replace the version that it shows", Next: "see to the store, and to any proxy or cache before it; then test them with `solovip witness setup`"}
 
 // learn notes what a record says that this node has not written just now.
 func (b *Bucket) learn(now time.Time, o, before bucket.Object) {

@@ -32,10 +32,11 @@ type Claim struct {
 	turn      time.Time     // no round is opened before this time; zero: not decided yet
 	boundTo   time.Time     // when the last promise to another node ends that made a member refuse this round
 	failures  int           // consecutive rounds that failed
-	told      string        // the node that was last reported to use another etcd cluster
-	wordUntil time.Time     // until when an operator's word permits the claim
-	wordFrom  time.Time     // with wordUntil: when the operator gave the word
-	silentAt  time.Time     // with wordUntil: when the witness was last silent, and so could not contradict the word
+	patience  patience
+	told      string    // the node that was last reported to use another etcd cluster
+	wordUntil time.Time // until when an operator's word permits the claim
+	wordFrom  time.Time // with wordUntil: when the operator gave the word
+	silentAt  time.Time // with wordUntil: when the witness was last silent, and so could not contradict the word
 }
 
 // Begin starts to keep the permission for a claim. At first there is none.

@@ -137,7 +137,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	}
 	// The last report of a dead holder must not delay a takeover for longer than its permission lasts. But a member must count
 	// as heard between two reports: for faster timings see Claim.Outlived.
-	k.fresh, k.ahead = min(freshFor, max(set.Timing.Hold, witness.Fast().Hold)), aheadOf(set.Timing)
+	k.fresh = min(freshFor, max(set.Timing.Hold, witness.Fast().Hold))
 	if set.Bucket != "" && k.Voting() {
 		k.Bucket = &Bucket{k: k, name: set.Bucket, pacer: bucket.Pacer{Node: set.Name}}
 	}
@@ -388,6 +388,7 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 	if c.ballot != nil {
 		c.ballot.Answered(a)
 		c.count()
+		c.patience.answered(a)
 		if !a.Yes && a.Bind > 0 && a.ID == c.ballot.id {
 			c.boundTo = later(c.boundTo, now.Add(a.Bind))
 		}

@@ -21,7 +21,6 @@ func (k *Keeper) Retime(now time.Time, t witness.Timing) {
 	if k.lease != nil {
 		k.lease.Retime(now, t)
 	}
-	k.ahead = aheadOf(t)
 	k.use(t)
 }
 
@@ -78,34 +77,37 @@ func (k *Keeper) follow(now time.Time) {
 			k.tell(false, "", "the witness is fast again", t.String()+" renew/hold/wait")
 		}
 	}
-	if k.ahead.bind != 0 && !now.Before(k.ahead.next) {
+	if !now.Before(k.ahead.next) {
 		k.storeAhead(now)
 	}
 }
 
-// ahead is what a node stores before it is asked for a promise. With a fast timing a holder whose witness stalls needs the
-// promise sooner than a busy disk writes.
+// ahead is what a node in mode lease stores before it is asked for a promise. The witness may fall silent because its disk
+// stalls, and then this node's disk may stall, too. In mode quorum each holder has had a promise when it took the claim.
 type ahead struct {
-	bind time.Duration // the longest promise that is given without a write; 0: nothing is stored ahead
+	bind time.Duration // the longest promise that is given without a write
 	next time.Time     // when the tokens are looked at again
 }
 
-// aheadEvery is how often a node looks for tokens that it has not stored yet.
-const aheadEvery = 250 * time.Millisecond
+const (
+	// aheadEvery is how often a node looks for tokens that it has not stored yet.
+	aheadEvery = 250 * time.Millisecond
+	// aheadRetry is the pause after a write that has failed.
+	aheadRetry = 10 * time.Second
+)
 
-func aheadOf(t witness.Timing) ahead {
-	if !t.Quickens() {
-		return ahead{}
-	}
-	return ahead{bind: t.Wait}
-}
-
-// storeAhead stores the tokens with which other nodes hold.
+// storeAhead stores the tokens with which other nodes hold, and how long they would ask this node to bind itself.
 func (k *Keeper) storeAhead(now time.Time) {
-	k.ahead.next = now.Add(aheadEvery)
+	bind := k.configured().Wait
+	for _, o := range k.others {
+		bind = max(bind, o.wait)
+	}
+	longer := bind > max(k.ahead.bind, k.bound)
+	k.ahead = ahead{bind, now.Add(aheadEvery)}
 	for _, name := range slices.Sorted(maps.Keys(k.claims)) {
-		if c := k.claims[name]; !c.busy && c.tokens.known > c.tokens.storing {
+		if c := k.claims[name]; !c.busy && !c.leased(now) && (c.tokens.known > c.tokens.storing || longer && c.tokens.known > 0) {
 			c.Store(c.tokens.known)
+			longer = false // the disk has one bind for all claims
 		}
 	}
 }

@@ -100,7 +100,12 @@ func (c *Claim) ask(now time.Time, token arbiter.Token, priority uint8) {
 	r := arbiter.Request{ID: k.NewRequest(), Kind: arbiter.RequestPromise, Claim: c.name, Priority: priority, Token: token}
 	members, digest := k.roll.Members()
 	r.Epoch, r.Members, r.Has = members.Epoch, digest, c.has
-	r.Bind, c.boundTo, c.asking = c.ballot.Open(now, r.ID), time.Time{}, c.has
+	if c.busy && c.has == c.asking {
+		r.Bind = c.ballot.renew(now, r.ID)
+	} else {
+		r.Bind = c.ballot.Open(now, r.ID)
+	}
+	c.boundTo, c.asking = time.Time{}, c.has
 	for _, name := range c.ballot.Voters() {
 		if k.PromiseLeft(now, name) {
 			c.ballot.Grant(name)
@@ -112,25 +117,51 @@ func (c *Claim) ask(now time.Time, token arbiter.Token, priority uint8) {
 	c.count()
 }
 
-// count notes what the promises cover, if the round is won.
+// count notes what the promises cover, if a round is won. All open rounds have asked for the same.
 func (c *Claim) count() {
-	if c.ballot.Won() {
+	if c.ballot.wonAny() {
 		c.covered = c.asking
 	}
+}
+
+// patience is how long a node that asks for a claim waits for the answers. At first that is short, because silence mostly
+// means a lost packet.
+type patience struct {
+	gaveUp uint64 // the last round that was given up for silence
+	far    bool   // a promise has come after that: a voter is far away, or its disk is slow
+}
+
+// answered notes an answer to any request of this node.
+func (p *patience) answered(a arbiter.Answer) {
+	p.far = p.far || a.Yes && a.Bind > 0 && a.ID <= p.gaveUp
+}
+
+// overdue reports whether the answers to the present round have taken too long. More than half of the hold time is of no
+// use: the permission would end before its first renewal is answered.
+func (c *Claim) overdue(now time.Time) bool {
+	limit := c.k.set.Timing.Renew / 2
+	if c.patience.far {
+		limit = c.k.set.Timing.Hold / 2
+	}
+	if now.Sub(c.ballot.Asked()) <= limit {
+		return false
+	}
+	c.patience.gaveUp = max(c.patience.gaveUp, c.ballot.id)
+	return true
 }
 
 // Review ends a round for a claim that is not held, if the round has failed or the claim is not wanted any
 // more. gone reports whether a member has said that it is stopping.
 func (c *Claim) Review(now time.Time, want arbiter.Want, do arbiter.Do, w Wish, gone func(name string) bool) {
 	if want == arbiter.WantNone {
-		c.turn, c.failures = time.Time{}, 0
+		c.turn, c.failures, c.patience = time.Time{}, 0, patience{}
 	}
 	if c.ballot == nil || !c.ballot.Running() || do == arbiter.Hold {
 		return
 	}
 	renew := c.k.set.Timing.Renew
 	free := !c.boundTo.IsZero() && !now.Before(c.boundTo) // who refused can promise now
-	failed := free || c.ballot.Failed(gone) || !c.ballot.Until().After(now) && now.Sub(c.ballot.Asked()) > renew/2
+	failed := free || c.ballot.Failed(gone) || !c.ballot.Until().After(now) && c.overdue(now)
 	if do == arbiter.Obtain && !failed {
 		return
 	}
@@ -165,7 +196,7 @@ func (c *Claim) bidStands(now time.Time, w Wish) bool {
 	if above && c.ballot.Won() {
 		return true
 	}
-	if !above || now.Sub(c.ballot.Asked()) > c.k.set.Timing.Renew/2 {
+	if !above || c.overdue(now) {
 		c.bidAbove(now, w.Priority)
 	}
 	return false

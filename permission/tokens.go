@@ -136,7 +136,7 @@ type reply struct {
 // that have given the promise back in the meantime.
 func (c *Claim) Stored(now time.Time, s StoreToken, err error) {
 	if err != nil {
-		c.tokens.storing = 0
+		c.tokens.storing, c.k.ahead.next = 0, now.Add(aheadRetry)
 	} else {
 		c.tokens.stored = max(c.tokens.stored, s.Token)
 		c.k.bound = max(c.k.bound, s.Bind)

@@ -109,7 +109,7 @@ func (s *Store) Do(ctx context.Context, op bucket.Operation) bucket.Result {
 func (s *Store) read(ctx context.Context, name string) (text []byte, version string, err error) {
 	body, info, _, err := s.core.GetObject(ctx, s.bucket, path.Join(s.dir, name), minio.GetObjectOptions{})
 	if err != nil {
-		if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		if answer := minio.ToErrorResponse(err); answer.Code == minio.NoSuchKey && fromStore(answer) {
 			return nil, "", nil
 		}
 		return nil, "", explain(err)
@@ -137,7 +137,7 @@ func (s *Store) swap(ctx context.Context, name, version string, text []byte) (st
 	}
 	next, err := s.put(ctx, name, text, only)
 	switch answer := minio.ToErrorResponse(err); {
-	case answer.StatusCode == http.StatusPreconditionFailed, answer.StatusCode == http.StatusConflict, answer.Code == minio.NoSuchKey:
+	case answer.StatusCode == http.StatusPreconditionFailed, answer.StatusCode == http.StatusConflict, answer.Code == minio.NoSuchKey && version != "":
 		s.transport.CloseIdleConnections() // MinIO refuses before it has read the request, and then resets the connection
 		return "", errConflict
 	case err != nil:

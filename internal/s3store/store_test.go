@@ -45,7 +45,13 @@ func open(t *testing.T, b config.Bucket) *s3store.Store {
 // tiny returns the URL of a pair in a store with this conduct.
 func tiny(t *testing.T, c tinystore.Conduct) string {
 	t.Helper()
-	server := httptest.NewServer(tinystore.New(t.TempDir(), c, func(tinystore.Request) {}))
+	return served(t, tinystore.New(t.TempDir(), c, func(tinystore.Request) {}))
+}
+
+// served returns the URL of a pair at a server that answers so.
+func served(t *testing.T, answer http.Handler) string {
+	t.Helper()
+	server := httptest.NewServer(answer)
 	t.Cleanup(server.Close)
 	return server.URL + "/votes/pair"
 }
@@ -105,6 +111,7 @@ func TestRefusals(t *testing.T) {
 		"no such bucket":           tiny(t, tinystore.Conduct{Status: http.StatusNotFound, Code: "NoSuchBucket"}),
 		"throttles":                tiny(t, tinystore.Conduct{Status: http.StatusServiceUnavailable, Code: "SlowDown"}),
 		"status 502":               tiny(t, tinystore.Conduct{Status: http.StatusBadGateway, Code: keyID}),
+		"status 404":               served(t, http.NotFoundHandler()),
 		"does not answer in time":  tiny(t, tinystore.Conduct{Away: 4 * bucket.Timeout}),
 		"connection refused":       "http://" + port.Hold(t, "127.0.0.1").String() + "/votes",
 	} {

@@ -62,6 +62,10 @@ func subject(e *tls.CertificateVerificationError) string {
 	return fmt.Sprintf("%q", e.UnverifiedCertificates[0].Subject.String())
 }
 
+// fromStore reports whether an answer has an error document of S3. For any other page with status 404, such as a proxy's, the client
+// makes up the code NoSuchKey.
+func fromStore(answer minio.ErrorResponse) bool { return answer.XMLName.Local == "Error" }
+
 // refusal explains an answer of the store.
 func refusal(answer minio.ErrorResponse) bucket.Trouble {
 	switch answer.Code {
@@ -85,7 +89,7 @@ func refusal(answer minio.ErrorResponse) bucket.Trouble {
 		return errThrottled
 	case answer.StatusCode == http.StatusNotImplemented:
 		return bucket.Trouble{Why: "the store has no conditional writes", Next: anotherStore}
-	case plainCode.MatchString(answer.Code):
+	case plainCode.MatchString(answer.Code) && fromStore(answer):
 		return bucket.Trouble{Why: why + ", " + answer.Code, Next: seeToWay}
 	default:
 		return bucket.Trouble{Why: why, Next: seeToWay}

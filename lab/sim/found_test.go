@@ -19,7 +19,7 @@ func TestSimCandidatesDoNotDuel(t *testing.T) {
 		s.Run(10 * time.Second)
 		if s.Shape.Mode == arbiter.ModeLease {
 			s.Store.Switch(false)
-			s.steady(5*time.Second, "n1")
+			s.steady(6*time.Second, "n1")
 			s.Host("n1").Stop() // n1 leaves its promise behind, so the others do not need it
 		} else {
 			s.Host("n1").Crash()
