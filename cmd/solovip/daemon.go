@@ -47,7 +47,7 @@ func daemonCommand(name, usage string, runDaemon func(*cli.Context, launch.Optio
 
 // daemonOptions returns the options for package daemon.
 func daemonOptions(opt launch.Options) daemon.Options {
-	return daemon.Options{File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, Version: versionText(), Logger: opt.Logger, Keepalived: opt.Keepalived}
+	return daemon.Options{File: opt.File, RunDir: opt.RunDir, StateDir: opt.StateDir, ConfigID: opt.ConfigID, Version: version, Logger: opt.Logger, Keepalived: opt.Keepalived}
 }
 
 // catchSignals returns a context that ends with the first SIGTERM or SIGINT, and a channel that receives a value

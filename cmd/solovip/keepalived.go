@@ -51,7 +51,7 @@ func asKeepalived(c *cli.Context, args []string) error {
 	case c.Bool("help"):
 		return cli.ShowAppHelp(c)
 	case c.Bool("version"):
-		_, err := io.WriteString(c.App.ErrWriter, keepalived.Version(versionText()))
+		_, err := io.WriteString(c.App.ErrWriter, keepalived.Version(version))
 		return err
 	case c.IsSet(launch.SignumFlag):
 		if err := signum(c); err != nil {

@@ -7,8 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -30,9 +28,6 @@ const (
 	exitDown       = 5 // nobody holds a claim, or its service does not run
 	exitTwoHolders = 6 // two stations use an address at the same time
 )
-
-// version is set by the linker, see the Makefile.
-var version = ""
 
 func main() {
 	errOut := io.Writer(os.Stderr)
@@ -98,7 +93,8 @@ func appWith(out, errOut io.Writer, commands ...*cli.Command) *cli.App {
 		ErrWriter:              errOut,
 		OnUsageError:           usageError,
 		ExitErrHandler:         func(*cli.Context, error) {}, // only main ends the program
-		Action:                 noCommand,
+		Flags:                  []cli.Flag{versionFlag()},
+		Action:                 withoutCommand,
 		Commands:               commands,
 	}
 	for _, c := range app.Commands {
@@ -207,26 +203,4 @@ func takesValue(command *cli.Command, word string) bool {
 
 func hasFlag(command *cli.Command, name string) bool {
 	return slices.ContainsFunc(command.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
-}
-
-func versionCommand() *cli.Command {
-	return &cli.Command{
-		Name:  "version",
-		Usage: "print the version",
-		Action: func(c *cli.Context) error {
-			_, err := fmt.Fprintf(c.App.Writer, "solovip %s (%s, %s/%s)\n", versionText(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-			return err
-		},
-	}
-}
-
-// versionText returns the version set by the Makefile, or else the one that Go has recorded.
-func versionText() string {
-	if version != "" {
-		return version
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "unknown"
 }

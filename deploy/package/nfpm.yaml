@@ -4,6 +4,8 @@ name: solovip
 arch: ${ARCH}
 platform: linux
 version: ${VERSION}
+version_schema: none # as `solovip version` prints it
+umask: 0o022 # the files of an archive may be writable by the group
 section: net
 priority: optional
 maintainer: The solovip authors <https://github.com/solovip/solovip>

@@ -3,7 +3,7 @@
 //
 // The file RELEASES at the root of the repository has the list. A release is unpacked from the history and built
 // once, into solovip/releases/COMMIT in the user's cache directory. Several processes may ask at the same time.
-// That takes git, tar, make, and a clone that has the commit.
+// That takes git, tar, make, and a clone that has the commit. Without one the error is ErrNoHistory, and a test skips.
 //
 // # What a release offers
 //
@@ -15,11 +15,14 @@
 //
 // # To record a release
 //
-// Check out its commit, append its line to RELEASES, and run:
+// The commit of a release should have its number, without "~dev", in cmd/solovip/version.go. Check it out, append
+// its line to RELEASES, and run as root:
 //
 //	SOLOVIP_RECORD=1 go test -count=1 -run '^TestOffers' ./...
+//	go test -count=1 -run TestStateOfReleases ./lab/stories -freeze
 //
-// That writes the files that the newest release lacks, and overwrites none. Commit them with RELEASES.
+// That writes the files that the newest release lacks, and overwrites none. Set the version to the next number with
+// "~dev". Give the release a heading in CHANGELOG.md and a row in docs/upgrading.md. Commit all that together.
 //
 // Start reading at All, and at Offers. No program imports the package.
 package release

@@ -11,7 +11,7 @@ import (
 
 func TestARecordIsWrittenOnceAndHeld(t *testing.T) {
 	t.Chdir(t.TempDir())
-	first, second := strings.Repeat("a", 40)+" 1\n", strings.Repeat("b", 40)+" 1\n"
+	first, second := strings.Repeat("a", 40)+" 1 0.1.0 2026-01-01\n", strings.Repeat("b", 40)+" 1 0.2.0 2026-01-02\n"
 	step := func(releases, record string, o Offers, want string) {
 		t.Helper()
 		t.Setenv("SOLOVIP_RECORD", record)

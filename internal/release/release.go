@@ -2,6 +2,7 @@ package release
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,6 +21,17 @@ import (
 type Release struct {
 	Commit string // the full id
 	Format int    // the version of its stored formats and messages
+	Number string // what people call it, as in 0.3.0
+}
+
+// ErrNoHistory says that a release cannot be built here, as in a source archive or a shallow clone.
+var ErrNoHistory = errors.New("the git history lacks the commit")
+
+// Compare orders the numbers of two releases.
+func Compare(a, b string) int {
+	return slices.CompareFunc(strings.Split(a, "."), strings.Split(b, "."), func(x, y string) int {
+		return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y))
+	})
 }
 
 // Short returns the start of the commit's id. The program that Binary builds has it as its version.
@@ -64,7 +77,7 @@ func root() (string, error) {
 	}
 }
 
-var entry = regexp.MustCompile(`^([0-9a-f]{40})\s+([1-9][0-9]*)$`)
+var entry = regexp.MustCompile(`^([0-9a-f]{40})\s+([1-9][0-9]*)\s+(\d+\.\d+\.\d+)\s+\d{4}-\d\d-\d\d$`)
 
 func parse(text string) ([]Release, error) {
 	var all []Release
@@ -74,7 +87,7 @@ func parse(text string) ([]Release, error) {
 		}
 		m := entry.FindStringSubmatch(line)
 		if m == nil {
-			return nil, fmt.Errorf("%s:%d: want the full id of a commit and a format version, not %q", list, i+1, line)
+			return nil, fmt.Errorf("%s:%d: want the full id of a commit, a format version, a number and a date, not %q", list, i+1, line)
 		}
 		format, err := strconv.Atoi(m[2])
 		if err != nil {
@@ -83,7 +96,10 @@ func parse(text string) ([]Release, error) {
 		if len(all) > 0 && format < all[len(all)-1].Format {
 			return nil, fmt.Errorf("%s:%d: the format version goes back: list the oldest release first", list, i+1)
 		}
-		all = append(all, Release{Commit: m[1], Format: format})
+		if len(all) > 0 && Compare(m[3], all[len(all)-1].Number) <= 0 {
+			return nil, fmt.Errorf("%s:%d: the number has to be above that of the line before", list, i+1)
+		}
+		all = append(all, Release{Commit: m[1], Format: format, Number: m[3]})
 	}
 	if len(all) == 0 {
 		return nil, errors.New(list + " names no release")
@@ -99,8 +115,8 @@ func (r Release) Source(ctx context.Context) (string, error) {
 			return err
 		}
 		if err := run(ctx, repository, "git", "cat-file", "-e", r.Commit+"^{commit}"); err != nil {
-			return fmt.Errorf("the history lacks the commit: in a shallow clone run `git fetch --unshallow`, "+
-				"and in place of an archive use a clone: %w", err)
+			return fmt.Errorf("%w: in a shallow clone run `git fetch --unshallow`, "+
+				"and in place of an archive use a clone: %w", ErrNoHistory, err)
 		}
 		archive := target + ".tar"
 		defer os.Remove(archive)

@@ -25,10 +25,11 @@ func TestTheListIsRead(t *testing.T) {
 func TestBadListsAreRefused(t *testing.T) {
 	id := strings.Repeat("a", 40)
 	for text, want := range map[string]string{
-		"# nothing\n":             "names no release",
-		"\n18dbe309 2":            "RELEASES:2: want the full id",
-		id:                        "RELEASES:1: want the full id",
-		id + " 2\n" + id + " 1\n": "RELEASES:2: the format version goes back",
+		"# nothing\n":  "names no release",
+		"\n18dbe309 2": "RELEASES:2: want the full id",
+		id:             "RELEASES:1: want the full id",
+		id + " 2 0.1.0 2026-01-01\n" + id + " 1 0.2.0 2026-01-02\n":  "RELEASES:2: the format version goes back",
+		id + " 2 0.10.0 2026-01-01\n" + id + " 2 0.9.0 2026-01-02\n": "RELEASES:2: the number has to be above",
 	} {
 		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
@@ -37,7 +38,7 @@ func TestBadListsAreRefused(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add("# comment\n" + strings.Repeat("a", 40) + " 1\n")
+	f.Add("# comment\n" + strings.Repeat("a", 40) + " 1 0.1.0 2026-01-01\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		all, err := parse(text)
 		if err == nil && (len(all) == 0 || !slices.IsSortedFunc(all, func(a, b Release) int { return a.Format - b.Format })) {
@@ -59,6 +60,9 @@ func shell(t *testing.T, script string) string {
 // by the recipe.
 func repository(t *testing.T, recipe string) Release {
 	t.Helper()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs the program git")
+	}
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
@@ -100,7 +104,7 @@ func TestAShallowCloneIsToldTheRemedy(t *testing.T) {
 	shell(t, `git clone -q --depth 1 "file://$PWD" shallow`)
 	t.Chdir("shallow")
 	const remedy = "git fetch --unshallow"
-	if _, err := r.Source(t.Context()); err == nil || !strings.Contains(err.Error(), remedy) {
+	if _, err := r.Source(t.Context()); !errors.Is(err, ErrNoHistory) || !strings.Contains(err.Error(), remedy) {
 		t.Fatalf("got %v, want the remedy", err)
 	}
 	shell(t, remedy)

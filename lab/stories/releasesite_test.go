@@ -4,11 +4,13 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,10 +54,23 @@ func underTest(tb testing.TB) program {
 func released(t *testing.T, r release.Release) program {
 	t.Helper()
 	path, err := r.Binary(t.Context())
+	if errors.Is(err, release.ErrNoHistory) {
+		t.Skipf("needs the git history, to build release %s", r.Number)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	return program{path, &r}
+}
+
+// firstOfFormat returns the oldest release of a format.
+func firstOfFormat(t *testing.T, format int) program {
+	t.Helper()
+	all, err := release.All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return released(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Format == format })])
 }
 
 func newestRelease(t *testing.T) program {
@@ -71,7 +86,7 @@ func (p program) String() string {
 	if p.release == nil {
 		return "the new program"
 	}
-	return p.release.Short()
+	return p.release.Number
 }
 
 // siteHost is a member of the cluster, with or without systemd.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -121,11 +120,7 @@ func (s *mixedSite) opensFrozenState(next program) {
 // gets nothing.
 func TestFromFormat1(t *testing.T) {
 	t.Parallel()
-	all, err := release.All()
-	if err != nil {
-		t.Fatal(err)
-	}
-	old, next := released(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Format == 1 })]), underTest(t)
+	old, next := firstOfFormat(t, 1), underTest(t)
 	s := plainSite(t, arbiter.ModeLease, siteFiles(t, arbiter.ModeLease, ".example.com", "", ""))
 	for _, h := range s.hosts {
 		h.install(old)

@@ -84,7 +84,18 @@ func (s *mixedSite) thereAndBack(order []string, old, next program) {
 // TestUpgradeByRestart goes from the newest release to the program under test one host at a time, and back.
 func TestUpgradeByRestart(t *testing.T) {
 	t.Parallel()
-	old, next := newestRelease(t), underTest(t)
+	upgradeByRestart(t, newestRelease(t))
+}
+
+// TestUpgradeFromFormat2 does the same from a release whose members lag in the format.
+func TestUpgradeFromFormat2(t *testing.T) {
+	t.Parallel()
+	upgradeByRestart(t, firstOfFormat(t, 2))
+}
+
+func upgradeByRestart(t *testing.T, old program) {
+	t.Helper()
+	next := underTest(t)
 	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
 		s := plainSite(t, mode, siteFiles(t, mode, "", "", ""))
 		s.begin(old)

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/internal/release"
+)
+
+func TestVersionFlagPrintsWhatTheCommandPrints(t *testing.T) {
+	var printed [2]strings.Builder
+	for i, word := range []string{"version", "--version"} {
+		if code := run(t.Context(), []string{"solovip", word}, &printed[i], &printed[i]); code != 0 {
+			t.Errorf("%s exits with %d", word, code)
+		}
+	}
+	if command, flag := printed[0].String(), printed[1].String(); command != flag || !strings.HasPrefix(flag, "solovip "+version+" (") {
+		t.Errorf("the command prints %q, and the flag %q", command, flag)
+	}
+}
+
+// A build that has the number of a recorded release claims to be that release, and its package does not replace it.
+func TestVersionIsAboveEachRelease(t *testing.T) {
+	newest, err := release.Newest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := regexp.MustCompile(`^(\d+\.\d+\.\d+)(~dev)?$`).FindStringSubmatch(version)
+	if m == nil || release.Compare(m[1], newest.Number) <= 0 {
+		t.Errorf("the version is %q: want a number above %s, with ~dev unless this commit is that release", version, newest.Number)
+	}
+}
