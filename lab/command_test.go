@@ -18,6 +18,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/report"
@@ -102,6 +103,7 @@ func TestListPrintsAScenario(t *testing.T) {
 // test.
 func withKeepalived(t *testing.T) string {
 	t.Helper()
+	needs.OwnNamespaces(t)
 	if _, err := netns.KeepalivedPath(); err != nil {
 		if os.Getenv("CI") == "true" {
 			t.Fatal(err)

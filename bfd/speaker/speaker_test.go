@@ -173,7 +173,7 @@ func TestKeepalived(t *testing.T) {
 	killed := time.Now()
 	kill()
 	is, at := await(t, told, false)
-	if took := at.Sub(killed); took > 600*time.Millisecond {
+	if took := at.Sub(killed); took >= 3*time.Second { // so long takes a session that has kept the slow timers of its start
 		t.Errorf("noticed after %v: %+v", took, is)
 	} else {
 		t.Logf("noticed after %v", took)

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 func TestUDP(t *testing.T) {
@@ -108,9 +109,7 @@ func FuzzUDPReply(f *testing.F) {
 func ownNetwork(t *testing.T, commands ...string) {
 	t.Helper()
 	ip := program(t, "ip")
-	if os.Getuid() != 0 {
-		missing(t, "not root")
-	}
+	needs.Namespaces(t)
 	runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatal(err)

@@ -9,15 +9,13 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestKeepalivedsCommandLine: the files with the IDs of the workers are there while these run, and with -P there is no worker for
 // virtual servers.
 func TestKeepalivedsCommandLine(t *testing.T) {
-	if os.Geteuid() != 0 {
-		cable.Missing(t, "needs root, for network namespaces")
-	}
+	needs.Namespaces(t)
 	const conf = "virtual_server 10.0.0.1 80 {\nprotocol TCP\nreal_server 10.0.0.2 80 {\n}\n}\n"
 	for flags, want := range map[string]string{"-nlDd -S 0": "vrrp lvs", "-P": "vrrp"} {
 		dir := t.TempDir()

@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/split"
 	"github.com/solovip/solovip/status"
 )
@@ -25,12 +26,7 @@ import (
 // alone moves the calling goroutine into a new network namespace that has a route to 192.0.2.0/24.
 func alone(t *testing.T) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("needs root, for network namespaces")
-		}
-		t.Skip("needs root, for network namespaces")
-	}
+	needs.Namespaces(t)
 	runtime.LockOSThread() // never unlocked: the thread ends with the test
 	ns, err := netns.New()
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/needs"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
 )
@@ -28,9 +28,7 @@ import (
 // if it finds one, they refuse, or say that they go on without the broken part. The files are the samples of the tests, those under the directory SOLOVIP_CONFIGS,
 // and random ones. SOLOVIP_SEEDS is the number of random files, or a range of seeds like 40-60.
 func TestCheckTellsWhetherItStarts(t *testing.T) {
-	if os.Geteuid() != 0 {
-		cable.Missing(t, "needs root, for network namespaces")
-	}
+	needs.Namespaces(t)
 	dir := t.TempDir()
 	key := filepath.Join(dir, "mesh.key")
 	if code, _, errOut := solovip(t, "keygen", "-o", key); code != 0 {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // need skips the test if cond is false. In CI it fails the test.
@@ -57,7 +58,7 @@ var (
 // newLink moves the calling goroutine to a thread of its own, permanently.
 func newLink(tb testing.TB) *link {
 	tb.Helper()
-	need(tb, os.Geteuid() == 0, "root, for network namespaces")
+	needs.Namespaces(tb)
 	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
 	must := func(err error) {
 		tb.Helper()

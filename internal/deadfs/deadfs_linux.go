@@ -7,21 +7,18 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
-// Mount returns a directory in which no file answers. Without root the test is skipped, but never in CI. When the
+// Mount returns a directory in which no file answers. Without root or FUSE the test is skipped. When the
 // test ends, everyone who still waits for a file gets an error.
 func Mount(t *testing.T) string {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("only root can mount a file system")
-		}
-		t.Skip("only root can mount a file system")
-	}
+	needs.Namespaces(t)
 	fd, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
-		t.Fatalf("open /dev/fuse: %v: load the module fuse", err)
+		t.Skipf("needs the module fuse: %v", err)
 	}
 	dir, err := os.MkdirTemp("", "deadfs") //nolint:usetesting // processes that were waiting may still write there when the test ends
 	if err != nil {

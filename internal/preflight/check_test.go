@@ -22,7 +22,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/mesh"
 )
 
@@ -233,9 +233,7 @@ func TestCheckNamesAllThatCannotWork(t *testing.T) {
 // TestCheckFindsMissingCapabilities: root in a container learns that no node starts there. An ordinary user, and who checks
 // for another host, is not told so.
 func TestCheckFindsMissingCapabilities(t *testing.T) {
-	if os.Geteuid() != 0 {
-		cable.Missing(t, "needs root, to give up capabilities")
-	}
+	needs.Namespaces(t)
 	site := siteOf(t, "global_defs {\n}\n")
 	runtime.LockOSThread() // only this thread is changed, and it ends with the test
 	header, sets := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}

@@ -1,14 +1,13 @@
 package preflight
 
 import (
-	"os"
 	"runtime"
 	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestCheckWarnsOfAnOldKernel: releases are compared as numbers, however a distribution goes on after them.
@@ -31,9 +30,7 @@ func TestCheckWarnsOfAnOldKernel(t *testing.T) {
 
 // TestCheckWarnsOfAGuardWithoutControlGroup: the check says so where control groups are not mounted, and only there.
 func TestCheckWarnsOfAGuardWithoutControlGroup(t *testing.T) {
-	if os.Geteuid() != 0 {
-		cable.Missing(t, "needs root, to hide the control groups")
-	}
+	needs.Namespaces(t)
 	site := siteOf(t, "vrrp_instance V {\ninterface "+hostInterface(t)+"\nvirtual_router_id 5\nno_accept\nuse_vmac\nvirtual_ipaddress {\n192.0.2.77\n}\n}\n"+
 		"guard web {\nprotects V\nstart /bin/true\nstop /bin/true\n}\n")
 	if found := Check(site, ""); len(found) > 0 {

@@ -45,7 +45,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/await", ""},
 	{"internal/golden", ""},
 	{"internal/port", ""},
-	{"internal/deadfs", ""}, // for tests
+	{"internal/testing/needs", ""},
+	{"internal/deadfs", "internal/testing/needs"}, // for tests
 	{"internal/authority", ""},
 	{"internal/cable", ""},
 	{"internal/postbox", ""}, // for tests
@@ -178,7 +179,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 }
 
 // anyTest has the tools that every test may import.
-const anyTest = "internal/authority internal/await internal/browser internal/cable internal/conftest internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release internal/tinystore"
+const anyTest = "internal/authority internal/await internal/browser internal/cable internal/conftest internal/deadfs internal/format internal/golden internal/port internal/postbox internal/release internal/testing/needs internal/tinystore"
 
 // testsToo has the packages of this repository that a package's tests may import in addition to its own line and to
 // the package itself.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/scenario"
 )
 
@@ -182,12 +182,7 @@ func TestShareOfTraffic(t *testing.T) {
 // switch.
 func inPrivateNetwork(t *testing.T, f func(*network)) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("needs root")
-		}
-		t.Skip("needs root")
-	}
+	needs.Namespaces(t)
 	err := onThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return err

@@ -16,8 +16,8 @@ func TestKeepalivedSplitsWhenVRRPIsBlocked(t *testing.T) {
 	for name, two := range map[string]time.Duration{
 		"answering": f.TwoAnswering, "addressed": f.TwoAddressed, "serving": f.TwoServing,
 	} {
-		if two < 4*time.Second || two > 7*time.Second {
-			t.Errorf("two %s for %v, want between 4s and 7s", name, two)
+		if two < 3*time.Second || two > 7*time.Second+slack {
+			t.Errorf("two %s for %v, want about 5 s", name, two)
 		}
 	}
 }
@@ -31,10 +31,10 @@ func TestKeepalivedTakesOverAfterPowerOff(t *testing.T) {
 	}
 	// 3.61 s after the last advert (RFC 9568, section 6.1), which was sent up to 1 s before the fault.
 	took := f.Takeovers[0]
-	if took.To != "n2" || took.ARP < 2600*time.Millisecond || took.ARP > 3900*time.Millisecond {
+	if took.To != "n2" || took.ARP < 2600*time.Millisecond || took.ARP > 3900*time.Millisecond+slack {
 		t.Errorf("%s answered after %v", took.To, took.ARP)
 	}
-	if took.Service < took.ARP || took.Service > took.ARP+time.Second {
+	if took.Service < took.ARP || took.Service > took.ARP+slack {
 		t.Errorf("service after %v, ARP after %v", took.Service, took.ARP)
 	}
 }
@@ -46,7 +46,7 @@ func TestKeepalivedObeysAForgedAdvert(t *testing.T) {
 	t.Parallel()
 	f := play(t, shipped(t, "forged-advert"), scenario.Keepalived, "").Figures
 	// 8 s of adverts, plus n1's own master-down interval of 3.41 s.
-	if f.Nobody < 7*time.Second || f.Nobody > 13*time.Second {
+	if f.Nobody < 7*time.Second || f.Nobody > 13*time.Second+slack {
 		t.Errorf("nobody answered for %v", f.Nobody)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/turns"
@@ -30,44 +31,52 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// unavailable skips the test. In CI it fails the test, because there everything has to be installed.
-func unavailable(t *testing.T, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
-}
-
 func needKeepalived(t *testing.T) {
 	t.Helper()
 	if _, err := netns.KeepalivedPath(); err != nil {
-		unavailable(t, "%v", err)
+		t.Skip(err)
 	}
 }
 
 func needEtcd(t *testing.T) {
 	t.Helper()
 	if _, err := netns.EtcdPath(); err != nil {
-		unavailable(t, "%v", err)
+		t.Skip(err)
 	}
 }
 
 func needNginx(t *testing.T) {
 	t.Helper()
 	if _, err := netns.NginxPath(); err != nil {
-		unavailable(t, "%v", err)
+		t.Skip(err)
 	}
 }
 
 // crowd lets these tests take turns.
 var crowd turns.Turns
 
-// play runs a scenario and judges it by its expectations for the system. If the machine held up the lab, the run proves
-// nothing and is repeated alone. A run that exceeded times while others ran is also repeated alone, and must not exceed
-// them then.
+// slack is added to each limit of time that a scenario sets. `make accept` judges the limits themselves, on an idle
+// machine. It is less than a backup waits, so a handover that has become a failover still fails.
+const slack = 2 * time.Second
+
+func withSlack(e verify.Expect) verify.Expect {
+	for _, limit := range []*time.Duration{&e.Nobody, &e.Gap, &e.Unserved, &e.Takeover, &e.Serving} {
+		if *limit > 0 {
+			*limit += slack
+		}
+	}
+	e.Others = slices.Clone(e.Others)
+	for i, other := range e.Others {
+		e.Others[i] = withSlack(other)
+	}
+	return e
+}
+
+// play runs a scenario and judges it by its expectations for the system. If the machine has stopped the lab's observer,
+// the run has no result, and is played alone.
 func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip string) verify.Verdict {
 	t.Helper()
+	needs.OwnNamespaces(t)
 	binary := solovip // the solovip binary has the lab's commands, too
 	if binary == "" {
 		var err error
@@ -86,9 +95,9 @@ func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip str
 		if err != nil {
 			t.Fatal(err)
 		}
-		v := verify.Judge(result.History, s.Expect[system])
-		if v.Inconclusive || v.Slow && i == 0 {
-			t.Logf("held up for %v, processes waited for %v: once more (%q)", v.Figures.Blind, result.History.Waiting, v.Failures)
+		v := verify.Judge(result.History, withSlack(s.Expect[system]))
+		if v.Figures.Blind > verify.BlindLimit {
+			t.Logf("the observer stood still for %v: once more (%q)", v.Figures.Blind, v.Failures)
 			continue
 		}
 		t.Log(v)

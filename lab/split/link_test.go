@@ -18,6 +18,8 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const (
@@ -123,7 +125,7 @@ type link struct {
 // newLink creates a link. It binds the calling goroutine to a thread of its own, for good.
 func newLink(t *testing.T) *link {
 	t.Helper()
-	need(t, os.Geteuid() == 0, "root, for network namespaces")
+	needs.Namespaces(t)
 	runtime.LockOSThread() // never unlocked: the thread ends with the test
 	peer, err := netns.New()
 	check(t, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // openAPI returns the paths in docs/openapi.json: method -> path -> status -> schema of the answer; empty: it is text.
@@ -46,7 +47,7 @@ func openAPI(t *testing.T) map[string]map[string]map[string]string {
 // TestAPI asks a node and a witness everything that docs/openapi.json has, on TCP, and holds each answer against it.
 func TestAPI(t *testing.T) {
 	t.Parallel()
-	need(t, "curl")
+	needs.Programs(t, "curl")
 	b := newBench(t, "10.98.0")
 	key, ca := b.meshKey(), authority.New(t, t.TempDir())
 	n1, w1 := b.machine("n1", 11), b.machine("w1", 13)

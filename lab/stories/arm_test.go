@@ -6,12 +6,14 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestWitnessOnARM: the witness from the package for 32-bit ARM votes. Without its vote n2 could not take over.
 func TestWitnessOnARM(t *testing.T) {
 	t.Parallel()
-	need(t, "qemu-arm")
+	needs.Programs(t, "qemu-arm")
 	b := newBench(t, "10.94.0")
 	dist := filepath.Join(b.dir, "dist")
 	if out, err := exec.CommandContext(t.Context(), "nice", "make", "-C", "../..", "package", "ARCHES=arm7", "DIST="+dist, "PACKAGE_VERSION=1.0.0").CombinedOutput(); err != nil {

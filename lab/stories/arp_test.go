@@ -17,6 +17,9 @@ import (
 
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const vetoNode = `cluster edge {
@@ -56,8 +59,8 @@ func TestForeignDevice(t *testing.T) {
 			return ok && strings.Contains(s.Claims[0].Why, said)
 		}
 	}
-	b.await(10*time.Second, "n1 refuses to take it", refused(n1), n1, n2)
-	b.await(10*time.Second, "n2 refuses to take it", refused(n2), n1, n2)
+	b.await(await.Patience, "n1 refuses to take it", refused(n1), n1, n2)
+	b.await(await.Patience, "n2 refuses to take it", refused(n2), n1, n2)
 	b.never(6*time.Second, "somebody took an address that is in use", func() bool {
 		return n1.has(contested, "") || n2.has(contested, "")
 	}, n1, n2)
@@ -79,7 +82,7 @@ func TestForeignDevice(t *testing.T) {
 		}
 	}
 	b.run("ip", "-n", b.ns("x1"), "addr", "del", contested+"/24", "dev", "eth0")
-	took := b.await(5*time.Second, "n1 takes it once that machine is gone", func() bool { return n1.has(contested, "") }, n1, n2)
+	took := b.await(await.Patience, "n1 takes it once that machine is gone", func() bool { return n1.has(contested, "") }, n1, n2)
 	t.Logf("n1 took it after %v", took.Round(10*time.Millisecond))
 	b.never(3*time.Second, "n2 took it too", func() bool { return n2.has(contested, "") }, n1, n2)
 }
@@ -89,7 +92,7 @@ func TestForeignDevice(t *testing.T) {
 // keepalived.
 func TestConflictWhileHeld(t *testing.T) {
 	t.Parallel()
-	need(t, "arping")
+	needs.Programs(t, "arping")
 	for _, c := range []struct {
 		mode, conf  string
 		least, most int64 // announcements of n1 during the test
@@ -104,7 +107,7 @@ func TestConflictWhileHeld(t *testing.T) {
 			n1.solovip(n1.write("a.conf", fmt.Sprintf(c.conf, 150), 0o644))
 			n2.solovip(n2.write("a.conf", fmt.Sprintf(c.conf, 100), 0o644))
 			heard := x1.announcements(n1.mac())
-			b.await(10*time.Second, "n1 has it", func() bool { return n1.has(contested, "") }, n1, n2)
+			b.await(await.Patience, "n1 has it", func() bool { return n1.has(contested, "") }, n1, n2)
 			b.await(20*time.Second, "n1 announces when it takes, and 5 s later", func() bool { return heard.Load() >= 10 }, n1, n2)
 
 			const window = 20 * time.Second
@@ -136,7 +139,7 @@ func TestSilentStation(t *testing.T) {
 	b := newBench(t, "10.97.0")
 	n1, x1 := b.machine("n1", 11), b.machine("x1", 50)
 	n1.solovip(n1.write("a.conf", fmt.Sprintf(plainARPNode, 150), 0o644))
-	b.await(10*time.Second, "n1 has it", func() bool { return n1.has(contested, "") }, n1)
+	b.await(await.Patience, "n1 has it", func() bool { return n1.has(contested, "") }, n1)
 	b.run("ip", "-n", b.ns("x1"), "addr", "add", contested+"/24", "dev", "eth0")
 	b.await(20*time.Second, "the status says that two have it", func() bool {
 		out, _ := n1.command("status") // the exit code is the verdict
@@ -148,7 +151,7 @@ func TestSilentStation(t *testing.T) {
 // every address is not that balancer, and keeps the other one from nothing.
 func TestProxyARP(t *testing.T) {
 	t.Parallel()
-	need(t, "etcd")
+	needs.Programs(t, "etcd")
 	b := newBench(t, "10.97.0")
 	n1, w1, x1 := b.machine("n1", 11), b.machine("w1", 13), b.machine("x1", 50)
 	url := "http://" + w1.addr + ":2379"
@@ -167,14 +170,14 @@ func TestKilledDaemon(t *testing.T) {
 	n1, n2 := b.machine("n1", 11), b.machine("n2", 12)
 	n1.solovip(n1.write("a.conf", fmt.Sprintf(vetoNode, 150), 0o644))
 	n2.solovip(n2.write("a.conf", fmt.Sprintf(vetoNode, 100), 0o644))
-	b.await(10*time.Second, "n1 has it", func() bool { return n1.has(contested, "") }, n1, n2)
-	b.await(10*time.Second, "n2 knows that", func() bool {
+	b.await(await.Patience, "n1 has it", func() bool { return n1.has(contested, "") }, n1, n2)
+	b.await(await.Patience, "n2 knows that", func() bool {
 		s, ok := n2.status()
 		return ok && s.Claims[0].Holder == "n1"
 	}, n1, n2)
 	n1.kill()
 	both := false
-	took := b.await(15*time.Second, "n2 takes over from the killed n1", func() bool {
+	took := b.await(await.Patience, "n2 takes over from the killed n1", func() bool {
 		taken := n2.has(contested, "")
 		both = both || taken && n1.has(contested, "")
 		return taken

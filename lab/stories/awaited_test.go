@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const movedConf = `cluster edge {
@@ -100,7 +102,7 @@ func TestScriptEndsWithThePermission(t *testing.T) {
 			_ = os.Remove(n1.dir + "/moves")
 			_ = os.Remove(n2.dir + "/moves") // n2 may have held first, if it was started first
 			fault(n1)
-			b.await(15*time.Second, "the next holder's script runs", func() bool { return lives(n1.number("moves")) || lives(n2.number("moves")) }, n1, n2)
+			b.await(await.Patience, "the next holder's script runs", func() bool { return lives(n1.number("moves")) || lives(n2.number("moves")) }, n1, n2)
 			b.await(time.Second, "the first script is gone", func() bool { return !lives(first) }, n1, n2)
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // notingScript notes in a file whether the host has the address when it is called. Its start takes a second, and fails if there is a
@@ -51,7 +52,7 @@ func (s *bootedSite) mounted(name string) bool {
 // TestBeforeTheAddress has a slow command and Debian's agent for mounts come before the address, and a unit after it.
 func TestBeforeTheAddress(t *testing.T) {
 	t.Parallel()
-	need(t, "/usr/lib/ocf/resource.d/heartbeat/Filesystem")
+	needs.Programs(t, "/usr/lib/ocf/resource.d/heartbeat/Filesystem")
 	s := newBootedSite(t, "", earlyGuards)
 	for _, name := range siteNodes {
 		s.put(name, "/etc/systemd/system/noting@.service", notingUnit)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // built is the directory of the solovip under test; empty: it was not built.
@@ -102,34 +103,17 @@ type machine struct {
 	under []string
 }
 
-// newBench creates a bench. It skips the test without root, except in CI.
+// newBench creates a bench. It skips the test where that is impossible.
 func newBench(tb testing.TB, net string) *bench {
 	tb.Helper()
-	need(tb, "ip", "/usr/sbin/nginx")
-	if os.Geteuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			tb.Fatal("these stories want root")
-		}
-		tb.Skip("these stories want root")
-	}
+	needs.Programs(tb, "ip", "/usr/sbin/nginx")
+	needs.Namespaces(tb)
 	b := &bench{t: tb, dir: tb.TempDir(), net: net, tag: fmt.Sprintf("sv%d-%d-", os.Getpid(), benches.Add(1))}
 	b.run("ip", "netns", "add", b.ns("sw"))
 	tb.Cleanup(func() { _ = exec.Command("ip", "netns", "del", b.ns("sw")).Run() })
 	b.run("ip", "-n", b.ns("sw"), "link", "add", "br0", "type", "bridge")
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "br0", "up")
 	return b
-}
-
-func need(tb testing.TB, programs ...string) {
-	tb.Helper()
-	for _, p := range programs {
-		if _, err := exec.LookPath(p); err != nil {
-			if os.Getenv("CI") == "true" {
-				tb.Fatalf("%s is missing: `make deps` installs it", p)
-			}
-			tb.Skipf("%s is missing: `make deps` installs it", p)
-		}
-	}
 }
 
 func (b *bench) ns(name string) string { return b.tag + name }
@@ -196,14 +180,14 @@ func (m *machine) solovip(conf string) {
 // keepalived starts the real keepalived with a configuration.
 func (m *machine) keepalived(conf string) {
 	m.b.t.Helper()
-	need(m.b.t, "keepalived")
+	needs.Programs(m.b.t, "keepalived")
 	m.start("keepalived", "-n", "-l", "-P", "-f", conf, "-p", filepath.Join(m.dir, "k.pid"), "-r", filepath.Join(m.dir, "v.pid"))
 }
 
 // keepalivedWhole starts the real keepalived with all its processes, not only that for VRRP.
 func (m *machine) keepalivedWhole(conf string) {
 	m.b.t.Helper()
-	need(m.b.t, "keepalived")
+	needs.Programs(m.b.t, "keepalived")
 	m.start("keepalived", "-n", "-l", "-f", conf, "-p", m.dir+"/k.pid", "-r", m.dir+"/v.pid", "-b", m.dir+"/b.pid", "-c", m.dir+"/c.pid")
 }
 

@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestBFDAsKeepalived starts a router and then silences it. Under solovip and under keepalived, everything that tracks
 // the BFD session reports the same.
 func TestBFDAsKeepalived(t *testing.T) {
 	t.Parallel()
-	need(t, "keepalived")
+	needs.Programs(t, "keepalived")
 	b := newBench(t, "192.168.99")
 	router := b.machine("r", 13)
 	session := func(name string, self, neighbor *machine) string {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const (
@@ -29,7 +31,7 @@ var (
 
 func newBirdSite(t *testing.T) *birdSite {
 	t.Helper()
-	need(t, "/usr/sbin/bird")
+	needs.Programs(t, "/usr/sbin/bird")
 	s := &birdSite{sampleSite: newSampleSite(t, "bird", birdMembers)}
 	s.client = s.b.machine("c1", 200)
 	s.b.sh("sw", "sysctl -qw net.ipv4.ip_forward=1; ip link set lo up; ip link set br0 address "+routerMAC+"; ip addr add "+sampleNet+".1/24 dev br0")

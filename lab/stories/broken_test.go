@@ -7,7 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const brokenConf = `
@@ -41,9 +42,9 @@ func TestTypingErrorInAnAddress(t *testing.T) {
 		return strings.NewReplacer("@PRIORITY@", priority, "@LAST@", last).Replace(brokenConf)
 	}
 	n1.solovip(n1.write("a.conf", conf("150", "300"), 0o644))
-	b.await(10*time.Second, "n1 serves what it has", func() bool { return n1.has("192.168.67.100", "") && n1.has("192.168.67.102", "") }, n1)
+	b.await(await.Patience, "n1 serves what it has", func() bool { return n1.has("192.168.67.100", "") && n1.has("192.168.67.102", "") }, n1)
 	n2.keepalived(n2.write("a.conf", conf("50", "101"), 0o644))
-	b.await(10*time.Second, "n2 serves both addresses of VI_1", func() bool {
+	b.await(await.Patience, "n2 serves both addresses of VI_1", func() bool {
 		return n2.has("192.168.67.100", "") && n2.has("192.168.67.101", "") && !n1.has("192.168.67.100", "")
 	}, n1, n2)
 	if !n1.has("192.168.67.102", "") || n2.has("192.168.67.102", "") {
@@ -51,7 +52,7 @@ func TestTypingErrorInAnAddress(t *testing.T) {
 	}
 	n1.write("a.conf", conf("150", "101"), 0o644)
 	n1.signal(syscall.SIGHUP)
-	b.await(10*time.Second, "n1 serves all", func() bool {
+	b.await(await.Patience, "n1 serves all", func() bool {
 		return n1.has("192.168.67.100", "") && n1.has("192.168.67.101", "") && !n2.has("192.168.67.100", "")
 	}, n1, n2)
 	n2.stop()
@@ -72,15 +73,15 @@ func TestInstanceIsLeftOut(t *testing.T) {
 		fmt.Sprintf("guard web {\n protects VI_1\n start \"/bin/touch %s\"\n stop \"/bin/rm -f %[1]s\"\n status \"/bin/test -e %[1]s\"\n}\n", runs)
 	running := func() bool { _, err := os.Stat(runs); return err == nil }
 	n1.solovip(n1.write("a.conf", strings.Replace(conf, "virtual_router_id 51", "virtual_router_id 510", 1), 0o644))
-	b.await(10*time.Second, "n1 serves the sound instance", func() bool { return n1.has("192.168.67.102", "") }, n1)
+	b.await(await.Patience, "n1 serves the sound instance", func() bool { return n1.has("192.168.67.102", "") }, n1)
 	n1.write("runs", "", 0o644)
-	b.await(10*time.Second, "the service is stopped", func() bool { return !running() }, n1)
+	b.await(await.Patience, "the service is stopped", func() bool { return !running() }, n1)
 	if text, _ := n1.command("status"); !strings.Contains(text, "VI_1 is left out") {
 		t.Errorf("the status does not tell it:\n%s", text)
 	}
 	n1.write("a.conf", conf, 0o644)
 	n1.signal(syscall.SIGHUP)
-	b.await(10*time.Second, "n1 serves all", func() bool { return n1.has("192.168.67.100", "") && running() }, n1)
+	b.await(await.Patience, "n1 serves all", func() bool { return n1.has("192.168.67.100", "") && running() }, n1)
 	n1.stop()
 }
 
@@ -94,17 +95,17 @@ func TestReloadNamesTheOwnAddress(t *testing.T) {
 		return strings.NewReplacer("@PRIORITY@", "150", "@LAST@", last).Replace(brokenConf)
 	}
 	n1.solovip(n1.write("a.conf", conf("101"), 0o644))
-	b.await(10*time.Second, "n1 serves all", func() bool { return n1.has("192.168.67.101", "") }, n1)
+	b.await(await.Patience, "n1 serves all", func() bool { return n1.has("192.168.67.101", "") }, n1)
 	n1.write("a.conf", conf("11/24"), 0o644)
 	n1.signal(syscall.SIGHUP)
-	b.await(10*time.Second, "the reload is refused", func() bool {
+	b.await(await.Patience, "the reload is refused", func() bool {
 		text, _ := n1.command("status")
 		return strings.Contains(text, "the last reload was refused")
 	}, n1)
 	b.run("ip", "-n", b.ns(n1.name), "address", "add", "192.168.67.103/24", "dev", "eth0")
 	n1.write("a.conf", conf("103/24"), 0o644)
 	n1.signal(syscall.SIGHUP)
-	b.await(10*time.Second, "the reload is done", func() bool { return !n1.has("192.168.67.101", "") }, n1)
+	b.await(await.Patience, "the reload is done", func() bool { return !n1.has("192.168.67.101", "") }, n1)
 	n1.stop()
 	if !n1.has("192.168.67.11", "") || n1.has("192.168.67.103", "") {
 		t.Errorf("after the stop the host does not have just its own address\n%s", n1.tail())

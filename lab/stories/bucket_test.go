@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/tinystore"
 )
 
@@ -177,7 +178,7 @@ func TestPairJoinsByABucket(t *testing.T) {
 	}
 	lb01.must("solovip", "join", "--yes", next)
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "plb01", "down")
-	b.await(10*time.Second, "lb02 takes over", func() bool { return has(lb02) })
+	b.await(await.Patience, "lb02 takes over", func() bool { return has(lb02) })
 }
 
 // BenchmarkBucket measures a pair whose store is 50 ms away: the take-over after a power failure beside mode lease, and its requests.
@@ -198,7 +199,7 @@ func BenchmarkBucket(b *testing.B) {
 		b.ReportMetric(float64(len(p.store.since(begin, http.MethodPut)))/healthy.Minutes(), "healthy-writes/min")
 		b.ReportMetric(float64(len(p.store.since(begin, http.MethodGet)))/2/(healthy.Seconds()/5), "healthy-reads/5s/node")
 		p.n1.powerOff()
-		p.await(10*time.Second, "n2 takes over", func() bool { return p.n2.has(bucketVIP, "") }, p.n2)
+		p.await(await.Patience, "n2 takes over", func() bool { return p.n2.has(bucketVIP, "") }, p.n2)
 		begin = time.Now()
 		p.never(alone, "n2 loses the address", func() bool { return !p.n2.has(bucketVIP, "") }, p.n2)
 		writes := p.store.since(begin, http.MethodPut)

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/godbus/dbus/v5"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const busConf = `<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-Bus Bus Configuration 1.0//EN" "http://www.freedesktop.org/standards/dbus/1.0/busconfig.dtd">
@@ -36,7 +39,7 @@ vrrp_instance VI_2 {
 // TestDBus follows an instance on a private D-Bus. solovip and keepalived show the same properties and send the same
 // signals.
 func TestDBus(t *testing.T) {
-	need(t, "dbus-daemon")
+	needs.Programs(t, "dbus-daemon")
 	eachDaemon(t, func(t *testing.T, start starter) {
 		b := newBench(t, "10.99.0")
 		m := b.machine("n1", 11)
@@ -48,7 +51,7 @@ func TestDBus(t *testing.T) {
 		address := "unix:path=" + filepath.Join(m.dir, "bus")
 		t.Setenv("DBUS_SYSTEM_BUS_ADDRESS", address)
 		var conn *dbus.Conn
-		b.await(5*time.Second, "the bus answers", func() bool {
+		b.await(await.Patience, "the bus answers", func() bool {
 			var err error
 			conn, err = dbus.Connect(address)
 			return err == nil

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // clusterConf is the keepalived.conf of a balancer whose web server runs all the time.
@@ -89,7 +91,7 @@ func (m *machine) watch(addr string) *outage {
 func (o *outage) most(tb testing.TB, what string, limit time.Duration) {
 	tb.Helper()
 	before := o.answers.Load()
-	o.b.await(10*time.Second, "somebody answers", func() bool { return o.answers.Load() > before+1 })
+	o.b.await(await.Patience, "somebody answers", func() bool { return o.answers.Load() > before+1 })
 	longest := time.Duration(o.longest.Swap(0)).Round(time.Millisecond)
 	tb.Logf("%s: nobody answered for %v", what, longest)
 	if longest > limit {
@@ -185,7 +187,7 @@ func fromKeepalivedToCluster(t *testing.T, m manager) { //nolint:thelper // the 
 	web.most(t, "a new mesh key", 500*time.Millisecond)
 
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "plb01", "down")
-	b.await(10*time.Second, "lb02 takes over", func() bool { return has(lb02) })
+	b.await(await.Patience, "lb02 takes over", func() bool { return has(lb02) })
 	if has(lb01) {
 		t.Error("lb01 still has the address")
 	}
@@ -197,7 +199,7 @@ func fromKeepalivedToCluster(t *testing.T, m manager) { //nolint:thelper // the 
 	if err := syscall.Kill(lb01.pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	b.await(10*time.Second, "lb02 takes over", func() bool { return has(lb02) })
+	b.await(await.Patience, "lb02 takes over", func() bool { return has(lb02) })
 	web.most(t, "the holder is reset", 4*time.Second)
 	lb01 = b.host(t, "lb01", "10.97.0.11", disk01)
 	lb01.must("sh", "-c", "systemctl start nginx; cd /etc/systemd/system/multi-user.target.wants && systemctl start *") // what is enabled
@@ -226,7 +228,7 @@ func fromKeepalivedToCluster(t *testing.T, m manager) { //nolint:thelper // the 
 	web.most(t, "a new witness, and all have joined again", 12*time.Second)
 
 	lb01.must("solovip", "leave", "--yes")
-	b.await(10*time.Second, "lb02 holds", func() bool { return has(lb02) && !has(lb01) })
+	b.await(await.Patience, "lb02 holds", func() bool { return has(lb02) && !has(lb01) })
 	web.most(t, "the holder leaves", 500*time.Millisecond)
 	if list := lb02.must("solovip", "member", "list"); strings.Contains(list, "lb01") {
 		t.Errorf("lb01 has left, and is still a member:\n%s", list)
@@ -296,16 +298,16 @@ func TestClusterGrows(t *testing.T) {
 	names := func() bool {
 		return strings.Contains(lb02.must("cat", "/etc/solovip/cluster.conf"), "node lb03 10.97.0.14")
 	}
-	b.await(10*time.Second, "the cluster block of lb02 has lb03, too", names)
+	b.await(await.Patience, "the cluster block of lb02 has lb03, too", names)
 	lb03.must("solovip", "leave", "--yes")
-	b.await(10*time.Second, "it has it no more", func() bool { return !names() })
+	b.await(await.Patience, "it has it no more", func() bool { return !names() })
 	lb02.must("systemctl", "reload", "solovip")
 	b.await(30*time.Second, "the cluster without lb03 is safe", safe(lb01, lb02))
 	if out, err := lb03.in("solovip", "join", "--yes", token); err == nil || !strings.Contains(out, "no member") {
 		t.Errorf("lb03 has left, and its invitation still counts: %v\n%s", err, out)
 	}
 	var seen string
-	b.await(10*time.Second, "the witness notices that lb03 has stopped", func() bool { // it lists a former member while that is alive
+	b.await(await.Patience, "the witness notices that lb03 has stopped", func() bool { // it lists a former member while that is alive
 		seen, _ = w1.in("solovip", "status")
 		return !strings.Contains(strings.Join(strings.Fields(seen), " "), "lb03 10.97.0.14 yes")
 	})

@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // containerScript runs the program as a container does that deploy/kubernetes/solovip.yaml describes: alone in its root, which it
@@ -31,7 +34,7 @@ exec setpriv --no-new-privs --bounding-set=-all,+net_admin,+net_raw,+sys_chroot 
 // whose API server answers. Each probe of the manifest is about its own host: a kubelet would start all three anew otherwise.
 func TestControlPlane(t *testing.T) {
 	t.Parallel()
-	need(t, "setpriv", "unshare", "nsenter")
+	needs.Programs(t, "setpriv", "unshare", "nsenter")
 	b := newBench(t, "10.0.0")
 	image, probes := b.image(t)
 	all := []*machine{b.machine("cp1", 11), b.machine("cp2", 12), b.machine("cp3", 13)}
@@ -69,7 +72,7 @@ func TestControlPlane(t *testing.T) {
 	b.await(30*time.Second, "the address moves away from a dead API server", func() bool { now := holder(); return now != nil && now != first }, all...)
 	first.kill()
 	second := holder()
-	b.await(10*time.Second, "the others miss it", func() bool { _, code := second.inContainer("status"); return code == 3 }, second)
+	b.await(await.Patience, "the others miss it", func() bool { _, code := second.inContainer("status"); return code == 3 }, second)
 	for _, probe := range probes {
 		if out, code := second.inContainer(probe...); code != 0 {
 			t.Errorf("one host is down, and the holder's probe %v says %d: %s", probe, code, out)

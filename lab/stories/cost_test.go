@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // perLink is how many virtual routers one link can have.
@@ -117,7 +119,7 @@ func manyPair(b *testing.B, instances int, system string) (n1, n2 *machine, star
 func leaseBlocks(net *bench, n1, n2 *machine) string {
 	net.t.Helper()
 	w := net.machine("w1", 13)
-	need(net.t, "etcd")
+	needs.Programs(net.t, "etcd")
 	url := "http://" + w.addr + ":2379"
 	w.start("etcd", "--max-txn-ops", "10000", "--data-dir", filepath.Join(w.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
 	return fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n insecure on\n}\nwitness {\n endpoints %s\n}\n", n1.addr, n2.addr, url)

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -174,7 +175,7 @@ func TestVMWorkerForVirtualServersDies(t *testing.T) {
 		s2.down(":80")
 		table := []string{service, toFirst}
 		d.become("the second is down", table)
-		d.b.await(10*time.Second, "that is written down", func() bool {
+		d.b.await(await.Patience, "that is written down", func() bool {
 			text, _ := os.ReadFile(filepath.Join(d.dir, "run/lvs/results.json")) // the file may not exist yet
 			return strings.Contains(string(text), `"Up":false`)
 		}, d)
@@ -284,7 +285,7 @@ func TestVMOperators(t *testing.T) {
 		reload := func(conf string) { d.write("a.conf", conf, 0o644); d.signal(syscall.SIGHUP) }
 		reload(directorConf)
 		d.become("without virtual servers", nil)
-		d.b.await(10*time.Second, "lvs list says that there are none", func() bool {
+		d.b.await(await.Patience, "lvs list says that there are none", func() bool {
 			out, code := d.command("lvs", "list")
 			return code == 1 && strings.Contains(out, "virtual_server")
 		}, d)
@@ -396,7 +397,7 @@ func TestVMWithoutIPVS(t *testing.T) {
 		if out := d.must("lvs", "list"); !strings.Contains(out, "the kernel has no IPVS") || !strings.Contains(out, "10.2.0.11:80") {
 			t.Errorf("lvs list says\n%s", out)
 		}
-		d.b.await(10*time.Second, "the status says that clients are not served", func() bool {
+		d.b.await(await.Patience, "the status says that clients are not served", func() bool {
 			return strings.HasPrefix(d.says(), "DOWN: ") && strings.Contains(d.says("--json"), "nobody serves virtual server 10.2.0.100 80 TCP (the kernel has no IPVS")
 		}, d)
 		d.b.never(3*time.Second, "the address went", func() bool { return !d.has("10.2.0.100", "") }, d)

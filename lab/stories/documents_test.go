@@ -12,6 +12,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // forOperators are the documents whose commands TestDocuments types.
@@ -182,7 +185,7 @@ func (s trio) well(words string) {
 // document has a command that it does not type.
 func TestDocuments(t *testing.T) {
 	t.Parallel()
-	need(t, "script", "tcpdump", "busctl", "dbus-daemon", "etcd", "ansible-playbook")
+	needs.Programs(t, "script", "tcpdump", "busctl", "dbus-daemon", "etcd", "ansible-playbook")
 	docs := readDocuments(t)
 	parts := map[string]func(trio){"by hand": byHand, "the short way": theShortWay, "by Ansible": byAnsible}
 	played := make(chan string, len(parts))
@@ -386,7 +389,7 @@ func useTheAPI(s trio) {
 
 	s.lb02.types(`curl --cacert /etc/solovip/tls/ca.pem -H "Authorization: Bearer $TOKEN" -d...`, "$TOKEN", token)
 	s.heldBy(s.lb02, s.lb01)
-	s.await(10*time.Second, "lb01 is ready", func() bool { return s.lb02.says("OK: ") })
+	s.await(await.Patience, "lb01 is ready", func() bool { return s.lb02.says("OK: ") })
 	s.lb02.types(socket + `-d '{"on":true}'...`)
 	s.heldBy(s.lb01, s.lb02)
 	s.lb02.must("solovip", "standby", "off")
@@ -395,7 +398,7 @@ func useTheAPI(s trio) {
 	s.heldBy(s.lb02, s.lb01)
 	s.lb02.types(socket + `-d '{"claim":"VI_1"}'...`)
 	s.heldBy(s.lb01, s.lb02)
-	s.await(10*time.Second, "the fencing of lb02 is cleared", func() bool {
+	s.await(await.Patience, "the fencing of lb02 is cleared", func() bool {
 		_, err := s.lb02.tries(socket + `-d '{"claim":""}'...`) // refused until the fencing is done
 		return err == nil
 	})
@@ -403,7 +406,7 @@ func useTheAPI(s trio) {
 	s.lb01.must("solovip", "guard", "resume", "VI_1")
 
 	s.lb02.must("sh", "-c", withServers)
-	s.await(10*time.Second, "the worker for virtual servers answers", func() bool {
+	s.await(await.Patience, "the worker for virtual servers answers", func() bool {
 		out, err := s.lb02.tries("curl --unix-socket /run/solovip/lvs/control.sock http...")
 		return err == nil && strings.Contains(out, "10.0.0.1:80")
 	})

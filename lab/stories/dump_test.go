@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const dumpConf = `
@@ -43,7 +45,7 @@ func TestExporter(t *testing.T) {
 		if err := syscall.Kill(pid, signal); err != nil {
 			t.Fatal(err)
 		}
-		b.await(5*time.Second, "there is the file "+file+" with "+want, func() bool {
+		b.await(await.Patience, "there is the file "+file+" with "+want, func() bool {
 			text, _ := os.ReadFile(filepath.Join(m.dir, file)) // the file may not exist yet
 			return strings.Contains(string(text), want) && (file != "json" || json.Valid(text))
 		}, m)

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // effects has one line for each keyword of VRRP. It says itself how to read it.
@@ -152,7 +154,7 @@ func (e effect) conf(with bool) string {
 // solovip without it.
 func TestKeywordsAsKeepalived(t *testing.T) {
 	t.Parallel()
-	need(t, "keepalived")
+	needs.Programs(t, "keepalived")
 	for _, group := range readEffects(t) {
 		t.Run(strings.ReplaceAll(group[0].keyword, "/", "."), func(t *testing.T) {
 			t.Parallel()

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // elsewhereConf has an address on an interface that sends no adverts.
@@ -40,9 +42,9 @@ func TestAddressElsewhereAsKeepalived(t *testing.T) {
 		holds := func() bool { return m.has(fmt.Sprintf("192.168.65.%d", id), "") }
 		b.await(20*time.Second, name+" holds the addresses", holds, m)
 		link("down")
-		b.await(10*time.Second, name+" lets go while eth1 is down", func() bool { return !holds() }, m)
+		b.await(await.Patience, name+" lets go while eth1 is down", func() bool { return !holds() }, m)
 		link("up")
-		b.await(10*time.Second, name+" holds them again", holds, m)
+		b.await(await.Patience, name+" holds them again", holds, m)
 		m.stop()
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const quickNode = `vrrp_instance VI_1 {
@@ -26,9 +28,9 @@ func TestFrozenBackupHearsFirst(t *testing.T) {
 	b := newBench(t, "10.94.0")
 	n1, n2 := b.machine("n1", 11), b.machine("n2", 12)
 	n1.solovip(n1.write("a.conf", fmt.Sprintf(quickNode, 150), 0o644))
-	b.await(10*time.Second, "n1 has it", func() bool { return n1.has("10.94.0.100", "") }, n1)
+	b.await(await.Patience, "n1 has it", func() bool { return n1.has("10.94.0.100", "") }, n1)
 	n2.solovip(n2.write("a.conf", fmt.Sprintf(quickNode, 100), 0o644))
-	b.await(10*time.Second, "n2 is a backup", func() bool { return n2.told("INIT -> BACKUP") == 1 }, n2)
+	b.await(await.Patience, "n2 is a backup", func() bool { return n2.told("INIT -> BACKUP") == 1 }, n2)
 	for range 10 {
 		for _, s := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
 			if err := syscall.Kill(-n2.cmd.Process.Pid, s); err != nil {

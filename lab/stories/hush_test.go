@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const hushedConf = `cluster edge {
@@ -43,13 +45,13 @@ func TestHushFollowsTheConfiguration(t *testing.T) {
 		}
 	}
 	n1.solovip(write("10.97.0.101/24"))
-	b.await(8*time.Second, "the address is hushed", hushed("10.97.0.101"), n1)
+	b.await(await.Patience, "the address is hushed", hushed("10.97.0.101"), n1)
 	write("10.97.0.101/24", "10.97.0.102/24")
 	n1.signal(syscall.SIGHUP)
-	b.await(8*time.Second, "that of a claim more is too", hushed("10.97.0.101", "10.97.0.102"), n1)
+	b.await(await.Patience, "that of a claim more is too", hushed("10.97.0.101", "10.97.0.102"), n1)
 	write("10.97.0.102/24")
 	n1.signal(syscall.SIGHUP)
-	b.await(8*time.Second, "that of the claim that went is not", hushed("10.97.0.102"), n1)
+	b.await(await.Patience, "that of the claim that went is not", hushed("10.97.0.102"), n1)
 	n1.stop()
 	if out, err := exec.Command("ip", "netns", "exec", b.ns("n1"), "nft", "list", "ruleset").CombinedOutput(); err != nil || strings.Contains(string(out), "solovip") {
 		t.Errorf("after the stop: %v\n%s", err, out)

@@ -9,6 +9,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // lackConf is an instance with a priority and further lines.
@@ -58,7 +61,7 @@ func TestAddressIsMissingOnTheHolder(t *testing.T) {
 	b.never(7*time.Second, "the claim moves in vain", func() bool { return !n1.has("10.87.0.100", "") }, both...)
 	typed(n2, remedy)
 	allSay(both, "DEGRADED: VI_1 on n1: fd87::100 would be missing here")
-	b.await(10*time.Second, "n2 serves all", func() bool { return n2.has("fd87::100", "") && n2.has("10.87.0.100", "") }, both...)
+	b.await(await.Patience, "n2 serves all", func() bool { return n2.has("fd87::100", "") && n2.has("10.87.0.100", "") }, both...)
 	b.never(5*time.Second, "n1 takes it back", func() bool { return !n2.has("fd87::100", "") }, both...)
 	typed(n1, remedy)
 	b.await(20*time.Second, "n1 serves all", func() bool { return n1.has("fd87::100", "") }, both...)
@@ -96,7 +99,7 @@ func TestUplinkComesBack(t *testing.T) {
 	typed(far, "sysctl -w net.ipv4.conf.eth1.arp_accept=1; ip neighbour flush dev eth1")
 	typed(m, "ip link set eth1 up")
 	b.await(20*time.Second, "the routes are back", routed, m)
-	b.await(10*time.Second, "it is announced", func() bool { return typed(far, "ip neighbour show 192.0.2.100") != "" }, m)
+	b.await(await.Patience, "it is announced", func() bool { return typed(far, "ip neighbour show 192.0.2.100") != "" }, m)
 }
 
 // TestAltnameOfAnInterface: a node starts with an empty file, and says so. Then its file names an altname, which comes only later.
@@ -119,7 +122,7 @@ func TestAltnameOfAnInterface(t *testing.T) {
 func TestReversePathFilter(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "10.87.4")
-	need(t, "nft")
+	needs.Programs(t, "nft")
 	m, client := b.machine("n1", 11), b.machine("c1", 50)
 	typed(client, "ip address add fd87::50/64 dev eth0 nodad; ip address add fd88::1/128 dev lo; ip address add 192.0.2.1/32 dev lo")
 	typed(m, "sysctl -w net.ipv4.ip_forward=0; ip address add fd87::11/64 dev eth0 nodad; ip route add default via fd87::50; ip route replace default via 10.87.4.50; "+

@@ -3,7 +3,8 @@ package stories_test
 import (
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const laterConf = `vrrp_instance VI_1 {
@@ -33,7 +34,7 @@ func TestInterfaceComesLater(t *testing.T) {
 	b := newBench(t, "10.92.0")
 	m := b.machine("n1", 11)
 	m.solovip(m.write("a.conf", laterConf, 0o644))
-	b.await(10*time.Second, "VI_1 is held", func() bool { return m.has("10.92.0.100", "") }, m)
+	b.await(await.Patience, "VI_1 is held", func() bool { return m.has("10.92.0.100", "") }, m)
 	states := func() string {
 		s, _ := m.status()
 		var all []string
@@ -49,7 +50,7 @@ func TestInterfaceComesLater(t *testing.T) {
 	b.run("ip", "-n", b.ns("n1"), "link", "set", "far", "up")
 	b.run("ip", "-n", b.ns("n1"), "link", "set", "eth9", "up")
 	b.run("ip", "-n", b.ns("n1"), "addr", "add", "10.91.0.11/24", "dev", "eth9")
-	b.await(10*time.Second, "VI_2 is held, too", func() bool { return states() == "MASTER MASTER" }, m)
+	b.await(await.Patience, "VI_2 is held, too", func() bool { return states() == "MASTER MASTER" }, m)
 	if m.told("MASTER -> ") > 0 {
 		t.Errorf("VI_1 has let go meanwhile\n%s", m.tail())
 	}

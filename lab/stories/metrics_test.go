@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const metricsConf = `cluster edge {
@@ -98,7 +100,7 @@ func (m *machine) witness(file string) {
 // have: the status says so, and the node holds on.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	need(t, "curl", "promtool")
+	needs.Programs(t, "curl", "promtool")
 	b := newBench(t, "10.98.0")
 	key, ca := b.meshKey(), authority.New(t, t.TempDir())
 	n1, w1 := b.machine("n1", 11), b.machine("w1", 13)
@@ -137,7 +139,7 @@ func TestMetrics(t *testing.T) {
 	w1.answers(n1, "/", "<title>DOWN: edge, seen by the witness</title>")
 	w1.answers(n1, "/", `<svg class="paths"`)
 	w1.answers(n1, "/", `<p class="about">n1 from `)
-	b.await(10*time.Second, "the witness has a history", func() bool {
+	b.await(await.Patience, "the witness has a history", func() bool {
 		text, _ := os.ReadFile(filepath.Join(w1.dir, "state", "events", "events.jsonl"))
 		return strings.Contains(string(text), `"event":"holds","claim":"VI_1","member":"n1"`)
 	}, w1)

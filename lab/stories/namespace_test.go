@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const namespaceConf = `net_namespace %s
@@ -42,7 +44,7 @@ func TestNetNamespace(t *testing.T) {
 		if has(host) {
 			t.Error("the address is where the daemon was started too")
 		}
-		b.await(5*time.Second, "a script runs", func() bool {
+		b.await(await.Patience, "a script runs", func() bool {
 			text, err := os.ReadFile(filepath.Join(host.dir, "nice"))
 			return err == nil && strings.TrimSpace(string(text)) == "0"
 		}, host)
@@ -51,7 +53,7 @@ func TestNetNamespace(t *testing.T) {
 		}
 		if strings.HasSuffix(t.Name(), "solovip") {
 			for lock, want := range map[string]int{"run/control.lock": -5, "run/lvs/control.lock": -4} {
-				b.await(5*time.Second, fmt.Sprintf("the worker of %s has the nice value %d", lock, want), func() bool {
+				b.await(await.Patience, fmt.Sprintf("the worker of %s has the nice value %d", lock, want), func() bool {
 					nice, err := syscall.Getpriority(syscall.PRIO_PROCESS, host.number(lock))
 					return err == nil && 20-nice == want
 				}, host)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const (
@@ -28,7 +30,7 @@ type natSite struct {
 
 func newNATSite(t *testing.T) *natSite {
 	t.Helper()
-	need(t, "/usr/sbin/conntrackd")
+	needs.Programs(t, "/usr/sbin/conntrackd")
 	s := &natSite{sampleSite: newSampleSite(t, "nat-gateway", natMembers)}
 	s.vip = natInside
 	for link := range natLinks {

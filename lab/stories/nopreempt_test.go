@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // TestNoPreemptLateAdverts has a pair with nopreempt. The preferred node crashes and returns, but its firewall blocks
@@ -29,5 +31,5 @@ func TestNoPreemptLateAdverts(t *testing.T) {
 	b.never(4*time.Second, "n1 takes the address once they do", taken, n1, n2)
 	n2.kill()
 	b.run("ip", "-n", b.ns("n2"), "link", "set", "eth0", "down")
-	b.await(10*time.Second, "n1 takes over when n2 is dead", holds(n1), n1, n2)
+	b.await(await.Patience, "n1 takes over when n2 is dead", holds(n1), n1, n2)
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const lifeConf = `
@@ -62,7 +64,7 @@ vrrp_instance VI_%[1]d {
 // removes an instance.
 func TestLifeAsKeepalived(t *testing.T) {
 	t.Parallel()
-	need(t, "nft")
+	needs.Programs(t, "nft")
 	b := newBench(t, "192.168.63")
 	stay := lifeConf + toldInstance(1, "") + toldInstance(2, `notify_master_rx_lower_pri "@DIR@/say lower"`)
 	gone := toldInstance(3, "") + toldInstance(4, "notify_deleted") + toldInstance(5, `notify_deleted "@DIR@/say deleted"`)

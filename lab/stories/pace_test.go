@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestTimingFollows: with `timing auto` real nodes get faster than the timing with which they start. When the witness stands still
@@ -107,7 +109,7 @@ func BenchmarkPowerOff(b *testing.B) {
 // takeovers plays a scenario again and again, and returns the sorted times of each system's take-overs.
 func takeovers(b *testing.B, scenario string, systems ...string) map[string][]time.Duration {
 	b.Helper()
-	need(b, "keepalived")
+	needs.Programs(b, "keepalived")
 	bin, err := binary()
 	if err != nil {
 		b.Fatal(err)

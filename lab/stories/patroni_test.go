@@ -3,6 +3,8 @@ package stories_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // patroniTiming says how soon Patroni notices that its leader is gone.
@@ -21,7 +23,7 @@ type patroniSite struct{ followingSite }
 // newPatroniSite sets the sample up as its README.md says. It returns when n1 leads, n2 replicates, and the client writes.
 func newPatroniSite(tb testing.TB, timing patroniTiming) *patroniSite {
 	tb.Helper()
-	need(tb, "patroni", "etcd", "curl", "psql")
+	needs.Programs(tb, "patroni", "etcd", "curl", "psql")
 	s := &patroniSite{followingSite{sampleSite: newSampleSite(tb, "patroni", patroniMembers)}}
 	s.leads = func(name string) bool { return s.query(name, "select pg_is_in_recovery()") == "f" }
 	s.lackedBy = func(name string) []confirmedRow { return s.writer.lackedBy(s.node(name)) }

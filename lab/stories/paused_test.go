@@ -17,6 +17,8 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -65,7 +67,7 @@ const guestShell = `ip link set eth0 up && ip addr add $ADDR/24 dev eth0 && exec
 // guest boots a virtual machine with the last octet, and waits until it takes commands.
 func (b *bench) guest(octet byte, from *machine, files map[string]string) *guest {
 	b.t.Helper()
-	need(b.t, "keepalived")
+	needs.Programs(b.t, "keepalived")
 	g := &guest{addr: fmt.Sprintf("%s.%d", b.net, octet), mac: net.HardwareAddr{0x52, 0x54, 0, 0, 0, octet}, from: from}
 	b.run("ip", "-n", b.ns("sw"), "tuntap", "add", "tap0", "mode", "tap")
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "tap0", "master", "br0", "up")
@@ -179,7 +181,7 @@ func (d *duel) pause(busy bool) (both time.Duration, silent string) {
 		d.b.t.Fatal(err)
 	}
 	d.b.await(30*time.Second, "n2 takes the address", func() bool { return d.n2.has(pausedVIP, "") }, d.n2)
-	d.b.await(10*time.Second, "n2 answers", func() bool { return d.answers.speaks(d.n2.mac()) }, d.n2)
+	d.b.await(await.Patience, "n2 answers", func() bool { return d.answers.speaks(d.n2.mac()) }, d.n2)
 	d.answers.seldom.Store(false)
 	on, err := d.n1.Continue()
 	if err != nil {

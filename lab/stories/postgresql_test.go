@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // databaseGuard names Debian's unit that only stands for those of the servers. It sets no timeout.
@@ -40,7 +42,7 @@ type databaseSite struct {
 // newDatabaseSite returns a databaseSite in which n1 serves.
 func newDatabaseSite(t *testing.T) *databaseSite {
 	t.Helper()
-	need(t, "pg_createcluster")
+	needs.Programs(t, "pg_createcluster")
 	s := &databaseSite{newBootedSite(t, "", databaseGuard), watchServers(t)}
 	for _, name := range siteNodes {
 		s.node(name).must("sh", "-ec", createDatabase, fmt.Sprint(slowStop.Seconds()), fmt.Sprint(slowRecovery.Seconds()))

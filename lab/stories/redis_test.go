@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // redisWriter is a program for startWriter. It appends to the list "numbered".
@@ -44,7 +46,7 @@ type redisSite struct{ followingSite }
 // newRedisSite sets the sample up as its README.md says. It returns when n1 is the master, n2 replicates, and the client writes.
 func newRedisSite(t *testing.T) *redisSite {
 	t.Helper()
-	need(t, "redis-server", "redis-sentinel", "redis-cli")
+	needs.Programs(t, "redis-server", "redis-sentinel", "redis-cli")
 	s := &redisSite{followingSite{sampleSite: newSampleSite(t, "redis", map[string]string{"n1": "redis1", "n2": "redis2", "w1": "w1"})}}
 	s.leads = func(name string) bool { return strings.HasPrefix(s.ask(name, redisPort, "role"), "master\n") }
 	s.lackedBy = func(name string) []confirmedRow {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/status"
 )
 
@@ -59,7 +60,7 @@ probe(1, sys.argv[2])
 // gets solovip first, which must change no role.
 func newReplicatedSite(tb testing.TB) *replicatedSite {
 	tb.Helper()
-	need(tb, "/usr/lib/postgresql/15/bin/pg_rewind")
+	needs.Programs(tb, "/usr/lib/postgresql/15/bin/pg_rewind")
 	s := &replicatedSite{sampleSite: newSampleSite(tb, "postgresql", map[string]string{"n1": "db1", "n2": "db2", "w1": "w1"})}
 	tb.Cleanup(s.logServers)
 	var blocks []string

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const routedConf = `
@@ -57,7 +59,7 @@ func TestAddressForRoutingAlone(t *testing.T) {
 			})
 			return is
 		}
-		b.await(5*time.Second, "the other address answers", func() bool { return refused("192.168.66.101") }, n1)
+		b.await(await.Patience, "the other address answers", func() bool { return refused("192.168.66.101") }, n1)
 		if refused("192.168.66.100") {
 			t.Error("the address with no_accept answers")
 		}

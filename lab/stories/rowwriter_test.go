@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // This file has a client that writes numbered rows through the virtual address, and remembers which ones were confirmed.
@@ -75,7 +77,7 @@ func (m *machine) writeRows(addr string, login rowLogin) *rowWriter {
 func (m *machine) startWriter(program string, args ...string) *rowWriter {
 	tb := m.b.t
 	tb.Helper()
-	need(tb, "/usr/bin/python3")
+	needs.Programs(tb, "/usr/bin/python3")
 	cmd := exec.Command("ip", slices.Concat([]string{"netns", "exec", m.b.ns(m.name), "/usr/bin/python3", "-c", program}, args)...)
 	var complaints bytes.Buffer
 	cmd.Stderr = &complaints

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/status"
 )
 
@@ -220,7 +221,7 @@ func pattern(text string) string { return strings.ReplaceAll(regexp.QuoteMeta(te
 // pages, and an alert rule has to fire.
 func TestBrokenStates(t *testing.T) {
 	t.Parallel()
-	need(t, "curl", "openssl", "promtool")
+	needs.Programs(t, "curl", "openssl", "promtool")
 	known := rows(t)
 	for what := range known {
 		if !slices.ContainsFunc(states, func(s state) bool { return s.what == what }) {

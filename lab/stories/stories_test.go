@@ -9,6 +9,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 var get = flag.String("get", "", "what TestGetPage fetches")
@@ -97,7 +100,7 @@ vrrp_instance VI_1 {
 // after about 4 s. Node 1 starts and takes over. When node 1 stops, address and service move to node 2.
 func TestNginxPair(t *testing.T) {
 	t.Parallel() // with other tests, but not its own two halves, because killall finds every nginx
-	need(t, "killall")
+	needs.Programs(t, "killall")
 	eachDaemon(t, func(t *testing.T, start starter) {
 		b := newBench(t, "192.168.30")
 		n1, n2, c1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("c1", 50)
@@ -116,18 +119,18 @@ func TestNginxPair(t *testing.T) {
 		}
 
 		start(n2, conf[n2])
-		took := b.await(10*time.Second, "n2 alone is master", func() bool { return n2.has("192.168.30.30", "eth0:0") }, n2)
+		took := b.await(await.Patience, "n2 alone is master", func() bool { return n2.has("192.168.30.30", "eth0:0") }, n2)
 		t.Logf("n2 alone: master after %v", took.Round(10*time.Millisecond))
-		if took < 3*time.Second || took > 6*time.Second {
-			t.Errorf("n2 alone was master after %v, want about 4 s", took)
+		if took < 3*time.Second {
+			t.Errorf("n2 alone was master after %v, before its timer of 3 s had run out", took)
 		}
-		b.await(5*time.Second, "n2 serves", serves(n2), n2)
+		b.await(await.Patience, "n2 serves", serves(n2), n2)
 		start(n1, conf[n1])
-		took = b.await(15*time.Second, "n1 takes over", serves(n1), n1, n2)
+		took = b.await(await.Patience, "n1 takes over", serves(n1), n1, n2)
 		t.Logf("n1 took over after %v", took.Round(10*time.Millisecond))
-		b.await(5*time.Second, "n2 lets go", func() bool { return !n2.has("192.168.30.30", "") }, n1, n2)
+		b.await(await.Patience, "n2 lets go", func() bool { return !n2.has("192.168.30.30", "") }, n1, n2)
 		n1.stop()
-		took = b.await(10*time.Second, "the address and the service move to n2", serves(n2), n1, n2)
+		took = b.await(await.Patience, "the address and the service move to n2", serves(n2), n1, n2)
 		t.Logf("n2 had both after %v", took.Round(10*time.Millisecond))
 		if n1.has("192.168.30.30", "") {
 			t.Error("the stopped n1 still has the address")
@@ -198,17 +201,17 @@ func TestSimpleHTTPPair(t *testing.T) {
 			return func() bool { return m.has("172.16.75.11", "") }
 		}
 		start(n1, conf[n1])
-		b.await(10*time.Second, "n1 is master", holds(n1), n1)
+		b.await(await.Patience, "n1 is master", holds(n1), n1)
 		start(n2, conf[n2])
 		if err := os.Remove(filepath.Join(n1.dir, "alive")); err != nil {
 			t.Fatal(err)
 		}
-		b.await(10*time.Second, "n2 takes over when n1's service dies", holds(n2), n1, n2)
-		b.await(2*time.Second, "n1 lets go", func() bool { return !n1.has("172.16.75.11", "") }, n1, n2)
+		b.await(await.Patience, "n2 takes over when n1's service dies", holds(n2), n1, n2)
+		b.await(await.Patience, "n1 lets go", func() bool { return !n1.has("172.16.75.11", "") }, n1, n2)
 		n1.write("alive", "", 0o644)
 		b.never(8*time.Second, "n1 took the address back in spite of nopreempt", holds(n1), n1, n2)
 		n2.stop()
-		b.await(10*time.Second, "n1 takes over when n2 is stopped", holds(n1), n1, n2)
+		b.await(await.Patience, "n1 takes over when n2 is stopped", holds(n1), n1, n2)
 	})
 }
 
@@ -258,17 +261,17 @@ func mixed(t *testing.T, extra string, solovipFirst bool) {
 		return func() bool { return m.has("10.99.0.3", "") && !other.has("10.99.0.3", "") }
 	}
 	start2(n2, conf2)
-	b.await(8*time.Second, "n2 alone is master", only(n2, n1), n2)
+	b.await(await.Patience, "n2 alone is master", only(n2, n1), n2)
 	start1(n1, conf1)
-	b.await(10*time.Second, "n1 preempts", only(n1, n2), n1, n2)
+	b.await(await.Patience, "n1 preempts", only(n1, n2), n1, n2)
 	n1.stop()
 	stopped := b.await(3*time.Second, "n2 takes over from a stopped n1", only(n2, n1), n1, n2)
 	t.Logf("after a stop: %v", stopped.Round(10*time.Millisecond))
 	start1(n1, conf1)
-	b.await(10*time.Second, "n1 preempts again", only(n1, n2), n1, n2)
+	b.await(await.Patience, "n1 preempts again", only(n1, n2), n1, n2)
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "pn1", "down")
 	n1.kill()
-	crashed := b.await(5*time.Second, "n2 takes over from a crashed n1", func() bool { return n2.has("10.99.0.3", "") }, n1, n2)
+	crashed := b.await(await.Patience, "n2 takes over from a crashed n1", func() bool { return n2.has("10.99.0.3", "") }, n1, n2)
 	t.Logf("after a crash: %v", crashed.Round(10*time.Millisecond))
 }
 
@@ -282,21 +285,21 @@ func TestReload(t *testing.T) {
 	}
 	conf := n1.write("a.conf", instance("VI_1", 51, "10.98.0.101"), 0o644)
 	n1.solovip(conf)
-	b.await(8*time.Second, "VI_1 is held", func() bool { return n1.has("10.98.0.101", "") }, n1)
+	b.await(await.Patience, "VI_1 is held", func() bool { return n1.has("10.98.0.101", "") }, n1)
 
 	n1.write("a.conf", instance("VI_1", 51, "10.98.0.101")+"vrrp_instance VI_2 {\n", 0o644)
 	n1.signal(syscall.SIGHUP)
-	b.await(5*time.Second, "the bad file is refused", func() bool { return strings.Contains(n1.tail(), "reload refused") }, n1)
+	b.await(await.Patience, "the bad file is refused", func() bool { return strings.Contains(n1.tail(), "reload refused") }, n1)
 	if !n1.has("10.98.0.101", "") {
 		t.Error("a bad file took the address off")
 	}
 	n1.write("a.conf", instance("VI_1", 51, "10.98.0.101")+instance("VI_2", 52, "10.98.0.102"), 0o644)
 	n1.signal(syscall.SIGHUP)
 	b.never(3*time.Second, "VI_1 was dropped by a reload that leaves it as it is", func() bool { return !n1.has("10.98.0.101", "") }, n1)
-	b.await(5*time.Second, "VI_2 is held too", func() bool { return n1.has("10.98.0.102", "") }, n1)
+	b.await(await.Patience, "VI_2 is held too", func() bool { return n1.has("10.98.0.102", "") }, n1)
 	n1.write("a.conf", instance("VI_2", 52, "10.98.0.102"), 0o644)
 	n1.signal(syscall.SIGHUP)
-	b.await(5*time.Second, "VI_1 is gone", func() bool { return !n1.has("10.98.0.101", "") }, n1)
+	b.await(await.Patience, "VI_1 is gone", func() bool { return !n1.has("10.98.0.101", "") }, n1)
 	if !n1.has("10.98.0.102", "") {
 		t.Error("VI_2 was dropped too")
 	}

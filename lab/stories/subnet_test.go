@@ -4,7 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // TestSubnetRouteComesBack removes the route that the kernel made for a virtual address. It is restored, and goes with the address.
@@ -24,7 +25,7 @@ func TestSubnetRouteComesBack(t *testing.T) {
 	}
 	want := route("show", "192.168.5.0/24")
 	route("flush", "dev", "eth0")
-	m.b.await(5*time.Second, "that route is back, and not the host's", func() bool {
+	m.b.await(await.Patience, "that route is back, and not the host's", func() bool {
 		return want != "" && route("show", "dev", "eth0") == strings.Replace(want, " dev eth0", "", 1)
 	}, m)
 	m.stop()

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const vmacConf = `
@@ -54,12 +56,12 @@ func TestVirtualMAC(t *testing.T) {
 				out, _ := exec.Command("ip", "-n", b.ns("c1"), "neigh").Output()
 				return strings.Contains(string(out), "192.168.64.100 dev eth0 lladdr 00:00:5e:00:01:33")
 			}
-			b.await(5*time.Second, "the client finds it", finds, theirs)
+			b.await(await.Patience, "the client finds it", finds, theirs)
 			conf := ours.write("a.conf", fmt.Sprintf(vmacConf, base, 150), 0o644)
 			ours.solovip(conf)
 			b.await(20*time.Second, "solovip takes it over", func() bool { return ours.onVMAC() && !theirs.onVMAC() }, ours, theirs)
 			b.never(2*time.Second, "keepalived does not hear the adverts", theirs.onVMAC, ours, theirs)
-			b.await(5*time.Second, "the client finds it", finds, ours)
+			b.await(await.Patience, "the client finds it", finds, ours)
 
 			worker := ours.number("run/control.lock")
 			if err := syscall.Kill(worker, syscall.SIGKILL); err != nil {
@@ -124,7 +126,7 @@ func TestVirtualMAC6(t *testing.T) {
 			b.await(20*time.Second, "keepalived holds them", has(theirs), theirs)
 			ours.solovip(ours.write("a.conf", fmt.Sprintf(vmac6Conf, base, 150), 0o644))
 			b.await(20*time.Second, "solovip takes them over", func() bool { return has(ours)() && !has(theirs)() }, ours, theirs)
-			b.await(time.Second, "the client finds it", func() bool {
+			b.await(await.Patience, "the client finds it", func() bool {
 				client.inside(func() {
 					if conn, err := net.Dial("udp6", "[fe80::64:100%eth0]:9"); err == nil {
 						_, _ = conn.Write([]byte("x")) // only the neighbour solicitation before it matters

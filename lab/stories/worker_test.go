@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 const aloneConf = `global_defs {
@@ -144,7 +146,7 @@ func TestCleanUp(t *testing.T) {
 	if m.has("192.168.60.30", "") || m.serves() {
 		t.Errorf("left: address %t, service %t", m.has("192.168.60.30", ""), m.serves())
 	}
-	m.b.await(10*time.Second, "the worker's end", func() bool { return !lives(worker) }, m)
+	m.b.await(await.Patience, "the worker's end", func() bool { return !lives(worker) }, m)
 }
 
 // TestReloadDuringAPause: a reload that would stop a paused service is refused until the pause is over.

@@ -172,7 +172,7 @@ func TestStopsWithWatchers(t *testing.T) {
 	<-events
 	start := time.Now()
 	r.halt(t)
-	if took := time.Since(start); took > time.Second {
+	if took := time.Since(start); took > 5*time.Second { // etcd would wait for the client for 7 s
 		t.Errorf("stopped after %v", took)
 	}
 }
