@@ -5,15 +5,6 @@ GO ?= go
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null)
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# What the tests run beside Go: a real VRRP peer, packet tools, services to guard, servers to check,
-# a browser, and a virtual machine, whose kernel is downloaded and not installed.
-PACKAGES := arping curl dbus-daemon etcd-server iproute2 keepalived nftables nginx-light openssl postgresql procps psmisc rpm systemd tshark util-linux \
-  ansible-core busybox-static chromium chromium-driver dnsmasq-base exim4-daemon-light ipvsadm kmod prometheus python3-apt python3-jsonschema \
-  python3-yaml qemu-system-x86 qemu-user tcpdump xz-utils \
-  bird2 conntrack conntrackd patroni python3-etcd python3-psycopg2 redis-sentinel redis-server resource-agents
-# While this file is there, the package postgresql creates and starts no server. The tests make their own, on hosts of their own.
-NO_DATABASE := /etc/postgresql-common/createcluster.d/solovip-deps.conf
-
 # Knobs: make fuzz FUZZTIME=1m, make sim SEEDS=100000, make test TESTFLAGS=-v
 FUZZTIME ?= 5s
 FUZZ ?= .
@@ -25,19 +16,13 @@ export CGO_ENABLED ?= 0
 .DEFAULT_GOAL := help
 .PHONY: help
 help: ## print this
-	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: deps
-deps: ## install what the tests run (Debian packages, as root), download a kernel and the Go modules
-	@missing=$$(for p in $(PACKAGES); do \
-	  dpkg-query -W -f '$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || printf '%s ' $$p; done); \
-	install="apt-get install -y --no-install-recommends $$missing"; \
-	if [ -z "$$missing" ]; then echo "deps: all packages are installed"; \
-	elif [ "$$(id -u)" != 0 ]; then echo "deps: not root; run: sudo $$install" >&2; exit 1; \
-	else export DEBIAN_FRONTEND=noninteractive; trap 'rm -f $(NO_DATABASE)' EXIT; \
-	  mkdir -p $(dir $(NO_DATABASE)) && echo 'create_main_cluster = false' >$(NO_DATABASE) && apt-get update -q && $$install; fi
-	sh lab/vm/kernel.sh
-	sh deploy/schemas.sh
+deps: ## install what the tests run (Debian packages, as root; no server is started), download a kernel and the Go modules
+	@sh lab/deps.sh
+	@sh lab/vm/kernel.sh || echo "deps: no kernel, so the tests in virtual machines are left out"
+	@sh deploy/schemas.sh || echo "deps: no schemas, so the tests of the samples against them are left out"
 	$(GO) mod download
 
 # Without the tag a parser of Markdown, for manual pages that nobody makes, costs each start 10 ms.
@@ -98,24 +83,22 @@ quick: ## run the tests that need neither root nor anything installed; about a m
 	$(TIERS) quick $(TESTFLAGS)
 
 .PHONY: test
-test: test-tools ## install what the tests need, and run all but the longest: each real part at least once; as root, a quarter of an hour
-	$(TIERS) test $(TESTFLAGS)
+test: deps ## install what the tests need, and run the main ones; without root it says what it leaves out
+	@$(TIERS) test $(TESTFLAGS)
+
+.PHONY: test-more
+test-more: deps ## run what CI adds to `make test`: packages, upgrades, samples, more scenarios; needs root and the git history
+	@$(TIERS) more $(TESTFLAGS)
 
 .PHONY: test-all
-test-all: test-tools ## the same with every test; 40 minutes
+test-all: deps ## run every test: those two, and the longest
 	sh lab/vm/kernel.sh oldest
 	sh lab/outside.sh
-	SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
-
-# What tests build is compiled before they start, so that the compiler does not take the processors from them.
-.PHONY: test-tools
-test-tools: deps build
-	GOFLAGS="$$GOFLAGS -trimpath" $(GO) build ./...
-	$(INSTALL_NFPM)
+	@SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
 
 .PHONY: race
-race: ## run every test under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -count=1 -race -p 1 -timeout 20m $(TESTFLAGS) ./...
+race: deps ## run the tests of `make test` under the race detector, in the packages that have goroutines
+	@$(TIERS) race $(TESTFLAGS)
 
 # Without a limit most of the time goes into making inputs shorter that are merely new.
 .PHONY: fuzz

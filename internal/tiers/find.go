@@ -16,36 +16,65 @@ import (
 // runnable matches the names of the functions that `go test -run` selects from.
 var runnable = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 
-// findTests returns the names of all tests of the module in root, by the folder of their package. It reads the source,
-// because `go test -list` would have to link every package first.
-func findTests(ctx context.Context, root string) (map[string][]string, error) {
+// module is what the source says about the packages, by their folders.
+type module struct {
+	tests      map[string][]string
+	concurrent map[string]bool // the package starts goroutines, or takes locks, outside its tests
+}
+
+// readModule reads the source of the module in root, because `go test -list` would have to link every package first.
+func readModule(ctx context.Context, root string) (module, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
-		return nil, err
+		return module{}, err
 	}
-	const format = `{{range .TestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`
-	list := exec.CommandContext(ctx, "go", "list", "-f", format, "./...")
+	const each = `{{$.Dir}}/{{.}}{{"\n"}}{{end}}`
+	list := exec.CommandContext(ctx, "go", "list", "-f", "{{range .GoFiles}}"+each+"{{range .TestGoFiles}}"+each+"{{range .XTestGoFiles}}"+each, "./...")
 	list.Dir, list.Stderr = root, os.Stderr
 	files, err := list.Output()
 	if err != nil {
-		return nil, fmt.Errorf("list the packages: %w", err)
+		return module{}, fmt.Errorf("list the packages: %w", err)
 	}
-	tests := map[string][]string{}
+	m := module{tests: map[string][]string{}, concurrent: map[string]bool{}}
 	for file := range strings.Lines(string(files)) {
 		file = strings.TrimSuffix(file, "\n")
 		source, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 		if err != nil {
-			return nil, err
+			return module{}, err
 		}
 		pkg, err := filepath.Rel(root, filepath.Dir(file))
 		if err != nil {
-			return nil, err
+			return module{}, err
 		}
-		for _, decl := range source.Decls {
-			if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && runnable.MatchString(f.Name.Name) && f.Name.Name != "TestMain" {
-				tests[pkg] = append(tests[pkg], f.Name.Name)
+		if strings.HasSuffix(file, "_test.go") {
+			m.tests[pkg] = append(m.tests[pkg], testsIn(source)...)
+		} else if isConcurrent(source) {
+			m.concurrent[pkg] = true
+		}
+	}
+	return m, nil
+}
+
+func testsIn(source *ast.File) (names []string) {
+	for _, decl := range source.Decls {
+		if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && runnable.MatchString(f.Name.Name) && f.Name.Name != "TestMain" {
+			names = append(names, f.Name.Name)
+		}
+	}
+	return names
+}
+
+// isConcurrent reports whether a file has a go statement, or calls a method Go, AfterFunc or Lock.
+func isConcurrent(source *ast.File) bool {
+	for node := range ast.Preorder(source) {
+		switch node := node.(type) {
+		case *ast.GoStmt:
+			return true
+		case *ast.CallExpr:
+			if f, ok := node.Fun.(*ast.SelectorExpr); ok && (f.Sel.Name == "Go" || f.Sel.Name == "AfterFunc" || f.Sel.Name == "Lock") {
+				return true
 			}
 		}
 	}
-	return tests, nil
+	return false
 }

@@ -3,11 +3,12 @@ package main
 import (
 	"context"
 	_ "embed"
-	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -22,87 +23,111 @@ var table string
 const waitingAtOnce = 4
 
 func main() {
-	if err := run(context.Background(), table, os.Args[1:], os.Stdout); err != nil {
+	passed, err := run(context.Background(), table, os.Args[1:], os.Stdout)
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "tiers:", err)
+	}
+	if !passed {
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, table string, args []string, out io.Writer) error {
-	if len(args) == 0 {
-		return errors.New("name a tier: quick, test or all")
-	}
-	want, err := parseTier(args[0])
+// run runs the tests of the target that args names. The error is for a run that could not begin.
+func run(ctx context.Context, table string, args []string, out io.Writer) (passed bool, err error) {
+	want, err := parseTarget(args)
 	if err != nil {
-		return err
+		return false, err
 	}
 	rules, err := parseTable(table)
 	if err != nil {
-		return err
+		return false, err
 	}
-	tests, err := findTests(ctx, ".")
+	source, err := readModule(ctx, ".")
 	if err != nil {
-		return err
+		return false, err
 	}
-	jobs, err := plan(rules, tests, want)
+	jobs, err := plan(rules, source, want)
 	if err != nil {
-		return err
+		return false, err
 	}
 	shared, err := os.MkdirTemp("", "solovip-tests-")
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer os.RemoveAll(shared)
-	env := append(os.Environ(), "SOLOVIP_TEST_TIER="+args[0], "SOLOVIP_TEST_SHARED="+shared)
-	r := runner{flags: args[1:], env: env, out: out, begin: time.Now()}
-	if err := compile(ctx, jobs); err != nil {
-		return err
+	// An ordinary user's PATH lacks nft, keepalived and nginx.
+	r := runner{flags: args[1:], env: append(os.Environ(), "SOLOVIP_TEST_SHARED="+shared, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")}
+	races := filepath.Join(shared, "race")
+	if want.race { // by the environment, so that the daemons that tests build and start are watched, too
+		r.env = append(r.env, "CGO_ENABLED=1", "GOFLAGS="+os.Getenv("GOFLAGS")+" -race", "GORACE=atexit_sleep_ms=0 log_path="+races)
 	}
-	var idle sync.WaitGroup
-	idle.Go(func() { r.runLane(ctx, jobs, computes, runtime.GOMAXPROCS(0)) })
-	r.runLane(ctx, jobs, waits, waitingAtOnce)
-	r.runLane(ctx, jobs, crowds, 1)
-	r.runLane(ctx, jobs, alone, 1)
-	idle.Wait()
-	if len(r.failed) > 0 {
-		return fmt.Errorf("tests have failed in %s", strings.Join(r.failed, ", "))
-	}
-	return nil
+	r.report = &report{out: out, begin: time.Now(), jobs: len(jobs), verbose: slices.Contains(r.flags, "-v")}
+	stop := r.report.remind(30 * time.Second)
+	r.runAll(ctx, jobs)
+	stop()
+	r.report.addRaces(races + ".*")
+	return r.report.finish(os.Getenv("CI") == "true"), nil
 }
 
-// compile fills Go's build cache, so that no compiler takes the processors from a test that measures times.
-func compile(ctx context.Context, jobs []job) error {
-	args := []string{"list", "-export", "-test"}
+// runner runs jobs.
+type runner struct {
+	flags  []string // for go test
+	env    []string
+	report *report
+}
+
+func (r runner) runAll(ctx context.Context, jobs []job) {
+	in := func(l lane) []job {
+		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return j.lane != l })
+	}
+	r.report.say("compiling the tests; the first ones run meanwhile")
+	compiled := make(chan job, len(jobs))
+	var compiling, idle sync.WaitGroup
+	compiling.Go(func() {
+		for batch := range slices.Chunk(in(waits), 2*waitingAtOnce) {
+			r.compile(ctx, batch)
+			for _, j := range batch {
+				compiled <- j
+			}
+		}
+		close(compiled)
+		r.compile(ctx, jobs)
+		idle.Go(func() { r.runLane(ctx, slices.Values(in(computes)), runtime.GOMAXPROCS(0)) })
+	})
+	r.runLane(ctx, received(compiled), waitingAtOnce)
+	compiling.Wait()
+	r.runLane(ctx, slices.Values(in(crowds)), 1)
+	r.runLane(ctx, slices.Values(in(alone)), 1)
+	idle.Wait()
+}
+
+func received(jobs <-chan job) iter.Seq[job] {
+	return func(yield func(job) bool) {
+		for j := range jobs {
+			if !yield(j) {
+				return
+			}
+		}
+	}
+}
+
+// compile fills Go's build cache, and gives way to the tests that run already. Left to `go test`, the jobs that run at
+// the same time would each compile the same packages.
+func (r runner) compile(ctx context.Context, jobs []job) {
+	args := []string{"go", "list", "-export", "-test"}
 	for _, j := range jobs {
 		args = append(args, "./"+j.pkg)
 	}
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Stderr = os.Stderr
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("compile the tests: %w", err)
-	}
-	return nil
+	cmd := exec.CommandContext(ctx, "nice", args...)
+	cmd.Env = r.env
+	_ = cmd.Run() // the job of a package that does not compile says why
 }
 
-// runner runs jobs, and prints the output of each in one piece.
-type runner struct {
-	flags []string // for go test
-	env   []string
-	begin time.Time
-
-	mu     sync.Mutex // guards what follows
-	out    io.Writer
-	failed []string
-}
-
-// runLane runs the jobs of a lane in their order, so many at once, and returns when all have ended.
-func (r *runner) runLane(ctx context.Context, jobs []job, l lane, atOnce int) {
+// runLane runs jobs in their order, so many at once, and returns when all have ended.
+func (r runner) runLane(ctx context.Context, jobs iter.Seq[job], atOnce int) {
 	var running sync.WaitGroup
 	places := make(chan struct{}, atOnce)
-	for _, j := range jobs {
-		if j.lane != l {
-			continue
-		}
+	for j := range jobs {
 		places <- struct{}{}
 		running.Go(func() {
 			r.runJob(ctx, j)
@@ -112,30 +137,22 @@ func (r *runner) runLane(ctx context.Context, jobs []job, l lane, atOnce int) {
 	running.Wait()
 }
 
-func (r *runner) runJob(ctx context.Context, j job) {
+func (r runner) runJob(ctx context.Context, j job) {
 	// `make lint` vets all packages at once. The linker gives way to the tests that run already.
-	args := []string{"go", "test", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=40m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
+	args := []string{"go", "test", "-json", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=40m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
 	if j.lane == computes {
 		args = slices.Concat([]string{"chrt", "--idle", "0"}, args, []string{"-timeout=80m"})
 	}
 	args = slices.Concat(args, r.flags, []string{"./" + j.pkg})
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = r.env
+	r.report.started(j)
 	begin := time.Now()
-	said, err := cmd.CombinedOutput()
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	name := fmt.Sprintf("%s (%s)", j.pkg, j.lane)
-	if err != nil {
-		r.failed = append(r.failed, name)
-		said = fmt.Appendf(said, "tiers: %s: %v\n", name, err)
-	}
+	events, err := cmd.CombinedOutput()
+	o := readOutcome(j, events, err)
+	o.took = time.Since(begin)
 	if state := cmd.ProcessState; state != nil {
-		said = fmt.Appendf(said, "tiers: %s ran from second %.0f to %.0f, with %.0f s of processor time\n",
-			name, begin.Sub(r.begin).Seconds(), time.Since(r.begin).Seconds(), (state.UserTime() + state.SystemTime()).Seconds())
+		o.cpu = state.UserTime() + state.SystemTime()
 	}
-	if _, err := r.out.Write(said); err != nil {
-		r.failed = append(r.failed, fmt.Sprintf("%s, whose output is lost: %v", name, err))
-	}
+	r.report.ended(o)
 }

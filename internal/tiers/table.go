@@ -9,21 +9,47 @@ import (
 	"strings"
 )
 
-// tier is a set of tests. Each tier includes those before it.
+// tier says how often a test runs. tiers.txt describes the tiers.
 type tier int
 
 const (
 	tierQuick tier = iota
 	tierTest
+	tierMore
 	tierAll
 )
 
 func parseTier(word string) (tier, error) {
-	i := slices.Index([]string{"quick", "test", "all"}, word)
+	i := slices.Index([]string{"quick", "test", "more", "all"}, word)
 	if i < 0 {
-		return 0, fmt.Errorf("%q is no tier: write quick, test or all", word)
+		return 0, fmt.Errorf("%q is no tier: write quick, test, more or all", word)
 	}
 	return tier(i), nil
+}
+
+// target is what one run selects.
+type target struct {
+	from, to tier
+	race     bool // only the concurrent packages, under the race detector
+}
+
+// parseTarget reads the first argument.
+func parseTarget(args []string) (target, error) {
+	if len(args) > 0 {
+		switch args[0] {
+		case "quick":
+			return target{to: tierQuick}, nil
+		case "test":
+			return target{to: tierTest}, nil
+		case "more":
+			return target{from: tierMore, to: tierMore}, nil
+		case "all":
+			return target{to: tierAll}, nil
+		case "race":
+			return target{to: tierTest, race: true}, nil
+		}
+	}
+	return target{}, errors.New("name a target: quick, test, more, all or race")
 }
 
 // lane says what may run at the same time as a test. tiers.txt describes the lanes.
@@ -76,11 +102,14 @@ type job struct {
 	tests []string
 }
 
-// plan returns the jobs of a tier, in the order of the rules, for these tests by package. A pattern that decides about no
-// test is an error, whatever its tier.
-func plan(rules []rule, tests map[string][]string, want tier) ([]job, error) {
+// plan returns the jobs of a target, in the order of the rules. A pattern that decides about no test is an error,
+// whatever its tier.
+func plan(rules []rule, source module, want target) ([]job, error) {
 	var jobs []job
-	add := func(pkg string, l lane, names []string) {
+	add := func(t tier, l lane, pkg string, names []string) {
+		if t < want.from || t > want.to || want.race && (!source.concurrent[pkg] || l == computes) {
+			return
+		}
 		if i := slices.IndexFunc(jobs, func(j job) bool { return j.pkg == pkg && j.lane == l }); i >= 0 {
 			jobs[i].tests = append(jobs[i].tests, names...)
 		} else if len(names) > 0 {
@@ -88,22 +117,18 @@ func plan(rules []rule, tests map[string][]string, want tier) ([]job, error) {
 		}
 	}
 	var stale []error
-	left := maps.Clone(tests)
+	left := maps.Clone(source.tests)
 	for _, r := range rules {
 		for _, pattern := range r.patterns {
 			var taken []string
 			if taken, left[r.pkg] = split(left[r.pkg], pattern); len(taken) == 0 {
 				stale = append(stale, fmt.Errorf("tiers.txt:%d: %s has no test %s, or an earlier line has taken it: correct or remove the name", r.line, r.pkg, pattern))
 			}
-			if r.tier <= want {
-				add(r.pkg, r.lane, taken)
-			}
+			add(r.tier, r.lane, r.pkg, taken)
 		}
 	}
-	if tierTest <= want {
-		for _, pkg := range slices.Sorted(maps.Keys(left)) {
-			add(pkg, waits, left[pkg])
-		}
+	for _, pkg := range slices.Sorted(maps.Keys(left)) {
+		add(tierTest, waits, pkg, left[pkg])
 	}
 	return jobs, errors.Join(stale...)
 }

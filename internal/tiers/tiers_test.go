@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,13 +11,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// planned returns the jobs of a tier for two small packages, as text.
-func planned(table string, want tier) ([]string, error) {
+// planned returns the jobs of a target for two small packages, as text.
+func planned(table, which string) ([]string, error) {
 	rules, err := parseTable(table)
 	if err != nil {
 		return nil, err
 	}
-	jobs, err := plan(rules, map[string][]string{"a": {"TestNew"}, "b": {"TestGap", "TestVMOne", "TestVMTwo", "FuzzParse", "TestNew"}}, want)
+	want, err := parseTarget([]string{which})
+	if err != nil {
+		return nil, err
+	}
+	jobs, err := plan(rules, module{
+		tests:      map[string][]string{"a": {"TestNew"}, "b": {"TestGap", "TestLong", "TestVMOne", "TestVMTwo", "FuzzParse", "TestNew"}},
+		concurrent: map[string]bool{"b": true},
+	}, want)
 	var lines []string
 	for _, j := range jobs {
 		lines = append(lines, fmt.Sprint(j))
@@ -30,15 +38,18 @@ test  alone    b TestGap
 test  computes b TestVMOne # another one
 all   computes b TestVM*
 quick waits    b Fuzz*
+more  crowds   b TestLong
 `
-	for which, want := range map[tier][]string{
-		tierQuick: {"{b waits [FuzzParse]}"},
-		tierTest:  {"{b alone [TestGap]}", "{b computes [TestVMOne]}", "{b waits [FuzzParse TestNew]}", "{a waits [TestNew]}"},
-		tierAll:   {"{b alone [TestGap]}", "{b computes [TestVMOne TestVMTwo]}", "{b waits [FuzzParse TestNew]}", "{a waits [TestNew]}"},
+	for which, want := range map[string][]string{
+		"more":  {"{b crowds [TestLong]}"},
+		"race":  {"{b alone [TestGap]}", "{b waits [FuzzParse TestNew]}"},
+		"quick": {"{b waits [FuzzParse]}"},
+		"test":  {"{b alone [TestGap]}", "{b computes [TestVMOne]}", "{b waits [FuzzParse TestNew]}", "{a waits [TestNew]}"},
+		"all":   {"{b alone [TestGap]}", "{b computes [TestVMOne TestVMTwo]}", "{b waits [FuzzParse TestNew]}", "{b crowds [TestLong]}", "{a waits [TestNew]}"},
 	} {
 		got, err := planned(table, which)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
-			t.Errorf("tier %d: %v\n%s", which, err, diff)
+			t.Errorf("target %s: %v\n%s", which, err, diff)
 		}
 	}
 }
@@ -53,38 +64,84 @@ func TestMistakesInTheTable(t *testing.T) {
 		"never waits b *":                    `"never" is no tier`,
 		"all sleeps b *":                     `"sleeps" is no lane`,
 	} {
-		if _, err := planned(table, tierQuick); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planned(table, "quick"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", table, err, want)
 		}
 	}
 }
 
-// TestRun runs a small module. Its test reads a file in a child process, which Go's cache does not notice.
-func TestRun(t *testing.T) {
+// smallModule makes a module in a new working directory, from files and their texts.
+func smallModule(t *testing.T, files map[string]string) {
+	t.Helper()
 	t.Chdir(t.TempDir())
-	write := func(name, text string) {
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
+	t.Setenv("CI", "")
+	write(t, "go.mod", "module small\n")
+	for name, text := range files {
+		write(t, name, text)
+	}
+}
+
+func write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantRun runs a target. Its output has to contain each of the texts, and to end with the last.
+func wantRun(t *testing.T, table, which string, passes bool, texts ...string) {
+	t.Helper()
+	var out strings.Builder
+	passed, err := run(t.Context(), table, []string{which}, &out)
+	if err != nil || passed != passes || !strings.HasSuffix(out.String(), texts[len(texts)-1]+"\n") {
+		t.Errorf("%s: passed %t, want %t: %v\n%s", which, passed, passes, err, out.String())
+	}
+	for _, text := range texts {
+		if !strings.Contains(out.String(), text) {
+			t.Errorf("%s: the output lacks %q:\n%s", which, text, out.String())
 		}
 	}
-	write("go.mod", "module small\n")
-	write("a/a_test.go", `package a_test
+}
+
+// The module's test reads a file in a child process, which Go's cache does not notice.
+func TestRun(t *testing.T) {
+	smallModule(t, map[string]string{"child.sh": "exit 0", "a/a_test.go": `package a_test
+import ("os"; "os/exec"; "testing")
+func TestChild(t *testing.T) { if exec.Command("/bin/sh", "../child.sh").Run() != nil { t.Error("the child says no") } }
+func TestDies(t *testing.T) { t.Log("last words"); os.Exit(3) }
+`})
+	const table = "all alone a TestDies"
+	wantRun(t, table, "test", true, "[  1/1] ok   a ", "1 passed, 0 failed, 0 skipped")
+	wantRun(t, table, "all", false, "last words", "1 passed, 1 failed, 0 skipped")
+	write(t, "child.sh", "exit 1")
+	wantRun(t, table, "test", false, "--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
+}
+
+func TestSkipsAreNamedAndFailInCI(t *testing.T) {
+	smallModule(t, map[string]string{"a/a_test.go": `package a_test
+import "testing"
+func TestRoot(t *testing.T) { t.Log("begun"); t.Skip("needs root") }
+func TestRelays(t *testing.T) { t.Log("--- SKIP: TestInside (0.00s)") }
+`})
+	texts := []string{"  needs root\n      a TestRoot\n", "a TestInside\n", "1 passed, 0 failed, 2 skipped"}
+	wantRun(t, "", "test", true, texts...)
+	t.Setenv("CI", "true")
+	wantRun(t, "", "test", false, texts...)
+}
+
+// The race is in a program that a test builds and starts, and whose end the test ignores.
+func TestRaceInADaemon(t *testing.T) {
+	if _, err := exec.LookPath("gcc"); err != nil {
+		t.Skip("the race detector needs gcc")
+	}
+	smallModule(t, map[string]string{"a/a.go": `package main
+func main() { n, done := 0, make(chan bool); go func() { n++; close(done) }(); n++; <-done }
+`, "a/a_test.go": `package main
 import ("os/exec"; "testing")
-func TestChild(t *testing.T) { if exec.Command("/bin/sh", "../child.sh").Run() != nil { t.Fail() } }
-func TestChildAgain(t *testing.T) { t.Fail() }
-`)
-	for _, c := range []struct {
-		tier, child string
-		fails       bool
-	}{{"test", "exit 0", false}, {"test", "exit 1", true}, {"all", "exit 0", true}} {
-		write("child.sh", c.child)
-		var out strings.Builder
-		err := run(t.Context(), "all alone a TestChildAgain", []string{c.tier}, &out)
-		if (err != nil) != c.fails || strings.Contains(out.String(), "FAIL: TestChild") != c.fails {
-			t.Errorf("%+v: %v\n%s", c, err, out.String())
-		}
-	}
+func TestDaemon(t *testing.T) { exec.Command("go", "run", ".").Run() }
+`})
+	wantRun(t, "", "race", false, "WARNING: DATA RACE", "1 passed, 1 failed, 0 skipped")
 }

@@ -11,8 +11,15 @@ import (
 	"github.com/solovip/solovip/lab/scenario"
 )
 
-// onlyInTestAll has the runs that `make test` leaves to `make test-all`. Most are variants of a run that it plays.
-var onlyInTestAll = []string{
+// mainRuns show solovip's main job.
+var mainRuns = []string{
+	"lease/vrrp-blocked", "lease/power-off", "lease/master-isolated", "lease/peers-cut", "lease/freeze", "lease/handover",
+	"lease/orderly-stop", "lease/worker-killed", "lease/service-killed", "lease/witness-stopped", "lease/restart",
+	"quorum/power-off", "quorum/master-isolated", "veto/vrrp-blocked", "vrrp/failover",
+}
+
+// variantRuns are mostly variants of another run.
+var variantRuns = []string{
 	"lease/address-changed", "lease/block-all-n1-to-c1", "lease/block-arp-n1-n2", "lease/block-witness-w1-to-n1",
 	"lease/default-firewall-both", "lease/dual-master", "lease/etcd-leader-killed-meanwhile", "lease/etcd-leader-moves",
 	"lease/etcd-member-lost", "lease/flapping", "lease/freeze-by-lifetime", "lease/freeze-many", "lease/handover-under-load",
@@ -24,15 +31,29 @@ var onlyInTestAll = []string{
 	"vrrp/forged-advert", "vrrp/killed",
 }
 
-// TestSolovip plays the scenarios on the real binary with a witness, but only a part of the matrix. There must never be
+func TestSolovip(t *testing.T) {
+	playRuns(t, func(run string) bool { return slices.Contains(mainRuns, run) })
+}
+
+func TestSolovipMore(t *testing.T) {
+	playRuns(t, func(run string) bool { return !slices.Contains(mainRuns, run) && !slices.Contains(variantRuns, run) })
+}
+
+func TestSolovipVariants(t *testing.T) {
+	playRuns(t, func(run string) bool { return slices.Contains(variantRuns, run) })
+}
+
+// playRuns plays scenarios on the real binary with a witness, but only a part of the matrix. There must never be
 // two holders, and every other limit in the scenarios applies, too. Some scenarios also run in the other modes.
 // `make accept` plays all of them in the modes lease and quorum, and `make compare` in all modes.
-func TestSolovip(t *testing.T) {
+func playRuns(t *testing.T, chosen func(run string) bool) {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("takes more than a minute")
 	}
+	t.Parallel()
 	solovip := filepath.Join(t.TempDir(), "solovip")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", solovip, "github.com/solovip/solovip/cmd/solovip")
+	build := exec.CommandContext(t.Context(), "go", "build", "-tags", "urfave_cli_no_docs", "-o", solovip, "github.com/solovip/solovip/cmd/solovip")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build solovip: %v\n%s", err, out)
 	}
@@ -57,9 +78,9 @@ func TestSolovip(t *testing.T) {
 		others[s.Name] = s
 		runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
 	}
-	for _, run := range onlyInTestAll {
+	for _, run := range slices.Concat(mainRuns, variantRuns) {
 		if system, name, _ := strings.Cut(run, "/"); !slices.Contains(runs[scenario.System(system)], name) {
-			t.Fatalf("there is no run %s: correct or remove it in onlyInTestAll", run)
+			t.Fatalf("there is no run %s: correct or remove its name", run)
 		}
 	}
 	for system, names := range runs {
@@ -69,13 +90,11 @@ func TestSolovip(t *testing.T) {
 				s = shipped(t, name)
 			}
 			run := string(system) + "/" + name
-			if os.Getenv("SOLOVIP_TEST_TIER") == "test" && slices.Contains(onlyInTestAll, run) {
+			if !chosen(run) {
 				continue
 			}
 			t.Run(run, func(t *testing.T) {
-				if !s.Expect[system].Delicate() { // nothing else may run next to these
-					t.Parallel()
-				}
+				t.Parallel()
 				if s.Web {
 					needNginx(t)
 				}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// outcome is how a job has ended. Subtests count as tests.
+type outcome struct {
+	job       job
+	took, cpu time.Duration
+	said      string // all output
+	passed    int
+	failed    []remark // with what each has said
+	skipped   []remark // with the reason
+}
+
+// remark is a text about a test.
+type remark struct{ test, text string }
+
+// event is a line of `go test -json`.
+type event struct{ Action, Test, Output string }
+
+var (
+	// framing matches the lines that go test puts around what a test says.
+	framing = regexp.MustCompile(`^\s*(=== (RUN|PAUSE|CONT|NAME)|--- (PASS|FAIL|SKIP):) `)
+	// place matches the file and line before what a test says.
+	place = regexp.MustCompile(`^\s*(\S+\.go:\d+: )+`)
+	// relayedSkip matches the skip of a test in a virtual machine or another process, which the outer test has logged.
+	relayedSkip = regexp.MustCompile(`--- SKIP: (\S+)`)
+)
+
+// readOutcome reads the output of `go test -json`, which has ended with this error.
+func readOutcome(j job, events []byte, exit error) outcome {
+	o := outcome{job: j}
+	var all strings.Builder
+	running := map[string][]string{} // the lines of each test; those of the package are under ""
+	for line := range bytes.Lines(events) {
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			e = event{Output: string(line)}
+		}
+		all.WriteString(e.Output)
+		name, lines := j.pkg+" "+e.Test, running[e.Test]
+		switch {
+		case e.Test == "" || e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
+			if e.Output != "" && !isFraming(e) {
+				lines = append(lines, e.Output)
+			}
+			running[e.Test] = lines
+			continue
+		case e.Action == "fail":
+			o.failed = append(o.failed, remark{name, strings.Join(lines, "")})
+		case e.Action == "skip":
+			o.skipped = append(o.skipped, remark{name, reason(lines)})
+		default:
+			o.passed++
+			for _, inner := range relayedSkip.FindAllStringSubmatch(strings.Join(lines, ""), -1) {
+				o.skipped = append(o.skipped, remark{j.pkg + " " + inner[1], "it has skipped in a machine or process of its own"})
+			}
+		}
+		delete(running, e.Test)
+	}
+	o.said = all.String()
+	if exit != nil && (len(o.failed) == 0 || len(running) > 1) { // a compiler's error, a panic or a timeout
+		var rest []string
+		for _, test := range slices.Sorted(maps.Keys(running)) {
+			rest = append(rest, running[test]...)
+		}
+		o.failed = append(o.failed, remark{j.pkg, fmt.Sprintf("%sgo test: %v\n", strings.Join(rest, ""), exit)})
+	}
+	return o
+}
+
+// isFraming reports whether the line only says that this very test runs or has ended.
+func isFraming(e event) bool {
+	before := framing.FindString(e.Output)
+	name, _, _ := strings.Cut(strings.TrimSpace(e.Output[len(before):]), " ")
+	return before != "" && name == e.Test
+}
+
+// reason returns the first line of the last thing that a test has said.
+func reason(lines []string) string {
+	last := ""
+	for _, line := range lines {
+		if before := place.FindString(line); before != "" {
+			last = strings.TrimSpace(line[len(before):])
+		}
+	}
+	return cmp.Or(last, "the test gives no reason")
+}

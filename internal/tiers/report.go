@@ -1,0 +1,157 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// tailOfFailure is how many bytes of a failed test's output are printed. -v prints all.
+const tailOfFailure = 12_000
+
+// report prints the progress of a run, and its end. It is safe for concurrent use.
+type report struct {
+	begin   time.Time
+	jobs    int
+	verbose bool
+
+	mu              sync.Mutex // guards what follows
+	out             io.Writer
+	running         []string // packages
+	done, passed    int
+	failed, skipped []remark
+	spoke           bool // since the last reminder
+}
+
+// line prints a line after the time since the start. The caller has the lock.
+func (r *report) line(text string) {
+	since := int(time.Since(r.begin).Seconds())
+	fmt.Fprintf(r.out, "%2d:%02d %s\n", since/60, since%60, text)
+	r.spoke = true
+}
+
+func (r *report) say(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.line(text)
+}
+
+// remind names the packages that run, whenever nothing was printed for a period. It does so until stop is called.
+func (r *report) remind(period time.Duration) (stop func()) {
+	stopped := make(chan struct{})
+	go func() {
+		for tick := time.Tick(period); ; {
+			select {
+			case <-stopped:
+				return
+			case <-tick:
+			}
+			r.mu.Lock()
+			if !r.spoke {
+				r.line("still running: " + cmp.Or(strings.Join(r.running, ", "), "the compiler"))
+			}
+			r.spoke = false
+			r.mu.Unlock()
+		}
+	}()
+	return func() { stopped <- struct{}{} }
+}
+
+func (r *report) started(j job) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running = append(r.running, j.pkg)
+}
+
+func (r *report) ended(o outcome) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.Index(r.running, o.job.pkg)
+	r.running = slices.Delete(r.running, i, i+1)
+	r.done++
+	r.passed += o.passed
+	r.failed = append(r.failed, o.failed...)
+	r.skipped = append(r.skipped, o.skipped...)
+	if r.verbose {
+		fmt.Fprint(r.out, o.said)
+	}
+	verdict := "ok"
+	switch {
+	case len(o.failed) > 0:
+		verdict = "FAIL"
+	case o.passed == 0:
+		verdict = "skip"
+	}
+	r.line(fmt.Sprintf("[%3d/%d] %-4s %-22s %4d passed in %3.0f s (CPU %.0f s)", r.done, r.jobs, verdict, o.job.pkg, o.passed, o.took.Seconds(), o.cpu.Seconds()))
+	for _, f := range o.failed {
+		fmt.Fprintf(r.out, "      FAIL %s\n", f.test)
+	}
+}
+
+// addRaces counts each file that the race detector has written as a failure.
+func (r *report) addRaces(pattern string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	files, _ := filepath.Glob(pattern) // the pattern is well-formed
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			text = []byte(err.Error())
+		}
+		r.failed = append(r.failed, remark{"a data race", string(text)})
+	}
+}
+
+// finish prints the failures, what was left out, and the counts. It reports whether the run has passed.
+func (r *report) finish(skipsFail bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, f := range r.failed {
+		fmt.Fprintf(r.out, "\n--- FAIL: %s\n%s", f.test, f.text[max(0, len(f.text)-tailOfFailure):])
+	}
+	if len(r.skipped) > 0 {
+		fmt.Fprint(r.out, "\nLeft out, because this host lacks something:\n", leftOut(r.skipped))
+		if skipsFail {
+			fmt.Fprintln(r.out, "In CI no test may be left out: install what it needs in lab/deps.sh, or let it fail.")
+		}
+	}
+	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
+	return r.passed > 0 && len(r.failed) == 0 && (!skipsFail || len(r.skipped) == 0)
+}
+
+// leftOut lists the reasons. Under each it names a few tests, or else counts them by package.
+func leftOut(skipped []remark) string {
+	const fewTests = 3
+	byReason := map[string][]string{}
+	for _, s := range skipped {
+		byReason[s.text] = append(byReason[s.text], s.test)
+	}
+	var b strings.Builder
+	for _, why := range slices.Sorted(maps.Keys(byReason)) {
+		names := slices.Sorted(slices.Values(byReason[why]))
+		if len(names) > fewTests {
+			names = countByPackage(names)
+		}
+		fmt.Fprintf(&b, "  %s\n      %s\n", why, strings.Join(names, ", "))
+	}
+	return b.String()
+}
+
+func countByPackage(tests []string) (counts []string) {
+	in := map[string]int{}
+	for _, test := range tests {
+		pkg, _, _ := strings.Cut(test, " ")
+		in[pkg]++
+	}
+	for _, pkg := range slices.Sorted(maps.Keys(in)) {
+		counts = append(counts, fmt.Sprintf("%d in %s", in[pkg], pkg))
+	}
+	return counts
+}
