@@ -36,7 +36,7 @@ func (l *Loader) AwaitAddress(ctx context.Context, socket net.Listener, first Co
 			}
 			return first, nil
 		}
-		if err := l.parts.Recovery.CleanUpBut(l.bg.Ctx, nil); err != nil {
+		if err := l.parts.Recovery.CleanUpAll(l.bg.Ctx); err != nil {
 			return first, err
 		}
 		l.bg.Log.Error("this node takes no part yet", "why", why)

@@ -139,7 +139,7 @@ func (l *Loader) First(ctx context.Context) (Configuration, error) {
 				return r.Value, nil
 			}
 		case <-look.C:
-			if err := l.parts.Recovery.CleanUpBut(l.bg.Ctx, l.parts.Recovery.InPlace()); err != nil {
+			if err := l.parts.Recovery.CleanUp(l.bg.Ctx); err != nil {
 				return Configuration{}, err
 			}
 			if told = told || from.Hangs(); told {

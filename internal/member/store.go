@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,7 +17,7 @@ import (
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 )
@@ -88,35 +86,14 @@ func (o Owner) moved(data Stored) string {
 // on says nothing here, and might seem newer than what the members here have. But promises that were made there still bind this
 // node, and tokens have to grow, because storage may check them.
 func (s Stored) inAnotherCluster() Stored {
-	return Stored{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Standby: s.Standby, Runs: s.Runs}
+	return Stored{Disk: restart.Disk{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Standby: s.Standby, Runs: s.Runs}}
 }
 
 // Stored is the file node.json.
 type Stored struct {
 	Owner
-	Incarnation uint64                   `json:"incarnation"`
-	Tokens      map[string]arbiter.Token `json:"tokens"`
-	// Bound is how long a promise may bind the next start.
-	permission.Bound
-	// Enrolled is the list of the cluster's members, as far as it has been agreed on.
-	Enrolled permission.Enrolled `json:"members"`
-	// Left is set if the node stopped while the witness was silent, and so left a promise behind.
-	Left bool `json:"left,omitempty"`
-	// Owed are the nodes that may rely on that promise.
-	Owed []permission.Debt `json:"owed,omitempty"`
-	// Witness is the id of the last etcd cluster that was the witness.
-	Witness uint64 `json:"witness,omitempty"`
-	// Beat is approximately how many renewals by this node that etcd cluster has seen.
-	Beat uint64 `json:"beat,omitempty"`
-	// Standby is set while an operator has the node in standby.
-	Standby bool `json:"standby,omitempty"`
-	// Runs says who last ran the guarded services.
-	Runs succession.Kept `json:"runs,omitzero"`
+	restart.Disk
 }
-
-// startsApart is the least difference between the incarnations of two starts. It is larger than the number of
-// requests in one run.
-const startsApart = 1 << 32
 
 // lostWitness stands for the previous witness when its id is lost. No etcd cluster has this id, so the present one
 // counts only once the other nodes see it, too.
@@ -146,17 +123,11 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 		log.Error("the node's state cannot be used: it counts as lost. In a cluster this node takes nothing until every other node has answered it; whether it was in standby is forgotten", "err", err)
 		s.data.Left, s.data.Witness, s.data.Standby, s.data.Bound = true, lostWitness, false, permission.Bound{Longest: permission.LostBind}
 	}
-	s.before, s.format1 = s.data.Incarnation, err == nil && s.data.ofFormat1()
+	s.format1 = err == nil && s.data.ofFormat1()
 	if self.Cluster != "" { // else it may return to its cluster
 		s.data.Owner = self
 	}
-	s.data.Begin(s.before == 0)
-	if s.data.Tokens == nil {
-		s.data.Tokens = map[string]arbiter.Token{}
-	}
-	// The wall clock may have been set back since the last start, but the incarnation must grow, and so must the
-	// numbers that count up from it while the daemon runs.
-	s.data.Incarnation = max(s.data.Incarnation+startsApart, uint64(time.Now().UnixNano()))
+	s.before = s.data.Start(uint64(time.Now().UnixNano()))
 	_, err = background.Within(background.DiskAnswers, func() (struct{}, error) {
 		return struct{}{}, errors.Join(os.MkdirAll(dir, 0o750), s.Change(func(*Stored) {}))
 	})
@@ -200,10 +171,7 @@ func StoredCluster(dir string) string {
 func (s *Store) Restored() node.Restored {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d := s.data
-	return node.Restored{
-		Incarnation: d.Incarnation, Before: s.before, Lost: d.Lost, Beat: d.Beat, Enrolled: d.Enrolled, Tokens: maps.Clone(d.Tokens), Bind: d.Next(), Left: d.Left, Owed: slices.Clone(d.Owed), Trusted: d.Witness, Standby: d.Standby, Runs: d.Runs,
-	}
+	return s.data.Restored(s.before)
 }
 
 // Token returns the claim's highest token that is stored or is being stored.
@@ -233,8 +201,7 @@ func (s *Store) Change(do func(*Stored)) error {
 func (s *Store) SetToken(all ...permission.StoreToken) error {
 	return s.Change(func(d *Stored) {
 		for _, a := range all {
-			d.Tokens[a.Claim] = max(d.Tokens[a.Claim], a.Token)
-			d.Promise(a.Bind)
+			d.Keep(node.StoreToken(a))
 		}
 	})
 }

@@ -72,21 +72,20 @@ func (rec *Records) Keep(a node.Action) {
 
 // keep stores what has to survive the end of the daemon.
 func (rec *Records) keep(a node.Action) {
-	var err error
-	forgets := ""
+	err, forgets := rec.Store.Change(func(s *member.Stored) { s.Keep(a) }), ""
 	switch a := a.(type) { //nolint:gochecksumtype // only what has to be stored
 	case node.StoreMembers:
-		rec.bg.Post(node.MembersStored{Enrolled: a.Enrolled, Err: rec.Store.Change(func(s *member.Stored) { s.Enrolled = a.Enrolled })})
+		rec.bg.Post(node.MembersStored{Enrolled: a.Enrolled, Err: err})
 	case node.StoreRuns:
-		rec.bg.Post(node.RunsStored{Kept: a.Kept, Err: rec.Store.Change(func(s *member.Stored) { s.Runs = a.Kept })})
+		rec.bg.Post(node.RunsStored{Kept: a.Kept, Err: err})
 	case node.StoreLeft:
-		rec.bg.Post(node.LeftStored{Err: rec.Store.Change(func(s *member.Stored) { s.Left, s.Owed = a.Left, a.Owed })})
+		rec.bg.Post(node.LeftStored{Err: err})
 	case node.StoreStandby:
-		forgets, err = "the standby", rec.Store.Change(func(s *member.Stored) { s.Standby = a.On })
+		forgets = "the standby"
 	case node.StoreWitness:
-		forgets, err = "which etcd cluster is the witness", rec.Store.Change(func(s *member.Stored) { s.Witness, s.Beat = a.Cluster, a.Beat })
+		forgets = "which etcd cluster is the witness"
 	}
-	if err != nil {
+	if err != nil && forgets != "" {
 		rec.bg.Log.Error("a setting cannot be stored and will be forgotten at the next start", "what", forgets, "err", err)
 	}
 }

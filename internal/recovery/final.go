@@ -24,7 +24,7 @@ func (r *Recovery) Finish(ctx context.Context, read func(context.Context) (*conf
 	if r.host.Run.Damage != nil {
 		err = r.planCleanUp(ctx, read)
 	}
-	err = errors.Join(err, r.CleanUpBut(ctx, nil))
+	err = errors.Join(err, r.CleanUpAll(ctx))
 	if err == nil && r.unsure && r.claims.Settings() == nil {
 		err = r.planCleanUp(ctx, read)
 	}

@@ -85,7 +85,7 @@ func (r *Recovery) stopOthers(ctx context.Context) {
 			r.alive = slices.DeleteFunc(r.alive, func(g string) bool { return err == nil && slices.Contains(set.GuardNames(), g) })
 			if err != nil {
 				r.bg.Log.Error("guarded services that ran before cannot be shown to be stopped: the claim is not released, and they are killed again", "claim", name, "err", err)
-				delete(r.Former, name)
+				r.found.Unstopped = append(r.found.Unstopped, name)
 				r.Strays = append(r.Strays, name)
 			}
 		})

@@ -10,10 +10,12 @@ import (
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/guarding"
 	"github.com/solovip/solovip/internal/hostnet"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/internal/runstate"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -31,6 +33,7 @@ type Recovery struct {
 	host    *hostnet.Host
 	guards  *guarding.Guards
 	runDir  string
+	found   restart.Found
 	cleaned []string // claims of the previous run that were cleaned up
 	killed  []string // its guarded services that were stopped
 	alive   []string // those that could not be confirmed stopped
@@ -40,7 +43,7 @@ type Recovery struct {
 
 // New returns a Recovery that has done nothing yet.
 func New(bg *background.Group, claims *executor.Claims, host *hostnet.Host, guards *guarding.Guards, runDir string) *Recovery {
-	return &Recovery{bg: bg, claims: claims, host: host, guards: guards, runDir: runDir, Former: map[string]node.Former{}}
+	return &Recovery{bg: bg, claims: claims, host: host, guards: guards, runDir: runDir}
 }
 
 // Begin is the first thing that a daemon does. It removes what the previous run left, and uses only the run
@@ -56,7 +59,8 @@ func (r *Recovery) Begin(ctx context.Context) error {
 		r.bg.Log.Error("what the previous run left in place cannot be adopted", "err", err)
 		r.Left = nil
 	}
-	return r.CleanUpBut(ctx, r.InPlace())
+	r.found.Left = r.Left
+	return r.CleanUp(ctx)
 }
 
 // open opens the host. If the run state cannot be used, it stops all guarded services that a previous run may have started for a claim:
@@ -100,14 +104,34 @@ func (r *Recovery) Assume() error {
 	return nil
 }
 
-// CleanUpBut removes what the run state names, except for the kept claims. Claims whose addresses were still on are
-// released when the node starts, unless one of their guarded services may still run or their token is unknown.
-func (r *Recovery) CleanUpBut(ctx context.Context, kept []string) error {
-	r.host.DropExtras(kept)
+// CleanUpAll removes what was left in place, too.
+func (r *Recovery) CleanUpAll(ctx context.Context) error {
+	r.found.Left = nil
+	return r.CleanUp(ctx)
+}
+
+// Restored adds to what the disk says the claims that the node adopts, and those that it releases.
+func (r *Recovery) Restored(stored node.Restored) node.Restored {
+	r.found.Stored = stored
+	return r.decide().Restored
+}
+
+// decide makes the plan for what has been found so far.
+func (r *Recovery) decide() restart.Plan {
+	plan := restart.Decide(r.found)
+	r.Adopted, r.Former = plan.Restored.Kept, plan.Restored.Former
+	return plan
+}
+
+// CleanUp removes what the run state names, except for what was left in place and may still be adopted. It notes what it finds on the way.
+func (r *Recovery) CleanUp(ctx context.Context) error {
+	r.found.Now, r.found.Listed, r.found.Damaged = boottime.Now(), maps.Clone(r.host.Run.Data.Claims), r.host.Run.Damage != nil
+	plan := r.decide()
+	r.host.DropExtras(plan.Stay)
 	var names, guards []string
 	listed := map[string][]holding.Entry{}
-	for _, name := range slices.Sorted(maps.Keys(r.host.Run.Data.Claims)) {
-		if slices.Contains(kept, name) || slices.Contains(r.cleaned, name) {
+	for _, name := range plan.Clean {
+		if slices.Contains(r.cleaned, name) {
 			continue
 		}
 		c := r.host.Run.Data.Claims[name]
@@ -126,8 +150,8 @@ func (r *Recovery) CleanUpBut(ctx context.Context, kept []string) error {
 		if err != nil {
 			return fmt.Errorf("clean up what the previous run left of %s: %w", name, err)
 		}
-		if on && r.host.Run.Damage == nil {
-			r.Former[name] = node.Former{Token: c.Token, Settled: c.Settled}
+		if on {
+			r.found.On = append(r.found.On, name)
 		}
 		names, guards = append(names, name), append(guards, c.Guards...)
 		if on || r.host.Run.Damage == nil {
@@ -139,17 +163,18 @@ func (r *Recovery) CleanUpBut(ctx context.Context, kept []string) error {
 	if len(guards) > 0 || !r.swept {
 		r.swept = true
 		r.killGuards(ctx, guards, func(g *guard.Guard) bool {
-			return slices.Contains(guards, g.Name()) || !g.Always() && !slices.ContainsFunc(kept, func(name string) bool {
+			return slices.Contains(guards, g.Name()) || !g.Always() && !slices.ContainsFunc(plan.Stay, func(name string) bool {
 				return slices.Contains(r.host.Run.Data.Claims[name].Guards, g.Name())
 			})
 		})
 	}
 	for _, name := range names {
 		if slices.ContainsFunc(r.host.Run.Data.Claims[name].Guards, func(g string) bool { return slices.Contains(r.alive, g) }) {
-			delete(r.Former, name) // not released: the next holder has to wait for these services
+			r.found.Unstopped = append(r.found.Unstopped, name) // not released: the next holder has to wait for these services
 		}
 	}
 	r.cleaned = append(r.cleaned, names...)
+	r.decide()
 	return nil
 }
 

@@ -23,7 +23,7 @@ type encodedClaim struct {
 }
 
 // equal reports whether both say the same.
-func (c Claim) equal(o Claim) bool {
+func equal(c, o Claim) bool {
 	return c.Token == o.Token && c.Gated == o.Gated && c.Settled == o.Settled && slices.Equal(c.Addresses, o.Addresses) && slices.Equal(c.Guards, o.Guards)
 }
 
@@ -87,7 +87,7 @@ func (r *State) extrasLine(name string) (line []byte, err error) {
 
 func (r *State) claimLine(name string) ([]byte, error) {
 	c := r.Data.Claims[name]
-	if e, known := r.encoded.claims[name]; known && e.equal(c) {
+	if e, known := r.encoded.claims[name]; known && equal(e.Claim, c) {
 		return e.line, nil
 	}
 	line, err := jsonMember(name, c)

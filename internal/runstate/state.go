@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/holding"
@@ -21,7 +20,7 @@ import (
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/member"
-	"github.com/solovip/solovip/vrrp/vip"
+	"github.com/solovip/solovip/internal/restart"
 )
 
 // State tells a successor what to clean up if this process dies: what of each claim may be on this host. It is a
@@ -56,13 +55,7 @@ type Data struct {
 }
 
 // Claim is what may be on this host for one claim.
-type Claim struct {
-	Token     arbiter.Token `json:"token"`
-	Gated     bool          `json:"gated,omitempty"`
-	Addresses []vip.Address `json:"addresses"`
-	Guards    []string      `json:"guards,omitempty"`  // only those with run_on master
-	Settled   bool          `json:"settled,omitempty"` // guarded services of the previous holder can no longer run
-}
+type Claim = restart.Claim
 
 // Open reads the run state of the previous run. A file of an earlier boot is ignored. A damaged file is set
 // aside. One of a newer format stays as it is, and is an error. So is a guard's run file of a newer format.

@@ -9,16 +9,19 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/vmac"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/conftest"
 	"github.com/solovip/solovip/internal/member"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -73,7 +76,7 @@ func TestLeftInPlaceForOneSuccessor(t *testing.T) {
 	if err := r.Remember(map[string]Claim{"VI_1": {Token: 7}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Leave(&Left{Mode: "lease", Claims: map[string]LeftClaim{"VI_1": {Until: 5}}}, map[string]node.Kept{"VI_1": {Token: 8}}); err != nil {
+	if err := r.Leave(time.Unix(0, 5), &settings.Settings{Node: node.Config{Mode: arbiter.ModeLease}}, map[string]node.Kept{"VI_1": {Token: 8}}, &Left{}); err != nil {
 		t.Fatal(err)
 	}
 	next := opened(t, dir)

@@ -121,17 +121,18 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The executor, which the daemon and the simulators share.
 	{"internal/executor", "arbiter holding holding/placer node node/settings vrrp vrrp/vip"},
+	{"internal/restart", "arbiter internal/succession node node/settings permission vrrp/vip"},
 	{"internal/conftest", "config internal/executor node node/settings"}, // for tests
 
 	// The parts of the daemons. None knows the loop.
 	{"internal/background", "internal/lanes internal/repeats internal/wait node"},
-	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/script internal/succession internal/wait mesh node node/settings permission status witness/etcd"},
-	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member node vrrp/vip"},
+	{"internal/member", "arbiter config control health internal/background internal/boottime internal/durable internal/format internal/mail internal/restart internal/script internal/wait mesh node node/settings permission status witness/etcd"},
+	{"internal/runstate", "arbiter control fencing/guard holding holding/routing holding/vmac internal/boottime internal/durable internal/format internal/member internal/restart node node/settings vrrp/vip"},
 	{"internal/resets", "fencing/gate holding internal/background internal/boottime internal/executor vrrp/vip"},
 	{"internal/hostnet", "arbiter control fencing/gate holding holding/placer holding/routing holding/vmac internal/background internal/boottime internal/durable internal/executor internal/format internal/member internal/resets internal/rpfilter internal/runstate internal/wait node node/settings status vrrp/vip witness"},
 	{"internal/guarding", "arbiter config fencing/guard holding internal/background internal/boottime internal/executor internal/ocf internal/wait node node/settings vrrp/vip"},
 	{"internal/lacks", "holding internal/altname internal/diagnose internal/executor internal/hostnet node node/settings"},
-	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/runstate internal/wait node node/settings vrrp/vip"},
+	{"internal/recovery", "config fencing/guard holding holding/routing internal/background internal/boottime internal/executor internal/format internal/guarding internal/hostnet internal/restart internal/runstate internal/wait node node/settings vrrp/vip"},
 	{"internal/adverts", "arbiter internal/background internal/executor internal/hostnet mesh node node/settings vrrp vrrp/speaker vrrp/vip"},
 	{"internal/neighbour", "arbiter checks/probe config/virtual internal/background internal/boottime internal/executor internal/hostnet internal/wait node vrrp/vip"},
 	{"internal/notify", "arbiter config config/reading internal/background internal/boottime internal/bus internal/durable internal/executor internal/fifo internal/format internal/mail internal/member internal/script node node/settings status"},
@@ -153,7 +154,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
 	{"internal/keepalived", "config control internal/journal internal/outlet internal/smallpages internal/wait node/guardian node/launch"},
-	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lacks internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
+	{"node/daemon", "config control internal/adverts internal/background internal/boottime internal/executor internal/guarding internal/hostnet internal/lacks internal/lanes internal/latest internal/loader internal/member internal/monitor internal/neighbour internal/notify internal/operator internal/own internal/peering internal/power internal/preflight internal/records internal/recovery internal/restart internal/runstate internal/shellword internal/track internal/wait internal/witnessd node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},
@@ -164,8 +165,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/split", ""},
 	{"lab/netns", "health internal/boottime internal/tinystore lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter fencing holding holding/placer internal/bucket internal/executor internal/format internal/succession mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
-	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor lab/sim node node/settings permission vrrp witness"},                                                    // as the simulator
+	{"lab/sim", "arbiter config fencing holding holding/placer internal/bucket internal/executor internal/format internal/restart mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
+	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor internal/restart lab/sim node node/settings permission vrrp witness"},                                       // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},

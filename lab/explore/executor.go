@@ -7,6 +7,7 @@ import (
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
@@ -37,7 +38,6 @@ func (m machine) Hold(claim string, _ []holding.Address, lifetime func() time.Du
 	h := m.h
 	if !h.now().Before(h.kernel.gone) {
 		h.world.note("%s holds %s", h.name(), claim)
-		h.guard.settled = false
 	}
 	h.kernel.gone = h.now().Add(lifetime())
 	h.world.check.Gated(h.world.age(), claim, h.name(), h.kernel.gated)
@@ -56,8 +56,21 @@ func (machine) Extend([]placer.Extension) map[string]bool                 { retu
 func (machine) Answers(_ string, all []holding.Address) []holding.Address { return all }
 func (machine) Moved(string, holding.Address) bool                        { return false }
 
-func (machine) Knows(string) bool                     { return true }
-func (machine) Record(...*executor.Claim) error       { return nil }
+func (m machine) Knows(string) bool { return m.h.kernel.listed != nil }
+
+func (m machine) Record(claims ...*executor.Claim) error {
+	if len(claims) > 0 && !m.Knows(claimName) {
+		m.h.kernel.listed = &restart.Claim{Token: m.h.disk.Tokens[claimName]}
+	}
+	return nil
+}
+
 func (machine) RecordAddresses(*executor.Claim) error { return nil }
-func (machine) Settle(string)                         {}
-func (machine) Forget(string)                         {}
+
+func (m machine) Settle(string) {
+	if c := m.h.kernel.listed; c != nil {
+		c.Settled = true
+	}
+}
+
+func (m machine) Forget(string) { m.h.kernel.listed = nil }

@@ -10,9 +10,9 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )
@@ -44,15 +44,9 @@ type stamp struct{ incarnation, seq uint64 }
 
 // disk is what survives a power cut.
 type disk struct {
-	incarnation, before, beat, witness uint64
-
-	token    arbiter.Token
-	left     bool
-	owed     []permission.Debt
-	enrolled permission.Enrolled
-	bound    permission.Bound
-	began    time.Time // of the present run
-	fenced   fencing.Record
+	restart.Disk
+	began  time.Time // of the present run
+	fenced fencing.Record
 }
 
 // kernel is what the kernel knows about the claim. It goes on when the daemon does not.
@@ -60,12 +54,13 @@ type kernel struct {
 	gated bool      // the gate knows the addresses
 	until time.Time // the gate is open until then
 	gone  time.Time // the addresses are there until then
+	// listed is what the run state says of the claim; nil: nothing.
+	listed *restart.Claim
 }
 
 // guard is the guarded service.
 type guard struct {
 	on      bool
-	settled bool // it was started after the addresses were added
 	excused bool // it should have stopped while the daemon could not stop it, which docs/limits.md lists
 }
 
@@ -100,23 +95,16 @@ func (h *host) at(boot time.Time) time.Time {
 
 // start cleans up what the previous daemon has left, and starts a new one.
 func (h *host) start() {
-	former := map[string]node.Former{}
-	if h.now().Before(h.kernel.gone) {
-		former[claimName] = node.Former{Token: h.disk.token, Settled: h.guard.settled}
-	}
-	h.kernel, h.guard = kernel{}, guard{}
 	d := &h.disk
-	d.before = d.incarnation
-	d.incarnation = max(d.incarnation+1<<32, uint64(h.world.now.UnixNano())+uint64(h.number))
-	d.bound.Begin(d.before == 0)
-	d.began = h.now()
-	kept := node.Restored{
-		Incarnation: d.incarnation, Before: d.before, Lost: d.bound.Lost, Beat: d.beat, Enrolled: d.enrolled, Tokens: map[string]arbiter.Token{},
-		Left: d.left, Owed: d.owed, Bind: d.bound.Next(), Trusted: d.witness, Former: former,
+	found := restart.Found{Now: h.now(), Stored: d.Restored(d.Start(uint64(h.world.now.UnixNano()) + uint64(h.number)))}
+	if c := h.kernel.listed; c != nil {
+		found.Listed = map[string]restart.Claim{claimName: *c}
 	}
-	if d.token != 0 {
-		kept.Tokens[claimName] = d.token
+	if h.now().Before(h.kernel.gone) {
+		found.On = []string{claimName}
 	}
+	kept := restart.Decide(found).Restored
+	h.kernel, h.guard, d.began = kernel{}, guard{}, h.now()
 	if d.fenced.ID != "" {
 		kept.Fenced = []fencing.Record{d.fenced}
 	}
@@ -125,7 +113,7 @@ func (h *host) start() {
 	if err != nil {
 		panic("explore: " + err.Error())
 	}
-	*h = host{world: h.world, number: h.number, run: h.run + 1, disk: h.disk, told: d.token, node: n}
+	*h = host{world: h.world, number: h.number, run: h.run + 1, disk: h.disk, told: d.Tokens[claimName], node: n}
 	h.connect(cfg)
 	h.world.note("%s: the daemon starts", h.name())
 	h.step(node.Start{})
@@ -247,7 +235,7 @@ func (h *host) work() {
 		h.world.judge()
 		return
 	}
-	h.disk.bound.Pass(h.now().Sub(h.disk.began))
+	h.disk.Pass(h.now().Sub(h.disk.began))
 	h.exec.Advance()
 }
 

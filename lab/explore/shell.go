@@ -78,25 +78,20 @@ func (h *host) tell(to int, what any) {
 // stored completes a write to the disk.
 func (h *host) stored(a node.Action) {
 	d := &h.disk
+	d.Keep(a)
 	switch a := a.(type) {
 	case node.StoreToken:
-		d.token = max(d.token, a.Token)
-		d.bound.Promise(a.Bind)
 		h.step(node.TokenStored{Claim: a.Claim, Token: a.Token, Bind: a.Bind})
 	case node.StoreLeft:
-		d.left, d.owed = a.Left, a.Owed
 		h.step(node.LeftStored{})
 	case node.StoreMembers:
-		d.enrolled = a.Enrolled
 		h.step(node.MembersStored{Enrolled: a.Enrolled})
-	case node.StoreWitness:
-		d.witness, d.beat = a.Cluster, a.Beat
 	case node.WriteFencing:
 		if d.fenced = a.Record; !a.Record.Open() {
 			d.fenced = fencing.Record{}
 		}
 		h.step(node.FencingWritten{})
-	default: // nothing is stored
+	default: // nobody waits for it
 	}
 }
 
@@ -107,7 +102,7 @@ func (h *host) startGuard(a node.StartGuards) {
 		done.Err = errLate
 	} else {
 		w.note("%s starts the service of %s with token %d", h.name(), a.Claim, a.Token)
-		h.guard = guard{on: true, settled: true}
+		h.guard = guard{on: true}
 		if a.Token != h.token {
 			h.token = a.Token
 			w.check.Took(w.age(), a.Claim, h.name(), a.Token, h.told)

@@ -132,7 +132,7 @@ func (s *store) written(h *host, r witness.ClaimRecord) {
 // owes reports whether a take of the node's present run may still happen, or has happened without its knowledge.
 func (s *store) owes(h *host) bool {
 	takes := func(r witness.ClaimRecord) bool {
-		return r.Holder == h.name() && r.Incarnation == h.disk.incarnation && !r.Released
+		return r.Holder == h.name() && r.Incarnation == h.disk.Incarnation && !r.Released
 	}
 	if c := s.data.Claims[claimName]; takes(c.Record) && c.Version > h.seen {
 		return true

@@ -10,14 +10,13 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/witness"
 )
 
 // With Shape.Bucket the World's Store is an object store, with the same faults: it is off, slow or read-only, loses its replies, and its
 // object is deleted or restored.
 
 // bucketName is the URL in all files.
-const bucketName = "bucket"
+const bucketName = "https://store.example/bucket/pair"
 
 // youngestBackup is the age from which a backup of the object may be restored: see A8 in docs/limits.md.
 const youngestBackup = 2*bucket.Wait + time.Second
@@ -28,15 +27,6 @@ func PairOf(seed uint64) Shape {
 	s := ShapeOf(seed)
 	s.Mode, s.Nodes, s.Voter, s.Bucket, s.Spare = arbiter.ModeQuorum, 2, false, true, r.IntN(4)/3
 	s.Isolation, s.Database = arbiter.IsolationClaim, s.Spare == 0 && r.IntN(5) == 0
-	least := witness.Auto(time.Second, downAdverts) // as in package settings
-	if s.Timing.Hold < least.Hold {
-		s.Timing = least
-	}
-	for i := range s.Other {
-		if s.Other[i].Timing.Hold < least.Hold {
-			s.Other[i].Timing = least
-		}
-	}
 	return s
 }
 
@@ -68,7 +58,7 @@ func (w *World) paired() bool {
 		return false
 	}
 	return !slices.ContainsFunc(w.Hosts, func(h *Host) bool {
-		kept := h.disk.enrolled
+		kept := h.disk.Enrolled
 		return w.planned(h) && (kept.Bucket != fmt.Sprintf("%s %d %s", bucketName, kept.Members.Epoch, kept.Members.Digest()) || !kept.Members.Same(w.plan))
 	})
 }

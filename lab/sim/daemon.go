@@ -10,7 +10,6 @@ import (
 	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/permission"
 )
 
@@ -83,180 +82,6 @@ const (
 	// be gone.
 	pollEvery = 250 * time.Millisecond
 )
-
-// begin cleans up what the previous daemon left, and starts a new one. The real daemon cleans up before it does
-// anything else, and so does the service manager when the daemon is gone.
-func (h *Host) begin() {
-	h.lives++
-	life := h.lives
-	if h.trouble.kernelFails || h.misled() {
-		h.kept = nil
-		h.after(time.Second, func() { h.beginAgain(life) })
-		return
-	}
-	for i := range h.kernel {
-		if h.keeps(i) {
-			continue
-		}
-		if h.kernel[i].there(h.mono()) {
-			h.former[h.claimName(i)] = node.Former{Token: h.disk.tokens[i], Settled: h.settled[i]}
-		}
-		h.kernel[i].remove()
-	}
-	running := 0
-	gone := func() {
-		if running--; running == 0 && h.lives == life && h.daemon == nil {
-			h.launch()
-		}
-	}
-	running++
-	for i := range h.guards {
-		if h.guards[i].runs && !h.keeps(i) {
-			running++
-			h.guards[i].life++
-			h.endGuard(i, h.world.upTo(guardKill), gone)
-		}
-	}
-	gone()
-}
-
-func (h *Host) beginAgain(life int) {
-	if h.lives == life && h.daemon == nil {
-		h.begin()
-	}
-}
-
-// misled reports whether this machine is new, or has a new disk, while the witness has lost its data. The machine would
-// take this for the first start of a cluster: see docs/limits.md, under Assumptions. So the operator waits until the other
-// nodes have restored their list at the witness.
-func (h *Host) misled() bool {
-	w := h.world
-	return w.Shape.Mode == arbiter.ModeLease && !h.Rash && h.disk.blank() && w.Store.data.members.Version == 0 &&
-		slices.ContainsFunc(w.Hosts, func(o *Host) bool { return w.planned(o) && !o.disk.blank() })
-}
-
-// blank reports whether the disk has no list of members.
-func (d *disk) blank() bool { return len(d.enrolled.Members.List) == 0 }
-
-// launch starts a daemon on a host that has been cleaned up.
-func (h *Host) launch() {
-	w, claims := h.world, len(h.kernel)
-	// The wall clock may have gone back since the last start. The incarnation still grows, as long as the disk is
-	// there. No two machines start at the same nanosecond.
-	h.disk.before = h.disk.incarnation
-	h.disk.incarnation = max(h.disk.incarnation+1<<32, uint64(wallStart+w.Now+h.trouble.skew)+uint64(w.runs))
-	h.disk.bound.Begin(h.disk.before == 0)
-	kept := h.restored()
-	h.former, h.kept = map[string]node.Former{}, nil
-	set := h.settings()
-	n, err := node.New(set.Node, kept)
-	if err != nil {
-		panic("sim: " + err.Error())
-	}
-	h.daemon = &daemon{
-		file: h.file, began: h.boot(),
-		mesh: newMembership(w, h.number, kept.Enrolled.Dropped, kept.Enrolled.Members, h.file.members),
-		host: h, node: n, trusts: kept.Trusted, holds: make([]bool, claims), handing: make([]bool, claims),
-		fenced:   make([]fencing.Result, claims),
-		changing: make([]bool, claims), ailing: make([]bool, claims), running: make([]running, claims),
-		token: make([]arbiter.Token, claims), told: append([]arbiter.Token(nil), h.disk.tokens...),
-	}
-	h.daemon.connect(set, kept.Kept)
-	for name, k := range kept.Kept {
-		claim := w.Shape.claim(name)
-		h.daemon.holds[claim], h.daemon.token[claim] = true, k.Token
-	}
-	h.able, h.standby = w.Now, h.disk.standby
-	w.note("%s: the daemon starts, incarnation %d, tokens %v", h.Name, kept.Incarnation, h.disk.tokens)
-	w.look()
-	d := h.daemon
-	for i, r := range h.disk.fenced {
-		if r.ID != "" && !d.holds[i] { // the disk may lack that it was cleared
-			d.fenced[i] = fencing.Done // what was left has been cleaned up
-		}
-	}
-	d.step(node.Link{Interface: linkName, Up: !h.linkDown})
-	d.step(node.Tracked{Tracker: node.Tracker{Name: scriptName}, Value: node.Up(!h.scriptDown)})
-	d.step(node.Start{})
-	if h.file.Timing.Quickens() {
-		d.step(node.GateMeasured{}) // the gate of a simulated kernel is never late
-	}
-	for name := range kept.Kept {
-		if h.without[w.Shape.claim(name)] {
-			h.reload() // the previous daemon had read the changed file
-			break
-		}
-	}
-	d.poll()
-	if w.Shape.Mode == arbiter.ModeLease {
-		d.resync()
-	}
-	if w.Shape.Bucket {
-		tryBucket(d)
-	}
-}
-
-// settings returns the configuration from the host's file.
-func (h *Host) settings() *settings.Settings {
-	s := h.world.Shape
-	all := &settings.Settings{
-		Node: node.Config{
-			Name: h.Name, Mode: s.Mode, Members: h.file.members, Timing: h.file.Timing, Isolation: s.Isolation, ClearAfter: s.ClearAfter, Pause: s.Pause,
-			Together: s.Together, Agents: s.Agents, Claims: h.claimConfigs(),
-		},
-		Claims: map[string]settings.Claim{}, Instances: map[string]settings.Instance{}, Trackers: []settings.Tracker{{Tracker: node.Tracker{Name: scriptName}}},
-	}
-	if s.Bucket {
-		all.Node.Bucket = bucketName
-	}
-	for _, c := range all.Node.Claims {
-		set := settings.Claim{Addresses: s.virtual(s.claim(c.Name))[:len(c.Instances)], Lifetime: node.FreeLifetime(h.file.Advert, downAdverts)}
-		for i, in := range c.Instances {
-			set.Instances = append(set.Instances, in.VRRP.Name)
-			all.Instances[in.VRRP.Name] = settings.Instance{Claim: c.Name, Addresses: set.Addresses[i : i+1]}
-		}
-		all.Claims[c.Name] = set
-	}
-	return all
-}
-
-// restored returns what the host's disk and its previous daemon have left for the next one.
-func (h *Host) restored() node.Restored {
-	kept := node.Restored{
-		Incarnation: h.disk.incarnation, Before: h.disk.before, Lost: h.disk.bound.Lost, Beat: h.disk.beat, Enrolled: h.disk.enrolled, Tokens: map[string]arbiter.Token{}, Left: h.disk.left, Owed: h.disk.owed,
-		Bind: h.disk.bound.Next(), Trusted: h.disk.witness, Standby: h.disk.standby, Former: h.former, Kept: h.kept, Fenced: h.openFencings(), Runs: h.disk.runs,
-	}
-	for i, token := range h.disk.tokens {
-		if token != 0 {
-			kept.Tokens[h.claimName(i)] = token
-		}
-	}
-	return kept
-}
-
-// openFencings returns the fencings on the disk that were not cleared.
-func (h *Host) openFencings() []fencing.Record {
-	var open []fencing.Record
-	for _, r := range h.disk.fenced {
-		if h.disk.boots != h.boots {
-			r.Began = time.Time{} // an instant of another boot
-		}
-		if r.ID != "" {
-			open = append(open, r)
-		}
-	}
-	return open
-}
-
-func (h *Host) claimConfigs() []node.ClaimConfig {
-	var all []node.ClaimConfig
-	for i := range h.kernel {
-		if !h.without[i] || h.keeps(i) {
-			all = append(all, h.world.Shape.claimConfig(i, h))
-		}
-	}
-	return all
-}
 
 // end ends the process, whatever the cause. A guardian or the service manager starts a new one, unless the operator
 // stopped it.
@@ -420,7 +245,7 @@ func (d *daemon) schedule(at time.Time) {
 // allows (X).
 func (d *daemon) lateness() time.Duration {
 	w := d.host.world
-	if n := w.Rand.IntN(64); n == 0 || d.host.trouble.lateTimers && n < 16 {
+	if n := w.Rand.IntN(64); n == 0 && !w.Shape.Steady || d.host.trouble.lateTimers && n < 16 {
 		return w.upTo(d.file.Timing.Late * 9 / 10)
 	}
 	return w.upTo(time.Millisecond)
@@ -467,11 +292,11 @@ func (d *daemon) thaw() {
 
 // owesTheGone reports whether this node waits to hear from a node that is no longer a member and holds nothing.
 func (h *Host) owesTheGone() bool {
-	return h.disk.left && slices.ContainsFunc(h.disk.owed, func(m permission.Debt) bool {
+	return h.disk.Left && slices.ContainsFunc(h.disk.Owed, func(m permission.Debt) bool {
 		holds := slices.ContainsFunc(h.world.Hosts, func(o *Host) bool {
 			return o.addr == m.Address && slices.ContainsFunc(h.world.Shape.Claims, func(c ClaimShape) bool { return o.answers(h.world.Shape.claim(c.Name)) })
 		})
-		return !holds && !slices.Contains(h.disk.enrolled.Members.List, m.Member)
+		return !holds && !slices.Contains(h.disk.Enrolled.Members.List, m.Member)
 	})
 }
 
@@ -483,7 +308,7 @@ func (d *daemon) poll() {
 		}
 		d.mesh.miss(d)
 		if !d.host.trouble.storeFails {
-			d.host.disk.bound.Pass(d.host.boot().Sub(d.began))
+			d.host.disk.Bound.Pass(d.host.boot().Sub(d.began))
 		}
 		d.host.overstays()
 		seeRole(d)

@@ -18,17 +18,16 @@ func TestSimDatabase(t *testing.T) {
 		if shape.Database, shape.Spare = true, 0; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
 			continue
 		}
-		tell := func(trace bool) *sim.World {
+		played := func(trace bool) *sim.World {
 			w := sim.NewWorld(seed, shape)
 			w.Trace, w.Detail = trace, *detail
-			sim.Story{Length: *length}.Tell(w)
-			w.Run(*length)
+			tell(w)
 			return w
 		}
-		w := tell(false)
+		w := played(false)
 		if changes += w.Served(); !w.Check.Fine() {
 			failed++
-			w = tell(true)
+			w = played(true)
 			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
 		}
 	}

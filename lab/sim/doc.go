@@ -7,7 +7,7 @@
 //
 // The simulation does not test the kernel. Package lab/netns does that with the real binary.
 //
-// A story of five minutes takes about 0.14 s of processor time, four fifths of it for the nodes themselves.
+// Four fifths of the processor time of a story go to the nodes themselves.
 //
 // To add a fault:
 //

@@ -10,27 +10,25 @@ import (
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
 
-// connect gives the daemon the executor and the placer of the real one, on the simulated host. kept are the claims that it adopts.
-func (d *daemon) connect(s *settings.Settings, kept map[string]node.Kept) {
+// connect gives the daemon the executor and the placer of the real one, on the simulated host.
+func (d *daemon) connect(s *settings.Settings) {
 	h, log := d.host, slog.New(slog.DiscardHandler)
 	d.placer = placer.New(placer.Config{
 		Kernel: addresses{h}, Log: log, Beat: func() {}, Greet: func(holding.Address) {},
-		Record: func(string, []holding.Address) error { return nil },
+		Record: journal{d}.list,
 		Freed:  func(off []holding.Address) error { return executor.Unguard(gate{h}, off) },
 		Mended: func(claim, found string) { h.world.note("%s %s: restored %s", h.Name, claim, found) },
 	})
-	claims, run := executor.NewClaims(), journal{h, map[string]bool{}}
+	claims := executor.NewClaims()
 	claims.Use(s)
-	for name := range kept {
-		run.known[name] = true
-	}
 	w := watcher{daemon: d}
 	d.exec = executor.New(executor.Config{
-		Node: w, Claims: claims, Clock: bootClock{h}, Gate: gate{h}, Placer: d.placer, Journal: run,
+		Node: w, Claims: claims, Clock: bootClock{h}, Gate: gate{h}, Placer: d.placer, Journal: journal{d},
 		After: []executor.Resource{w}, Followers: []executor.Follower{w}, Effects: d, Log: log,
 	})
 	d.configurePlacer()
@@ -108,28 +106,50 @@ func (g gate) Unguard(addrs []netip.Addr) error {
 	return nil
 }
 
-// journal is the [executor.Journal] of a host. A successor looks at the kernel itself, so only Settle has to outlive the daemon.
-type journal struct {
-	h     *Host
-	known map[string]bool
+// journal is the [executor.Journal] in a host's run state.
+type journal struct{ d *daemon }
+
+func (j journal) Knows(claim string) bool {
+	_, known := j.d.host.run.Listed[claim]
+	return known
 }
 
-func (j journal) Knows(claim string) bool { return j.known[claim] }
-
 func (j journal) Record(claims ...*executor.Claim) error {
+	h := j.d.host
 	for _, c := range claims {
-		if !j.known[c.Name] {
-			j.known[c.Name], j.h.settled[j.h.world.Shape.claim(c.Name)] = true, false
+		if !j.Knows(c.Name) {
+			h.run.Listed[c.Name] = restart.Claim{Token: h.disk.Tokens[c.Name], Addresses: j.d.placer.Wanted(c.Name, c.Settings.Addresses), Guards: c.Settings.GuardNames()}
 		}
 	}
 	return nil
 }
 
-func (journal) RecordAddresses(*executor.Claim) error { return nil }
+func (j journal) RecordAddresses(c *executor.Claim) error {
+	all := slices.Clip(j.d.host.run.Listed[c.Name].Addresses)
+	for _, a := range j.d.placer.Wanted(c.Name, c.Settings.Addresses) {
+		if !slices.Contains(all, a) {
+			all = append(all, a)
+		}
+	}
+	return j.list(c.Name, all)
+}
 
-func (j journal) Settle(claim string) { j.h.settled[j.h.world.Shape.claim(claim)] = j.known[claim] }
+// list notes which addresses of a known claim may be on the host.
+func (j journal) list(claim string, all []holding.Address) error {
+	j.change(claim, func(c *restart.Claim) { c.Addresses = all })
+	return nil
+}
 
-func (j journal) Forget(claim string) { delete(j.known, claim) }
+func (j journal) Settle(claim string) { j.change(claim, func(c *restart.Claim) { c.Settled = true }) }
+
+func (j journal) change(claim string, do func(*restart.Claim)) {
+	if c, known := j.d.host.run.Listed[claim]; known {
+		do(&c)
+		j.d.host.run.Listed[claim] = c
+	}
+}
+
+func (j journal) Forget(claim string) { delete(j.d.host.run.Listed, claim) }
 
 // watcher shows the checker what node and executor do. It is the executor's Node, a Resource and a Follower.
 type watcher struct {
@@ -170,14 +190,18 @@ func (watcher) Release(*executor.Claim) error { return nil }
 // Begin lets the sockets of a claim report their state a moment later.
 func (d watcher) Begin(s executor.Scope) {
 	h, claim := d.host, d.host.world.Shape.claim(s.Claim.Name)
-	d.changing[claim], d.running[claim] = false, running{d.file.Setting, h.world.Shape.claimConfig(claim, h)}
-	d.after(h.world.upTo(reportTakes), func() {
-		for _, c := range h.claimConfigs() {
-			if c.Name == s.Claim.Name {
-				d.speaks(c)
-			}
+	d.changing[claim], d.running[claim] = false, running{d.file.Setting, d.configured(s.Claim.Name)}
+	d.after(h.world.upTo(reportTakes), func() { d.speaks(d.configured(s.Claim.Name)) })
+}
+
+// configured returns a claim as the daemon's present configuration has it; zero: it has none of that name.
+func (d *daemon) configured(name string) node.ClaimConfig {
+	for _, c := range d.exec.Claims.Settings().Node.Claims {
+		if c.Name == name {
+			return c
 		}
-	})
+	}
+	return node.ClaimConfig{}
 }
 
 func (watcher) End(executor.Scope) {}

@@ -436,8 +436,8 @@ func (h *Host) plumb(there bool) {
 		return // the next one looks when it starts
 	}
 	d.receive(internal, func() {
-		for i := range h.kernel { // a claim that a reload has removed keeps its sockets until it is released
-			d.speaks(h.world.Shape.claimConfig(i, h))
+		for _, r := range d.running { // a claim that a reload has removed keeps its sockets until it is released
+			d.speaks(r.config)
 		}
 	})
 }

@@ -41,6 +41,10 @@ func (h *Host) reload() {
 		return
 	}
 	read := func() {
+		next, err := h.settings()
+		if err != nil {
+			panic("sim: " + err.Error())
+		}
 		if d.file.Advert != h.file.Advert {
 			for i := range d.changing {
 				d.changing[i] = true
@@ -48,14 +52,14 @@ func (h *Host) reload() {
 		}
 		d.file = h.file
 		for i, r := range d.running {
-			if next := h.world.Shape.claimConfig(i, h); !h.without[i] && r.config.Same(next) {
-				d.running[i] = running{h.file.Setting, next}
+			if at := slices.IndexFunc(next.Node.Claims, r.config.Same); at >= 0 {
+				d.running[i] = running{h.file.Setting, next.Node.Claims[at]}
 			}
 		}
-		next := h.settings()
 		d.detail("<-", next.Node)
 		d.exec.Reload(next, node.Moves(d.node, next.Node.Claims))
 		d.configurePlacer()
+		d.measure()
 		// A script that was not tracked before now runs for the first time.
 		d.after(h.world.upTo(scriptTakes), func() { d.step(node.Tracked{Tracker: node.Tracker{Name: scriptName}, Value: node.Up(!h.scriptDown)}) })
 	}
@@ -87,7 +91,7 @@ func (w *World) faultSetting(h *Host) {
 
 // Configure changes the host's settings and has the daemon read them.
 func (h *Host) Configure(to Setting) {
-	h.file.Setting = to
+	h.file.Setting = h.world.Shape.loaded(to)
 	h.reload()
 }
 

@@ -2,15 +2,15 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
 )
 
 // Host is a load balancer: its clock, disk and kernel, its guarded services, and the daemon around the node under test.
@@ -45,11 +45,10 @@ type Host struct {
 	kernel  []kernel // by claim
 	guards  []guard
 	replica replica
-	daemon  *daemon                // nil: none runs
-	lives   int                    // numbers the starts of the daemon
-	former  map[string]node.Former // what an earlier daemon had when it ended
-	kept    map[string]node.Kept   // what the previous daemon has left in place for the next one
-	downed  bool                   // stopped by the operator; nobody restarts it
+	daemon  *daemon       // nil: none runs
+	lives   int           // numbers the starts of the daemon
+	run     restart.Found // the run state, and what a start has found of it
+	downed  bool          // stopped by the operator; nobody restarts it
 
 	linkDown, scriptDown bool
 	unplumbed            bool   // its interface is gone, with all addresses
@@ -58,7 +57,6 @@ type Host struct {
 	standby              bool   // set by the operator
 	outlawed             bool   // the operator has fenced a claim and not cleared it yet
 	revision             []int  // of each claim's configuration
-	settled              []bool // by claim: the guard was started after the addresses were added
 	without              []bool // by claim: a reload has removed it
 	trouble              trouble
 
@@ -67,28 +65,21 @@ type Host struct {
 
 // disk is what survives a power cut.
 type disk struct {
-	incarnation   uint64
-	before, beat  uint64          // the previous incarnation, and roughly how many renewals the witness had seen
-	tokens        []arbiter.Token // by claim
-	left, standby bool
-	owed          []permission.Debt // only together with left
-	enrolled      permission.Enrolled
-	bound         permission.Bound
-	witness       uint64           // the etcd cluster that is trusted
-	fenced        []fencing.Record // by claim; no ID: there is none
-	boots         int              // the boot in which the last of them was written
-	runs          succession.Kept
-	replaced      bool // the previous disk was lost
+	restart.Disk
+	fenced   []fencing.Record // by claim; no ID: there is none
+	boots    int              // the boot in which the last of them was written
+	replaced bool             // the previous disk was lost
 }
 
-func newDisk(claims int) disk {
-	return disk{tokens: make([]arbiter.Token, claims), fenced: make([]fencing.Record, claims)}
-}
+func newDisk(claims int) disk { return disk{fenced: make([]fencing.Record, claims)} }
+
+// token returns the highest token of a claim on the host's disk.
+func (h *Host) token(claim int) arbiter.Token { return h.disk.Tokens[h.claimName(claim)] }
 
 // Backup copies the host's disk. The returned function restores the copy; the daemon has to be off then.
 func (h *Host) Backup() func() {
 	old := h.disk
-	old.tokens, old.fenced = slices.Clone(old.tokens), slices.Clone(old.fenced)
+	old.Tokens, old.fenced = maps.Clone(old.Tokens), slices.Clone(old.fenced)
 	return func() {
 		h.world.note("%s: its disk is put back to an older state", h.Name)
 		h.disk, h.world.data.doubted = old, true
@@ -98,7 +89,7 @@ func (h *Host) Backup() func() {
 // LoseDisk replaces the disk of the host, which is off, by a new one.
 func (h *Host) LoseDisk() {
 	h.world.note("%s has lost its disk", h.Name)
-	h.disk = newDisk(len(h.disk.tokens))
+	h.disk = newDisk(len(h.kernel))
 	h.disk.replaced, h.world.data.doubted = true, true
 	h.world.Check.Forgot()
 }
@@ -128,13 +119,15 @@ const wallStart = 1_700_000_000 * time.Second
 // ratePPM limits how far a clock's rate is off, in either direction. So the rates of two clocks differ by up to 1 %.
 const ratePPM = 5000
 
+func hostAddr(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(11 + i)}) }
+
 func newHost(w *World, i int) *Host {
 	claims := len(w.Shape.Claims)
 	h := &Host{
 		Name: fmt.Sprintf("n%d", i+1), world: w, number: i, able: notAble,
-		addr: netip.AddrFrom4([4]byte{10, 0, 0, byte(11 + i)}), clock: clock{ppm: w.rate()},
+		addr: hostAddr(i), clock: clock{ppm: w.rate()},
 		kernel: make([]kernel, claims), guards: make([]guard, claims), disk: newDisk(claims),
-		former: map[string]node.Former{}, revision: make([]int, claims), settled: make([]bool, claims), without: make([]bool, claims), security: make([]security, claims),
+		run: restart.Found{Listed: map[string]restart.Claim{}}, revision: make([]int, claims), without: make([]bool, claims), security: make([]security, claims),
 	}
 	for claim := range h.security {
 		h.security[claim] = security{witness: never, voters: never}
@@ -177,8 +170,8 @@ func (h *Host) Crash() {
 	h.end()
 	h.on, h.asleep, h.paused, h.exposed, h.later = false, false, false, false, nil
 	h.boots++
-	clear(h.former)
-	h.kept, h.replica.found = nil, false // a database starts as a standby
+	h.run = restart.Found{Listed: map[string]restart.Claim{}}
+	h.replica.found = false // a database starts as a standby
 	for i := range h.kernel {
 		h.kernel[i] = kernel{}
 		h.guards[i] = guard{life: h.guards[i].life + 1}

@@ -50,9 +50,6 @@ func (k *kernel) rearm(mono time.Duration, boot time.Time) {
 	}
 }
 
-// remove removes the addresses from the interface, and then from the gate.
-func (k *kernel) remove() { *k = kernel{until: k.until} }
-
 // answers reports whether the address is on the interface, and the gate is open or does not know it.
 func (a *slot) answers(mono time.Duration) bool {
 	return mono < a.gone && (!a.guarded || mono < a.armed)

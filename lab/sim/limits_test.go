@@ -7,7 +7,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/lab/sim"
-	"github.com/solovip/solovip/witness"
 )
 
 // These stories break an assumption of docs/limits.md. Each ends when a node starts that its disk or the witness misleads. part cuts the
@@ -123,9 +122,9 @@ func cluster(t *testing.T, shape sim.Shape) stage {
 // slowDown gives the holder a timing by which it holds for a minute.
 func (s stage) slowDown() {
 	s.t.Helper()
-	slow := s.Shape.Setting
-	slow.Timing = witness.Auto(20*time.Second, 3)
-	s.Hosts[0].Configure(slow)
+	s.Hosts[0].Configure(every(20 * time.Second))
+	s.Run(5 * time.Second) // another interval replaces the claim
+	s.await(3*time.Minute, "n1")
 	s.steady(30*time.Second, "n1")
 }
 

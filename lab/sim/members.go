@@ -193,7 +193,7 @@ func (w *World) succeed(h, by *Host) {
 // promises or before the witness lost its data.
 func (h *Host) knowsMoreThanTheWitness() bool {
 	for i, c := range h.world.Shape.Claims {
-		if h.disk.tokens[i] > h.world.Store.data.claims[c.Name].Record.Token {
+		if h.token(i) > h.world.Store.data.claims[c.Name].Record.Token {
 			return true
 		}
 	}
@@ -203,7 +203,7 @@ func (h *Host) knowsMoreThanTheWitness() bool {
 // Succeed gives this host, which is off, the name of another one and a new disk.
 func (h *Host) Succeed(former *Host) {
 	h.world.note("another machine (%v) takes the place of %s (%v)", h.addr, former.Name, former.addr)
-	h.Name, h.disk = former.Name, newDisk(len(h.disk.tokens))
+	h.Name, h.disk = former.Name, newDisk(len(h.kernel))
 	quorum := h.world.Shape.Mode == arbiter.ModeQuorum
 	if quorum || former.knowsMoreThanTheWitness() { // else nothing is lost with the former disk
 		h.disk.replaced = quorum
@@ -305,7 +305,7 @@ func (w *World) missing() string {
 		if w.planned(h) && (h.daemon == nil || !h.daemon.file.members.Same(w.plan)) {
 			return h.Name + " has another file"
 		}
-		if w.planned(h) && !h.disk.enrolled.Settled {
+		if w.planned(h) && !h.disk.Enrolled.Settled {
 			return "for " + h.Name + " the list does not count yet" // if a node were lost now, it could not be replaced
 		}
 	}
@@ -375,7 +375,7 @@ func (w *World) behind() (found bool) {
 		if d := h.daemon; w.planned(h) && d != nil && d.runs() && list.Epoch > 0 && d.mesh.list.Epoch == list.Epoch && !d.mesh.list.Same(list) {
 			w.note("%s forgets the members that it went by", h.Name)
 			h.Crash()
-			h.disk = newDisk(len(h.disk.tokens))
+			h.disk = newDisk(len(h.kernel))
 			h.disk.replaced = true
 			w.Check.Forgot()
 			h.Start()

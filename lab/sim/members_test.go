@@ -231,24 +231,28 @@ func TestSimReplacedMachineRunsOn(t *testing.T) {
 
 // The timing is changed host by host. Meanwhile a promise binds for as long as the node that asked for it relies on it.
 func TestSimRollingTiming(t *testing.T) {
-	slow, fast := witness.WAN(), witness.Fast()
+	slow, fast := every(1500*time.Millisecond), every(100*time.Millisecond)
 	for _, c := range []struct {
 		name          string
-		holder, other witness.Timing
+		holder, other sim.Setting
 	}{{"the holder is slower", slow, fast}, {"the holder is faster", fast, slow}} {
 		t.Run(c.name, func(t *testing.T) {
 			each(t, permitting, func(s stage) {
-				setting := s.Shape.Setting
-				setting.Timing = c.holder
-				s.Host("n1").Configure(setting)
-				setting.Timing = c.other
-				s.Host("n2").Configure(setting)
+				s.Host("n1").Configure(c.holder)
+				s.Host("n2").Configure(c.other)
+				s.Run(15 * time.Second) // another interval replaces the claim
+				s.await(15*time.Second, "n1")
 				s.steady(10*time.Second, "n1")
 				s.cutOff()
 				s.await(12*time.Second, "n2") // the checker notices two holders
 			})
 		})
 	}
+}
+
+// every returns a setting with this advertisement interval, and a fixed timing that fits it.
+func every(advert time.Duration) sim.Setting {
+	return sim.Setting{Advert: advert, Timing: witness.Auto(advert, 3), GuardLimit: 2 * time.Second}
 }
 
 // three returns three hosts without a mesh witness in mode quorum, which are off and have a fast timing, and a slow timing.
@@ -258,9 +262,7 @@ func three(t *testing.T) (s stage, slow sim.Setting) {
 	shape.Voter = false
 	s = stage{sim.NewWorld(12, shape), t}
 	s.Trace = true
-	fast := s.Shape.Setting
-	slow = fast
-	fast.Timing, slow.Timing = witness.Fast(), witness.Auto(5*time.Second, 3)
+	fast, slow := every(100*time.Millisecond), every(5*time.Second)
 	for _, h := range s.Hosts {
 		h.Configure(fast)
 	}

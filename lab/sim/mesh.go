@@ -314,6 +314,8 @@ func (d *daemon) say(a node.Action) {
 }
 
 func (h *Host) advert(a node.Advert) {
+	number := int(a.Packet.VRID - vrid(0, 0))
+	a.Instance = h.instanceName(number/2, number%2) // the sender may have another name for it
 	if d := h.daemon; d != nil {
 		d.receive(traffic(VRRP), func() { d.step(a) })
 	}

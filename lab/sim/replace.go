@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/internal/restart"
 )
 
 // replaced is how long a program takes to restart.
@@ -27,32 +27,8 @@ func (h *Host) Replace(takes time.Duration) {
 	}
 	h.lives++
 	h.world.look()
-	life, left := h.lives, h.boot()
-	h.after(takes, func() {
-		if h.lives == life && h.daemon == nil {
-			h.adopt(kept, left)
-		}
-	})
-}
-
-// adopt starts a daemon that continues with the claims that were left in place, if they are not too old and still in
-// its configuration.
-func (h *Host) adopt(kept map[string]node.Kept, left time.Time) {
-	h.kept = map[string]node.Kept{}
-	for name, k := range kept {
-		until := k.Until()
-		if until.IsZero() {
-			until = left.Add(2 * h.file.Advert)
-		}
-		if h.boot().Before(until) && !h.without[h.world.Shape.claim(name)] {
-			h.kept[name] = k
-		}
-	}
-	h.begin()
-}
-
-// keeps reports whether the daemon will adopt the claim.
-func (h *Host) keeps(claim int) bool {
-	_, kept := h.kept[h.claimName(claim)]
-	return kept
+	h.run.Left = &restart.Left{}
+	h.run.Left.Hand(h.boot(), d.exec.Claims.Settings(), kept, h.run.Listed)
+	life := h.lives
+	h.after(takes, func() { h.beginAgain(life) })
 }

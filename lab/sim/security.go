@@ -66,7 +66,7 @@ func (h *Host) belongs() bool {
 // witnessServes reports whether the host reaches an etcd or a bucket that works without a fault.
 func (w *World) witnessServes(h *Host) bool {
 	s := w.Store
-	return (w.Shape.Mode == arbiter.ModeLease && h.disk.witness == s.data.id || w.paired()) && s.Up && !s.ReadOnly && s.Slow == 0 && s.Loses == 0 &&
+	return (w.Shape.Mode == arbiter.ModeLease && h.disk.Witness == s.data.id || w.paired()) && s.Up && !s.ReadOnly && s.Slow == 0 && s.Loses == 0 &&
 		w.reaches(h.number, len(w.Hosts), Etcd)
 }
 
@@ -124,7 +124,7 @@ func (w *World) lost(h *Host, claim int, cause string) {
 	// as the holder's timing says.
 	if slices.ContainsFunc(w.Hosts, func(o *Host) bool {
 		r := w.Store.data.claims[h.claimName(claim)].Record
-		return o.disk.left && r.Holder == o.Name && !r.Released && o.file.Timing.Wait > h.file.Timing.Wait
+		return o.disk.Left && r.Holder == o.Name && !r.Released && o.file.Timing.Wait > h.file.Timing.Wait
 	}) {
 		cause = "it waits for the record of one with a slower timing"
 	}

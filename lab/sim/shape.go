@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )
@@ -28,9 +27,14 @@ type Shape struct {
 	// ClearAfter is how long a fenced node stays out at least. It has to be shorter than Bound. Otherwise the preferred
 	// node would return just when the checker looks for it.
 	ClearAfter time.Duration
-	Pause      time.Duration // see node.Config
-	Together   bool          // the same
-	Agents     bool          // the same
+	Pause      time.Duration // see node.Config; 0: the daemon's own. A longer one stands for more claims
+	// Together has no effect.
+	//
+	// Deprecated: nodes always report together, as the daemon's do.
+	Together bool
+	Agents   bool // the files name a fence agent
+	// Steady says that no timer is late and no swap is held up, unless a fault says so. Only then the timing reaches its fastest.
+	Steady bool
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,
 	// and nobody has to take over a claim that another node holds under another name. Only a second holder is an error.
 	Names bool
@@ -44,7 +48,9 @@ type Shape struct {
 
 // Setting is the part of the configuration that may differ between the files of two hosts.
 type Setting struct {
-	Advert     time.Duration
+	Advert time.Duration
+	// Timing is what the witness block says. If it is zero or has a Follow, the block says nothing, and the default counts. Other modes than
+	// lease have only the default. A World replaces it by what the loader makes of the file.
 	Timing     witness.Timing
 	GuardLimit time.Duration // how long stopping a guard may take, including killing it
 	Grace      time.Duration // how long an orderly stop may take while the permission lasts; 0: GuardLimit, which is then the only time
@@ -53,18 +59,13 @@ type Setting struct {
 // String returns the setting in words.
 func (s Setting) String() string {
 	text := fmt.Sprintf("advert %v, timing %v, guards stop in %v", s.Advert, s.Timing, s.GuardLimit)
+	if s.Timing.Follow != 0 {
+		text = strings.Replace(text, "timing", "timing auto", 1)
+	}
 	if s.Grace > 0 {
 		text += fmt.Sprintf(" or, with permission, in %v", s.Grace)
 	}
 	return text
-}
-
-// kill returns the kill_timeout of the guards; 0: they have one time only.
-func (s Setting) kill() time.Duration {
-	if s.Grace == 0 {
-		return 0
-	}
-	return s.GuardLimit - guardKill
 }
 
 // ClaimShape is one claim of a Shape.
@@ -80,26 +81,28 @@ type ClaimShape struct {
 func ShapeOf(seed uint64) Shape {
 	r := rand.New(rand.NewPCG(seed, 2))
 	s := Plain(arbiter.ModeLease, 2)
-	switch n := r.IntN(20); {
-	case n < 7:
+	switch n := r.IntN(40); {
+	case n < 11:
 		s.Mode = arbiter.ModeQuorum
-	case n == 7:
+	case n < 13:
 		s.Mode = arbiter.ModeVeto
-	case n == 8:
+	case n == 13:
 		s.Mode = arbiter.ModeVRRP
 	}
 	s.Nodes = []int{2, 2, 2, 2, 2, 3, 3, 3, 4, 5}[r.IntN(10)]
 	s.Voter = r.IntN(4) > 0 || s.Mode == arbiter.ModeQuorum && s.Nodes == 2
-	switch r.IntN(10) {
-	case 0, 1:
+	switch n := r.IntN(100); {
+	case n == 0: // seldom, as such a story costs ten others
+		s.Advert = 20 * time.Millisecond
+	case n < 18:
 		s.Advert = 100 * time.Millisecond
-		s.Timing = witness.Fast()
-	case 2:
-		s.Timing = witness.WAN()
 	}
-	if s.Mode == arbiter.ModeVeto || s.Mode == arbiter.ModeVRRP {
-		s.Voter = s.Mode == arbiter.ModeVeto && r.IntN(2) == 0
-		s.Nodes = 2
+	s.Steady = r.IntN(4) == 0 || s.Advert < time.Second && r.IntN(2) == 0
+	if r.IntN(8) == 0 {
+		s.Timing = []witness.Timing{witness.Fast(), witness.WAN()}[r.IntN(2)]
+	}
+	if !s.permits() {
+		s.Nodes, s.Voter = 2, false
 		s.Isolation = arbiter.Isolation(r.IntN(2))
 	}
 	if r.IntN(3) == 0 {
@@ -113,11 +116,10 @@ func ShapeOf(seed uint64) Shape {
 	}
 	s.Claims[0].Group = r.IntN(5) == 0
 	s.Claims[0].Always = r.IntN(8) == 0
-	s.Pause = []time.Duration{0, 500 * time.Microsecond, 20 * time.Millisecond, 100 * time.Millisecond}[r.IntN(4)] // as if there were up to 200 times as many claims
+	s.Pause = []time.Duration{0, 0, 20 * time.Millisecond, 100 * time.Millisecond}[r.IntN(4)] // as if there were up to 200 times as many claims
 	for i := range s.Claims {
 		s.Claims[i].Alone = !s.Claims[i].Always && r.IntN(3) == 0
 	}
-	s.Together = r.IntN(4) > 0
 	graces := []time.Duration{0, 8 * time.Second, 20 * time.Second}
 	s.Grace, s.Agents = graces[r.IntN(len(graces))], r.IntN(4) == 0
 	for i := range s.Other {
@@ -132,26 +134,28 @@ func (s Shape) another(r *rand.Rand) Setting {
 	if r.IntN(3) > 0 {
 		o.Advert = []time.Duration{100 * time.Millisecond, time.Second, 3 * time.Second}[r.IntN(3)]
 	}
-	switch r.IntN(4) {
+	switch r.IntN(6) {
 	case 0:
 		o.Timing = witness.Fast()
 	case 1:
 		o.Timing = witness.WAN()
-	case 2: // the timing stays, although it no longer fits the interval
-	default:
+	case 2: // three times
 		o.Timing = witness.Auto(o.Advert, downAdverts)
+	default: // the line stays as it is, or is still missing
 	}
 	if r.IntN(2) == 0 {
-		o.GuardLimit = []time.Duration{time.Second, 5 * time.Second}[r.IntN(2)]
+		o.GuardLimit = []time.Duration{1200 * time.Millisecond, 5 * time.Second}[r.IntN(2)]
 	}
 	return o
 }
 
-// Plain returns a cluster with one claim, a witness, and one advert per second.
+// Plain returns a cluster with one claim, a witness, one advert per second, and the default timing.
 func Plain(mode arbiter.Mode, nodes int) Shape {
+	auto := witness.Auto(time.Second, downAdverts)
+	auto.Follow = auto.Wait
 	return Shape{
 		Mode: mode, Nodes: nodes, Voter: true, Claims: []ClaimShape{{Name: "VI_1"}},
-		Setting:   Setting{Advert: time.Second, Timing: witness.Auto(time.Second, downAdverts), GuardLimit: 2 * time.Second},
+		Setting:   Setting{Advert: time.Second, Timing: auto, GuardLimit: 2 * time.Second},
 		Isolation: arbiter.IsolationClaim, ClearAfter: 5 * time.Second,
 	}
 }
@@ -167,6 +171,9 @@ func (s Shape) String() string {
 	}
 	if s.Bucket {
 		b.WriteString(", bucket")
+	}
+	if s.Steady {
+		b.WriteString(", steady")
 	}
 	if s.Database {
 		b.WriteString(", database")
@@ -234,6 +241,17 @@ func (h *Host) claimName(claim int) string {
 	return name
 }
 
+// instanceName returns the name of one of the claim's instances in the host's file.
+func (h *Host) instanceName(claim, number int) string {
+	if c := h.world.Shape.Claims[claim]; c.Group {
+		return fmt.Sprintf("%s.%d", c.Name, number+1)
+	}
+	return h.claimName(claim)
+}
+
+// vrid returns the virtual router ID of one of the claim's instances.
+func vrid(claim, number int) vrrp.VRID { return vrrp.VRID(51 + 2*claim + number) }
+
 // claim returns the number of the claim with this name.
 func (s Shape) claim(name string) int {
 	name = strings.TrimSuffix(name, otherName)
@@ -255,47 +273,4 @@ func (s Shape) addresses(claim int) []netip.Addr {
 		all = append(all, netip.AddrFrom4([4]byte{10, 0, 0, byte(101 + 2*claim)}))
 	}
 	return all
-}
-
-// The names of what a node tracks.
-const (
-	linkName   = "eth0"
-	scriptName = "check"
-)
-
-// claimConfig returns the configuration of a claim on a host. The revision stands for anything that a reload can
-// change.
-func (s Shape) claimConfig(claim int, h *Host) node.ClaimConfig {
-	c := s.Claims[claim]
-	cfg := node.ClaimConfig{
-		Name: h.claimName(claim), Group: c.Group, Guarded: !c.Alone, GuardedAlways: c.Always, GuardLimit: h.file.GuardLimit, GuardTries: 3,
-		Version: fmt.Sprint(h.revision[claim]),
-	}
-	if s.hasData(claim) {
-		cfg.Guarded, cfg.GuardedAlways = true, true
-		cfg.Stateful = node.Stateful{Early: true, Roles: true, Guard: "db", StayOut: true, Rejoin: true}
-	}
-	if cfg.Guarded {
-		cfg.GuardKill = h.file.kill()
-	}
-	for i, vip := range s.addresses(claim) {
-		if i > 0 && h.slim {
-			break
-		}
-		name := c.Name
-		if c.Group {
-			name = fmt.Sprintf("%s.%d", c.Name, i+1)
-		}
-		cfg.Instances = append(cfg.Instances, node.InstanceConfig{
-			Address: h.addr, Mute: h.mute(),
-			Tracks: []node.Track{{Tracker: node.Tracker{Kind: node.Interface, Name: linkName}}, {Tracker: node.Tracker{Name: scriptName}}},
-			VRRP: vrrp.Config{
-				Name: name, VRID: vrrp.VRID(51 + 2*claim + i), Version: vrrp.V3, Priority: s.priority(claim, h.number),
-				AdvertInterval: h.file.Advert, Preempt: true, Source: h.addr,
-				Addresses:   []netip.Addr{vip},
-				DownAdverts: downAdverts, GARP: vrrp.GARP{Delay: 5 * time.Second, Repeat: 5},
-			},
-		})
-	}
-	return cfg
 }

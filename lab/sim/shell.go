@@ -88,76 +88,60 @@ func (d *daemon) persist(a node.Action) {
 	if h.trouble.storeFails {
 		err = errStore
 	}
-	switch a := a.(type) {
-	case node.StoreToken:
-		claim := h.world.Shape.claim(a.Claim)
-		// Otherwise it is another node's token, which only has to be remembered. A holder gets another token only from the witness.
-		if a.Token > d.told[claim] && (!d.holds[claim] || h.world.minted[claim][a.Token] == h.Name) {
-			again := d.token[claim] == a.Token // the last write has failed
-			d.token[claim] = a.Token
-			if d.holds[claim] && !again {
-				d.took(claim)
-			}
+	if a, is := a.(node.StoreToken); is {
+		d.storing(a)
+	}
+	d.after(wait, func() {
+		if err == nil {
+			h.disk.Keep(a)
 		}
-		d.after(wait, func() {
-			if err == nil {
-				h.disk.tokens[claim] = max(h.disk.tokens[claim], a.Token)
-				h.disk.bound.Promise(a.Bind)
-			}
-			d.step(node.TokenStored{Claim: a.Claim, Token: a.Token, Bind: a.Bind, Err: err})
-		})
-	case node.StoreLeft:
-		d.after(wait, func() {
-			if err == nil {
-				h.disk.left, h.disk.owed = a.Left, a.Owed
-			}
-			d.step(node.LeftStored{Err: err})
-		})
-	case node.WriteFencing:
-		claim := h.world.Shape.claim(a.Record.Claim)
-		d.after(wait, func() {
-			if err == nil {
-				h.disk.fenced[claim], h.disk.boots = fencing.Record{}, h.boots
-				if a.Record.Open() {
-					h.disk.fenced[claim] = a.Record
-				}
-			}
-			d.step(node.FencingWritten{Err: err})
-		})
-	case node.StoreMembers:
-		d.after(wait, func() {
-			if err == nil {
-				h.disk.enrolled, d.mesh.dropped = a.Enrolled, a.Enrolled.Dropped
-				if h.world.Shape.Bucket {
-					h.world.look()
-				}
-			}
-			d.step(node.MembersStored{Enrolled: a.Enrolled, Err: err})
-		})
-	default:
-		d.after(wait, func() { persisted(d, a, err) })
+		persisted(d, a, err)
+	})
+}
+
+// storing has the checker judge a token that the node begins to store.
+func (d *daemon) storing(a node.StoreToken) {
+	h := d.host
+	claim := h.world.Shape.claim(a.Claim)
+	// Otherwise it is another node's token, which only has to be remembered. A holder gets another token only from the witness.
+	if a.Token > d.told[claim] && (!d.holds[claim] || h.world.minted[claim][a.Token] == h.Name) {
+		again := d.token[claim] == a.Token // the last write has failed
+		d.token[claim] = a.Token
+		if d.holds[claim] && !again {
+			d.took(claim)
+		}
 	}
 }
 
-// persisted completes one of the other writes.
+// persisted tells the node and the world that a write has ended.
 func persisted(d *daemon, a node.Action, err error) {
 	h := d.host
 	switch a := a.(type) {
-	case node.StoreRuns:
-		if err == nil {
-			h.disk.runs = a.Kept
+	case node.StoreToken:
+		d.step(node.TokenStored{Claim: a.Claim, Token: a.Token, Bind: a.Bind, Err: err})
+	case node.StoreLeft:
+		d.step(node.LeftStored{Err: err})
+	case node.WriteFencing:
+		if claim := h.world.Shape.claim(a.Record.Claim); err == nil {
+			h.disk.fenced[claim], h.disk.boots = fencing.Record{}, h.boots
+			if a.Record.Open() {
+				h.disk.fenced[claim] = a.Record
+			}
 		}
-		d.step(node.RunsStored{Kept: a.Kept, Err: err})
-	case node.StoreWitness:
+		d.step(node.FencingWritten{Err: err})
+	case node.StoreMembers:
 		if err == nil {
-			h.disk.witness, h.disk.beat = a.Cluster, a.Beat
+			d.mesh.dropped = a.Enrolled.Dropped
+		}
+		if h.world.Shape.Bucket {
 			h.world.look()
 		}
-	case node.StoreStandby:
-		if err == nil {
-			h.disk.standby = a.On
-		}
-	default: // nothing is stored
+		d.step(node.MembersStored{Enrolled: a.Enrolled, Err: err})
+	case node.StoreRuns:
+		d.step(node.RunsStored{Kept: a.Kept, Err: err})
+	case node.StoreWitness:
+		h.world.look()
+	default: // nobody waits for it
 	}
 }
 

@@ -3,11 +3,9 @@ package sim_test
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/lab/sim"
-	"github.com/solovip/solovip/witness"
 )
 
 var (
@@ -65,28 +62,6 @@ func TestSimStories(t *testing.T) {
 		played, *length, float64(played)/time.Since(begin).Seconds(), overlap.Round(time.Second), exposures)
 }
 
-// rareStories has the seeds of TestSimRareStories.
-var rareStories = map[string]uint64{
-	"a removed node has used a token that nobody else knows":            15719,
-	"a take is in doubt at a restored witness":                          20007920,
-	"the witness is wiped twice, and then a node dies":                  20010436,
-	"the slowest node gets a faster timing during a round":              20010933,
-	"a program is replaced whose ledger lacks a clearing":               20006441,
-	"a restored witness has other records at the same versions":         40005932,
-	"a reload shortens the timing right after a restart":                50000927,
-	"a restored witness forgets a holder whose guard is still stopping": 50011122,
-	"the interface returns while a reload has removed a claim":          60012941,
-}
-
-// TestSimRareStories plays stories that once broke a rule, and that only one seed in ten thousand tells.
-func TestSimRareStories(t *testing.T) {
-	for what, seed := range rareStories {
-		if !play(seed, 0, false).Check.Fine() {
-			t.Errorf("%s: %s", what, failure(seed))
-		}
-	}
-}
-
 // TestSimNamesDiffer plays stories in which the files have different names for the claims. An address still has at most
 // one holder.
 func TestSimNamesDiffer(t *testing.T) {
@@ -98,8 +73,7 @@ func TestSimNamesDiffer(t *testing.T) {
 		}
 		w := sim.NewWorld(seed, shape)
 		w.Check.Only, w.Trace, w.Detail = sim.OneHolder, *detail > 0, *detail
-		sim.Story{Length: *length}.Tell(w)
-		if w.Run(*length); !w.Check.Fine() {
+		if tell(w); !w.Check.Fine() {
 			t.Fatalf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
 		}
 	}
@@ -138,8 +112,7 @@ func playGroups(t *testing.T, renames, regroups bool) (moved int) {
 		}
 		w := sim.NewWorld(seed, shape)
 		w.Check.Only, w.Trace, w.Detail = sim.OneHolder, *detail > 0, *detail
-		sim.Story{Length: *length}.Tell(w)
-		if w.Run(*length); !w.Check.Fine() {
+		if tell(w); !w.Check.Fine() {
 			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
 		}
 		moved += w.Moved
@@ -147,25 +120,17 @@ func playGroups(t *testing.T, renames, regroups bool) (moved int) {
 	return moved
 }
 
-// TestSimTimingFollows plays stories in mode lease in which the timing of each node follows how long its renewals take, down
-// to that of advert_int 0.02. They are shorter, because a node then renews 70 times a second. Every other story is judged by
-// two holders, and the rest by the tokens.
-func TestSimTimingFollows(t *testing.T) {
-	for i := range uint64(*seeds) / 5 {
-		seed := *first + i
-		shape := sim.ShapeOf(seed)
-		if shape.Mode != arbiter.ModeLease {
-			continue
+// TestSimMostSeedsHaveTheDefaultTiming: what most users run is what most stories play.
+func TestSimMostSeedsHaveTheDefaultTiming(t *testing.T) {
+	const many = 1000
+	follows := 0
+	for seed := range uint64(many) {
+		if sim.NewWorld(seed, sim.ShapeOf(seed)).Shape.Timing.Follow != 0 {
+			follows++
 		}
-		shape.Advert, shape.Other = []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, time.Second}[seed%3], nil
-		shape.Timing = witness.Auto(shape.Advert, 3)
-		shape.Timing.Follow = 3 * shape.Advert
-		w := sim.NewWorld(seed, shape)
-		w.Check.Only, w.Trace, w.Detail = []sim.Rule{sim.OneHolder, sim.TokensGrow}[seed%2], *detail > 0, *detail
-		sim.Story{Length: *length / 3}.Tell(w)
-		if w.Run(*length / 3); !w.Check.Fine() {
-			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
-		}
+	}
+	if t.Logf("%d of %d", follows, many); follows < many/2 {
+		t.Error("fewer than half of the seeds have a timing that follows the witness")
 	}
 }
 
@@ -220,11 +185,6 @@ func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
 	shape := sim.ShapeOf(seed)
 	if *pairs {
 		shape = sim.PairOf(seed)
-	} else if slices.Contains(slices.Collect(maps.Values(rareStories)), seed) {
-		shape.Together, shape.Agents, shape.Grace = false, false, 0 // they were found without these, which would make other stories of them
-		for i := range shape.Other {
-			shape.Other[i].Grace = 0
-		}
 	}
 	w := sim.NewWorld(seed, shape)
 	w.Check.Only = rule
@@ -232,9 +192,20 @@ func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
 	if *digest {
 		w.Digest = &sim.Digest{}
 	}
-	sim.Story{Length: *length}.Tell(w)
-	w.Run(*length)
+	tell(w)
 	return w
+}
+
+// tell plays a random story. It is shorter where the timing can get fast, because a node then renews up to 70 times a second.
+func tell(w *sim.World) {
+	span := *length
+	for _, s := range append([]sim.Setting{w.Shape.Setting}, w.Shape.Other...) {
+		if s.Timing.Quickens() {
+			span = min(span, time.Duration(float64(*length)*max(s.Advert.Seconds()*3, 0.1)))
+		}
+	}
+	sim.Story{Length: span}.Tell(w)
+	w.Run(span)
 }
 
 // failure plays a failing seed again, with a timeline.

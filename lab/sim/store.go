@@ -138,7 +138,7 @@ func (s *Store) do(by *daemon, swap witness.Swap) witness.Outcome {
 	}
 	// A new machine cannot tell a wiped witness from that of a new cluster, and knows no token of the holdings since the wipe: see
 	// "Lost disks" in docs/limits.md. Two holders are an error all the same.
-	if done && swap.Members != nil && s.data.members.Version == 0 && by.host.disk.enrolled.Members.Epoch == 0 {
+	if done && swap.Members != nil && s.data.members.Version == 0 && by.host.disk.Enrolled.Members.Epoch == 0 {
 		s.world.Check.Forgot()
 	}
 	// The list that the node followed when it sent the swap counts. It may have heard of a newer one since.
@@ -191,7 +191,7 @@ func (s *Store) written(h *Host, r witness.ClaimRecord) {
 	w := s.world
 	w.minted[w.Shape.claim(r.Claim)][r.Token] = r.Holder
 	w.note("the witness has %s: holder %s, token %d, released %t %s", r.Claim, r.Holder, r.Token, r.Released, r.To)
-	present := h.disk.tokens[w.Shape.claim(r.Claim)]
+	present := h.disk.Tokens[r.Claim]
 	if h.daemon != nil {
 		present = h.daemon.token[w.Shape.claim(r.Claim)]
 	}
@@ -245,7 +245,7 @@ func (d *daemon) askWitness(op witness.Operation) {
 			return
 		}
 		there = w.upTo(longDelay) // the swap was under way when the link broke; it may still arrive
-	case w.chance(64) && w.Now >= d.smooth:
+	case !w.Shape.Steady && w.chance(64) && w.Now >= d.smooth:
 		there = w.upTo(longDelay)
 		d.smooth = w.Now + 2*w.most.Timing.Hold
 	case w.Store.Slow > 0:

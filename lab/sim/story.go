@@ -142,7 +142,7 @@ func (w *World) newDisk() bool {
 
 // newDisk reports whether this host may refuse its promise in mode quorum because its disk is new.
 func (h *Host) newDisk() bool {
-	return h.world.Shape.Mode == arbiter.ModeQuorum && h.daemon != nil && h.disk.bound.Lost
+	return h.world.Shape.Mode == arbiter.ModeQuorum && h.daemon != nil && h.disk.Bound.Lost
 }
 
 // newDisk reports the same for the mesh witness.
@@ -170,7 +170,7 @@ func (w *World) Calm() {
 
 func (h *Host) calm() {
 	h.trouble = trouble{skew: h.trouble.skew}
-	h.disk.standby = false
+	h.disk.Standby = false
 	h.Wake()
 	if w := h.world; w.planned(h) || !w.Shape.permits() {
 		h.Start()
@@ -241,14 +241,14 @@ func (w *World) oneFault() {
 // anyLeft reports whether a node has left a promise for good and not taken it back. Such a node takes nothing until the
 // others have heard of its return (permission/leave.go).
 func (w *World) anyLeft() bool {
-	return slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.disk.left })
+	return slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.disk.Left })
 }
 
 // founding reports whether every node that could take a claim still has to hear all members of its first list. Until
 // then it takes nothing. A node that is cut off takes nothing either.
 func (w *World) founding() bool {
 	return w.Shape.Mode == arbiter.ModeQuorum && !slices.ContainsFunc(w.Hosts, func(h *Host) bool {
-		return w.planned(h) && h.daemon != nil && h.daemon.runs() && !h.disk.enrolled.Founding && w.reachesAny(h)
+		return w.planned(h) && h.daemon != nil && h.daemon.runs() && !h.disk.Enrolled.Founding && w.reachesAny(h)
 	})
 }
 

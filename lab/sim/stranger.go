@@ -109,13 +109,13 @@ func (w *World) Forge(f Forgery) {
 			return
 		}
 		w.stranger.counts = max(w.stranger.counts, w.Now+(downAdverts+1)*f.Interval)
-		for _, in := range w.Shape.claimConfig(f.Claim, w.Hosts[0]).Instances {
+		for i, vip := range w.Shape.addresses(f.Claim) {
 			packet := vrrp.Packet{
-				Version: in.VRRP.Version, VRID: in.VRRP.VRID, Priority: f.Priority, Addresses: in.VRRP.Addresses, AdvertInterval: f.Interval,
+				Version: vrrp.V3, VRID: vrid(f.Claim, i), Priority: f.Priority, Addresses: []netip.Addr{vip}, AdvertInterval: f.Interval,
 			}
 			for _, h := range w.Hosts {
 				if h.addr != f.Source { // a host ignores adverts from its own address
-					h.advert(node.Advert{Instance: in.VRRP.Name, Packet: packet, Source: f.Source})
+					h.advert(node.Advert{Packet: packet, Source: f.Source})
 				}
 			}
 		}

@@ -64,6 +64,11 @@ const spinLimit = 10_000
 
 // NewWorld returns a world with this shape. All hosts are off.
 func NewWorld(seed uint64, shape Shape) *World {
+	shape.Voter = shape.Voter && shape.permits() // with a third member a file has the mode quorum
+	shape.Setting, shape.Other = shape.loaded(shape.Setting), slices.Clone(shape.Other)
+	for i, o := range shape.Other {
+		shape.Other[i] = shape.loaded(o)
+	}
 	w := &World{
 		Rand: rand.New(rand.NewPCG(seed, 1)), Shape: shape, net: quiet(),
 		most: shape.most(), least: shape.least(),

@@ -10,7 +10,7 @@ import (
 
 	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/runstate"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -114,7 +114,7 @@ func (d *daemon) trackedLinks() map[string]bool {
 // to wait: startDelay reports that the daemon is ready.
 func (d *daemon) startDelay() time.Duration {
 	g := d.claims.Settings().Config.Global
-	wait := max(g.StartupDelay, g.DelayAfterBoot-runstate.SinceBoot(boottime.Now()))
+	wait := max(g.StartupDelay, g.DelayAfterBoot-restart.SinceBoot(boottime.Now()))
 	if wait <= 0 || len(d.recovery.Former) > 0 || d.recovery.Left != nil {
 		return 0
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/internal/conftest"
 	"github.com/solovip/solovip/internal/member"
 	"github.com/solovip/solovip/internal/monitor"
+	"github.com/solovip/solovip/internal/restart"
 	"github.com/solovip/solovip/internal/runstate"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -30,7 +31,7 @@ func daemonWith(t *testing.T, s *settings.Settings) (*daemon, *await.Log) {
 
 // TestStartDelay: vrrp_delay_after_boot counts from the boot, and the longer of the two delays applies.
 func TestStartDelay(t *testing.T) {
-	up := runstate.SinceBoot(boottime.Now())
+	up := restart.SinceBoot(boottime.Now())
 	for _, tt := range []struct {
 		global config.Global
 		want   time.Duration
@@ -51,7 +52,7 @@ func TestStartDelay(t *testing.T) {
 // TestNoStartDelayAfterATakeOver: the service has started long ago, also if the node is a standby and holds nothing.
 func TestNoStartDelayAfterATakeOver(t *testing.T) {
 	d, _ := daemonWith(t, &settings.Settings{Config: &config.Config{Global: config.Global{StartupDelay: time.Hour}}})
-	d.recovery.Left = &runstate.Left{}
+	d.recovery.Left = &restart.Left{}
 	if got := d.startDelay(); got != 0 {
 		t.Errorf("it waits %v", got)
 	}

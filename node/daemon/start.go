@@ -38,7 +38,7 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 		restored, err = d.open(first.Config)
 	}
 	if err != nil {
-		if err = errors.Join(err, d.recovery.CleanUpBut(d.bg.Ctx, nil)); errors.Is(err, loader.ErrStopped) {
+		if err = errors.Join(err, d.recovery.CleanUpAll(d.bg.Ctx)); errors.Is(err, loader.ErrStopped) {
 			d.bg.Heart.While(d.host.DropStanding)
 			return nil
 		}
@@ -49,7 +49,7 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	if err := d.recovery.Sweep(d.bg.Ctx); err != nil {
 		return err
 	}
-	if d.node, err = node.New(d.claims.Settings().Node, restored); err != nil { // only now: claims whose guards could not be stopped must not be released
+	if d.node, err = node.New(d.claims.Settings().Node, d.recovery.Restored(restored)); err != nil { // only now: claims whose guards could not be stopped must not be released
 		return err
 	}
 	d.start(socket)
@@ -94,7 +94,7 @@ func (d *daemon) open(cfg *config.Config) (restored node.Restored, err error) {
 	if err := d.recovery.Adopt(d.bg.Ctx); err != nil {
 		return restored, err
 	}
-	restored.Kept, restored.Former = d.recovery.Adopted, d.recovery.Former
+	restored = d.recovery.Restored(restored)
 	if _, err := node.New(s.Node, restored); err != nil {
 		return restored, err
 	}
