@@ -3,7 +3,6 @@ package explore_test
 import (
 	"bytes"
 	"fmt"
-	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 // with some kinds of faults. `make explore` shows that without the bugs none of them breaks a rule.
 func TestPlantedBugs(t *testing.T) {
 	const lease, quorum = arbiter.ModeLease, arbiter.ModeQuorum
+	tests := planted.Tests{Dir: t.TempDir()}
 	for name, l := range map[string]explore.Limits{
 		"the wait is below the inequality":                                 {Mode: lease, Faults: 1, Only: "freeze", Length: 3 * time.Second},
 		"the hold is counted from the reply":                               {Mode: lease, Faults: 2, Only: "delay,freeze", Length: 2600 * time.Millisecond},
@@ -33,16 +33,16 @@ func TestPlantedBugs(t *testing.T) {
 			if i < 0 {
 				t.Fatal("there is no such bug")
 			}
-			binary, err := planted.Bugs[i].Build(t.Context(), t.TempDir())
-			if err != nil {
-				t.Fatal(err)
-			}
 			mode := l.Mode.String()
 			if l.Bucket {
 				mode = "bucket"
 			}
-			out, err := exec.CommandContext(t.Context(), binary, "-test.run=^TestExplore$", "-test.v", "-mode="+mode,
-				fmt.Sprintf("-faults=%d", l.Faults), "-only="+l.Only, fmt.Sprintf("-length=%v", l.Length)).CombinedOutput()
+			run, err := tests.Command(t.Context(), planted.Bugs[i], "-test.run=^TestExplore$", "-test.v", "-mode="+mode,
+				fmt.Sprintf("-faults=%d", l.Faults), "-only="+l.Only, fmt.Sprintf("-length=%v", l.Length))
+			if err != nil {
+				t.Fatal(err)
+			}
+			out, err := run.CombinedOutput()
 			if err == nil || !bytes.Contains(out, []byte("PROBLEM")) {
 				t.Fatalf("the exploration does not find it: %v\n%s", err, out)
 			}

@@ -1,7 +1,7 @@
 package planted
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,7 +26,7 @@ type Bug struct {
 type Edit struct{ File, Old, Planted string }
 
 // Bugs has all planted bugs.
-var Bugs = []Bug{ //nolint:gochecknoglobals // a table
+var Bugs = append(past(), []Bug{ //nolint:gochecknoglobals // a table
 	{"the wait is below the inequality", sim.OneHolder, []Edit{
 		{"witness/timing.go", "Hold: hold, Wait: wait, Late: lateDefault}", "Hold: hold, Wait: hold, Late: lateDefault}"},
 		{"witness/timing.go", "case t.Wait < need:", "case t.Wait < need/2:"},
@@ -158,7 +158,7 @@ var Bugs = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/rest.go", "return until.Equal(c.verdict.Until)", "return !until.IsZero()"},
 		{"node/rest.go", "if by == arbiter.ByLease && until.After(c.verdict.Until)", "if by != arbiter.ByLease && until.After(c.verdict.Until)"},
 	}, ""},
-}
+}...)
 
 // Build builds the tests of the package in the present directory, which is two levels below the root, with the bug. It
 // puts the binary and what else it needs into dir, and returns the path of the binary.
@@ -180,29 +180,51 @@ func (b Bug) Program(ctx context.Context, dir string) (string, error) {
 }
 
 func (b Bug) build(ctx context.Context, dir string, command []string, pkg string) (string, error) {
-	root, err := filepath.Abs("../..")
+	files, err := b.edited()
+	if err != nil {
+		return "", err
+	}
+	return build(ctx, dir, files, command, pkg)
+}
+
+// root is the root of the source, from the present directory.
+const root = "../.."
+
+func read(file string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(root, file))
+	return string(text), err
+}
+
+// edited returns the texts of the files that the bug changes, with the bug.
+func (b Bug) edited() (map[string]string, error) {
+	files := map[string]string{}
+	for _, e := range b.Edits {
+		text, err := read(e.File)
+		if err != nil {
+			return nil, err
+		}
+		text = cmp.Or(files[e.File], text)
+		if n := strings.Count(text, e.Old); n != 1 {
+			return nil, fmt.Errorf("%s has this %d times, not once; let the planted bug follow the source:\n%s", e.File, n, e.Old)
+		}
+		files[e.File] = strings.Replace(text, e.Old, e.Planted, 1)
+	}
+	return files, nil
+}
+
+// build runs a command of go on the source with these texts in the place of its files, and returns the path of the binary.
+func build(ctx context.Context, dir string, files map[string]string, command []string, pkg string) (string, error) {
+	top, err := filepath.Abs(root)
 	if err != nil {
 		return "", err
 	}
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	for _, e := range b.Edits {
-		path := filepath.Join(root, e.File)
-		from := path
-		if edited, ok := overlay.Replace[path]; ok {
-			from = edited
-		}
-		text, err := os.ReadFile(from)
-		if err != nil {
+	for name, text := range files {
+		to := filepath.Join(dir, strings.ReplaceAll(name, "/", "_"))
+		if err := os.WriteFile(to, []byte(text), 0o600); err != nil {
 			return "", err
 		}
-		if n := bytes.Count(text, []byte(e.Old)); n != 1 {
-			return "", fmt.Errorf("%s has this %d times, not once; let the planted bug follow the source:\n%s", e.File, n, e.Old)
-		}
-		to := filepath.Join(dir, strings.ReplaceAll(e.File, "/", "_"))
-		if err := os.WriteFile(to, bytes.Replace(text, []byte(e.Old), []byte(e.Planted), 1), 0o600); err != nil {
-			return "", err
-		}
-		overlay.Replace[path] = to
+		overlay.Replace[filepath.Join(top, name)] = to
 	}
 	list, err := json.Marshal(overlay)
 	if err != nil {
