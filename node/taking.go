@@ -88,7 +88,7 @@ type adding struct{}
 func (*adding) settle(now time.Time, c *claim) {
 	if c.verdict.Do != arbiter.Hold {
 		c.letGo(now, farewell{why: c.verdict.Why}, "")
-	} else if c.verdict.Until.Before(c.armed) {
+	} else if until := c.verdict.Until; until.Before(c.armed) || c.armed.IsZero() && !until.IsZero() { // a reload has the gate armed anew
 		c.armed = c.verdict.Until
 		c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
 	}
