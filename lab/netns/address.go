@@ -16,7 +16,7 @@ import (
 // sampler asks the kernels of the nodes whether they have the VIPs, that is, whether they would deliver a packet to a
 // VIP locally. One goroutine asks all kernels, one after the other, so its samples are in the order of the events.
 type sampler struct {
-	nodes    []string
+	nodes    []*host
 	sockets  []int    // netlink sockets, one in each node's namespace
 	requests [][]byte // one for each VIP
 	buf      [4096]byte
@@ -44,7 +44,7 @@ func newSampler(nodes []*host, vips []netip.Addr) (*sampler, error) {
 			if err != nil {
 				return fmt.Errorf("open a netlink socket on %s: %w", h.Name, err)
 			}
-			s.nodes, s.sockets = append(s.nodes, h.Name), append(s.sockets, fd)
+			s.nodes, s.sockets = append(s.nodes, h), append(s.sockets, fd)
 			return nil
 		})
 		if err != nil {
@@ -82,9 +82,10 @@ func (s *sampler) run(ctx context.Context, o *observer, every time.Duration) err
 				at := o.now()
 				held, err := s.local(s.sockets[i], request)
 				if err != nil {
-					return fmt.Errorf("ask the kernel of %s for its addresses: %w", node, err)
+					return fmt.Errorf("ask the kernel of %s for its addresses: %w", node.Name, err)
 				}
-				o.recordOf(vip, func(r *verify.Recorder) { r.Sample(verify.Address, node, at, held) })
+				held = held && !node.off.Load() // the lab takes milliseconds to remove what a power failure ends at once
+				o.recordOf(vip, func(r *verify.Recorder) { r.Sample(verify.Address, node.Name, at, held) })
 			}
 		}
 		return nil
