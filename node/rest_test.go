@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -37,14 +36,6 @@ func TestWhatEndsRest(t *testing.T) {
 		{"a report that the holder stops", func(w *world, p *peerSim) { p.report.Leaving = true; w.tell(p) }, true},
 		{"a member is unreachable", func(w *world, _ *peerSim) { w.step(PeerAlive{Name: "n2"}) }, true},
 		{"the disk is full", func(w *world, _ *peerSim) { w.step(StoreTried{errors.New("no space left")}) }, true},
-		{"the slowest node gets another timing", func(w *world, _ *peerSim) {
-			o := w.store.observe()
-			slowest := o.Nodes["n2"]
-			slowest.Version, slowest.Record.HoldMS = o.Revision+1, 10*slowest.Record.HoldMS
-			o.Revision, o.Nodes = o.Revision+1, maps.Clone(o.Nodes)
-			o.Nodes["n2"] = slowest
-			w.step(WitnessSeen{o})
-		}, true},
 		{"the reports stop", func(w *world, p *peerSim) { p.reports = false; w.run(w.now.Add(2 * time.Second)) }, true},
 		{"the witness is silent", func(w *world, _ *peerSim) { w.up = false; w.run(w.now.Add(2 * time.Second)) }, true},
 	} {

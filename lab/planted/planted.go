@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/solovip/solovip/lab/sim"
@@ -26,9 +27,9 @@ type Bug struct {
 type Edit struct{ File, Old, Planted string }
 
 // Bugs has all planted bugs.
-var Bugs = append(past(), []Bug{ //nolint:gochecknoglobals // a table
+var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 	{"the wait is below the inequality", sim.OneHolder, []Edit{
-		{"witness/timing.go", "Hold: hold, Wait: wait, Late: lateDefault}", "Hold: hold, Wait: hold, Late: lateDefault}"},
+		{"witness/timing.go", "Hold: hold, Wait: wait, Late: lateDefault}", "Hold: hold, Wait: hold + time.Millisecond, Late: lateDefault}"},
 		{"witness/timing.go", "case t.Wait < need:", "case t.Wait < need/2:"},
 		{"witness/record.go", "return max(own, WaitFor(", "return min(own, WaitFor("},
 	}, ""},
@@ -158,7 +159,7 @@ var Bugs = append(past(), []Bug{ //nolint:gochecknoglobals // a table
 		{"node/rest.go", "return until.Equal(c.verdict.Until)", "return !until.IsZero()"},
 		{"node/rest.go", "if by == arbiter.ByLease && until.After(c.verdict.Until)", "if by != arbiter.ByLease && until.After(c.verdict.Until)"},
 	}, ""},
-}...)
+})
 
 // Build builds the tests of the package in the present directory, which is two levels below the root, with the bug. It
 // puts the binary and what else it needs into dir, and returns the path of the binary.
