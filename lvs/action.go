@@ -15,7 +15,11 @@ type (
 	// services are still carried out. The answer is Applied.
 	Apply struct{ Steps []Step }
 	// StartCheck starts a check. Its results arrive as Checked.
-	StartCheck struct{ Check CheckID }
+	StartCheck struct {
+		Check CheckID
+		// Resumes says that a real server keeps an earlier verdict until this check has a result. So it should not wait for a warm-up.
+		Resumes bool
+	}
 	// StopCheck stops a check. Later results are ignored.
 	StopCheck struct{ Check CheckID }
 	// Notify runs a script. The scripts of one virtual server run one after the other, in order.

@@ -87,7 +87,7 @@ func New(cfg Config) (*Balancer, error) {
 
 // configure replaces the configuration. Servers that existed before keep their state.
 func (b *Balancer) configure(cfg Config) {
-	before := make(map[string]*server)
+	before, verdicts := make(map[string]*server), verdictsBefore(b, cfg)
 	for _, s := range b.servers {
 		before[s.cfg.Name] = s
 	}
@@ -100,6 +100,11 @@ func (b *Balancer) configure(cfg Config) {
 			s = newServer(v, s)
 		}
 		for _, r := range s.reals {
+			if former, has := verdicts[overrideKey{v.Name, r.cfg.Addr}]; has {
+				r.inherit(former)
+			} else {
+				r.inherited = nil
+			}
 			for _, c := range r.cfg.Checks {
 				b.users[c.ID] = append(b.users[c.ID], r)
 				if b.checks[c.ID] == nil {
@@ -302,7 +307,7 @@ func (b *Balancer) runChecks() {
 		b.emit(StopCheck{id})
 	}
 	for _, id := range start {
-		b.emit(StartCheck{id})
+		b.emit(StartCheck{Check: id, Resumes: b.checks[id].resumes(id, b.users[id])})
 	}
 }
 

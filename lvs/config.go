@@ -22,6 +22,8 @@ type Config struct {
 	InitNotifies bool
 	// Overrides are the overrides that were stored by a previous run.
 	Overrides []StoredOverride
+	// Verdicts are those of a previous run that has left its table in the kernel. Only New uses them.
+	Verdicts []Verdict
 }
 
 // Sync is a sync daemon that follows a VRRP instance.
@@ -81,6 +83,8 @@ type Check struct {
 	Alpha bool // counts as down until the first result
 	// Prompt says that the first result comes at once, as that of a file does. The table waits for it, PromptWithin at most.
 	Prompt bool
+	// Weighs says how the check changes the weight: Set for misc_dynamic, Add for a file with a weight, Keep for not at all.
+	Weighs AdjustKind
 }
 
 // reals returns the number of real servers. Most of them have one check.

@@ -16,7 +16,7 @@ import (
 // actions of the balancer. After a trace, a new step does not need a configuration; if it has one, that is a reload.
 //
 //	server NAME ADDR... [quorum N] [hysteresis N] [sorry ADDR] [sorry_inhibit] [omega] [ha_suspend]
-//	real ADDR [weight N] [inhibit] [slow D] [DR] [check ID | alpha ID | prompt ID]...
+//	real ADDR [weight N] [inhibit] [slow D] [DR] [check ID | alpha ID | prompt ID | dynamic ID | file ID]...
 //	global [flush] [on_stop each|services|all] [sync IF [INSTANCE]] [init_notifies]
 //
 // The commands are described at world.command.
@@ -152,8 +152,9 @@ func scriptedReal(next func() string, number func() int, words *[]string) RealSe
 			r.SlowStart = d
 		case "DR":
 			r.Forwarding.Method = DR
-		case "check", "alpha", "prompt":
-			r.Checks = append(r.Checks, Check{ID: CheckID(next()), Alpha: w == "alpha", Prompt: w == "prompt"})
+		case "check", "alpha", "prompt", "dynamic", "file":
+			weighs := map[string]AdjustKind{"dynamic": Set, "file": Add}[w]
+			r.Checks = append(r.Checks, Check{ID: CheckID(next()), Alpha: w == "alpha", Prompt: w == "prompt", Weighs: weighs})
 		}
 	}
 	return r

@@ -35,6 +35,9 @@ type real struct {
 	placed  bool // the table was computed before, so the server gets a slow start when it begins to accept connections
 	reached int  // how many steps of the slow start are in the table
 	over    Override
+	// unproven says that it was down when its checks changed. It stays down until each of them has a result.
+	unproven  bool
+	inherited map[CheckID]Adjust // the weights from before that change, by the checks that take them over
 }
 
 // newServer creates a server from its configuration. It takes over the state of before, which may be nil.
@@ -81,22 +84,25 @@ func (b *Balancer) judge(now time.Time, r *real) {
 		switch {
 		case c.known && !c.up:
 			alive, pending, why = false, false, c.reason()
+		case !c.known && r.unproven && alive:
+			alive, pending, why = false, true, cmp.Or(c.unmade, "not checked since it was down")
 		case !c.known && use.Alpha && alive && (!r.judged || !r.alive):
 			// A live server stays up when a reload adds a check.
 			alive, pending, why = false, true, cmp.Or(c.unmade, "not checked yet")
 		case alive && c.unmade != "":
 			why = c.unmade
 		}
-		switch c.adjust.Kind {
+		switch adjust := r.adjustment(use.ID, c); adjust.Kind {
 		case Keep:
 		case Set:
-			weight += c.adjust.Value - r.cfg.Weight
+			weight += adjust.Value - r.cfg.Weight
 		case Add:
-			weight += c.adjust.Value
+			weight += adjust.Value
 		}
 	}
 	weight = min(max(weight, 0), MaxWeight)
 	over := b.override(r)
+	r.unproven = r.unproven && !alive
 	if r.judged && r.alive == alive && r.weight == weight && r.over == over && (alive || pending || r.told) {
 		r.why = why
 		return
@@ -122,7 +128,10 @@ func (b *Balancer) turned(r *real, alive, pending bool, why string) {
 			notify(RealUp, "")
 		}
 	case alive && !r.alive:
-		const why = "all its checks succeed"
+		why := "all its checks succeed"
+		if len(r.cfg.Checks) == 0 {
+			why = "it has no checks any more"
+		}
 		b.tell(false, name, "real server "+r.cfg.Addr.String()+" is up", why)
 		notify(RealUp, why)
 		r.told = false

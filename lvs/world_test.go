@@ -72,7 +72,7 @@ func (w *world) effects(actions []Action) {
 				w.problems = append(w.problems, "check started twice: "+string(a.Check))
 			}
 			w.running[a.Check] = true
-			w.say("start check %s", a.Check)
+			w.say("start check %s%s", a.Check, map[bool]string{true: " at once"}[a.Resumes])
 		case StopCheck:
 			delete(w.running, a.Check)
 			w.say("stop check %s", a.Check)

@@ -219,7 +219,7 @@ func (d *daemon) open() error {
 		d.log.Warn("the settings for priority, processors or memory of this process cannot be applied", "err", err)
 	}
 	cfg := d.plan.LVS
-	cfg.Overrides = overrides
+	cfg.Overrides, cfg.Verdicts = overrides, readSaved(d.opt.RunDir).Verdicts
 	if d.balancer, err = lvs.New(cfg); err != nil {
 		return fmt.Errorf("%s: %w", d.opt.File, err)
 	}

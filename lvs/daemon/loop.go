@@ -81,12 +81,7 @@ func (d *daemon) begin() {
 	d.followInstance()
 	left := readResults(d.opt.RunDir, d.plan.Checks)
 	for _, r := range left {
-		c := d.plan.Checks[r.Check]
-		if f, is := c.Check.(virtual.FileCheck); is {
-			f.File.Overwrite = false // an operator may have taken a server out by that file
-			c.Check = f
-			d.plan.Checks[r.Check] = c
-		}
+		d.plan.Checks[r.Check] = keepingFile(d.plan.Checks[r.Check])
 	}
 	d.step(lvs.Start{})
 	// The results of a worker that died remain valid until the next checks, because the
@@ -95,6 +90,25 @@ func (d *daemon) begin() {
 		d.log.Info("the previous run was not shut down in order; its results are used until the next checks", "checks", len(left))
 		d.results(left)
 	}
+}
+
+// keepingFile returns a check that does not overwrite its file: an operator may have taken a server out by it.
+func keepingFile(c virtual.Checker) virtual.Checker {
+	if f, is := c.Check.(virtual.FileCheck); is {
+		f.File.Overwrite = false
+		c.Check = f
+	}
+	return c
+}
+
+// startCheck starts a check. One that a verdict waits for has no warm-up.
+func (d *daemon) startCheck(a lvs.StartCheck) {
+	c := d.plan.Checks[a.Check]
+	if a.Resumes {
+		c = keepingFile(c)
+		c.Warmup = 0
+	}
+	d.checks.Add(a.Check, c)
 }
 
 // reportStart calls Started when the steps that follow the first look at the kernel have been carried out.
@@ -131,7 +145,7 @@ func (d *daemon) do(a lvs.Action) {
 	case lvs.Apply:
 		d.kernel.apply(a.Steps)
 	case lvs.StartCheck:
-		d.checks.Add(a.Check, d.plan.Checks[a.Check])
+		d.startCheck(a)
 	case lvs.StopCheck:
 		d.checks.Remove(a.Check)
 		delete(d.known, a.Check)
@@ -161,14 +175,17 @@ func (d *daemon) beat() {
 func (d *daemon) results(results []lvs.Result) {
 	for _, r := range results {
 		before, ok := d.known[r.Check]
+		if r.Unknown && ok && !before.Unknown {
+			continue // the last result stays valid
+		}
 		if r.Adjust.Kind == lvs.Keep {
 			r.Adjust = before.Adjust
 		}
 		d.known[r.Check] = r
-		d.unsaved = d.unsaved || !ok || before.Up != r.Up || before.Adjust != r.Adjust
+		d.unsaved = d.unsaved || !ok || before.Unknown != r.Unknown || before.Up != r.Up || before.Adjust != r.Adjust
 	}
-	d.save()
 	d.step(lvs.Checked{Results: results})
+	d.save()
 }
 
 // reload applies a new configuration. If it has errors, nothing changes. It reports whether
@@ -190,6 +207,7 @@ func (d *daemon) reload(l latest.Result[settings.Settings]) (rests bool) {
 	d.followAddresses()
 	d.followInstance()
 	d.step(lvs.Reconfigure{Config: l.Value.LVS})
+	d.save()
 	return false
 }
 

@@ -26,6 +26,8 @@ func resultsFile(runDir string) string {
 type savedResults struct {
 	Boot    string       `json:"boot"` // ID of the host's boot
 	Results []lvs.Result `json:"results"`
+	// Verdicts count for a successor whose checks are others, or had no result yet.
+	Verdicts []lvs.Verdict `json:"verdicts"`
 }
 
 // save saves the results without blocking the loop if they have changed. After that, it waits for a time that
@@ -35,10 +37,10 @@ func (d *daemon) save() {
 		return
 	}
 	d.unsaved, d.saving = false, true
-	results := slices.Collect(maps.Values(d.known))
+	results, verdicts := slices.Collect(maps.Values(d.known)), lvs.Verdicts(d.balancer)
 	d.work.Go(func() error {
 		begun := time.Now()
-		if err := writeResults(d.opt.RunDir, results); err != nil {
+		if err := writeResults(d.opt.RunDir, results, verdicts...); err != nil {
 			d.log.Warn("results of checks cannot be saved: after a crash, all servers have to be checked again", "err", err)
 		}
 		wait.Pause(d.workCtx, 4*time.Since(begun))
@@ -47,23 +49,28 @@ func (d *daemon) save() {
 	})
 }
 
-func writeResults(runDir string, results []lvs.Result) error {
+func writeResults(runDir string, results []lvs.Result, verdicts ...lvs.Verdict) error {
 	boot, err := boottime.ID()
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(results, func(a, b lvs.Result) int { return strings.Compare(string(a.Check), string(b.Check)) })
-	return durable.ReplaceJSON(resultsFile(runDir), savedResults{boot, results}, 0o600)
+	return durable.ReplaceJSON(resultsFile(runDir), savedResults{boot, results, verdicts}, 0o600)
 }
 
-// readResults returns the results of these checks from an earlier worker, if that has died since the last boot.
-func readResults(runDir string, checks map[lvs.CheckID]virtual.Checker) []lvs.Result {
+// readSaved returns what an earlier worker has left, if that has died since the last boot.
+func readSaved(runDir string) savedResults {
 	var saved savedResults
 	boot, err := boottime.ID()
 	if err != nil || durable.ReadJSON(resultsFile(runDir), &saved) != nil || saved.Boot != boot {
-		return nil // without valid results everything is checked again
+		return savedResults{} // without valid results everything is checked again
 	}
-	return slices.DeleteFunc(saved.Results, func(r lvs.Result) bool {
+	return saved
+}
+
+// readResults returns the results of these checks from an earlier worker.
+func readResults(runDir string, checks map[lvs.CheckID]virtual.Checker) []lvs.Result {
+	return slices.DeleteFunc(readSaved(runDir).Results, func(r lvs.Result) bool {
 		_, there := checks[r.Check]
 		return !there
 	})

@@ -243,10 +243,21 @@ func (s Settings) realServer(r *virtual.RealServer) lvs.RealServer {
 		}
 		id := ID(c)
 		_, file := c.Check.(virtual.FileCheck)
-		out.Checks = append(out.Checks, lvs.Check{ID: id, Alpha: c.Alpha, Prompt: file})
+		out.Checks = append(out.Checks, lvs.Check{ID: id, Alpha: c.Alpha, Prompt: file, Weighs: weighs(c.Check)})
 		s.Checks[id] = c
 	}
 	return out
+}
+
+// weighs returns how a check changes the weight of its real server.
+func weighs(c virtual.Check) lvs.AdjustKind {
+	if misc, is := c.(virtual.MiscCheck); is && misc.Dynamic {
+		return lvs.Set
+	}
+	if file, is := c.(virtual.FileCheck); is && file.Weight != 0 {
+		return lvs.Add
+	}
+	return lvs.Keep
 }
 
 // forwarding converts a forwarding method. The constants of both packages have the same order.
