@@ -23,11 +23,9 @@ import (
 
 func configCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "config",
-		Usage: "check a configuration, and what follows from it",
+		Name: "config",
 		Subcommands: []*cli.Command{{
 			Name:      "check",
-			Usage:     "check a configuration; exits with 0 when it can run, 1 when --strict and there are warnings, 2 when there are errors",
 			ArgsUsage: "[FILE]",
 			Flags: []cli.Flag{
 				launch.ConfigIDFlag(),
@@ -44,7 +42,6 @@ func configCommand() *cli.Command {
 func timingCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "timing",
-		Usage:     "show the timing of permissions for a configuration, the inequality that makes it safe, and how long a take-over takes",
 		ArgsUsage: "[FILE]",
 		Flags:     []cli.Flag{launch.ConfigIDFlag()},
 		Action: func(c *cli.Context) error {

@@ -17,16 +17,15 @@ import (
 )
 
 func nodeCommand() *cli.Command {
-	c := daemonCommand("node", "run a node in the foreground: it holds virtual addresses as configured", runNode)
+	c := daemonCommand("node", runNode)
 	c.Flags = launch.NodeFlags()
 	return c
 }
 
 // daemonCommand returns the command of a daemon.
-func daemonCommand(name, usage string, runDaemon func(*cli.Context, launch.Options) error) *cli.Command {
+func daemonCommand(name string, runDaemon func(*cli.Context, launch.Options) error) *cli.Command {
 	return &cli.Command{
 		Name:  name,
-		Usage: usage,
 		Flags: launch.DaemonFlags(),
 		Action: func(c *cli.Context) error {
 			if c.Bool(launch.ConfigTestFlag) {

@@ -77,7 +77,7 @@ func written(t *testing.T, path string) (sentences, code string) {
 		return all, all
 	case ".md":
 		fenced := false
-		for line := range strings.Lines(string(text)) {
+		for line := range strings.Lines(strings.ReplaceAll(string(text), " \\\n", " ")) {
 			if strings.HasPrefix(strings.TrimSpace(line), "```") {
 				fenced = !fenced
 			} else if inner, indented := strings.CutPrefix(line, "    "); indented || fenced {

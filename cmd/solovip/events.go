@@ -27,8 +27,7 @@ const unbroken = 1 << 20
 
 func eventsCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "events",
-		Usage: "show the cluster's history as this node saw it: who held what, why it moved, and how long nobody held it; works without a daemon",
+		Name: "events",
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
 			&cli.StringFlag{Name: "since", Usage: "only events since `WHEN`: a duration ago (90m, 48h), or a time (2026-11-21, 2026-11-21 03:00:00)"},

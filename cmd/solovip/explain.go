@@ -15,7 +15,6 @@ import (
 func explainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
-		Usage:     "say in sentences who holds a claim and why, who would take it next, and what would follow if a member were lost",
 		ArgsUsage: "[CLAIM]",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(),

@@ -25,8 +25,7 @@ import (
 
 func fenceCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "fence",
-		Usage: "show how safe the node is and why it was fenced; fence it, or clear a fencing",
+		Name: "fence",
 		Subcommands: []*cli.Command{
 			fenceStatusCommand(), fenceWhyCommand(), fenceHistoryCommand(), fenceNowCommand(), fenceClearCommand(), fenceSelftestCommand(),
 		},
@@ -36,7 +35,6 @@ func fenceCommand() *cli.Command {
 func fenceStatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
-		Usage: "show whether two nodes could hold a claim at the same time; " + exitHelp,
 		Flags: statusFlags(),
 		Action: func(c *cli.Context) error {
 			if w := witnessOf(c.String("run-dir")); w != nil {
@@ -50,7 +48,6 @@ func fenceStatusCommand() *cli.Command {
 func fenceWhyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "why",
-		Usage:     "show the present decision about a claim, all evidence with its source and age, and what has to change for another decision",
 		ArgsUsage: "[CLAIM]",
 		Flags:     []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "json", Usage: "print the claim of the snapshot as JSON"}},
 		Action: func(c *cli.Context) error {
@@ -81,8 +78,7 @@ func claimOf(c *cli.Context, snap status.Snapshot) (status.Claim, error) {
 
 func fenceHistoryCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "history",
-		Usage: "show the fencings of this node, from its ledger; works without a daemon",
+		Name: "history",
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
 			&cli.StringFlag{Name: "claim", Usage: "only those of `CLAIM`"},
@@ -149,7 +145,6 @@ func sinceWhen(word string, now time.Time) (time.Time, error) {
 func fenceNowCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "now",
-		Usage:     "release a claim by force, in favour of the best other node, and stay out of it until 'fence clear'",
 		ArgsUsage: "CLAIM",
 		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
@@ -184,7 +179,6 @@ func fencedFrom(s status.Snapshot, name string) (string, bool) {
 func fenceClearCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "clear",
-		Usage:     "let this node take part again in a claim that it was fenced from, or in all",
 		ArgsUsage: "[CLAIM]",
 		Flags:     []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "accepted as by 'fence now'; this command never asks"}},
 		Action: func(c *cli.Context) error {
@@ -198,7 +192,6 @@ func fenceClearCommand() *cli.Command {
 func fenceSelftestCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "selftest",
-		Usage: "prove on this kernel that an address falls silent in time when its daemon is frozen; needs no daemon, and changes nothing on the host",
 		Flags: []cli.Flag{&cli.IntFlag{Name: "rounds", Value: 3, Usage: "freeze `N` times"}},
 		Action: func(c *cli.Context) error {
 			rounds := max(1, c.Int("rounds"))

@@ -20,8 +20,7 @@ import (
 
 func genhashCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "genhash",
-		Usage: "fetch a page and print its MD5 sum, for digest in HTTP_GET and SSL_GET",
+		Name: "genhash",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "server", Aliases: []string{"s"}, Usage: "`ADDRESS` to connect to"},
 			&cli.UintFlag{Name: "port", Aliases: []string{"p"}, Usage: "`PORT` to connect to", DefaultText: "80, with -S 443"},

@@ -16,12 +16,10 @@ const pauseFor = time.Hour
 
 func guardCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "guard",
-		Usage: "pause guarded services while you work on them, and say which nodes have their data",
+		Name: "guard",
 		Subcommands: []*cli.Command{
 			{
 				Name:      "pause",
-				Usage:     "neither start nor stop the guarded services of a claim, whatever happens to them. The claim stays here. The pause ends by itself, and when the claim leaves this node or solovip is restarted; an upgrade waits for its end",
 				ArgsUsage: "CLAIM|SERVICE",
 				Flags:     []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "for", Value: pauseFor, Usage: "end the pause after that `TIME`"}},
 				Action: func(c *cli.Context) error {
@@ -33,27 +31,26 @@ func guardCommand() *cli.Command {
 			},
 			{
 				Name:      "resume",
-				Usage:     "end a pause: services that have ended are started again, and those that run are left alone",
 				ArgsUsage: "CLAIM|SERVICE",
 				Flags:     []cli.Flag{launch.RunDirFlag()},
 				Action:    func(c *cli.Context) error { return pauseGuards(c, 0) },
 			},
-			guardOrder("clear", "end stay_out on this node: you say that it has the newest data, or follows the holder. If it has not, a failover loses what it lacks",
+			guardOrder("clear",
 				"This node may take over with the data that it has. What only another node has is lost then.", (*control.Client).ClearGuard),
-			guardOrder("exclude", "on the holder: put all other nodes out until they are cleared, before the service goes on without its standbys. It succeeds when the cluster has recorded that",
+			guardOrder("exclude",
 				"", (*control.Client).ExcludeOthers),
 		},
 	}
 }
 
 // guardOrder returns a command that gives the daemon the name of a claim or service. If it has a risk, it asks first.
-func guardOrder(name, usage, risk string, do func(*control.Client, context.Context, control.GuardRequest) (string, error)) *cli.Command {
+func guardOrder(name, risk string, do func(*control.Client, context.Context, control.GuardRequest) (string, error)) *cli.Command {
 	flags := []cli.Flag{launch.RunDirFlag()}
 	if risk != "" {
 		flags = append(flags, yesFlag())
 	}
 	return &cli.Command{
-		Name: name, Usage: usage, ArgsUsage: "CLAIM|SERVICE", Flags: flags,
+		Name: name, ArgsUsage: "CLAIM|SERVICE", Flags: flags,
 		Action: func(c *cli.Context) error {
 			if risk != "" {
 				if err := confirm(c, risk); err != nil {

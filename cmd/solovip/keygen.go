@@ -13,7 +13,6 @@ import (
 func keygenCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "keygen",
-		Usage: "create a key for the mesh: all members of the cluster need the same file",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "write it to a new `FILE` with mode 0600, instead of stdout"}},
 		Action: func(c *cli.Context) error {
 			key, err := mesh.NewKey(rand.Reader)

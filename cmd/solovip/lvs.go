@@ -19,14 +19,13 @@ import (
 
 func lvsCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "lvs",
-		Usage: "show virtual and real servers; take a real server out of service and back, without a reload",
+		Name: "lvs",
 		Subcommands: []*cli.Command{
 			lvsListCommand(),
-			lvsOperateCommand("drain", "give a real server no new connections; existing ones continue", lvs.Drain),
+			lvsOperateCommand("drain", lvs.Drain),
 			lvsWeightCommand(),
-			lvsOperateCommand("disable", "remove a real server from the IPVS table; its connections end", lvs.Disable),
-			lvsOperateCommand("enable", "let checks and configuration decide again, after drain, weight or disable", lvs.NoOverride),
+			lvsOperateCommand("disable", lvs.Disable),
+			lvsOperateCommand("enable", lvs.NoOverride),
 		},
 	}
 }
@@ -34,7 +33,6 @@ func lvsCommand() *cli.Command {
 func lvsListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
-		Usage: "show each virtual server with its real servers, their checks and connections",
 		Flags: []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "json", Usage: "print JSON, including each check"}},
 		Action: func(c *cli.Context) error {
 			client, err := control.DialLVS(c.String("run-dir"))
@@ -57,10 +55,9 @@ func lvsFlags() []cli.Flag {
 	}
 }
 
-func lvsOperateCommand(name, usage string, kind lvs.OverrideKind) *cli.Command {
+func lvsOperateCommand(name string, kind lvs.OverrideKind) *cli.Command {
 	return &cli.Command{
 		Name:      name,
-		Usage:     usage,
 		ArgsUsage: "ADDRESS[:PORT]",
 		Flags:     lvsFlags(),
 		Action: func(c *cli.Context) error {
@@ -72,7 +69,6 @@ func lvsOperateCommand(name, usage string, kind lvs.OverrideKind) *cli.Command {
 func lvsWeightCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "weight",
-		Usage:     "give a real server this weight while it is up, regardless of configuration and checks",
 		ArgsUsage: "ADDRESS[:PORT] WEIGHT",
 		Flags:     lvsFlags(),
 		Action: func(c *cli.Context) error {

@@ -100,6 +100,7 @@ func appWith(out, errOut io.Writer, commands ...*cli.Command) *cli.App {
 	for _, c := range app.Commands {
 		complete(c)
 	}
+	addHelp(app.Commands)
 	return app
 }
 

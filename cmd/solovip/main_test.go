@@ -61,7 +61,7 @@ func TestUsage(t *testing.T) {
 		code       int
 		out, err   string
 	}{
-		{"nothing", "", 0, "COMMANDS:", ""},
+		{"nothing", "", 0, "Set up a cluster:", ""},
 		{"help", "--help", 0, "solovip - one virtual IP", ""},
 		{"help of a command", "node --help", 0, "--use-file FILE", ""},
 		{"help for a word", "node -h status", 2, "", "solovip: there is no help for \"status\": 'solovip node --help' shows the usage\n"},

@@ -26,7 +26,10 @@ func manualCommands() []*cli.Command {
 		}}
 	}
 	return []*cli.Command{
-		printing("manual", func(a *cli.App) (string, error) { return a.ToManWithSection(8) }),
+		printing("manual", func(a *cli.App) (string, error) {
+			withDetails(a.Commands)
+			return a.ToManWithSection(8)
+		}),
 		{
 			Name: "manual-conf", ArgsUsage: "FILE", Hidden: true,
 			Action: func(c *cli.Context) error {
@@ -38,6 +41,14 @@ func manualCommands() []*cli.Command {
 			},
 		},
 		printing("fish", (*cli.App).ToFishCompletion),
+	}
+}
+
+// withDetails puts the details of the commands where the library's manual page takes them from.
+func withDetails(commands []*cli.Command) {
+	for _, c := range commands {
+		c.UsageText = c.Description
+		withDetails(c.Subcommands)
 	}
 }
 

@@ -21,34 +21,33 @@ import (
 
 func memberCommand() *cli.Command {
 	witnessFlag := &cli.BoolFlag{Name: "witness", Usage: "the member votes and relays, but holds nothing"}
-	change := func(name, usage, args string, flags []cli.Flag, steps func(*cli.Context) ([]arbiter.Change, error)) *cli.Command {
+	change := func(name, args string, flags []cli.Flag, steps func(*cli.Context) ([]arbiter.Change, error)) *cli.Command {
 		return &cli.Command{
-			Name: name, Usage: usage, ArgsUsage: args, Flags: append([]cli.Flag{launch.RunDirFlag(), yesFlag()}, flags...),
+			Name: name, ArgsUsage: args, Flags: append([]cli.Flag{launch.RunDirFlag(), yesFlag()}, flags...),
 			Action: func(c *cli.Context) error { return changeMembers(c, steps) },
 		}
 	}
 	return &cli.Command{
-		Name:  "member",
-		Usage: "show and change the members of the cluster: all members agree on each change, one at a time",
+		Name: "member",
 		Subcommands: []*cli.Command{
 			{
-				Name: "list", Usage: "show the list of members that this node uses", Flags: []cli.Flag{launch.RunDirFlag()},
+				Name: "list", Flags: []cli.Flag{launch.RunDirFlag()},
 				Action: listMembers,
 			},
-			change("add", "add a member; then start it", "NAME ADDRESS", []cli.Flag{witnessFlag}, func(c *cli.Context) ([]arbiter.Change, error) {
+			change("add", "NAME ADDRESS", []cli.Flag{witnessFlag}, func(c *cli.Context) ([]arbiter.Change, error) {
 				m, err := memberOf(c, 0)
 				return []arbiter.Change{{Add: m}}, err
 			}),
-			change("remove", "remove a member; it hands over its claims first", "NAME", nil, func(c *cli.Context) ([]arbiter.Change, error) {
+			change("remove", "NAME", nil, func(c *cli.Context) ([]arbiter.Change, error) {
 				return []arbiter.Change{{Remove: c.Args().First()}}, nil
 			}),
-			change("replace", "replace a member by another host: another name, another address, or both; it takes over the old one's role", "OLD NAME ADDRESS", []cli.Flag{witnessFlag},
+			change("replace", "OLD NAME ADDRESS", []cli.Flag{witnessFlag},
 				func(c *cli.Context) ([]arbiter.Change, error) {
 					m, err := memberOf(c, 1)
 					return []arbiter.Change{{Remove: c.Args().First()}, {Add: m}}, err
 				}),
 			{
-				Name: "reset", Usage: "start again with the members in this node's cluster block, while all others are off: after a change of the mode, or the loss of a majority",
+				Name:  "reset",
 				Flags: []cli.Flag{launch.RunDirFlag(), yesFlag()}, Action: resetMembers,
 			},
 		},

@@ -30,7 +30,6 @@ var errUnfinished = fmt.Errorf("not finished after %v: 'solovip status' shows th
 func handoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "handover",
-		Usage:     "hand a claim of this node over to another node, and wait until that node holds it",
 		ArgsUsage: "CLAIM",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), yesFlag(),
@@ -96,7 +95,6 @@ func prepares(s status.Snapshot, c status.Claim) bool {
 func standbyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "standby",
-		Usage:     "on: hand over all claims of this node and take none, even after a restart; off: end that",
 		ArgsUsage: "on|off",
 		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
@@ -126,7 +124,6 @@ func standby(c *cli.Context, on bool) error {
 func takeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "take",
-		Usage:     "hold a claim on this node without permission: when the witness and other nodes are down, and you have made sure that they are off",
 		ArgsUsage: "CLAIM",
 		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag(), &cli.BoolFlag{
 			Name: "forged", Usage: "take it although adverts, or packets with another mesh key, come from the address of a node that is off",
@@ -199,9 +196,7 @@ func unheard(s status.Snapshot, claim string) []string {
 
 func trustWitnessCommand() *cli.Command {
 	return &cli.Command{
-		Name: "trust-witness",
-		Usage: "accept the present witness: after another etcd cluster has replaced the old one, " +
-			"or after this node was stopped while the witness was silent",
+		Name:  "trust-witness",
 		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			if err := confirm(c, "You confirm that every node that 'solovip status' does not show as heard is off, or holds nothing. "+

@@ -39,15 +39,7 @@ func provisioning(action func(*cli.Context, provision.Host) error) cli.ActionFun
 func initCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "init",
-		Usage:     "make a new cluster, on its third host: keys, certificates and configuration; and print how the balancers join",
 		ArgsUsage: "NAME=ADDRESS NAME=ADDRESS...",
-		Description: "Name the balancers. This host becomes the witness, which holds nothing:\n\n" +
-			"  solovip init lb01=10.0.0.11 lb02=10.0.0.12\n\n" +
-			"Then run the line that it prints on each balancer, first on the one that does not hold the addresses.\n\n" +
-			"On a host that is a witness already, it adds another cluster beside the first one:\n\n" +
-			"  solovip init --cluster edge lb11=10.0.0.21 lb12=10.0.0.22\n\n" +
-			"Two balancers without a third host can use a bucket of an object store instead. Run this on either of them:\n\n" +
-			"  solovip init --bucket https://HOST/BUCKET --bucket-credentials FILE lb01=10.0.0.11 lb02=10.0.0.12",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
@@ -89,12 +81,8 @@ func initCluster(c *cli.Context, h provision.Host) error {
 func inviteCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "invite",
-		Usage:     "on the witness's host, or on a balancer with a bucket: print another token with which balancers can join, for an hour; with NAME=ADDRESS, one more balancer",
 		ArgsUsage: "[NAME=ADDRESS]",
-		Description: "Without an argument, the balancers that the configuration names can join, for instance a new machine with the name and\n" +
-			"address of a dead one. With NAME=ADDRESS it first adds that balancer to the configuration:\n\n" +
-			"  solovip invite lb03=10.0.0.14",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster that gets the balancer, if this witness serves several"}},
+		Flags:     []cli.Flag{&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster that gets the balancer, if this witness serves several"}},
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
 			if !c.Args().Present() {
 				return h.Invite(c.Context, "")
@@ -113,8 +101,7 @@ func inviteCommand() *cli.Command {
 
 func enrolmentCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "enrolment",
-		Usage: "run the service that lets hosts join and renews their certificates, in the foreground, on the witness's host",
+		Name: "enrolment",
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
 			ctx, stop := signal.NotifyContext(c.Context, syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
@@ -126,11 +113,7 @@ func enrolmentCommand() *cli.Command {
 func joinCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "join",
-		Usage:     "make this host a balancer of a cluster, with the token from its witness; and let solovip take the place of keepalived here",
 		ArgsUsage: "TOKEN",
-		Description: "It fetches this host's keys and certificate. From the keepalived.conf that is here it writes /etc/solovip/solovip.conf,\n" +
-			"unless that file configures something already. It shows the file, and asks whether to start.\n\n" +
-			"With - for TOKEN it reads the token from standard input, where other users of this host do not see it.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "the keepalived.conf `FILE` to go on with"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "start without asking"},
@@ -177,7 +160,6 @@ func agreed(c *cli.Context, question string) bool {
 func leaveCommand() *cli.Command {
 	return &cli.Command{
 		Name:   "leave",
-		Usage:  "take this balancer out of its cluster: it hands over what it holds, stops, and forgets its keys",
 		Flags:  []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: provisioning(leave),
 	}
@@ -209,10 +191,7 @@ func leave(c *cli.Context, h provision.Host) error {
 
 func renewCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "renew",
-		Usage: "renew this host's certificate if it is old, and change the mesh key once a year; solovip-renew.timer does this every hour",
-		Description: "On the witness's host it changes the mesh key in three steps. Each step waits until all balancers have fetched the keys of\n" +
-			"the one before, which they do by the same command. So the addresses stay where they are.",
+		Name: "renew",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "force", Usage: "renew the certificate in any case"},
 			&cli.BoolFlag{Name: "mesh-key", Usage: "on the witness's host: begin to change the mesh key now"},

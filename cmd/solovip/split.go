@@ -37,8 +37,7 @@ const recovery = 15 * time.Second
 
 func splitCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "split",
-		Usage: "cut this host off from another one for a limited time, with firewall rules that expire by themselves, and show how the node reacts",
+		Name: "split",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "block", Usage: "drop `KINDS` of traffic, with commas between: vrrp, mesh, witness, ip (except SSH), arp, all (ip and arp)"},
 			&cli.StringSliceFlag{Name: "peer", Usage: "between this host and `HOST`: an address, or a name of the configuration or of DNS; may be repeated"},

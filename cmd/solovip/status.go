@@ -33,8 +33,7 @@ const retryEvery = time.Second
 
 func statusCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "status",
-		Usage: "show how the cluster stands, what is wrong and what to type next, and who holds what; " + exitHelp,
+		Name: "status",
 		Flags: append(statusFlags(),
 			&cli.BoolFlag{Name: "alive", Usage: "print nothing, and exit with 0 if the node or witness here answers, however the cluster stands: for whoever starts it anew if it hangs"},
 			&cli.BoolFlag{Name: "ready", Usage: "the same, if the node could also take each claim over: for an update of one host after the other"}),
@@ -81,9 +80,6 @@ type view struct {
 	text   func(s status.Snapshot, width int) string // for people
 	object func(s status.Snapshot) any               // for JSON; nil: the snapshot itself
 }
-
-// exitHelp describes the exit codes of a status.
-const exitHelp = "exits with 0 when all is well, 3 degraded, 4 unsafe, 5 down, 6 two holders"
 
 // judged returns the error that makes the program exit with the code of a verdict.
 func judged(v health.Verdict) error {

@@ -21,11 +21,7 @@ import (
 func upgradeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "upgrade",
-		Usage:     "write the cluster, witness and guard blocks for a keepalived.conf, as a file that includes it",
 		ArgsUsage: "FILE",
-		Description: "The file says at its top what is left to do, and beside each guard which scripts it replaces.\n" +
-			"Run it on one balancer, and give all hosts the same file:\n\n" +
-			"  solovip config upgrade --node lb02=10.0.0.12 --witness w1=10.0.0.13 /etc/keepalived/keepalived.conf >/etc/solovip/solovip.conf",
 		Flags: []cli.Flag{
 			launch.ConfigIDFlag(),
 			&cli.StringSliceFlag{Name: "node", Usage: "a balancer, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)"},

@@ -12,7 +12,7 @@ import (
 var version = "0.4.0~dev" //nolint:gochecknoglobals // a packager sets it with the linker
 
 func versionCommand() *cli.Command {
-	return &cli.Command{Name: "version", Usage: "print the version", Action: printVersion}
+	return &cli.Command{Name: "version", Action: printVersion}
 }
 
 func printVersion(c *cli.Context) error {

@@ -15,7 +15,7 @@ import (
 )
 
 func witnessCommand() *cli.Command {
-	c := daemonCommand("witness", "run the witness of one or more clusters in the foreground, on a separate host", runWitness)
+	c := daemonCommand("witness", runWitness)
 	c.Subcommands = []*cli.Command{witnessSetupCommand()}
 	return c
 }
@@ -40,8 +40,6 @@ const setupLimit = time.Minute
 func witnessSetupCommand() *cli.Command {
 	return &cli.Command{
 		Name: "setup",
-		Usage: "give the nodes of this cluster access to your own etcd, each by its certificate, and only to the cluster's records; " +
-			"reports each step, and can be repeated. With a bucket block it tests the store",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "read the cluster and witness blocks from `FILE`"},
 			launch.ConfigIDFlag(),
