@@ -141,7 +141,9 @@ func perform(c *cli.Context, p program, asJSON bool) error {
 		out.Compare(p.reports())
 	case len(p.runs) > 1:
 		out.Table(p.reports())
-		out.Ratios(p.ratios())
+		if !p.once {
+			out.Ratios(p.ratios())
+		}
 	}
 	out.Kept(p.reports())
 	if code := p.exitCode(); code != 0 {

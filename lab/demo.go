@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"fmt"
 	"runtime"
 	"slices"
 
@@ -26,7 +27,7 @@ func demoCommand() *cli.Command {
 // Demo runs failover, vrrp-blocked and power-off on solovip with a witness. If keepalived is
 // installed, it runs vrrp-blocked on that too.
 func Demo(c *cli.Context) error {
-	p := program{jobs: max(c.Int("jobs"), 1)}
+	p := program{jobs: max(c.Int("jobs"), 1), once: true}
 	for _, name := range []string{"vrrp-blocked", "failover", "power-off"} {
 		s, _ := scenario.Find(name)
 		p.runs = append(p.runs, newRun(s, scenario.Lease, 1, 1))
@@ -42,5 +43,6 @@ func Demo(c *cli.Context) error {
 	if c.String("page") != "" {
 		p.runs = slices.DeleteFunc(p.runs, func(r *run) bool { return !r.System.Solovip() })
 	}
+	_, _ = fmt.Fprintf(c.App.Writer, "Playing %d faults on real daemons. That takes under a minute.\n", len(p.runs)) // nobody reads an error
 	return perform(c, p, false)
 }

@@ -41,6 +41,8 @@ type program struct {
 	runs  []*run
 	jobs  int     // how many at the same time
 	limit float64 // for the ratios of take-over times; 0: none
+	// once prints each step once: in the report of its run, or at once if a browser shows the run. Nothing follows the table.
+	once bool
 }
 
 // useBinary sets which solovip is tested: the one at path, or this one.
@@ -72,7 +74,7 @@ func (p *program) perform(ctx context.Context, out report.Printer, board *report
 		for _, r := range p.runs {
 			<-r.done
 			if ctx.Err() == nil {
-				out.Report(&r.Run)
+				p.showReport(out, r)
 			}
 		}
 	})
@@ -96,7 +98,7 @@ func (p *program) perform(ctx context.Context, out report.Printer, board *report
 				r.perform(ctx, &crowd, func(m verify.Mark) {
 					mu.Lock()
 					defer mu.Unlock()
-					out.Step(&r.Run, m)
+					p.showStep(out, r, m)
 				})
 				return nil
 			})
@@ -104,6 +106,24 @@ func (p *program) perform(ctx context.Context, out report.Printer, board *report
 		_ = group.Wait() // never fails: each run keeps its own error
 	}
 	printing.Wait()
+}
+
+// showStep prints a step while it happens.
+func (p *program) showStep(out report.Printer, r *run, m verify.Mark) {
+	if !p.once || r.page != "" {
+		out.Step(&r.Run, m)
+	}
+}
+
+// showReport prints a run that is over. With once, a run that has passed has no notices: a busy machine causes hundreds.
+func (p *program) showReport(out report.Printer, r *run) {
+	shown := r.Run
+	if p.once && r.Pass() {
+		out.Brief = r.page != ""
+		marks := &shown.Result.History.Marks
+		*marks = slices.DeleteFunc(slices.Clone(*marks), func(m verify.Mark) bool { return m.Kind == verify.Notice })
+	}
+	out.Report(&shown)
 }
 
 // attempts is how often a run is made at most, if the lab itself was delayed in it.
