@@ -89,14 +89,15 @@ func TestFirstLineIsTheAnswer(t *testing.T) {
 	}
 }
 
-// TestReadmeShowsRealOutput: newcomers compare what they see with the README.
+// TestReadmeShowsRealOutput: newcomers compare what they see with the README. The snapshot is from `solovip status --json` on a
+// cluster that init and join have made from the README's configuration.
 func TestReadmeShowsRealOutput(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out := Status(load(t, "testdata/service-down.json"), night, 80); !strings.Contains(string(readme), out) {
-		t.Errorf("README.md has another status than this:\n%s", out)
+	taken := time.Date(2026, 12, 30, 3, 23, 39, 0, time.UTC)
+	out := Status(load(t, "testdata/readme/healthy.json"), taken, 80)
+	for _, name := range []string{"README.md", "README.zh.md"} {
+		if readme, err := os.ReadFile("../../" + name); err != nil || !strings.Contains(string(readme), out) {
+			t.Errorf("%s has another status than this (%v):\n%s", name, err, out)
+		}
 	}
 }
 
