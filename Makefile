@@ -1,8 +1,8 @@
 # Each target has one line of help: `make` prints them.
 
 GO ?= go
-# What the linker writes into the binary; empty outside a git checkout.
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null)
+# The version is in the source, so that an archive, a shallow clone and a plain `go build` give the same one.
+VERSION := $(shell sed -n 's/^var version = "\([^"]*\)".*/\1/p' cmd/solovip/version.go)
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
 # Knobs: make fuzz FUZZTIME=1m, make sim SEEDS=100000, make test TESTFLAGS=-v
@@ -30,17 +30,16 @@ deps: ## install what the tests run (Debian packages, as root; no server is star
 build: ## build bin/solovip, one static binary
 	$(GO) build -trimpath -tags urfave_cli_no_docs -ldflags '-X main.version=$(VERSION)' -o bin/solovip ./cmd/solovip
 
-# The version of packages has to grow with each commit until there is a tag.
-PACKAGE_VERSION := $(shell git describe --tags --exact-match 2>/dev/null | sed 's/^v//' | grep . || \
-  echo "0.0.$$(git rev-list --count HEAD 2>/dev/null)")
+PACKAGE_VERSION := $(VERSION)
 ARCHES ?= amd64 arm64 arm7
 DIST ?= dist
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
 
-# The same commit gives the same packages, byte for byte: nothing in them has the time or the place of the build.
+# The same source gives the same packages, byte for byte, with or without git: nothing in them has the time or the place
+# of the build. Their files have the date of the last release.
 .PHONY: package
-package: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct)
+package: export SOURCE_DATE_EPOCH ?= $(shell date -u +%s -d $(lastword $(shell tail -n 1 RELEASES)))
 package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and solovip-keepalived: .deb and .rpm
 	rm -rf $(DIST) && mkdir -p $(DIST)
 	$(GO) run ./cmd/solovip manual | gzip -9n >$(DIST)/solovip.8.gz
@@ -50,7 +49,7 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and sol
 	chmod -R u=rwX,go=rX $(DIST)/doc && find $(DIST)/doc -exec touch -d @$(SOURCE_DATE_EPOCH) {} +
 	$(INSTALL_NFPM)
 	for arch in $(ARCHES); do \
-	  mkdir $(DIST)/$$arch && GOARCH=$${arch%7} GOARM=7 $(GO) build -trimpath -tags urfave_cli_no_docs \
+	  mkdir $(DIST)/$$arch && GOARCH=$${arch%7} GOARM=7 $(GO) build -trimpath -buildvcs=false -tags urfave_cli_no_docs \
 	    -ldflags '-s -w -X main.version=$(PACKAGE_VERSION)' -o $(DIST)/$$arch/solovip ./cmd/solovip || exit 1; \
 	  for kind in deb rpm; do \
 	    DIST=$(DIST) ARCH=$$arch VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
@@ -59,6 +58,10 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and sol
 	for kind in deb rpm; do \
 	  VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/keepalived/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
 	done
+
+.PHONY: host-package
+host-package: ARCHES = $(patsubst arm,arm7,$(shell $(GO) env GOHOSTARCH))
+host-package: package ## the same for the architecture of this host alone
 
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -29,5 +30,21 @@ func TestVersionIsAboveEachRelease(t *testing.T) {
 	m := regexp.MustCompile(`^(\d+\.\d+\.\d+)(~dev)?$`).FindStringSubmatch(version)
 	if m == nil || release.Compare(m[1], newest.Number) <= 0 {
 		t.Errorf("the version is %q: want a number above %s, with ~dev unless this commit is that release", version, newest.Number)
+	}
+}
+
+func TestPackagesHaveTheVersionOfTheProgram(t *testing.T) {
+	steps, err := exec.CommandContext(t.Context(), "env", "MAKEFLAGS=", "make", "-n", "-C", "../..", "host-package").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, steps)
+	}
+	uses := regexp.MustCompile(`(?i)version=([^\s']*)`).FindAllSubmatch(steps, -1)
+	if len(uses) < 2 {
+		t.Fatalf("no version for the program and the package in\n%s", steps)
+	}
+	for _, use := range uses {
+		if string(use[1]) != version {
+			t.Errorf("the Makefile has %s, and the program %s", use[0], version)
+		}
 	}
 }

@@ -80,7 +80,8 @@ var packages = sync.OnceValues(func() (map[string][]byte, error) {
 
 // makePackage builds one version in dist, and returns the texts of its .deb and .rpm.
 func makePackage(dist, version string) (map[string][]byte, error) {
-	out, err := exec.Command("nice", "make", "-C", "../..", "package", "ARCHES=amd64", "DIST="+dist, "PACKAGE_VERSION="+version).CombinedOutput()
+	// With this GIT_DIR every git command fails, as in a source archive.
+	out, err := exec.Command("env", "GIT_DIR="+os.DevNull, "nice", "make", "-C", "../..", "package", "ARCHES=amd64", "DIST="+dist, "PACKAGE_VERSION="+version).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("make package: %w: %s", err, out)
 	}
