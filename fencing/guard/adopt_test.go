@@ -26,6 +26,7 @@ func TestMain(m *testing.M) {
 		if err := filterCalls(os.Getenv(kernelEnv)); err != nil {
 			panic(err)
 		}
+		await.Together(4)
 		os.Exit(m.Run())
 	}
 	cfg := Config{Name: "web", RunDir: dir, StopTimeout: 500 * time.Millisecond}
@@ -74,7 +75,7 @@ func TestASuccessorTakesOver(t *testing.T) {
 	check(t, syscall.Kill(pid, syscall.SIGKILL))
 	select {
 	case <-ended: //nolint:errcheck // only the end itself matters
-	case <-time.After(5 * time.Second):
+	case <-time.After(await.Patience):
 		t.Fatal("nobody was told of the end")
 	}
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -21,7 +22,7 @@ func TestADaemonGetsItsSignals(t *testing.T) {
 setsid sh -c 'trap "" TERM; echo $$ >apart; exec sleep 1000' &
 echo $$ >pid; while :; do sleep 0.05; done`), 0o600))
 	p.cgroups = hasCgroups(t)
-	g := p.guard(Config{Start: sh("setsid sh %s %s &", p.path("daemon"), p.dir), PIDFile: p.path("pid")})
+	g := p.guard(Config{Start: sh("setsid sh %s %s &", p.path("daemon"), p.dir), PIDFile: p.path("pid"), StopTimeout: 2 * time.Second})
 	check(t, g.Start(t.Context(), nil))
 	apart := p.pid("apart")
 	check(t, g.Stop(t.Context()))

@@ -40,7 +40,7 @@ func newGuard(t *testing.T, cfg guard.Config) *guard.Guard {
 		cfg.Name = "web"
 	}
 	if cfg.StopTimeout == 0 {
-		cfg.StopTimeout = 300 * time.Millisecond
+		cfg.StopTimeout = limit
 	}
 	g, err := guard.New(cfg)
 	if err != nil {
@@ -127,7 +127,7 @@ func TestStartedTwiceRunsOnce(t *testing.T) {
 
 func TestServiceThatIgnoresTermIsKilledInTime(t *testing.T) {
 	dir := t.TempDir()
-	g := newGuard(t, guard.Config{RunDir: dir, Start: script(t, dir, "run", "trap '' TERM; echo $$ > @DIR@/pid; while :; do sleep 0.05; done")})
+	g := newGuard(t, guard.Config{RunDir: dir, StopTimeout: 300 * time.Millisecond, Start: script(t, dir, "run", "trap '' TERM; echo $$ > @DIR@/pid; while :; do sleep 0.05; done")})
 	start(t, g)
 	pid := pidIn(t, filepath.Join(dir, "pid"))
 	if err := g.Stop(t.Context()); err != nil {
@@ -157,6 +157,8 @@ func TestStopCommandThatHangsIsCutShort(t *testing.T) {
 		RunDir: dir,
 		Start:  script(t, dir, "run", "echo $$ > @DIR@/pid; exec sleep 1000"),
 		Stop:   script(t, dir, "halt", "echo $$ > @DIR@/halting; exec sleep 1000"),
+
+		StopTimeout: time.Second,
 	})
 	start(t, g)
 	pid := pidIn(t, filepath.Join(dir, "pid"))
@@ -195,6 +197,8 @@ func TestServiceThatSaysItRunsIsNotStopped(t *testing.T) {
 		Start:  guard.Command{Args: []string{"/bin/true"}},
 		Stop:   guard.Command{Args: []string{"/bin/true"}},
 		Status: guard.Command{Args: []string{"/bin/true"}}, // always 0: running
+
+		StopTimeout: 300 * time.Millisecond,
 	})
 	start(t, g)
 	if err := g.Stop(t.Context()); err == nil {

@@ -16,18 +16,21 @@ const often = 20 * time.Millisecond
 // timeout. Fewer failures are ignored.
 func TestWatchFindsAnIllService(t *testing.T) {
 	p := newPlace(t)
-	// The command counts its calls. The second and third fail, the fourth succeeds, and from the seventh on it hangs.
+	// The command counts its calls. The second and third fail, the fourth succeeds, and from the seventh on it fails.
 	g := p.guard(Config{
-		Start: sh("exec sleep 1000"), HealthInterval: often, HealthTimeout: 300 * time.Millisecond, HealthFall: 3,
+		Start: sh("exec sleep 1000"), HealthInterval: often, HealthTimeout: await.Patience, HealthFall: 3,
 		Health: sh(`n=$(cat %[1]s 2>/dev/null || echo 0); n=$((n+1)); echo $n > %[1]s
-			case $n in 1|4|5|6) exit 0;; 2|3) exit 1;; *) exec sleep 1000;; esac`, p.path("n")),
+			case $n in 1|4|5|6) exit 0;; *) exit 1;; esac`, p.path("n")),
 	})
 	check(t, g.Start(t.Context(), nil))
-	wantError(t, g.Watch(t.Context()), "not healthy, 3 times in a row, because its health command has failed (/bin/sh was killed")
+	wantError(t, g.Watch(t.Context()), "not healthy, 3 times in a row, because its health command has failed (exit status 1")
 	if text, _ := os.ReadFile(p.path("n")); string(text) != "9\n" {
 		t.Errorf("asked %s times", text)
 	}
 	wantState(t, g, Running) // a check of the state changes nothing
+
+	NewSet(g).Tune([]Config{{Name: g.name, Health: sh("exec sleep 1000"), HealthInterval: often}})
+	wantError(t, g.Watch(t.Context()), "not healthy, 2 times in a row, because its health command has failed (/bin/sh was killed")
 }
 
 // If no event reports the end of a service, Watch finds it by polling the status command or the pid file.
@@ -39,7 +42,7 @@ func TestWatchFindsAnEnd(t *testing.T) {
 	}
 	for name, cfg := range rows {
 		t.Run(name, func(t *testing.T) {
-			cfg.Start, cfg.HealthInterval, cfg.HealthTimeout = sh(daemon, p.path("pid")), often, time.Second
+			cfg.Start, cfg.HealthInterval, cfg.HealthTimeout = sh(daemon, p.path("pid")), often, await.Patience
 			g := p.guard(cfg)
 			check(t, g.Start(t.Context(), nil))
 			// An end while the start command still runs is reported by Exited.
@@ -57,14 +60,14 @@ func TestWatchFindsAnEnd(t *testing.T) {
 // A start is complete only when the service is healthy. It fails if the service does not become healthy.
 func TestStartWaitsForHealth(t *testing.T) {
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh(`(sleep 0.3; touch %s) & exec sleep 1000`, p.path("well")), Health: sh("test -f %s", p.path("well"))})
+	g := p.guard(Config{Start: sh(`(sleep 0.3; touch %s) & exec sleep 1000`, p.path("well")), Health: sh("test -f %s", p.path("well")), HealthTimeout: await.Patience})
 	check(t, g.Start(t.Context(), nil))
 	if !p.exists("well") {
 		t.Error("started before it was well")
 	}
 	check(t, g.Stop(t.Context()))
-	g = p.guard(Config{Start: sh(stays, p.path("pid")), Health: sh("exit 1"), StartTimeout: 300 * time.Millisecond})
-	wantError(t, g.Start(t.Context(), nil), "not healthy")
+	g = p.guard(Config{Start: sh(stays, p.path("pid")), Health: sh("test -s %s && touch %s; exit 1", p.path("pid"), p.path("asked"))})
+	wantError(t, p.startUntil(g, "asked"), "not healthy")
 	if alive(p.pid("pid")) {
 		t.Error("it was left running")
 	}
@@ -98,7 +101,7 @@ func TestWatchOfAUnit(t *testing.T) {
 func TestSetWatch(t *testing.T) {
 	p := newPlace(t)
 	one := p.guard(Config{Start: sh("exec sleep 1000")})
-	two := p.guard(Config{Start: sh("exec sleep 1000"), Health: sh("test ! -f %s", p.path("ill")), HealthInterval: often})
+	two := p.guard(Config{Start: sh("exec sleep 1000"), Health: sh("test ! -f %s", p.path("ill")), HealthInterval: often, HealthTimeout: await.Patience})
 	two.name = "two"
 	check(t, two.Start(t.Context(), nil))
 	found := make(chan error, 1)

@@ -15,16 +15,17 @@ import (
 	"github.com/solovip/solovip/internal/await"
 )
 
-// serve is a service that notes its process ID in /run/NAME.pid. It ends after SIGTERM, but not while /run/slow is there.
+// serve is a service that notes its process ID in /run/NAME.pid. It ends after SIGTERM, but not while /run/slow is there. Its unit
+// needs KillMode=mixed: otherwise systemd may also signal the touch that answers the signal.
 const serve = `trap 'touch /run/$1.asked; while [ -e /run/slow ]; do sleep 0.02; done; touch /run/$1.stopped; exit' TERM
 echo $$ >/run/$1.new; mv /run/$1.new /run/$1.pid; while :; do sleep 0.02; done
 `
 
-// engine stands in for Docker. As there, a container is no relative of the command that starts it.
+// engine stands in for Docker. As there, a container is no relative of the command that starts it, and only its main process gets SIGTERM.
 const engine = `#!/bin/sh
 [ ! -e /run/engine-down ] || { echo "Cannot connect to the Docker daemon" >&2; exit 1; }
 case $1 in
-run) systemd-run -q --collect -p DefaultDependencies=no --unit=box /bin/sh /run/serve box; until [ -e /run/box.pid ]; do sleep 0.02; done ;;
+run) systemd-run -q --collect -p DefaultDependencies=no -p KillMode=mixed --unit=box /bin/sh /run/serve box; until [ -e /run/box.pid ]; do sleep 0.02; done ;;
 ps) [ "$(systemctl show -P MainPID box)" = 0 ] || echo "0123 box" ;;
 stop) systemctl stop box ;;
 kill) systemctl kill --signal=KILL box ;;
@@ -53,6 +54,10 @@ var serviceUnits = map[string]string{
 	"empty.service":    oneshot + "ExecStart=/bin/true\n",
 	"forgets.service":  plainUnit + "[Service]\nType=oneshot\nKillMode=process\nExecStart=/bin/sh -c 'sleep 1000 &'\n",
 	"orphan.service":   plainUnit + "[Service]\nKillMode=none\nExecStart=/bin/sh -c 'setsid /bin/sh /run/serve orphan & exec sleep 1000'\n",
+	"remains.service": oneshot + "ExecStart=/bin/sh -c 'env -i /bin/sh /run/serve remains &'\n" +
+		"ExecStop=/bin/sh -c 'touch /run/undo.asked; while [ -e /run/slow ]; do sleep 0.02; done; touch /run/undo.stopped'\n",
+	"phoenix.service": plainUnit + "StartLimitIntervalSec=0\n" + serving("phoenix") +
+		"Restart=always\nRestartSec=20ms\nExecStopPost=/bin/sh -c 'sleep 0.02; echo $SERVICE_RESULT >>/run/phoenix.ends'\n",
 	"loose.target":     plainUnit + "Wants=simple.service\n",
 	"nameless.service": plainUnit + "[Service]\nExecStart=/run/docker run image\n",
 	"recovers.service": oneshot + "ExecStart=/bin/sh -c 'touch /run/recovers; while [ -e /run/slow ]; do sleep 0.02; done'\n",
@@ -61,6 +66,7 @@ var serviceUnits = map[string]string{
 // withServices is besideSystemd for the serviceUnits.
 func withServices(t *testing.T) bool {
 	t.Helper()
+	t.Parallel() // each test has its own systemd
 	if !besideSystemd(t, serviceUnits) {
 		return false
 	}
@@ -72,10 +78,16 @@ func withServices(t *testing.T) bool {
 // unitGuard returns a guard as a configuration without timeouts gives it, and removes what earlier services have noted.
 func unitGuard(t *testing.T, unit string, status ...string) *Guard {
 	t.Helper()
+	return unitGuardBy(t, dial, unit, status...)
+}
+
+// unitGuardBy is unitGuard with another way to systemd.
+func unitGuardBy(t *testing.T, connect func(context.Context) (Units, error), unit string, status ...string) *Guard {
+	t.Helper()
 	check(t, exec.CommandContext(t.Context(), "/bin/sh", "-c", "rm -f /run/*.pid /run/*.asked /run/*.stopped /run/slow").Run())
 	g, err := New(Config{
-		Name: "db", RunDir: t.TempDir(), Systemd: unit, Units: dial, Status: Command{Args: status},
-		StopTimeout: 2 * time.Second, StartTimeout: NoLimit, Grace: NoLimit, HealthInterval: often, HealthTimeout: 5 * time.Second,
+		Name: "db", RunDir: t.TempDir(), Systemd: unit, Units: connect, Status: Command{Args: status},
+		StopTimeout: await.Patience, StartTimeout: NoLimit, Grace: NoLimit, HealthInterval: often, HealthTimeout: await.Patience,
 	})
 	check(t, err)
 	t.Cleanup(g.Close)

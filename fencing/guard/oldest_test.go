@@ -91,10 +91,7 @@ func withOlderCalls(t *testing.T, flags ...string) {
 
 func TestWithOlderCalls(t *testing.T) { withOlderCalls(t, followers) }
 
-// TestAStartThatFails is left out, because it measures short times.
-func TestAllWithOlderCalls(t *testing.T) {
-	withOlderCalls(t, commandTests(t), "-test.skip=^TestAStartThatFails$")
-}
+func TestAllWithOlderCalls(t *testing.T) { withOlderCalls(t, commandTests(t)) }
 
 // Linux 5.10 has no cgroup.kill. RHEL 8 also has the system calls of 4.18, and control groups only of version 1.
 func TestOnTheOldestKernel(t *testing.T) {

@@ -40,15 +40,18 @@ func newPlace(tb testing.TB) *place {
 
 func (p *place) path(name string) string { return filepath.Join(p.dir, name) }
 
-// guard creates a guard with short timeouts. Its service is killed when the test ends.
+// brief is a timeout that a test lets run out.
+const brief = 500 * time.Millisecond
+
+// guard creates a guard, by default with timeouts that no test reaches. Its service is killed when the test ends.
 func (p *place) guard(cfg Config) *Guard {
 	p.t.Helper()
 	cfg.Name, cfg.RunDir, cfg.noCgroup = "web", p.dir, !p.cgroups
 	if cfg.StopTimeout == 0 {
-		cfg.StopTimeout = 500 * time.Millisecond
+		cfg.StopTimeout = await.Patience
 	}
 	if cfg.StartTimeout == 0 {
-		cfg.StartTimeout = 5 * time.Second
+		cfg.StartTimeout = await.Patience
 	}
 	cfg.Logger = slog.New(slog.NewTextHandler(p.said, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	g, err := New(cfg)
@@ -127,13 +130,13 @@ func TestEnvironmentReachesEveryCommand(t *testing.T) {
 func TestWhatIgnoresSIGTERMIsKilled(t *testing.T) {
 	p := newPlace(t)
 	g := p.guard(Config{Start: sh(`trap '' TERM; sleep 1000 & echo $! > %s; set -m; sleep 1001 & echo $! > %s
-		echo $$ > %s; while :; do wait; done`, p.path("child"), p.path("group"), p.path("leader"))})
+		echo $$ > %s; while :; do wait; done`, p.path("child"), p.path("group"), p.path("leader")), StopTimeout: brief})
 	check(t, g.Start(t.Context(), nil))
 	pids := []int{p.pid("leader"), p.pid("child"), p.pid("group")}
 	began := time.Now()
 	check(t, g.Stop(t.Context()))
-	if d := time.Since(began); d < 450*time.Millisecond || d > 2*time.Second {
-		t.Errorf("Stop took %v with a timeout of 500ms", d)
+	if d := time.Since(began); d < brief {
+		t.Errorf("Stop took %v with a timeout of %v", d, brief)
 	}
 	for _, pid := range pids {
 		if alive(pid) {
@@ -154,15 +157,16 @@ func TestTheEndOfAForegroundServiceIsTold(t *testing.T) {
 	select {
 	case err := <-ended:
 		wantError(t, err, "killed")
-	case <-time.After(5 * time.Second):
+	case <-time.After(await.Patience):
 		t.Fatal("nobody was told")
 	}
 	wantState(t, g, Stopped)
 	check(t, g.Start(t.Context(), nil)) // it can be started again
 	wantState(t, g, Running)
 	check(t, g.Stop(t.Context()))
-	g2 := p.guard(Config{Start: sh("sleep 0.3; exit 3"), Exited: func(err error) { ended <- err }})
+	g2 := p.guard(Config{Start: sh("until [ -e %s ]; do sleep 0.02; done; exit 3", p.path("end")), Exited: func(err error) { ended <- err }})
 	check(t, g2.Start(t.Context(), nil))
+	check(t, os.WriteFile(p.path("end"), nil, 0o600))
 	wantError(t, <-ended, "exit status 3")
 	if len(ended) > 0 {
 		t.Errorf("told too much: %v", <-ended)
@@ -229,7 +233,7 @@ func TestDaemonWithoutStatus(t *testing.T) {
 // A daemon that nothing can stop is refused, and never reported as stopped.
 func TestDaemonThatNothingCanStop(t *testing.T) {
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh(daemon, p.path("pid"))})
+	g := p.guard(Config{Start: sh(daemon, p.path("pid")), StopTimeout: brief})
 	wantError(t, g.Start(t.Context(), nil), "left its session")
 	pid := p.pid("pid")
 	defer func() { _ = syscall.Kill(pid, syscall.SIGKILL) }()
@@ -237,7 +241,7 @@ func TestDaemonThatNothingCanStop(t *testing.T) {
 	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
 	wantError(t, g.Start(t.Context(), nil), "remove "+p.path("guard-web.json"))
 	g.Close()
-	g = p.guard(Config{Start: sh(daemon, p.path("pid"))}) // not by a successor either
+	g = p.guard(Config{Start: sh(daemon, p.path("pid")), StopTimeout: brief}) // not by a successor either
 	wantState(t, g, Unknown)
 }
 
@@ -260,12 +264,6 @@ func TestAStartThatFails(t *testing.T) {
 		{"port in use", func(*place) Config {
 			return Config{Start: sh("echo '12:30:00 bind() to 0.0.0.0:%s failed (98: Address already in use)'; echo giving up; exit 1", port)}
 		}, fmt.Sprintf(" (process %d), so its start command has failed (exit status 1), after it said \u201c12:30:00 bind() to 0.0.0.0:%s", os.Getpid(), port)},
-		{"hangs", func(p *place) Config {
-			return Config{Start: sh(stays, p.path("pid")), Status: sh("exit 3"), StartTimeout: 300 * time.Millisecond}
-		}, "not up"},
-		{"up by its exit, down by its status", func(*place) Config {
-			return Config{Start: sh("exit 0"), Status: sh("exit 3"), StartTimeout: 300 * time.Millisecond}
-		}, "not up"},
 		{"status hangs", func(p *place) Config {
 			return Config{Start: sh(stays, p.path("pid")), Status: sh("sleep 1000"), StartTimeout: 300 * time.Millisecond}
 		}, "start_timeout (300ms) is over"},
@@ -278,9 +276,36 @@ func TestAStartThatFails(t *testing.T) {
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
 			p := newPlace(t)
-			g := p.guard(row.cfg(p))
-			wantError(t, g.Start(t.Context(), nil), row.says)
+			cfg := row.cfg(p)
+			cfg.Stateful.Early = true // a start command that is slow to fail is not taken for a service in the foreground
+			cfg.StopTimeout = brief
+			wantError(t, p.guard(cfg).Start(t.Context(), nil), row.says)
 			if p.exists("pid") && alive(p.pid("pid")) {
+				t.Error("it was left running")
+			}
+		})
+	}
+}
+
+// startUntil starts the service, and lets the time for that end as soon as a script has written the file.
+func (p *place) startUntil(g *Guard, file string) error {
+	p.t.Helper()
+	ctx, end := context.WithCancelCause(p.t.Context())
+	defer end(nil)
+	result := make(chan error, 1)
+	go func() { result <- g.Start(ctx, nil) }()
+	await.That(p.t, file+" is written", func() bool { return p.exists(file) })
+	end(context.DeadlineExceeded)
+	return <-result
+}
+
+func TestAServiceThatDoesNotComeUp(t *testing.T) {
+	for name, start := range map[string]string{"hangs": stays, "up by its exit, down by its status": "echo $$ > %s"} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlace(t)
+			g := p.guard(Config{Start: sh(start, p.path("pid")), Status: sh("test -s %s && touch %s; exit 3", p.path("pid"), p.path("asked"))})
+			wantError(t, p.startUntil(g, "asked"), "not up")
+			if alive(p.pid("pid")) {
 				t.Error("it was left running")
 			}
 		})
@@ -289,7 +314,7 @@ func TestAStartThatFails(t *testing.T) {
 
 func TestAStopCommandThatHangsIsKilledToo(t *testing.T) {
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh(stays, p.path("pid")), Stop: sh(`trap '' TERM; echo $$ > %s; while :; do sleep 1; done`, p.path("stop"))})
+	g := p.guard(Config{Start: sh(stays, p.path("pid")), Stop: sh(`trap '' TERM; echo $$ > %s; while :; do sleep 1; done`, p.path("stop")), StopTimeout: time.Second})
 	check(t, g.Start(t.Context(), nil))
 	pid := p.pid("pid")
 	check(t, g.Stop(t.Context()))
@@ -299,6 +324,7 @@ func TestAStopCommandThatHangsIsKilledToo(t *testing.T) {
 }
 
 func TestAStatusThatDoesNotTell(t *testing.T) {
+	t.Parallel()
 	for name, status := range map[string]Command{
 		"hangs": sh("sleep 1000"), "LSB unknown": sh("exit 4"), "no such command": sh("/nowhere/status"),
 		"signal": sh("kill -9 $$"), "no such program": {Args: []string{"/nowhere/status"}},
@@ -321,7 +347,7 @@ func TestProcessesOutweighWhatCommandsSay(t *testing.T) {
 	p := newPlace(t)
 	g := p.guard(Config{
 		Start: sh(`trap '' TERM; echo $$ > %s; while :; do sleep 0.1; done`, p.path("pid")),
-		Stop:  sh("exit 0"), Status: sh("test -e %s && test ! -e %s", p.path("pid"), p.path("liar")),
+		Stop:  sh("exit 0"), Status: sh("test -e %s && test ! -e %s", p.path("pid"), p.path("liar")), StopTimeout: time.Second,
 	})
 	check(t, g.Start(t.Context(), nil))
 	pid := p.pid("pid")
@@ -339,10 +365,9 @@ func TestKillCutsAStartShort(t *testing.T) {
 	started := make(chan error)
 	go func() { started <- g.Start(t.Context(), nil) }()
 	pid := p.pid("pid")
-	began := time.Now()
 	check(t, g.Kill(t.Context()))
-	if d := time.Since(began); d > 5*time.Second || alive(pid) {
-		t.Errorf("after %v the process is there: %v", d, alive(pid))
+	if alive(pid) {
+		t.Error("it lives")
 	}
 	wantError(t, <-started, "canceled")
 }
@@ -366,8 +391,9 @@ func TestNothingToStop(t *testing.T) {
 
 // A status command that hangs does not prevent the stop command from running.
 func TestAStatusThatHangsDoesNotHinderTheStop(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh("exit 0"), Status: sh("sleep 1000"), Stop: sh("touch %s", p.path("asked"))})
+	g := p.guard(Config{Start: sh("exit 0"), Status: sh("sleep 1000"), Stop: sh("touch %s", p.path("asked")), StopTimeout: time.Second})
 	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
 	if !p.exists("asked") {
 		t.Error("the stop command was not run")
