@@ -186,7 +186,10 @@ func adopt(given Config, rec *record) (*Guard, error) {
 	g, file := blank(given), runFile(given.RunDir, given.Name)
 	switch {
 	case given.Systemd != "":
-		g.driver = &unit{cfg: g.cfg, file: file, out: g.out}
+		u := &unit{cfg: g.cfg, file: file, out: g.out}
+		if g.driver = u; rec != nil {
+			u.groups.recall(given.Systemd, file)
+		}
 	case given.isAgent():
 		g.driver = agent{newCommands(g.cfg, file, rec)}
 	default:

@@ -156,6 +156,7 @@ func Changed(cfg Config) bool {
 // forget removes a run file. The service has been verified to be stopped.
 func forget(file string) error {
 	_ = os.Remove(outputOf(file)) // there may be none
+	_ = os.Remove(groupsOf(file))
 	if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("remove the run file: %w", err)
 	}

@@ -18,7 +18,7 @@ func (m member) grouped() ([]process, error) {
 		return nil, nil
 	}
 	var pids []int
-	for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"} { // version 2, version 1
+	for _, root := range unitRoots() {
 		more, err := cgroup(filepath.Join(root, group)).pids()
 		if err != nil {
 			return nil, fmt.Errorf("look for processes of %s: %w", m.name, err)
@@ -84,8 +84,7 @@ func (o *offspring) look(s *service, sessions ...int) ([]process, error) {
 	}
 	var mains []int // only of new runs: the ID of a process that has ended may be another's later
 	for _, m := range s.members {
-		id := property[[]byte](m.properties, "InvocationID")
-		if run := []byte("INVOCATION_ID=" + hex.EncodeToString(id)); len(id) > 0 && !containsBytes(o.runs, run) {
+		if run := o.newRun(m); run != nil {
 			o.runs = append(o.runs, run)
 			mains = append(mains, int(property[uint32](m.properties, "MainPID")))
 		}
@@ -108,6 +107,25 @@ func (o *offspring) look(s *service, sessions ...int) ([]process, error) {
 		o.known[p.pid] = p.ticks
 	}
 	return found, nil
+}
+
+// newRun returns the mark of the member's present run; nil: it has none, or that is known. The caller holds mu.
+func (o *offspring) newRun(m member) []byte {
+	id := property[[]byte](m.properties, "InvocationID")
+	if run := []byte("INVOCATION_ID=" + hex.EncodeToString(id)); len(id) > 0 && !containsBytes(o.runs, run) {
+		return run
+	}
+	return nil
+}
+
+// follow looks for the processes of a member that systemd has restarted, so that a kill knows them without asking.
+func (o *offspring) follow(s *service) {
+	o.mu.Lock()
+	restarted := slices.ContainsFunc(s.members, func(m member) bool { return o.newRun(m) != nil })
+	o.mu.Unlock()
+	if restarted {
+		_, _ = o.look(s) // a kill looks again
+	}
 }
 
 // inRun reports whether the process has the ID of a run in its initial environment.

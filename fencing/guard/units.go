@@ -46,6 +46,8 @@ type unit struct {
 	file      string
 	out       *output // for the status command
 	offspring offspring
+	groups    unitGroups
+	sweeper   sweeper
 	unstopped []string // members whose stop has failed, if nothing else can show whether it has worked
 
 	mu      sync.Mutex // guards the fields below
@@ -63,7 +65,7 @@ type signs struct {
 	unseen     bool // nothing has
 }
 
-func (u *unit) close() {}
+func (u *unit) close() { u.sweeper.rest() }
 
 func (u *unit) env() []string {
 	u.mu.Lock()
@@ -125,6 +127,9 @@ func (u *unit) survey(ctx context.Context, c Units, age time.Duration) (s *servi
 	if s, err = survey(ctx, c, u.cfg.Systemd); err != nil {
 		return nil, false, err
 	}
+	if err := u.groups.note(s, u.cfg.Systemd, u.file); err != nil {
+		u.cfg.Logger.Warn("the cgroups of a guarded unit are not saved: after a crash of solovip, only systemd could find its members", "unit", u.cfg.Systemd, "err", err)
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.service = s
@@ -142,6 +147,9 @@ func (u *unit) state(ctx context.Context) (State, error) {
 		switch {
 		case err != nil:
 		case isUp(all[0]):
+			if fresh {
+				u.offspring.follow(s)
+			}
 			state, err = Running, u.whole(ctx, s, all)
 		case len(all.up()) > 0:
 			state, err = Running, fmt.Errorf("%w: %s", errPartly, strings.Join(all.up(), ", "))
@@ -265,8 +273,10 @@ func (u *unit) poll(ctx context.Context, s *service, look func(Units, states) er
 		switch {
 		case err == nil:
 			return nil
+		case errors.Is(err, errNotYet):
+			last = err
 		case ctx.Err() != nil:
-		case asked && !errors.Is(err, errNotYet), time.Since(answered) > silentAtMost:
+		case asked, time.Since(answered) > silentAtMost:
 			return err
 		default:
 			last = err

@@ -10,6 +10,7 @@ import (
 )
 
 func (u *unit) start(ctx context.Context, env []string) error {
+	u.sweeper.forget()
 	u.mu.Lock()
 	u.given, u.signs = env, signs{}
 	u.mu.Unlock()

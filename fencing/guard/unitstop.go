@@ -23,11 +23,13 @@ func (u *unit) stop(ctx context.Context, l limit) error {
 	return u.kill(ctx)
 }
 
-// kill sends SIGKILL to all processes of the service. It also queues stop jobs, so that Restart= does not start it again.
+// kill sends SIGKILL to all processes of the service. Then it queues stop jobs, so that Restart= does not start it again. If that
+// fails, the cgroups are kept empty after it has returned.
 func (u *unit) kill(ctx context.Context) error {
 	l := u.cfg.times.Load().toKill()
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), l.time+killLimit, l)
 	defer cancel()
+	u.strike()
 	if err := u.end(ctx, true); err != nil {
 		return fmt.Errorf("it cannot be shown to be stopped: %w", err)
 	}
@@ -49,15 +51,13 @@ type ending struct {
 func (u *unit) end(ctx context.Context, force bool) error {
 	e := &ending{unit: u, force: force}
 	if err := u.with(ctx, func(c Units) error { return e.begin(ctx, c) }); err != nil {
-		if left, _ := u.offspring.look(&service{}); force { // those that are known need no systemd
-			signalAll(left, unix.SIGKILL)
-		}
 		return err
 	}
 	err := u.poll(ctx, e.s, func(c Units, all states) error {
 		if err := e.units(ctx, c, all); err != nil {
 			return err
 		}
+		u.sweeper.rest() // systemd starts nothing any more
 		if err := e.rest(ctx, c); err != nil {
 			return err
 		}
@@ -67,6 +67,8 @@ func (u *unit) end(ctx context.Context, force bool) error {
 		return err
 	}
 	u.offspring.forget()
+	u.sweeper.forget()
+	u.groups.forget()
 	u.mu.Lock()
 	u.signs = signs{}
 	u.mu.Unlock()
@@ -81,7 +83,7 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 	e.before, _ = e.s.look(ctx, c)        // the stop is tried anyway
 	processes, _ := e.offspring.look(e.s) // while their parents live; an error shows again when the stop is verified
 	e.mu.Lock()
-	e.blind = e.s.hollow() && len(processes) == 0 && !e.signs.processes && !e.cfg.Status.isSet() && e.before != nil && !isStarting(e.before[0]) || e.signs.unseen
+	e.blind = e.s.hollow() && len(processes) == 0 && len(e.sweeper.hit()) == 0 && !e.signs.processes && !e.cfg.Status.isSet() && e.before != nil && !isStarting(e.before[0]) || e.signs.unseen
 	e.mu.Unlock()
 	e.killUnits(ctx, c)
 	if e.force {
@@ -197,7 +199,7 @@ func eldest(all []process) []process {
 func (e *ending) failures(ctx context.Context, c Units, all states) error {
 	var unstopped []string
 	for i, one := range all {
-		switch byThis := e.before == nil || isUp(e.before[i]); {
+		switch byThis := e.before == nil || isUp(e.before[i]) || slices.Contains(e.sweeper.hit(), one.Name); {
 		case !isFailed(one):
 		case slices.Contains(e.unstopped, one.Name), byThis && e.blind:
 			unstopped = append(unstopped, one.Name)

@@ -29,9 +29,12 @@ func NameUnits(ctx context.Context, cfg *config.Config, log *slog.Logger) {
 	}
 }
 
-// SystemdUnits connects to systemd.
+// SystemdUnits connects to systemd. Like systemctl it prefers systemd's own socket, which needs no D-Bus daemon but is only for root.
 func SystemdUnits(ctx context.Context) (guard.Units, error) {
-	conn, err := dbus.NewWithContext(ctx)
+	conn, err := dbus.NewSystemdConnectionContext(ctx)
+	if err != nil && ctx.Err() == nil {
+		conn, err = dbus.NewSystemConnectionContext(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to systemd: %w: is this host run by systemd?", err)
 	}

@@ -1,0 +1,118 @@
+package guard
+
+import (
+	"encoding/json"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/solovip/solovip/internal/durable"
+)
+
+// unitRoots returns where systemd has the cgroups of its units: with version 2, and with version 1.
+func unitRoots() []string { return []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"} }
+
+// memberGroup is what a kill has to know of a member.
+type memberGroup struct {
+	Name    string `json:"name"`
+	Group   string `json:"cgroup"`
+	Passive bool   `json:"passive,omitempty"` // or not known to be otherwise
+}
+
+func (m memberGroup) member() member {
+	return member{name: m.Name, properties: properties{"ControlGroup": m.Group}}
+}
+
+type memberGroups []memberGroup
+
+func (all memberGroups) service() *service {
+	s := &service{}
+	for _, m := range all {
+		s.members = append(s.members, m.member())
+	}
+	return s
+}
+
+// unitGroups has the cgroups of a guarded unit's members, as systemd has last described them. While the service is started they are
+// also in a file beside the run file, because the next worker may get no answer from systemd.
+type unitGroups struct {
+	mu    sync.Mutex // guards the fields below
+	all   memberGroups
+	saved memberGroups
+}
+
+// savedGroups is the content of that file.
+type savedGroups struct {
+	Unit    string       `json:"unit"`
+	Members memberGroups `json:"members"`
+}
+
+// groupsOf returns that file for a run file.
+func groupsOf(file string) string { return strings.TrimSuffix(file, fileSuffix) + ".cgroups" }
+
+func (g *unitGroups) known() memberGroups {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.all
+}
+
+// note takes the cgroups from a survey, and saves them if the service has a run file. The cgroup of a mount or a socket has only
+// systemd's own helpers.
+func (g *unitGroups) note(s *service, unit, file string) error {
+	var all memberGroups
+	for _, m := range s.members {
+		if kind := path.Ext(m.name); (kind == ".service" || kind == ".scope") && m.group() != "" {
+			all = append(all, memberGroup{m.name, m.group(), m.passive()})
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.all = all
+	if _, err := os.Stat(file); err != nil {
+		g.saved = nil
+	} else if !slices.Equal(all, g.saved) {
+		text, err := json.Marshal(savedGroups{unit, all})
+		if err == nil {
+			err = durable.Replace(groupsOf(file), text, 0o600)
+		}
+		if err != nil {
+			return err
+		}
+		g.saved = all
+	}
+	return nil
+}
+
+// forget is called when the files are removed.
+func (g *unitGroups) forget() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.saved = nil
+}
+
+// recall finds the cgroups of a service that an earlier run has started. Without the file, which older releases do not write, that is
+// only the guarded unit's own.
+func (g *unitGroups) recall(unit, file string) {
+	var kept savedGroups
+	if text, err := durable.ReadFile(groupsOf(file)); err == nil && json.Unmarshal(text, &kept) == nil && kept.Unit == unit {
+		g.all = kept.Members
+	} else if isService(unit) {
+		g.all = memberGroups{{unit, findGroup(unit), true}}
+	}
+}
+
+// findGroup looks for the cgroup of a service in all slices. If there is none, it returns where systemd would make it by default.
+func findGroup(unit string) string {
+	const deepest = 4
+	for _, root := range unitRoots() {
+		for depth := range deepest + 1 {
+			if found, _ := filepath.Glob(root + strings.Repeat("/*.slice", depth) + "/" + escapeGlob(unit)); len(found) > 0 { // the pattern is valid
+				return strings.TrimPrefix(found[0], root)
+			}
+		}
+	}
+	return "/system.slice/" + unit
+}

@@ -1,0 +1,144 @@
+package guard
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/wait"
+)
+
+// systemd or its bus may hang when a permission ends. So a unit is killed through the kernel before anybody is asked. Until systemd has
+// stopped the unit, it may start it again: by Restart=, or by a start that was still queued. So its cgroups are kept empty until then.
+
+// sweepEvery is how often the cgroups are emptied. The kernel has no event to wait for, because systemd removes the cgroup
+// of a unit that has ended, and makes a new one.
+const sweepEvery = 5 * time.Millisecond
+
+// sweeper keeps the cgroups of a unit empty.
+type sweeper struct {
+	mu     sync.Mutex // guards the fields below
+	stop   func()     // ends the sweeping, and waits for that; nil: it does not sweep
+	struck []string   // the members in which it has killed something since the last verified stop
+}
+
+// strike kills all known processes of the service, and goes on emptying its cgroups until the sweeper rests. It needs only the kernel.
+func (u *unit) strike() {
+	groups := u.groups.known()
+	// The processes that have left the cgroups are found by their parents, so these have to live. But a read in /proc can hang.
+	looked, done := context.WithTimeout(context.Background(), u.cfg.times.Load().stop/4)
+	defer done()
+	found := make(chan []process, 1)
+	go func() {
+		all, _ := u.offspring.look(groups.service()) // an error shows again when the stop is verified
+		found <- all
+		done()
+	}()
+	<-looked.Done()
+	u.sweeper.sweep(groups, true)
+	u.sweeper.begin(&u.groups)
+	signalAll(slices.DeleteFunc(<-found, stopsAUnit), unix.SIGKILL)
+}
+
+// begin sweeps from now on.
+func (s *sweeper) begin(groups *unitGroups) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stop != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for wait.Pause(ctx, sweepEvery) {
+			s.sweep(groups.known(), false)
+		}
+	})
+	s.stop = func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// rest ends the sweeping. No process is killed after it has returned.
+func (s *sweeper) rest() {
+	s.mu.Lock()
+	stop := s.stop
+	s.stop = nil
+	s.mu.Unlock()
+	if stop != nil {
+		stop()
+	}
+}
+
+// sweep kills the processes in the cgroups. It spares the commands by which systemd stops a unit, unless it can kill a whole cgroup:
+// only they end a passive member, and ExecStopPost= cleans up behind any.
+func (s *sweeper) sweep(groups memberGroups, first bool) {
+	for _, m := range groups {
+		victims, _ := m.member().grouped() // an error shows again when the stop is verified
+		if slices.ContainsFunc(victims, func(p process) bool { return p.pid == os.Getpid() }) {
+			continue
+		}
+		if m.Passive || !first {
+			victims = slices.DeleteFunc(victims, stopsAUnit)
+		}
+		if !m.Passive && (first || len(victims) > 0) {
+			cgroup(filepath.Join(unitRoots()[0], m.Group)).kill()
+		}
+		signalAll(victims, unix.SIGKILL) // what they fork meanwhile is found by the next sweep
+		s.mu.Lock()
+		if len(victims) > 0 && !slices.Contains(s.struck, m.Name) {
+			s.struck = append(s.struck, m.Name)
+		}
+		s.mu.Unlock()
+	}
+}
+
+// hit returns the members in which something was killed.
+func (s *sweeper) hit() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.struck)
+}
+
+// forget is called when the service is verified to be stopped, or is started.
+func (s *sweeper) forget() {
+	s.rest()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.struck = nil
+}
+
+// stopsAUnit reports whether the process is part of an ExecStop= or ExecStopPost=, or may become one. systemd gives each command a
+// session, and only these two $SERVICE_RESULT: see systemd.exec(5).
+func stopsAUnit(p process) bool {
+	pid := p.session
+	if pid <= 1 {
+		pid = p.pid // it has no session of its own yet
+	}
+	leader := "/proc/" + strconv.Itoa(pid)
+	program, err := os.Readlink(leader + "/exe")
+	if err != nil {
+		return false
+	}
+	name := filepath.Base(strings.TrimSuffix(program, " (deleted)"))
+	if p.parent == 1 && p.pid == pid && (name == "systemd" || name == "systemd-executor") {
+		return true // it has not run its command yet
+	}
+	env, _ := os.ReadFile(leader + "/environ")
+	if len(env) == 0 {
+		if args, err := os.ReadFile(leader + "/cmdline"); err == nil && len(args) == 0 {
+			return true // the kernel is loading its program
+		}
+		env, _ = os.ReadFile(leader + "/environ")
+	}
+	return bytes.Contains(append([]byte{0}, env...), []byte("\x00SERVICE_RESULT="))
+}
