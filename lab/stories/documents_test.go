@@ -308,7 +308,6 @@ func theShortWay(s trio) {
 func lookAround(s trio) {
 	s.lb01.sees("OK: ", "solovip status")
 	s.lb01.sees("if the peers are lost now", "solovip fence status")
-	s.lb01.sees("lb01", "solovip events")
 	s.lb01.sees("lb01", "solovip events --since 24h")
 	s.lb01.sees("active (running)", "systemctl status solovip")
 	s.lb01.sees("MASTER", "journalctl -u solovip -n 50")
