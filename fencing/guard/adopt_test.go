@@ -251,6 +251,7 @@ func TestSwappedPIDFile(t *testing.T) {
 	} {
 		for _, end := range []string{"stop", "kill", "successor"} {
 			t.Run(what+", "+end, func(t *testing.T) {
+				t.Parallel()
 				p := newPlace(t)
 				p.cgroups = end != "stop"
 				g := p.guard(Config{Start: sh(daemon, p.path("pid")), PIDFile: p.path("pid")})
