@@ -38,7 +38,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 	}, ""},
 	{"a lost reply is taken for a failure", sim.BoundPromise, []Edit{
 		{"witness/lease.go", "if !refused && f.renews {", "if false && !refused {"},
-	}, ""},
+	}, "witness.TestDoubtOutlastsRestore"},
 	{"a promise is given while a swap is in flight", sim.BoundPromise, []Edit{
 		{"witness/lease.go", "if _, ok := l.flight.takes[claim]; ok {", "if _, ok := l.flight.takes[claim]; ok && false {"},
 	}, ""},

@@ -24,7 +24,11 @@ func TestPlantedBugs(t *testing.T) {
 				return cmd.CombinedOutput()
 			}
 			if test := m.Story[strings.Index(m.Story, ".")+1:]; test != "" {
-				out, err := run("-test.run=^"+test+"$", "-test.failfast")
+				args := []string{"-test.run=^" + test + "$", "-test.failfast"}
+				if m.Package() == "." { // some of these tests play random stories, and end at the first that fails
+					args = append(args, "-seeds=3000", "-failures=1")
+				}
+				out, err := run(args...)
 				if err == nil || !bytes.Contains(out, []byte("--- FAIL: "+test)) {
 					t.Fatalf("%s does not find it: %v\n%s", m.Story, err, out)
 				}

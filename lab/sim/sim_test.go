@@ -62,6 +62,15 @@ func TestSimStories(t *testing.T) {
 		played, *length, float64(played)/time.Since(begin).Seconds(), overlap.Round(time.Second), exposures)
 }
 
+// TestSimSomeStories plays a tenth of the random stories, for those who cannot wait for all.
+func TestSimSomeStories(t *testing.T) {
+	defer func(many int) { *seeds = many }(*seeds)
+	*seeds /= 10
+	t.Run("clusters", TestSimStories)
+	t.Run("bucket", TestSimBucket)
+	t.Run("database", TestSimDatabase)
+}
+
 // TestSimNamesDiffer plays stories in which the files have different names for the claims. An address still has at most
 // one holder.
 func TestSimNamesDiffer(t *testing.T) {
