@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Building takes much longer than finding most bugs. So all bugs go into one build: a function with a bug gets a second body, and a
@@ -26,6 +27,7 @@ var errOutside = errors.New("the bug is not within a function")
 // Tests builds and runs tests with planted bugs. The present directory has to be two levels below the root.
 type Tests struct {
 	Dir   string            // for the binaries
+	mu    sync.Mutex        // held during a build, so that the next one finds its packages compiled
 	built map[string]string // by package
 }
 
@@ -35,6 +37,8 @@ func (t *Tests) Command(ctx context.Context, b Bug, args ...string) (*exec.Cmd, 
 	if err != nil {
 		return nil, err
 	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	binary := t.built[b.Package()]
 	switch _, err = b.bodies(); {
 	case errors.Is(err, errOutside):

@@ -16,6 +16,7 @@ func TestPlantedBugs(t *testing.T) {
 	tests := planted.Tests{Dir: t.TempDir()}
 	for _, m := range planted.Bugs {
 		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
 			run := func(args ...string) ([]byte, error) {
 				cmd, err := tests.Command(t.Context(), m, args...)
 				if err != nil {
