@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -45,7 +43,7 @@ func (u *unit) strike() {
 	<-looked.Done()
 	u.sweeper.sweep(groups, true)
 	u.sweeper.begin(&u.groups)
-	signalAll(slices.DeleteFunc(<-found, stopsAUnit), unix.SIGKILL)
+	killAll(slices.DeleteFunc(<-found, stopsAUnit))
 }
 
 // begin sweeps from now on.
@@ -93,7 +91,7 @@ func (s *sweeper) sweep(groups memberGroups, first bool) {
 		if !m.Passive && (first || len(victims) > 0) {
 			cgroup(filepath.Join(unitRoots()[0], m.Group)).kill()
 		}
-		signalAll(victims, unix.SIGKILL) // what they fork meanwhile is found by the next sweep
+		killAll(victims) // what they fork meanwhile is found by the next sweep
 		s.mu.Lock()
 		if len(victims) > 0 && !slices.Contains(s.struck, m.Name) {
 			s.struck = append(s.struck, m.Name)

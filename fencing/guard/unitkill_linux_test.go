@@ -74,8 +74,7 @@ func TestAKillAsksNobody(t *testing.T) {
 			}
 			awaitEnd(t, pid)
 			giveUp()
-			<-result
-			check(t, g.Kill(t.Context()))
+			check(t, <-result)
 		})
 	}
 }

@@ -87,7 +87,7 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 	e.mu.Unlock()
 	e.killUnits(ctx, c)
 	if e.force {
-		signalAll(slices.DeleteFunc(processes, e.controls), unix.SIGKILL)
+		killAll(slices.DeleteFunc(processes, e.controls))
 	}
 	e.openLatch(ctx, c)
 	if _, err := c.StopUnitContext(ctx, e.cfg.Systemd, replace, nil); err != nil {
@@ -116,9 +116,9 @@ func (e *ending) controls(p process) bool {
 	})
 }
 
-func signalAll(all []process, sig unix.Signal) {
+func killAll(all []process) {
 	for _, p := range all {
-		signalOne(p, sig)
+		signalOne(p, unix.SIGKILL)
 	}
 }
 
@@ -157,7 +157,7 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 	}
 	switch {
 	case e.force, time.Since(e.asked) > e.s.root().timeout("TimeoutStopUSec"):
-		signalAll(left, unix.SIGKILL)
+		killAll(left)
 		verb = "kill"
 	default:
 		for _, p := range eldest(left) { // a child that its parent leaves behind has its turn then
