@@ -33,11 +33,13 @@ func TestPlantedBugs(t *testing.T) {
 			if i < 0 {
 				t.Fatal("there is no such bug")
 			}
+			bug := planted.Bugs[i]
+			bug.Story = "" // the tests of this package have to find it
 			mode := l.Mode.String()
 			if l.Bucket {
 				mode = "bucket"
 			}
-			run, err := tests.Command(t.Context(), planted.Bugs[i], "-test.run=^TestExplore$", "-test.v", "-mode="+mode,
+			run, err := tests.Command(t.Context(), bug, "-test.run=^TestExplore$", "-test.v", "-mode="+mode,
 				fmt.Sprintf("-faults=%d", l.Faults), "-only="+l.Only, fmt.Sprintf("-length=%v", l.Length))
 			if err != nil {
 				t.Fatal(err)

@@ -41,7 +41,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 	}, "witness.TestDoubtOutlastsRestore"},
 	{"a promise is given while a swap is in flight", sim.BoundPromise, []Edit{
 		{"witness/lease.go", "if _, ok := l.flight.takes[claim]; ok {", "if _, ok := l.flight.takes[claim]; ok && false {"},
-	}, ""},
+	}, "node.TestNoUpgradeWhileATakeIsInDoubt"},
 	{"no wait after the start", sim.OneHolder, []Edit{
 		{"permission/promise.go", "case now.Before(free):", "case false:"},
 		{"witness/view.go", "s.At = later(l.freeAt(now, c), l.watched())", "s.At = l.freeAt(now, c)"},
@@ -50,7 +50,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 	{"a node record is renewed without noticing that a claim was taken", sim.OneHolder, []Edit{
 		{"witness/lease.go", "if r.Holder == \"\" || r.Holder == l.cfg.Node || r.Released {", "if true {"},
 		{"witness/view.go", "if r.Holder != l.cfg.Node || r.Incarnation != l.cfg.Incarnation || r.Token != token || r.Released {", "if r.Token > token+1_000_000 {"},
-	}, ""},
+	}, "witness.TestEviction"},
 	{"the address is added before the gate is armed", sim.GateFirst, []Edit{
 		{"internal/executor/order.go", "append(append(all, gates...), addresses...)", "append(append(all, addresses...), gates...)"},
 	}, ""},
@@ -59,7 +59,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 	}, ""},
 	{"an address that cannot be removed counts as gone", sim.GuardsFirst, []Edit{
 		{"internal/executor/addresses.go", "		return err\n", "		off = c.Settings.Addresses\n"},
-	}, ""},
+	}, "internal/executor.TestOrderOfEffects"},
 	{"the claim is released before the guard has stopped", sim.GuardsFirst, []Edit{
 		{"node/leaving.go", "if !l.off || s.held.state != guardsOff ||", "if !l.off ||"},
 	}, ""},
@@ -115,7 +115,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimNamesDiffer"},
 	{"an address is promised twice, in claims of two names", sim.OneHolder, []Edit{
 		{"permission/things.go", "return g.to, other", "return \"\", other"},
-	}, "TestSimNamesDiffer"},
+	}, "permission.TestOneAddressIsPromisedOnce"},
 	{"the address is added while the promotion runs", sim.ReadyFirst, []Edit{
 		{"node/preparing.go", "s.held.state == guardsPrepared &&", "s.held.state != guardsOff &&"},
 	}, "TestSimDatabase"},
