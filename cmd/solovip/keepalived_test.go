@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 func TestUnderTheNameKeepalived(t *testing.T) {
+	needs.CleanCheck(t)
 	const server = "virtual_server 10.0.0.100 80 {\nprotocol TCP\nreal_server 10.0.0.1 80 {\n@\n}\n}\n"
 	file := filepath.Join(t.TempDir(), "k.conf")
 	for _, c := range []struct {
@@ -44,6 +47,7 @@ func TestUnderTheNameKeepalived(t *testing.T) {
 }
 
 func TestNothingToRun(t *testing.T) {
+	needs.CleanCheck(t)
 	if code, out, _ := solovip(t, "config", "check", "--strict", os.DevNull); code != exitFailed || !strings.Contains(out, "there is nothing to run") {
 		t.Errorf("exit %d\n%s", code, out)
 	}

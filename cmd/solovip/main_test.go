@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node/launch"
 )
@@ -151,6 +152,7 @@ vrrp_instance VI_1 {
 `
 
 func TestConfigCheckExitCodes(t *testing.T) {
+	needs.CleanCheck(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		file := filepath.Join(dir, name)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // script is a fence agent that follows the protocol. Its device is a file that contains on or off. Parameters
@@ -82,9 +84,7 @@ func read(t *testing.T, file string) string {
 
 // TestAgentHasItsOwnScheduling: the daemon may run with another priority. A fence agent does not inherit it.
 func TestAgentHasItsOwnScheduling(t *testing.T) {
-	if os.Geteuid() != 0 && os.Getenv("CI") != "true" {
-		t.Skip("needs root, to change its priority")
-	}
+	needs.Priorities(t)
 	a, file := device(t, "nice")
 	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
 	usual, err := unix.SchedGetAttr(os.Getppid(), 0)

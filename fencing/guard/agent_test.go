@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // agentConfig returns the configuration for an agent at a path. parameters are names and values in turn.
@@ -149,6 +150,7 @@ func TestAgentDummyIsWatched(t *testing.T) {
 
 // The successor of a dead daemon has only the run file, which has to be enough to stop the resource by its agent.
 func TestAgentAnythingIsKilledByASuccessor(t *testing.T) {
+	needs.Cgroups(t)
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	cfg := debians(t, "heartbeat:anything", "binfile", "/usr/bin/sleep", "cmdline_options", "600", "pidfile", pidFile)
 	start(t, newGuard(t, cfg))

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // forks starts a service in the background, as its unit does and as somebody may do by hand.
@@ -87,23 +88,9 @@ exec env -i PATH="$PATH" container=lab SYSTEMD_UNIT_PATH="$1" SYSTEMD_LOG_TARGET
 // Inside of them, dbus.NewWithContext, which the daemon uses, connects to this systemd.
 func bootSystemd(t *testing.T, unitFiles map[string]string) int {
 	t.Helper()
-	unavailable := func(format string, args ...any) {
-		t.Helper()
-		if os.Getenv("CI") == "true" {
-			t.Fatalf(format, args...)
-		}
-		t.Skipf(format, args...)
-	}
-	if os.Geteuid() != 0 {
-		unavailable("needs root, for namespaces")
-	}
-	if _, err := os.Stat("/lib/systemd/systemd"); err != nil {
-		unavailable("needs systemd: %v", err)
-	}
+	needs.Systemd(t)
 	group, err := testCgroup("systemd")
-	if err != nil {
-		unavailable("needs a control group: %v", err)
-	}
+	check(t, err)
 	t.Cleanup(group.remove)
 	dir, err := os.Open(string(group))
 	check(t, err)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 var favoured = flag.Bool("favoured", false, "be the process that TestFavour starts")
@@ -24,12 +25,7 @@ func TestFavour(t *testing.T) {
 		beFavoured(t)
 		return
 	}
-	if os.Geteuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("needs root, to lower a nice value")
-		}
-		t.Skip("needs root, to lower a nice value")
-	}
+	needs.Priorities(t)
 	usual, err := exec.CommandContext(t.Context(), "sh", "-c", look).Output()
 	if err != nil {
 		t.Fatal(err)

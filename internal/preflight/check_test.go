@@ -28,6 +28,7 @@ import (
 
 // TestCheckOpensFiles: the check finds files for which a witness or a peer would refuse this host.
 func TestCheckOpensFiles(t *testing.T) {
+	needs.CleanCheck(t)
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
 	key, err := mesh.NewKey(rand.Reader)
@@ -105,6 +106,7 @@ func TestCheckOpensFiles(t *testing.T) {
 // TestCheckFindsWhatTheHostLacks: an interface or a source address that is missing is reported once, at its place, and
 // only if solovip does not create it and nobody expects it later.
 func TestCheckFindsWhatTheHostLacks(t *testing.T) {
+	needs.CleanCheck(t)
 	here := hostInterface(t)
 	for name, tt := range map[string]struct {
 		global, lines string
@@ -162,6 +164,7 @@ func hostInterface(t *testing.T) string {
 // TestCheckOpensWhatIsNotOfACluster: the check finds notify FIFOs to which nothing can be written, and files because of
 // which no mail is sent, or which others may read.
 func TestCheckOpensWhatIsNotOfACluster(t *testing.T) {
+	needs.CleanCheck(t)
 	dir := t.TempDir()
 	for name, mode := range map[string]os.FileMode{"secret": 0o600, "open": 0o644} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("x"), mode); err != nil {
@@ -206,6 +209,7 @@ func siteOf(t *testing.T, text string) *config.Site {
 
 // TestCheckNamesAllThatCannotWork: each thing that the host lacks gets one warning, which names all that depends on it.
 func TestCheckNamesAllThatCannotWork(t *testing.T) {
+	needs.CleanCheck(t)
 	const server = "virtual_server 10.0.0.3 80 {\nprotocol TCP\nreal_server 10.0.0.4 80 {\n}\n}\n"
 	const bfd = "bfd_instance b {\nneighbor_ip 192.0.2.2\nsource_ip 192.0.2.77\n}\n"
 	two := func(lines string) string {

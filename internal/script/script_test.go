@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 const (
@@ -155,6 +157,7 @@ func TestRunAsAnotherUser(t *testing.T) {
 
 // A script may read what its user may read through a group, such as docker's socket through the group docker.
 func TestGroupsOfTheUser(t *testing.T) {
+	needs.Namespaces(t)
 	asRoot(t)
 	groups, err := os.ReadFile("/etc/group")
 	if err != nil {

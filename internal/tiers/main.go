@@ -57,6 +57,9 @@ func run(ctx context.Context, table string, args []string, out io.Writer) (passe
 	defer os.RemoveAll(shared)
 	// An ordinary user's PATH lacks nft, keepalived and nginx.
 	r := runner{flags: args[1:], env: append(os.Environ(), "SOLOVIP_TEST_SHARED="+shared, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")}
+	if len(os.TempDir()) > len("/var/tmp") { // tests make sockets there, and a socket's path has at most 107 bytes
+		r.env = append(r.env, "TMPDIR=/tmp")
+	}
 	races := filepath.Join(shared, "race")
 	if want.race { // by the environment, so that the daemons that tests build and start are watched, too
 		r.env = append(r.env, "CGO_ENABLED=1", "GOFLAGS="+os.Getenv("GOFLAGS")+" -race", "GORACE=atexit_sleep_ms=0 log_path="+races)

@@ -1,13 +1,15 @@
 package needs
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 const namespaces = syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID
@@ -28,6 +30,30 @@ func Root(tb testing.TB) {
 	if os.Geteuid() != 0 {
 		tb.Skip("needs root")
 	}
+}
+
+// Priorities skips the test unless it may raise priorities and lock memory.
+func Priorities(tb testing.TB) {
+	tb.Helper()
+	Root(tb)
+	if !has(unix.CAP_SYS_NICE) || !has(unix.CAP_IPC_LOCK) {
+		tb.Skip("needs CAP_SYS_NICE and CAP_IPC_LOCK")
+	}
+}
+
+// CleanCheck skips the test where `config check` finds an error in every file: for a root without CAP_NET_ADMIN.
+func CleanCheck(tb testing.TB) {
+	tb.Helper()
+	if os.Geteuid() == 0 && !has(unix.CAP_NET_ADMIN) {
+		tb.Skip("needs CAP_NET_ADMIN, or an ordinary user")
+	}
+}
+
+// has reports whether this thread has a capability.
+func has(capability int) bool {
+	var sets [2]unix.CapUserData
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0])
+	return err == nil && sets[capability/32].Effective&(1<<(capability%32)) != 0
 }
 
 // Namespaces skips the test unless it runs as a root that may make namespaces and mount file systems.
@@ -56,24 +82,32 @@ func OwnNamespaces(tb testing.TB) {
 	}
 }
 
+// Cgroups skips the test unless it may make cgroups of version 2.
+func Cgroups(tb testing.TB) {
+	tb.Helper()
+	Root(tb)
+	if try(tb.Context(), nil, `test -w "$(findmnt -rn -t cgroup2 -o TARGET | head -n 1)"`) != nil {
+		tb.Skip("needs a writable cgroup2")
+	}
+}
+
 // Systemd skips the test unless systemd can be booted in namespaces, with a cgroup of its own.
 func Systemd(tb testing.TB) {
 	tb.Helper()
 	Namespaces(tb)
-	Programs(tb, "/lib/systemd/systemd", "systemctl", "nsenter", "ip", "findmnt")
-	const script = `mount --make-rprivate /; mount -t proc proc /proc
-groups=$(findmnt -rn -t cgroup2 -o TARGET | head -n 1); [ -w "$groups" ] || { echo "no writable cgroup2 is mounted"; exit 1; }`
-	if err := try(tb.Context(), &syscall.SysProcAttr{Cloneflags: namespaces}, script); err != nil {
+	Cgroups(tb)
+	Programs(tb, "/lib/systemd/systemd", "systemctl", "nsenter", "ip")
+	if err := try(tb.Context(), &syscall.SysProcAttr{Cloneflags: namespaces}, "mount --make-rprivate /; mount -t proc proc /proc"); err != nil {
 		tb.Skipf("needs systemd in a container: %v", err)
 	}
 }
 
-// try runs a script in new namespaces.
+// try runs a script, in the namespaces that attr asks for.
 func try(ctx context.Context, attr *syscall.SysProcAttr, script string) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-ec", script)
 	cmd.SysProcAttr = attr
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s (%w)", strings.TrimSpace(string(out)), err)
+		return fmt.Errorf("%w %s", err, bytes.TrimSpace(out))
 	}
 	return nil
 }
