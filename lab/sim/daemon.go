@@ -308,7 +308,7 @@ func (d *daemon) poll() {
 		}
 		d.mesh.miss(d)
 		if !d.host.trouble.storeFails {
-			d.host.disk.Bound.Pass(d.host.boot().Sub(d.began))
+			d.host.disk.Pass(d.host.boot().Sub(d.began))
 		}
 		d.host.overstays()
 		seeRole(d)

@@ -142,7 +142,7 @@ func (w *World) newDisk() bool {
 
 // newDisk reports whether this host may refuse its promise in mode quorum because its disk is new.
 func (h *Host) newDisk() bool {
-	return h.world.Shape.Mode == arbiter.ModeQuorum && h.daemon != nil && h.disk.Bound.Lost
+	return h.world.Shape.Mode == arbiter.ModeQuorum && h.daemon != nil && h.disk.Lost
 }
 
 // newDisk reports the same for the mesh witness.

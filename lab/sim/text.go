@@ -78,13 +78,13 @@ func (s Shape) loaded(set Setting) Setting {
 // text returns the host's file.
 func (h *Host) text() string {
 	s := h.world.Shape
-	text := s.clusterText(h.file) + s.fencingText() + "vrrp_script " + scriptName + " {\n script /bin/check\n}\n"
+	blocks := []string{s.clusterText(h.file), s.fencingText(), "vrrp_script " + scriptName + " {\n script /bin/check\n}\n"}
 	for claim := range s.Claims {
 		if !h.without[claim] {
-			text += h.claimText(claim) + h.guardText(claim)
+			blocks = append(blocks, h.claimText(claim), h.guardText(claim))
 		}
 	}
-	return text
+	return strings.Join(blocks, "")
 }
 
 // clusterText returns the blocks that decide the mode.
