@@ -237,6 +237,7 @@ func TestConfigTimingShowsTheInequality(t *testing.T) {
 }
 
 func TestDaemonRefusesABrokenConfiguration(t *testing.T) {
+	needs.Namespaces(t) // a node opens its packet socket first
 	dir := t.TempDir()
 	file := filepath.Join(dir, "broken.conf")
 	if err := os.WriteFile(file, []byte("vrrp_instance VI_1 {\n"), 0o600); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // modeOf returns the mode of a test's file: all but a configuration are executable.
@@ -46,6 +47,7 @@ func moving(t *testing.T, units string) string {
 // accept them without a warning.
 func upgraded(t *testing.T, old string) (*config.Config, string) {
 	t.Helper()
+	needs.Root(t) // scripts of another user get a warning
 	dir := t.TempDir()
 	old = putFile(t, dir, "keepalived.conf", old)
 	_, text, errOut := solovip(t, "config", "upgrade", "--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12", "--witness", "w1=10.0.0.13", old)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // nginxPair is a typical configuration of two hosts with nginx: notify scripts run it where the address is, but a
@@ -41,6 +42,7 @@ vrrp_instance VI_1 {
 // TestConfigUpgrade: the result for a keepalived.conf passes the check on each node without changes. nginx has a
 // guard, and the check no longer keeps the standby in FAULT.
 func TestConfigUpgrade(t *testing.T) {
+	needs.Root(t) // scripts of another user get a warning
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)

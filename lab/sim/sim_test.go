@@ -62,10 +62,10 @@ func TestSimStories(t *testing.T) {
 		played, *length, float64(played)/time.Since(begin).Seconds(), overlap.Round(time.Second), exposures)
 }
 
-// TestSimSomeStories plays a tenth of the random stories, for those who cannot wait for all.
+// TestSimSomeStories plays a twentieth of the random stories, for those who cannot wait for all.
 func TestSimSomeStories(t *testing.T) {
 	defer func(many int) { *seeds = many }(*seeds)
-	*seeds /= 10
+	*seeds /= 20
 	t.Run("clusters", TestSimStories)
 	t.Run("bucket", TestSimBucket)
 	t.Run("database", TestSimDatabase)

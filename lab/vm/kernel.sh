@@ -7,6 +7,7 @@
 # With the argument "oldest" it takes that of Debian 11, Linux 5.10, and keeps it apart. It comes from the mirror that
 # this host uses, or from DEBIAN_MIRROR.
 set -eu
+PATH=$PATH:/usr/sbin:/sbin # for depmod
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/solovip/vm${1:+-$1}
 mkdir -p "$cache"
