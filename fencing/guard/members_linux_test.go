@@ -58,6 +58,8 @@ var serviceUnits = map[string]string{
 		"ExecStop=/bin/sh -c 'touch /run/undo.asked; while [ -e /run/slow ]; do sleep 0.02; done; touch /run/undo.stopped'\n",
 	"phoenix.service": plainUnit + "StartLimitIntervalSec=0\n" + serving("phoenix") +
 		"Restart=always\nRestartSec=20ms\nExecStopPost=/bin/sh -c 'sleep 0.02; echo $SERVICE_RESULT >>/run/phoenix.ends'\n",
+	"early.socket":     plainUnit + "[Socket]\nListenStream=/run/early.socket\nService=simple.service\n",
+	"late.service":     oneshot + "ExecStart=/bin/true\nExecStop=/bin/sleep 1000\n[Unit]\nAfter=early.socket\n",
 	"loose.target":     plainUnit + "Wants=simple.service\n",
 	"nameless.service": plainUnit + "[Service]\nExecStart=/run/docker run image\n",
 	"recovers.service": oneshot + "ExecStart=/bin/sh -c 'touch /run/recovers; while [ -e /run/slow ]; do sleep 0.02; done'\n",
@@ -295,4 +297,16 @@ func TestGroupOfAnInactiveUnit(t *testing.T) {
 			t.Errorf("in %q: got %q, want %q", slice, got, want)
 		}
 	}
+}
+
+// At a shutdown a socket waits for basic.target, and that waits for solovip. late.service stands for both.
+func TestASocketStopsWhileTheHostShutsDown(t *testing.T) {
+	if !withServices(t) {
+		return
+	}
+	g := unitGuard(t, "early.socket")
+	check(t, g.Start(t.Context(), nil))
+	check(t, exec.CommandContext(t.Context(), "/bin/sh", "-ec", "systemctl start late; systemctl stop --no-block late early.socket").Run())
+	check(t, g.Stop(t.Context()))
+	wantState(t, g, Stopped)
 }

@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 
@@ -16,6 +17,12 @@ import (
 
 // unordered is the job mode in which a job waits for no other.
 const unordered = "ignore-dependencies"
+
+// isTrigger reports whether a unit only starts another one. Such a unit is ordered before basic.target, and solovip after that. So
+// at a shutdown its stop would wait for solovip's, which waits for it. It needs no order, because it serves nothing itself.
+func isTrigger(name string) bool {
+	return slices.Contains([]string{".socket", ".timer", ".path"}, path.Ext(name))
+}
 
 // transients is the part of a connection to systemd that creates units. go-systemd's has it.
 type transients interface {

@@ -125,8 +125,12 @@ func killAll(all []process) {
 // units returns nil if all members are stopped. It stops those that the guarded unit has not taken along, or that were started again.
 func (e *ending) units(ctx context.Context, c Units, all states) error {
 	for _, one := range all {
-		if isUp(one) && one.JobType != "stop" && one.ActiveState != "deactivating" {
+		switch {
+		case !isUp(one), one.ActiveState == "deactivating":
+		case one.JobType != "stop":
 			_, _ = c.StopUnitContext(ctx, one.Name, replace, nil) // the effect is checked in the next round
+		case isTrigger(one.Name):
+			_, _ = c.StopUnitContext(ctx, one.Name, unordered, nil) // as above
 		}
 	}
 	if up := all.up(); len(up) > 0 {
