@@ -122,6 +122,7 @@ func (p *program) showReport(out report.Printer, r *run) {
 		out.Brief = r.page != ""
 		marks := &shown.Result.History.Marks
 		*marks = slices.DeleteFunc(slices.Clone(*marks), func(m verify.Mark) bool { return m.Kind == verify.Notice })
+		shown.Result.History.Blind = nil
 	}
 	out.Report(&shown)
 }

@@ -46,9 +46,10 @@ func TestLastAskCounts(t *testing.T) {
 func TestHangingReading(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		hangs := true
+		var hangs atomic.Bool
+		hangs.Store(true)
 		r := latest.New(30*time.Second, func(ctx context.Context) (string, error) {
-			if hangs {
+			if hangs.Load() {
 				<-ctx.Done() // a real read function might even ignore that
 			}
 			return "mended", ctx.Err()
@@ -59,10 +60,11 @@ func TestHangingReading(t *testing.T) {
 			t.Errorf("after %v: %+v", time.Since(begun), got)
 		}
 		for _, after := range []time.Duration{time.Second, 20 * time.Second} { // before and after the reading counts as slow
-			hangs, begun = true, time.Now()
+			hangs.Store(true)
+			begun = time.Now()
 			r.Ask()
 			<-time.After(after) // in virtual time
-			hangs = false
+			hangs.Store(false)
 			r.Ask()
 			if got := <-r.Results(); got.Value != "mended" || got.Err != nil || time.Since(begun) > max(after, 10*time.Second) {
 				t.Errorf("mended after %v, after %v: %+v", after, time.Since(begun), got)
