@@ -37,6 +37,7 @@ func TestRequestsForPromisesAreRepeated(t *testing.T) {
 			<-time.After(repeatEvery * 3 / 2)
 			c.then(&u)
 			<-time.After(time.Minute)
+			synctest.Wait() // the race detector learns from it that the timers have ended
 			if copies.Load() != c.copies || len(u.ids) > 0 {
 				t.Errorf("%s: %d copies, want %d; still open: %v", c.name, copies.Load(), c.copies, u.ids)
 			}

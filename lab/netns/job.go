@@ -215,9 +215,9 @@ func (s *stage) end(cause error) error {
 	err := s.cmd.Wait()
 	s.left()
 	if cause == nil {
-		return err
+		cause = err
 	}
-	if text := bytes.TrimSpace(s.stderr.Bytes()); len(text) > 0 {
+	if text := bytes.TrimSpace(s.stderr.Bytes()); cause != nil && len(text) > 0 {
 		return fmt.Errorf("%w; the stage says: %s", cause, text)
 	}
 	return cause

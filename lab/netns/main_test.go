@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	// With the race detector a program sleeps for a second before it exits. The guarded service would seem not to stop.
-	os.Setenv("GORACE", "atexit_sleep_ms=0")
+	os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0")
 	await.Together(3) // with six on two processors, programs took seconds to start
 	os.Exit(m.Run())
 }

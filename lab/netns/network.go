@@ -183,8 +183,8 @@ func (n *network) close() {
 // nodeOf returns the name of the host with this hardware address, or the address itself.
 func (n *network) nodeOf(mac net.HardwareAddr) string {
 	for name, h := range n.hosts {
-		for _, c := range h.cables {
-			if c.mac.String() == mac.String() {
+		for i := range h.cables { // no copy: a step may change the cable's other fields meanwhile
+			if h.cables[i].mac.String() == mac.String() {
 				return name
 			}
 		}

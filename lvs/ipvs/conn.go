@@ -14,7 +14,6 @@ import (
 
 	moby "github.com/moby/ipvs"
 	"github.com/sirupsen/logrus"
-	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
@@ -77,19 +76,35 @@ func Open(ctx context.Context, cfg Config) (*Conn, error) {
 // findFamily returns the number of the netlink family of IPVS. The query makes the kernel load the module if
 // it can. Otherwise findFamily runs modprobe.
 func findFamily(ctx context.Context) (int, error) {
-	family, err := netlink.GenlFamilyGet("IPVS")
+	family, err := askFamily()
 	if errors.Is(err, syscall.ENOENT) {
 		ctx, cancel := context.WithTimeout(ctx, loadLimit)
 		defer cancel()
 		out, failed := exec.CommandContext(ctx, "modprobe", "ip_vs").CombinedOutput()
-		if family, err = netlink.GenlFamilyGet("IPVS"); err != nil && failed != nil {
+		if family, err = askFamily(); err != nil && failed != nil {
 			return 0, fmt.Errorf("%w: %s", ErrNotLoaded, strings.TrimSuffix(failed.Error()+": "+strings.TrimSpace(string(out)), ": "))
 		}
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotLoaded, err)
 	}
-	return int(family.ID), nil
+	return family, nil
+}
+
+// askFamily asks the kernel for that number. netlink.GenlFamilyGet would send two bytes of this program's memory with the question.
+func askFamily() (int, error) {
+	m := nl.NewNetlinkRequest(nl.GENL_ID_CTRL, 0)
+	m.AddRawData([]byte{nl.GENL_CTRL_CMD_GETFAMILY, nl.GENL_CTRL_VERSION, 0, 0})
+	m.AddRawData(nl.NewRtAttr(nl.GENL_CTRL_ATTR_FAMILY_NAME, nl.ZeroTerminated("IPVS")).Serialize())
+	answers, err := m.Execute(unix.NETLINK_GENERIC, 0)
+	if err != nil {
+		return 0, err
+	}
+	if len(answers) != 1 || len(answers[0]) < nl.SizeofGenlmsg {
+		return 0, errGarbled
+	}
+	family, err := parse(answers[0][nl.SizeofGenlmsg:])
+	return int(family.number(nl.GENL_CTRL_ATTR_FAMILY_ID)), err
 }
 
 // prepared returns a channel that is closed when moby/ipvs has been initialised. On its first use in a
