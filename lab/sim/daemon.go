@@ -57,6 +57,7 @@ type daemon struct {
 
 	takes   []take        // sent to the witness; the outcome may be unknown
 	smooth  time.Duration // until then a healthy network delays no other swap
+	stalled time.Duration // when the last timer went off that was too late for the fastest timing
 	stored  time.Time     // when the last pending write to the disk will be complete
 	version int64         // of this node's record at the witness, as last seen
 }
@@ -233,7 +234,11 @@ func (d *daemon) schedule(at time.Time) {
 	d.wake = due
 	d.ticks++
 	tick := d.ticks
-	w.After(due-w.Now+d.lateness(), func() {
+	late := d.lateness()
+	if t := d.file.Timing; t.Quickens() && late > t.Fastest(0).Hold/2 {
+		d.stalled = due + late
+	}
+	w.After(due-w.Now+late, func() {
 		if d.ticks == tick && d.host.daemon == d {
 			d.wake = 0
 			d.receive(internal, func() { d.step(node.Tick{}) })

@@ -139,6 +139,10 @@ func (w *World) lost(h *Host, claim int, cause string) {
 	if w.Shape.Mode == arbiter.ModeQuorum && w.Now-h.security[claim].taken <= w.most.Timing.Wait {
 		cause = "a voter may still be bound to a rival"
 	}
+	// The fastest timing does not bear every stall that a slower one does: see decision 0017.
+	if d := h.daemon; d != nil && d.stalled != 0 && (w.Now-d.stalled).Abs() <= d.file.Timing.Late {
+		cause = "it has stalled for half of the fastest hold time"
+	}
 	if w.rivalRenews(h) {
 		cause = "both nodes hold something, and only one of them can by the bucket"
 	}
