@@ -35,7 +35,7 @@ type effect struct {
 	text    string
 	id      int  // its number on its stand
 	alone   bool // keepalived 2.2.7 does not know the keyword, or ignores it
-	timed   bool // the time between states counts, and how often each advert was sent
+	timed   bool // the time between states counts, and with "then" how often each advert was sent
 }
 
 // effectHost is the configuration that all effects have in common. The instance clock

@@ -260,7 +260,8 @@ func (n *neighbour) view(e effect) []string {
 		if strings.Contains(text, "neighbour") && heard[text][times-1].Sub(heard[text][0]) > late {
 			text += ", slowly"
 		}
-		if strings.Contains(text, "neighbour") || e.timed && strings.Contains(text, "Priority") {
+		// Adverts count only as answers. How many periodic ones fit into the observation depends on when its end is noticed.
+		if strings.Contains(text, "neighbour") || e.timed && strings.HasPrefix(e.says, "then") && strings.Contains(text, "Priority") {
 			text += fmt.Sprintf(", times %d", times)
 		}
 		view = append(view, text)

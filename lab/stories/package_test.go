@@ -34,7 +34,7 @@ mount -t cgroup2 cgroup2 $root/sys/fs/cgroup 2>/dev/null || { mount -t sysfs sys
 mount --rbind /dev $root/dev
 mount -t tmpfs tmpfs $root/dev/shm
 if [ ! -e $root/etc/systemd/system/lab.target ]; then # this is the first boot
-    rm -rf $root/etc/systemd/system/*.wants
+    rm -rf $root/etc/systemd/system/*.wants $root/var/lib/man-db/auto-update # or each dpkg would index the manual pages
     printf '[Unit]\nDefaultDependencies=no\n' >$root/etc/systemd/system/lab.target
     cp $1/*.deb $1/*.rpm $root/srv
 fi
