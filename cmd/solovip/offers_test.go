@@ -20,6 +20,7 @@ import (
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/status"
@@ -91,6 +92,7 @@ func offerFlag(o release.Offers, command string, f cli.Flag) {
 
 // TestOffersExitCodes runs the program in each situation that has a code.
 func TestOffersExitCodes(t *testing.T) {
+	needs.CleanCheck(t)
 	o := release.Offers{}
 	try := func(situation, commands string, more ...string) {
 		for command := range strings.SplitSeq(commands, ", ") {
