@@ -41,11 +41,12 @@ func TestAKillAsksNobody(t *testing.T) {
 		{"remains.service", "remains", "running"},
 	} {
 		t.Run(tt.unit+" "+tt.how, func(t *testing.T) {
-			var hangs atomic.Bool
+			var hangs, waits atomic.Bool
 			patient, giveUp := context.WithCancel(t.Context())
 			defer giveUp()
 			connect := func(ctx context.Context) (Units, error) {
 				if hangs.Load() {
+					waits.Store(true)
 					<-patient.Done()
 				}
 				return dial(ctx)
@@ -64,6 +65,7 @@ func TestAKillAsksNobody(t *testing.T) {
 				var endPermission func()
 				result, endPermission = stopSlowly(t, g, tt.name)
 				hangs.Store(true)
+				await.That(t, "the stop waits for systemd", waits.Load)
 				endPermission()
 			default:
 				hangs.Store(true)

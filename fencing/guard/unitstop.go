@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,17 @@ import (
 func (u *unit) stop(ctx context.Context, l limit) error {
 	ctx, cancel := l.within(ctx)
 	defer cancel()
+	// The stop may hang in a call to systemd or in a read of /proc. The kill does not wait for it to return.
+	struck := make(chan struct{})
+	spare := context.AfterFunc(ctx, func() {
+		defer close(struck)
+		u.strike()
+	})
 	err := u.end(ctx, false)
+	if !spare() {
+		<-struck
+		err = cmp.Or(err, context.Cause(ctx))
+	}
 	if err == nil {
 		return nil
 	}
