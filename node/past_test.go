@@ -3,6 +3,7 @@ package node
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,36 @@ func TestNoUpgradeWhileATakeIsInDoubt(t *testing.T) {
 	w.step(Start{})
 	if w.run(testStart.Add(5 * time.Second)); err == nil {
 		t.Error("the program may leave")
+	}
+}
+
+// The witness falls silent during a take, and the node holds by its peer's vote. It may not vote while that take is in doubt, so the peer
+// could not take a claim that it hands over.
+func TestNoHandoverWhileATakeIsInDoubt(t *testing.T) {
+	for name, handover := range map[string]Event{
+		"by an operator": Handover{Claim: "VI_1"},
+		"by preemption":  PeerAsked{Request: arbiter.Request{ID: 1, Kind: arbiter.RequestHandover, From: "n2", To: "n1", Claim: "VI_1", Priority: 254}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := defaultConfig()
+			cfg.Mode, cfg.Members = arbiter.ModeLease, members([]string{"n2"}, nil)
+			w, err := newWorld(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.trace = func(text string) { w.up = w.up && !strings.HasPrefix(text, "ask the witness: take") }
+			w.step(Start{})
+			w.peers["n2"].claim("VI_1")
+			w.say(w.peers["n2"])
+			w.run(testStart.Add(20 * time.Second))
+			c := w.node.claims["VI_1"]
+			if !c.is(Held) || !c.permission.Doubtful() {
+				t.Fatalf("the claim is %v, in doubt: %t", c.phase.is(), c.permission.Doubtful())
+			}
+			if w.step(handover); !c.is(Held) {
+				t.Errorf("the claim is %v", c.phase.is())
+			}
+		})
 	}
 }
 

@@ -53,6 +53,23 @@ func TestOneAddressUnderTwoNames(t *testing.T) {
 	}
 }
 
+// TestNoOtherNamesAtANewStore: the records that showed another name are gone with the old store.
+func TestNoOtherNamesAtANewStore(t *testing.T) {
+	b := newBench(t, "n1", "n2")
+	n2 := b.leases["n2"]
+	b.leases["n1"].Consists("web", []string{"10.0.0.100"})
+	n2.Consists("shop", []string{"10.0.0.100"})
+	b.take("n1", "web")
+	if b.observe("n2"); !n2.Differ() {
+		t.Fatal("n2 does not see the other name")
+	}
+	b.replaceStore(nil)
+	b.observe("n2")
+	if n2.Trust(b.now); n2.Differ() {
+		t.Error("n2 sees the other name at an empty store")
+	}
+}
+
 // TestOneAddressTakenAtOnce: two nodes take the address under two names at the same time. Exactly one of them gets it.
 func TestOneAddressTakenAtOnce(t *testing.T) {
 	b := newBench(t, "n1", "n2")

@@ -58,6 +58,15 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 	{"a program is replaced while its take is in doubt", sim.BoundPromise, []Edit{
 		{"node/adopt.go", "c.is(Idle) && !c.permission.Doubtful():", "c.is(Idle):"},
 	}, "node.TestNoUpgradeWhileATakeIsInDoubt"},
+	{"an operator hands a claim over while its take is in doubt", sim.Live, []Edit{
+		{"node/operator.go", "\tif c.permission.Doubtful() {", "\tif false {"},
+	}, "node.TestNoHandoverWhileATakeIsInDoubt"},
+	{"a holder yields while its take is in doubt", sim.Live, []Edit{
+		{"node/held.go", "case c.permission.Doubtful():", "case false:"},
+	}, "node.TestNoHandoverWhileATakeIsInDoubt"},
+	{"a replaced witness still shows other names", sim.Live, []Edit{
+		{"witness/store.go", "\tl.things.known = false\n", ""},
+	}, "witness.TestNoOtherNamesAtANewStore"},
 	{"an old release ends the wait for services", sim.OneGuard, []Edit{
 		{"node/waiting.go", "recent := s.services.waiting.Sub(r.at) < offerFor", "recent := true"},
 	}, "node.TestOldReleaseDoesNotEndTheWaitForServices"},
