@@ -52,7 +52,7 @@ func TestScriptsThatMoveAnAddress(t *testing.T) {
 		conf[m] = m.write("a.conf", fmt.Sprintf(movedConf, priority, m.name), 0o644)
 		m.solovip(conf[m])
 	}
-	// moved waits for the last of these lines, and compares what was written since the last time. Lines with one of the
+	// moved waits for the last of these lines, and compares what was written from the last time up to it. Lines with one of the
 	// prefixes are left out: a node that starts tells BACKUP at any time.
 	done := 0
 	moved := func(starting []string, want ...string) {
@@ -63,6 +63,7 @@ func TestScriptsThatMoveAnAddress(t *testing.T) {
 			got = strings.Split(strings.TrimSpace(string(text)), "\n")[done:]
 			return slices.Contains(got, want[len(want)-1])
 		}, n1, n2)
+		got = got[:slices.Index(got, want[len(want)-1])+1]
 		done += len(got)
 		got = slices.DeleteFunc(got, func(l string) bool {
 			return slices.ContainsFunc(starting, func(prefix string) bool { return strings.HasPrefix(l, prefix) })
@@ -72,7 +73,7 @@ func TestScriptsThatMoveAnAddress(t *testing.T) {
 		}
 	}
 	both := []string{"n1 BACKUP", "n2 BACKUP"}
-	moved(both, "n1 MASTER begins")
+	moved([]string{"n1 BACKUP", "n2 "}, "n1 MASTER begins") // n2 may hold first, if it is ready first
 	n1.stop()
 	moved(both, "n1 MASTER ends", "n1 STOP begins", "n1 STOP ends", "n2 MASTER begins", "n2 MASTER ends")
 	n1.solovip(conf[n1])

@@ -100,14 +100,20 @@ func TestMailAsKeepalived(t *testing.T) {
 		t.Run(global, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t, "192.168.62")
+			mailed := []string{"VI_2"} // keepalived drops the mails that it has not sent when it stops, so each one is awaited
+			if global != "" {
+				mailed = append(mailed, "VI_1")
+			}
 			var got [2][]string
 			for n, start := range []starter{(*machine).keepalived, (*machine).solovip} {
 				m := b.machine([]string{"k", "s"}[n], 11+n)
 				box := m.postbox()
-				last := "VRRP Instance VI_2 - Entering "
 				await := func(state string, times int) {
 					t.Helper()
-					b.await(20*time.Second, "a mail about "+state, func() bool { return strings.Count(strings.Join(letters(box), "\n"), last+state) >= times }, m)
+					for _, instance := range mailed {
+						subject := "VRRP Instance " + instance + " - Entering " + state
+						b.await(20*time.Second, subject, func() bool { return strings.Count(strings.Join(letters(box), "\n"), subject) >= times }, m)
+					}
 				}
 				start(m, m.write("a.conf", strings.ReplaceAll(mailConf, "GLOBAL", global), 0o644))
 				await("MASTER", 1)
