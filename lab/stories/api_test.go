@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -74,6 +75,11 @@ func TestAPI(t *testing.T) {
 		code, body := ask(n1, w1, "/v1/holder/VI_1", reads...)
 		return code == "200" && strings.HasPrefix(body, "n1 holds VI_1")
 	}, n1)
+	b.await(await.Patience, "the worker for virtual servers and the witness's API answer", func() bool {
+		worker, _ := ask(n1, w1, "/v1/lvs", reads...)
+		witness, _ := ask(w1, n1, "/v1/healthz", reads...)
+		return worker == "200" && witness != ""
+	}, n1, w1)
 	answered := map[string]bool{}
 	doc := openAPI(t)
 	for path, schemas := range doc["get"] {

@@ -9,6 +9,7 @@ import (
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/release"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/status"
 )
 
 // notingScript notes in a file whether the host has the address when it is called. Its start takes a second, and fails if there is a
@@ -112,6 +113,9 @@ func TestGuardsForDataWhileMixed(t *testing.T) {
 		return strings.Contains(notes("n1"), "start with the address") && slices.ContainsFunc(s.snapshot("n1").Problems, func(p health.Problem) bool {
 			return p.Kind == health.Version && strings.Contains(p.Text, "while w1 runs an earlier release")
 		})
+	})
+	s.await("n2 has heard the witness, and so knows its release", func() bool {
+		return slices.ContainsFunc(s.snapshot("n2").Peers, func(p status.Peer) bool { return p.Name == "w1" && p.Heard })
 	})
 	n2 := s.plain("n2")
 	file := textOf(t, n2.path("solovip.conf"))

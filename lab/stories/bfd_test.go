@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -36,14 +36,18 @@ func TestBFDAsKeepalived(t *testing.T) {
 		} else {
 			m.start("keepalived", "-n", "-l", "-f", file, "-p", m.dir+"/k", "-r", m.dir+"/v", "-b", m.dir+"/b")
 		}
-		lines.still(b, m)
+		// The last line of each step is about the instance that has left FAULT: it has to wait for adverts first.
+		master := func(instance string, times int) {
+			t.Helper()
+			line := fmt.Sprintf("INSTANCE %q MASTER 100", instance)
+			b.await(await.Patience, name+" says "+line, func() bool { return lines.has(line, times) }, m)
+			lines.still(b, m)
+		}
+		master("i3", 1)
 		router.start("keepalived", "-n", "-l", "-f", router.write("a.conf", session("them", router, m), 0o644), "-p", router.dir+"/k", "-r", router.dir+"/v", "-b", router.dir+"/b")
-		b.await(20*time.Second, "a session that is up", func() bool {
-			return lines.has(`INSTANCE "i1" MASTER_PRIORITY 130`, 1) || lines.has(`INSTANCE "i0" MASTER 100`, 1)
-		}, m)
-		lines.still(b, m)
+		master("i0", 1)
 		router.stop()
-		lines.still(b, m)
+		master("i3", 2)
 		said[name] = bySubject(lines.list(), `"`)
 		m.stop()
 	}

@@ -93,7 +93,7 @@ func TestDBus(t *testing.T) {
 				if s.Path == object.Path() && s.Name == "org.keepalived.Vrrp1.Instance.VrrpStatusChange" && reflect.DeepEqual(s.Body, []any{uint32(2)}) {
 					return
 				}
-			case <-time.After(5 * time.Second):
+			case <-time.After(await.Patience):
 				t.Fatal("no signal of a master")
 			}
 		}

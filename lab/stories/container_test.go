@@ -46,7 +46,7 @@ func TestControlPlane(t *testing.T) {
 	holder := func() (one *machine) {
 		for _, m := range all {
 			if m.has("10.0.0.100", "") {
-				if one != nil {
+				if one != nil && one.has("10.0.0.100", "") { // it may have moved between the two looks
 					t.Errorf("%s and %s have the address", one.name, m.name)
 				}
 				one = m

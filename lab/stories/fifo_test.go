@@ -160,6 +160,7 @@ func TestFIFOsAsKeepalived(t *testing.T) {
 		}
 		await(`INSTANCE "VI 1" MASTER 100`, 1)
 		await(`GROUP "G" MASTER 0`, 1)
+		b.await(20*time.Second, "the script has failed under "+name, func() bool { return m.told("VRRP_Script(ready) failed") > 0 }, m)
 		m.write("ready", "", 0o644)
 		await(`INSTANCE "VI 1" MASTER_PRIORITY 120`, 1)
 		if err := os.Remove(filepath.Join(m.dir, "ready")); err != nil {

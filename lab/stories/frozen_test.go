@@ -9,12 +9,13 @@ import (
 	"github.com/solovip/solovip/internal/await"
 )
 
+// quickNode lets a master be silent for 1.8 s. On a busy machine it can be late by a second.
 const quickNode = `vrrp_instance VI_1 {
     interface eth0
     virtual_router_id 51
     version 3
     priority %d
-    advert_int 0.1
+    advert_int 0.5
     virtual_ipaddress {
         10.94.0.100/24
     }
@@ -32,11 +33,14 @@ func TestFrozenBackupHearsFirst(t *testing.T) {
 	n2.solovip(n2.write("a.conf", fmt.Sprintf(quickNode, 100), 0o644))
 	b.await(await.Patience, "n2 is a backup", func() bool { return n2.told("INIT -> BACKUP") == 1 }, n2)
 	for range 10 {
-		for _, s := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
-			if err := syscall.Kill(-n2.cmd.Process.Pid, s); err != nil {
+		for _, step := range []struct {
+			signal syscall.Signal
+			lasts  time.Duration
+		}{{syscall.SIGSTOP, 2 * time.Second}, {syscall.SIGCONT, 700 * time.Millisecond}} {
+			if err := syscall.Kill(-n2.cmd.Process.Pid, step.signal); err != nil {
 				t.Fatal(err)
 			}
-			b.never(700*time.Millisecond, "n1 let go", func() bool { return !n1.has("10.94.0.100", "") }, n1, n2)
+			b.never(step.lasts, "n1 let go", func() bool { return !n1.has("10.94.0.100", "") }, n1, n2)
 		}
 	}
 	if n := n2.told("BACKUP -> MASTER"); n != 0 {
