@@ -30,6 +30,7 @@ global_defs {
 vrrp_script well {
     script "/usr/bin/test ! -e @DIR@/ill"
     interval 1
+    timeout 10
     fall 1
     rise 1
 }

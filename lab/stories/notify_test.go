@@ -28,6 +28,7 @@ global_defs {
 vrrp_script ready {
     script "/usr/bin/test -e @DIR@/ready"
     interval 1
+    timeout 10
     weight 20
 }
 vrrp_sync_group G {

@@ -102,10 +102,13 @@ func TestConfigurationDoesNotAnswer(t *testing.T) {
 	}, m)
 	m.b.never(4*time.Second, "the node lets go, or its worker ends", func() bool { return !up() || m.worker() != worker }, m)
 
+	service := m.number("pid") // it and the address are still there when the next worker has its lock
 	if err := syscall.Kill(worker, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	m.b.await(20*time.Second, "another worker holds it, by the configuration of the one before", func() bool { return m.worker() != worker && up() }, m)
+	m.b.await(20*time.Second, "another worker holds it, by the configuration of the one before", func() bool {
+		return m.worker() != worker && m.number("pid") != service && up()
+	}, m)
 
 	write("")
 	if out, code := m.command("node", "--reload"); code != 0 {
@@ -136,9 +139,11 @@ func TestOwnFilesDamaged(t *testing.T) {
 		if err := syscall.Kill(m.cmd.Process.Pid, syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}
+		m.b.await(await.Patience, "the guardian is frozen", func() bool { return stopped(m.cmd.Process.Pid) }, m)
 		if err := syscall.Kill(worker, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
+		m.b.await(await.Patience, "the worker's end", func() bool { return !lives(worker) }, m)
 		for _, dir := range []string{"run", "state"} {
 			entries, err := os.ReadDir(filepath.Join(m.dir, dir))
 			if err != nil {
@@ -285,6 +290,8 @@ func TestDamagedProgram(t *testing.T) {
 	}
 	program := filepath.Join(m.dir, "solovip")
 	install := func(text []byte) {
+		syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
+		defer syscall.ForkLock.RUnlock()
 		if err := errors.Join(os.WriteFile(program+".new", text, 0o755), os.Rename(program+".new", program)); err != nil {
 			t.Fatal(err)
 		}
@@ -293,6 +300,7 @@ func TestDamagedProgram(t *testing.T) {
 	m.start(program, "node", "-f", m.write("solovip.conf", patientConf, 0o644), "--run-dir", filepath.Join(m.dir, "run"), "--state-dir", filepath.Join(m.dir, "state"))
 	up := func() bool { return m.has("192.168.60.30", "") && m.serves() }
 	b.await(20*time.Second, "n1 holds the address", up, m)
+	m.awaitStarted()
 
 	worker := m.worker()
 	install(whole[:len(whole)/2])
@@ -314,6 +322,7 @@ func TestDamagedProgram(t *testing.T) {
 func TestTakeOverWithAnotherService(t *testing.T) {
 	t.Parallel()
 	m, conf := aloneWith(t, patientConf)
+	m.awaitStarted()
 	former := m.number("pid")
 	text, err := os.ReadFile(conf)
 	if err != nil {
@@ -340,9 +349,7 @@ func TestReloadChangesAHealthCheck(t *testing.T) {
 	}
 	m, _ := aloneWith(t, with("health_interval 60"))
 	service := m.number("pid")
-	m.b.await(await.Patience, "the start is complete", func() bool {
-		return strings.Contains(strings.Join(strings.Fields(m.says("--json")), ""), `"guards":"running"`)
-	}, m)
+	m.awaitStarted()
 	m.write("solovip.conf", with("health_interval 0.1\nhealth /usr/bin/crul"), 0o644)
 	if out, code := m.command("node", "--reload"); code == 0 || !strings.Contains(out, "the new health command of guard sleeper at ") {
 		t.Errorf("a reload with a typing error: %d, %s", code, out)
@@ -360,6 +367,7 @@ func TestReloadChangesAHealthCheck(t *testing.T) {
 func TestPauseOutlastsAnUpgrade(t *testing.T) {
 	t.Parallel()
 	m, _ := aloneWith(t, patientConf)
+	m.awaitStarted()
 	m.must("guard", "pause", "VI_1")
 	worker := m.worker()
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "`solovip guard resume VI_1` ends that") || m.worker() != worker {

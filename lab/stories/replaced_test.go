@@ -10,6 +10,7 @@ import (
 const replacedConf = `vrrp_script ready {
     script "@DIR@/ready"
     interval 1
+    timeout 10
 }
 vrrp_instance VI_1 {
     interface eth0

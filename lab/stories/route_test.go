@@ -111,6 +111,7 @@ func TestRoutesAsKeepalived(t *testing.T) {
 			all = m.routing()
 			return m.has("192.168.63.100", "") && has("310:") && has("10.28.0.0/16") && has("fd21::/32") && has("10.23.0.0/16") && has("10.24.0.0/16") && has("10.25.0.0/16") && has("10.27.0.0/16") && has("weight 1")
 		}, m)
+		all = m.routing() // the routes were listed before the last rule was seen, and one may have come in between
 		if name == "keepalived" {
 			without, with = before, all
 		} else {

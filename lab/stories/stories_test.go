@@ -118,8 +118,11 @@ func TestNginxPair(t *testing.T) {
 			return func() bool { return m.has("192.168.30.30", "eth0:0") && c1.get("http://192.168.30.30/") == m.name }
 		}
 
+		underTest(t) // building it must not count as waiting
+		begin := time.Now()
 		start(n2, conf[n2])
-		took := b.await(await.Patience, "n2 alone is master", func() bool { return n2.has("192.168.30.30", "eth0:0") }, n2)
+		b.await(await.Patience, "n2 alone is master", func() bool { return n2.has("192.168.30.30", "eth0:0") }, n2)
+		took := time.Since(begin)
 		t.Logf("n2 alone: master after %v", took.Round(10*time.Millisecond))
 		if took < 3*time.Second {
 			t.Errorf("n2 alone was master after %v, before its timer of 3 s had run out", took)
@@ -129,6 +132,7 @@ func TestNginxPair(t *testing.T) {
 		took = b.await(await.Patience, "n1 takes over", serves(n1), n1, n2)
 		t.Logf("n1 took over after %v", took.Round(10*time.Millisecond))
 		b.await(await.Patience, "n2 lets go", func() bool { return !n2.has("192.168.30.30", "") }, n1, n2)
+		b.await(await.Patience, "n2's script has stopped nginx", func() bool { return n2.number("nginx.pid") == 0 }, n2)
 		n1.stop()
 		took = b.await(await.Patience, "the address and the service move to n2", serves(n2), n1, n2)
 		t.Logf("n2 had both after %v", took.Round(10*time.Millisecond))

@@ -214,6 +214,11 @@ func TestShippedUnit(t *testing.T) {
 	bin, _ := binary()
 	worker := func() string { pid, _ := s.in("cat", "/run/solovip/control.lock"); return pid }
 
+	s.b.await(30*time.Second, "the node has seen the end of the unit's start", func() bool { // before that it refuses a take-over
+		out, _ := s.in(bin, "status", "--json") // the exit code is the verdict
+		out = strings.Join(strings.Fields(out), "")
+		return strings.Contains(out, `"guards":"`) && !strings.Contains(out, `"guards":"starting"`)
+	})
 	if out, err := s.in(bin, "node", "--take-over"); err != nil {
 		t.Fatalf("take over: %v: %s", err, out)
 	}

@@ -35,6 +35,7 @@ vrrp_track_file off {
 vrrp_script ready {
     script "/usr/bin/test ! -e @DIR@/broken"
     interval 1
+    timeout 10
 }
 vrrp_sync_group faults {
     group {
@@ -67,6 +68,7 @@ vrrp_sync_group scripts {
 vrrp_script whole {
     script "/usr/bin/test ! -e @DIR@/broken"
     interval 1
+    timeout 10
 }
 vrrp_sync_group mixed {
     group {
@@ -135,13 +137,23 @@ func TestTrackersAsKeepalived(t *testing.T) {
 		} else {
 			m.keepalived(file)
 		}
-		lines.still(b, m)
-		for _, number := range []string{"5", "-254", "0", "0x10 of something", "00", "7"} {
-			m.write("number", number+"\n", 0o644)
+		// settles waits for a state that the step leads to, and then for the rest. A daemon that is late is silent, too.
+		settles := func(state string, times int) {
+			t.Helper()
+			b.await(20*time.Second, name+" says "+state, func() bool { return strings.Count(strings.Join(lines.list(), "\n"), state+" ") >= times }, m)
 			lines.still(b, m)
 		}
+		const zero, other = `INSTANCE "own2" MASTER`, `INSTANCE "own3" MASTER`
+		settles(zero, 1)
+		for _, step := range []struct {
+			number, state string
+			times         int
+		}{{"5", other, 1}, {"-254", `INSTANCE "own0" FAULT`, 1}, {"0", zero, 2}, {"0x10 of something", other, 2}, {"00", zero, 3}, {"7", other, 3}} {
+			m.write("number", step.number+"\n", 0o644)
+			settles(step.state, step.times)
+		}
 		m.write("broken", "", 0o644)
-		lines.still(b, m)
+		settles(`GROUP "scripts" FAULT`, 1)
 		said[name] = bySubject(lines.list(), `"`)
 		m.stop()
 	}
@@ -236,6 +248,7 @@ global_defs {
 vrrp_script told {
     script "@DIR@/told"
     interval 0.2
+    timeout 10
     rise 3
     fall 2
     weight 3
@@ -258,6 +271,7 @@ vrrp_script calm {
 vrrp_script nobody {
     script "/usr/bin/test ! -w /"
     interval 1
+    timeout 10
     user nobody
     weight 7
 }
@@ -338,6 +352,7 @@ global_defs {
 vrrp_script late {
     script "@DIR@/late"
     interval 1
+    timeout 10
     init_fail
 }
 `
@@ -359,6 +374,14 @@ vrrp_script late {
 	})
 }
 
+// writeProgram writes a script that can be run at once.
+func (m *machine) writeProgram(name, text string) string {
+	m.b.t.Helper()
+	syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
+	defer syscall.ForkLock.RUnlock()
+	return m.write(name, text, 0o755)
+}
+
 // TestWhatOutlastsATakeOver upgrades a node in the middle of things: an operator has taken one instance out by a file, the process
 // of another one is being restarted, and the notify script of a third one waits for a slow one. Nothing changes by that.
 func TestWhatOutlastsATakeOver(t *testing.T) {
@@ -367,7 +390,7 @@ func TestWhatOutlastsATakeOver(t *testing.T) {
 	m := b.machine("p", 11)
 	m.write("slow", "#!/bin/sh\nuntil [ -e @DIR@/go ]; do sleep 0.1; done\n", 0o755)
 	m.write("any", "#!/bin/sh\necho $3 >>@DIR@/told\n", 0o755)
-	process := exec.Command(m.write("svoutlasts.sh", "#!/bin/sh\nread -r x\n", 0o755))
+	process := exec.Command(m.writeProgram("svoutlasts.sh", "#!/bin/sh\nread -r x\n"))
 	in, err := process.StdinPipe()
 	if err = errors.Join(err, process.Start()); err != nil {
 		t.Fatal(err)

@@ -20,12 +20,15 @@ vrrp_instance VI_1 {
     virtual_router_id 51
     priority %d
     version 3
-    advert_int 0.2
+    advert_int 1
     virtual_ipaddress {
         192.168.64.100/24
     }
 }
 `
+
+// unheard is longer than the 3.6 s after which a backup that hears no adverts takes over.
+const unheard = 5 * time.Second
 
 // onVMAC reports whether the machine has the virtual address on the interface with the virtual MAC address.
 func (m *machine) onVMAC() bool {
@@ -60,7 +63,7 @@ func TestVirtualMAC(t *testing.T) {
 			conf := ours.write("a.conf", fmt.Sprintf(vmacConf, base, 150), 0o644)
 			ours.solovip(conf)
 			b.await(20*time.Second, "solovip takes it over", func() bool { return ours.onVMAC() && !theirs.onVMAC() }, ours, theirs)
-			b.never(2*time.Second, "keepalived does not hear the adverts", theirs.onVMAC, ours, theirs)
+			b.never(unheard, "keepalived does not hear the adverts", theirs.onVMAC, ours, theirs)
 			b.await(await.Patience, "the client finds it", finds, ours)
 
 			worker := ours.number("run/control.lock")
@@ -89,7 +92,7 @@ vrrp_instance VI_1 {
     %s
     virtual_router_id 51
     priority %d
-    advert_int 0.2
+    advert_int 1
     virtual_ipaddress {
         fe80::64:100/64
         fd64::100/64
@@ -136,7 +139,7 @@ func TestVirtualMAC6(t *testing.T) {
 				out, _ := exec.Command("ip", "-n", b.ns("c1"), "neigh").Output()
 				return strings.Contains(string(out), "fe80::64:100 dev eth0 lladdr 00:00:5e:00:02:33")
 			}, ours)
-			b.never(2*time.Second, "keepalived does not hear the adverts", has(theirs), ours, theirs)
+			b.never(unheard, "keepalived does not hear the adverts", has(theirs), ours, theirs)
 			ours.stop()
 			b.await(20*time.Second, "keepalived takes them over", has(theirs), ours, theirs)
 		})

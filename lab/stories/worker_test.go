@@ -61,6 +61,14 @@ func aloneWith(t *testing.T, text string) (m *machine, conf string) {
 	return m, conf
 }
 
+// awaitStarted waits until the node has seen that its guarded service runs. Before that it refuses a take-over.
+func (m *machine) awaitStarted() {
+	m.b.t.Helper()
+	m.b.await(await.Patience, "the start is complete", func() bool {
+		return strings.Contains(strings.Join(strings.Fields(m.says("--json")), ""), `"guards":"running"`)
+	}, m)
+}
+
 // number returns the process ID in a file; 0: there is none.
 func (m *machine) number(file string) int {
 	text, _ := os.ReadFile(filepath.Join(m.dir, file))
@@ -181,7 +189,8 @@ func TestNotifyAtATakeOver(t *testing.T) {
 	m.solovip(m.write("a.conf", instance(1)+instance(2), 0o644))
 	b.await(20*time.Second, "both are told", func() bool { return len(told()) == 2 }, m)
 	m.write("a.conf", instance(1)+instance(3), 0o644)
-	m.must("node", "--take-over")
+	m.must("node", "--take-over") // with nothing held it returns before the instances have a state
+	b.await(await.Patience, "the new instance is told", func() bool { return slices.Contains(told(), "VI_3 BACKUP\n") }, m)
 	m.stop()
 	if got, want := strings.Join(told(), ""), "VI_1 BACKUP\nVI_1 STOP\nVI_2 BACKUP\nVI_2 FAULT\nVI_3 BACKUP\nVI_3 STOP\n"; got != want {
 		t.Errorf("the scripts were told\n%swant\n%s", got, want)
