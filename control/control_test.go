@@ -236,7 +236,7 @@ func TestWatchTellsAChangeAtOnceAndOtherwiseEachSecond(t *testing.T) {
 	dir, l, _ := start(t)
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
-	snaps := make(chan status.Snapshot)
+	snaps, begun := make(chan status.Snapshot), time.Now()
 	go func() {
 		_ = dial(t, dir).Watch(ctx, func(s status.Snapshot) error {
 			snaps <- s
@@ -251,7 +251,7 @@ func TestWatchTellsAChangeAtOnceAndOtherwiseEachSecond(t *testing.T) {
 		}
 		return s, time.Now()
 	}
-	first, at := next()
+	first, _ := next()
 	if first.Claims[0].State != "BACKUP" {
 		t.Fatalf("first state %q, want BACKUP", first.Claims[0].State)
 	}
@@ -261,7 +261,7 @@ func TestWatchTellsAChangeAtOnceAndOtherwiseEachSecond(t *testing.T) {
 		l.snap.Peers[0].AgeMS, l.snap.UptimeMS = 900, 900
 	})
 	aged, agedAt := next()
-	if got := agedAt.Sub(at); got < tellEvery/2 || aged.UptimeMS != 900 {
+	if got := agedAt.Sub(begun); got < tellEvery || aged.UptimeMS != 900 {
 		t.Errorf("a line with nothing new but ages (uptime %d ms) came after %v, want about %v", aged.UptimeMS, got, tellEvery)
 	}
 	changed := time.Now()

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,13 +20,13 @@ import (
 // directory. A daemon that starts at the same time must not take that check for another daemon.
 func TestLookingKeepsNobodyOut(t *testing.T) {
 	dir := t.TempDir()
-	done, looked := make(chan struct{}), make(chan int)
+	done, ended := make(chan struct{}), make(chan struct{})
+	var looks atomic.Int64
 	go func() {
-		n := 0
-		for ; ; n++ {
+		defer close(ended)
+		for ; ; looks.Add(1) {
 			select {
 			case <-done:
-				looked <- n
 				return
 			default:
 			}
@@ -34,7 +35,7 @@ func TestLookingKeepsNobodyOut(t *testing.T) {
 			}
 		}
 	}()
-	for range 2000 {
+	for n := 0; n < 2000 || looks.Load() < 100; n++ {
 		l, err := Listen(dir)
 		if err != nil {
 			t.Error(err)
@@ -45,9 +46,7 @@ func TestLookingKeepsNobodyOut(t *testing.T) {
 		}
 	}
 	close(done)
-	if n := <-looked; n < 100 {
-		t.Errorf("it was looked at only %d times", n)
-	}
+	<-ended
 }
 
 // TestLockOfADeadDaemonIsWaitedFor: if a daemon is killed while it starts a program, the new process still has the

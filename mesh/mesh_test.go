@@ -387,9 +387,7 @@ func TestRestartWithLostIncarnationIsHeard(t *testing.T) {
 		return ok && s.Report.Node == "lb01" && !s.Report.Leaving && s.Report.Incarnation == 10
 	})
 	lb02.await(t, mark, "lb01 alive again", alive("lb01", true))
-	if !strings.Contains(second.logged(), "a peer remembers a later run") {
-		t.Errorf("nothing was said of it:\n%s", second.logged())
-	}
+	await.That(t, "lb01 logs it", func() bool { return strings.Contains(second.logged(), "a peer remembers a later run") })
 }
 
 func TestReportTooLongForAPacketGoesThrough(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/boottime"
 )
 
 func setPeers(t *testing.T, m *member, peers ...Peer) {
@@ -54,11 +55,14 @@ func TestMembersChangeWhileItRuns(t *testing.T) {
 	a.await(t, mark, "lb02 alive at its new address", alive("lb02", true))
 
 	setPeers(t, a, moved)
+	removed := boottime.Now()
 	a.Ask(arbiter.Request{ID: 1, To: "w1", Claim: "VI_1"})
 	if a.Counts().Unsent == 0 {
 		t.Error("a question to a removed member was sent")
 	}
-	a.await(t, a.mark(), "lb02 goes on", isMoved) // all queued events have been delivered
+	a.await(t, a.mark(), "lb02 goes on", func(e Event) bool { // the events from before the removal are delivered first
+		return isMoved(e) && e.(ReportSeen).Said.After(removed)
+	})
 	mark = a.mark()
 	refused := a.Counts().NotMember
 	await.That(t, "w1 speaks on and is refused", func() bool { return a.Counts().NotMember > refused+5 })

@@ -89,10 +89,11 @@ func TestInsecureClusterKnowsPeersByAddress(t *testing.T) {
 	}
 	defer conn.Close()
 	forged := encode(message{kind: kindReports, From: "lb02", Reports: []passedOn{{Report: arbiter.Report{Node: "lb02", Incarnation: 666}}}})
+	before := both[0].Counts().NotMember // a stream of lb02 may have arrived when the port listened, but did not know the mesh yet
 	if _, err := conn.Write(both[1].envelop(both[1].peer("lb01"), word, forged)); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "the forged packet counted", func() bool { return both[0].Counts().NotMember == 1 })
+	await.That(t, "the forged packet counted", func() bool { return both[0].Counts().NotMember == before+1 })
 }
 
 // A connection that is opened and closed, or broken off, is caused by a lost packet or a port scan: it must not

@@ -95,9 +95,9 @@ func TestMiscRunsAs(t *testing.T) {
 func TestMiscTimeout(t *testing.T) {
 	c := misc("sleep 600", true)
 	check := c.Check.(virtual.MiscCheck)
-	check.Timeout = 50 * time.Millisecond
+	check.Timeout = shortly
 	c.Check = check
-	if got := soon(t, c, time.Minute); got.OK || got.Why != "/bin/sh: killed after 50ms" {
+	if got := soon(t, c, time.Minute); got.OK || got.Why != "/bin/sh: killed after 1s" {
 		t.Errorf("%+v", got)
 	}
 }

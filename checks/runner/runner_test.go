@@ -103,6 +103,17 @@ func (s *server) open() {
 	}()
 }
 
+// drain waits until the connections that have arrived are counted. It adds one of its own, which is accepted after them.
+func (s *server) drain() {
+	s.t.Helper()
+	conn, err := net.Dial("tcp", s.addr.String())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = io.ReadAll(conn) // until the server closes it
+}
+
 func tcp(target netip.AddrPort) virtual.Checker {
 	return virtual.Checker{Check: virtual.TCPCheck{}, Target: target, Interval: 20 * time.Millisecond, Timeout: 5 * time.Second}
 }
@@ -148,6 +159,7 @@ func TestReload(t *testing.T) {
 	}
 	r.Remove("other")
 	wait(t, r, "kept", true) // after this result the removal has been processed
+	other.drain()
 	after := other.opened.Load()
 	for range 5 {
 		wait(t, r, "kept", true)

@@ -73,7 +73,9 @@ func TestAgentExitCodes(t *testing.T) {
 func TestAgentStopsOnlyIfBothSaySo(t *testing.T) {
 	for stop, why := range map[string]string{"rm -f @DIR@/on; exit 1": "exit status 1 (failed)", "exit 0": "it still runs"} {
 		cfg, _ := scripted(t, false, "start) touch @DIR@/on;; stop) "+stop+";; monitor) test -e @DIR@/on || exit 7;;")
-		cfg.StopTimeout = time.Second
+		if stop == "exit 0" {
+			cfg.StopTimeout = time.Second // it runs out
+		}
 		g := newGuard(t, cfg)
 		start(t, g)
 		if err := g.Stop(t.Context()); err == nil || !strings.Contains(err.Error(), why) {

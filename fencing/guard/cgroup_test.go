@@ -40,7 +40,7 @@ func hasCgroups(t *testing.T) bool {
 func TestControlGroupFollowsADaemon(t *testing.T) {
 	p := newPlace(t)
 	p.cgroups = true
-	g := p.guard(Config{Start: sh(daemon, p.path("pid"))})
+	g := p.guard(Config{Start: sh(escapes, p.path("pid")), Stateful: awaited})
 	if !hasCgroups(t) {
 		wantError(t, g.Start(t.Context(), nil), "left its session")
 		killed(t, p.pid("pid"))
@@ -95,7 +95,7 @@ func killed(t *testing.T, pid int) {
 func TestEmptyControlGroupIsNoProof(t *testing.T) {
 	p := newPlace(t)
 	p.cgroups = true
-	g := p.guard(Config{Start: sh("true"), Stop: sh("exit 1")})
+	g := p.guard(Config{Start: sh("true"), Stop: sh("exit 1"), Stateful: awaited})
 	check(t, g.Start(t.Context(), nil))
 	wantState(t, g, Unknown)
 	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")

@@ -28,6 +28,8 @@ func script(t *testing.T, dir, name, text string) guard.Command {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	text = "#!/bin/sh\n" + strings.ReplaceAll(text, "@DIR@", dir)
+	syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
+	defer syscall.ForkLock.RUnlock()
 	if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
 		t.Fatal(err)
 	}

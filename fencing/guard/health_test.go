@@ -29,7 +29,7 @@ func TestWatchFindsAnIllService(t *testing.T) {
 	}
 	wantState(t, g, Running) // a check of the state changes nothing
 
-	NewSet(g).Tune([]Config{{Name: g.name, Health: sh("exec sleep 1000"), HealthInterval: often}})
+	NewSet(g).Tune([]Config{{Name: g.name, Health: sh("exec sleep 1000"), HealthInterval: brief}})
 	wantError(t, g.Watch(t.Context()), "not healthy, 2 times in a row, because its health command has failed (/bin/sh was killed")
 }
 

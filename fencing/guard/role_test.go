@@ -25,9 +25,10 @@ func newReplica(t *testing.T, promote, demote, role string) replica {
 	t.Helper()
 	dir := t.TempDir()
 	cfg := guard.Config{
-		Name: "db", RunDir: dir, Always: true, StopTimeout: time.Second, StartTimeout: 2 * time.Second, HealthInterval: 50 * time.Millisecond, HealthTimeout: limit,
-		Start: script(t, dir, "run", "echo standby >@DIR@/is; echo $$ >@DIR@/pid; trap 'touch @DIR@/orderly; exit' TERM; while :; do sleep 0.05; done"),
+		Name: "db", RunDir: dir, Always: true, StopTimeout: limit, StartTimeout: limit, HealthInterval: 50 * time.Millisecond, HealthTimeout: limit,
+		Start: script(t, dir, "run", "trap 'touch @DIR@/orderly; exit' TERM; echo standby >@DIR@/is; echo $$ >@DIR@/pid; while :; do sleep 0.05; done"),
 	}
+	cfg.Health = script(t, dir, "health", "kill -0 $(cat @DIR@/pid)") // a start is complete when the service has noted its role
 	cfg.Stateful.Promote = script(t, dir, "promote", promote)
 	cfg.Stateful.Role = script(t, dir, "role", role+"\nkill -0 $(cat @DIR@/pid) && cat @DIR@/is")
 	if demote != "" {
@@ -114,6 +115,7 @@ func TestRoleThatIsNotDemotedIsKilled(t *testing.T) {
 			t.Parallel()
 			r := newReplica(t, promotes, c.demote, c.role)
 			start(t, r.role)
+			guard.NewSet(r.role).Tune([]guard.Config{{Name: "db", StopTimeout: time.Second}})
 			if r.demote(t); alive(r.pid) || r.has("orderly") {
 				t.Errorf("the service lives: %t; it was stopped in order: %t", alive(r.pid), r.has("orderly"))
 			}
@@ -156,7 +158,11 @@ func TestRoleSaysWhyItWasNotPromoted(t *testing.T) {
 		"echo no space left >&2; exit 3": "its promote command has failed (exit status 3, after it said \u201cno space left",
 		"true":                           "the role has not changed, and start_timeout (2s) is over",
 	} {
-		if err := newReplica(t, promote, demotes, "").role.Start(t.Context(), nil); err == nil || !strings.Contains(err.Error(), why) {
+		r := newReplica(t, promote, demotes, "")
+		if promote == "true" {
+			guard.NewSet(r.role).Tune([]guard.Config{{Name: "db", StartTimeout: 2 * time.Second}})
+		}
+		if err := r.role.Start(t.Context(), nil); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%q: %v, want %q", promote, err, why)
 		}
 	}

@@ -113,10 +113,13 @@ func wantError(tb testing.TB, err error, text string) {
 // stays writes its process ID and keeps running in the foreground.
 const stays = `echo $$ > %s; exec sleep 1000`
 
+// awaited makes a guard wait for the end of its start command. Otherwise one that is slow counts as a service in the foreground.
+var awaited = Stateful{Early: true}
+
 func TestEnvironmentReachesEveryCommand(t *testing.T) {
 	p := newPlace(t)
 	say := func(file string) Command { return sh(`echo $A $B $TOKEN $SOLOVIP_GUARD > %s`, p.path(file)) }
-	g := p.guard(Config{Start: say("start"), Stop: say("stop"), Env: []string{"A=1", "B=2"}})
+	g := p.guard(Config{Start: say("start"), Stop: say("stop"), Env: []string{"A=1", "B=2"}, Stateful: awaited})
 	check(t, g.Start(t.Context(), []string{"TOKEN=7", "B=3"}))
 	check(t, g.Stop(t.Context()))
 	for _, file := range []string{"start", "stop"} {
@@ -150,6 +153,7 @@ func TestTheEndOfAForegroundServiceIsTold(t *testing.T) {
 	ended := make(chan error, 8)
 	g := p.guard(Config{Start: sh(stays, p.path("pid")), Exited: func(err error) { ended <- err }})
 	check(t, g.Start(t.Context(), nil))
+	p.pid("pid")
 	check(t, g.Stop(t.Context())) // the expected end is not reported
 	check(t, os.Remove(p.path("pid")))
 	check(t, g.Start(t.Context(), nil))
@@ -175,6 +179,9 @@ func TestTheEndOfAForegroundServiceIsTold(t *testing.T) {
 
 // daemon starts a process that leaves its session, as daemons do, and writes its process ID.
 const daemon = `setsid sh -c 'echo $$ > %s; exec sleep 1000' </dev/null >/dev/null 2>&1 &`
+
+// escapes is daemon, but ends only when that process has left the session.
+const escapes = daemon + ` until [ -s %[1]s ]; do sleep 0.01; done`
 
 func TestDaemonWithStopAndStatus(t *testing.T) {
 	for _, end := range []string{"stop", "kill"} {
@@ -207,7 +214,7 @@ func TestDaemonWithStopAndStatus(t *testing.T) {
 // Without a status command, the result of the stop command counts, whether it succeeds or fails.
 func TestDaemonWithoutStatus(t *testing.T) {
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh(daemon, p.path("pid")), Stop: sh(`kill $(cat %[1]s) && rm %[1]s`, p.path("pid"))})
+	g := p.guard(Config{Start: sh(daemon, p.path("pid")), Stop: sh(`kill $(cat %[1]s) && rm %[1]s`, p.path("pid")), Stateful: awaited})
 	check(t, g.Start(t.Context(), nil))
 	pid := p.pid("pid")
 	wantState(t, g, Unknown)
@@ -233,7 +240,7 @@ func TestDaemonWithoutStatus(t *testing.T) {
 // A daemon that nothing can stop is refused, and never reported as stopped.
 func TestDaemonThatNothingCanStop(t *testing.T) {
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh(daemon, p.path("pid")), StopTimeout: brief})
+	g := p.guard(Config{Start: sh(escapes, p.path("pid")), StopTimeout: brief, Stateful: awaited})
 	wantError(t, g.Start(t.Context(), nil), "left its session")
 	pid := p.pid("pid")
 	defer func() { _ = syscall.Kill(pid, syscall.SIGKILL) }()
@@ -500,8 +507,12 @@ func TestASetStartsInOrderAndStopsInReverse(t *testing.T) {
 	story := filepath.Join(dir, "story")
 	var guards []*Guard
 	for _, name := range []string{"a", "b", "c"} {
+		timeout := await.Patience
+		if name == "b" {
+			timeout = 2 * time.Second // it runs out
+		}
 		g, err := New(Config{
-			Name: name, RunDir: dir, StopTimeout: time.Second,
+			Name: name, RunDir: dir, StopTimeout: timeout,
 			Start:  sh("echo +%s >> %s; touch %s/%s", name, story, dir, name),
 			Stop:   sh("echo -%s >> %s; test %[1]s != b || exit 1; rm %[3]s/%[1]s", name, story, dir),
 			Status: sh("test -e %s/%s", dir, name),

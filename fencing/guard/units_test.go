@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // systemd simulates PID 1 with one unit, because the real one does not run in these tests.
@@ -157,10 +160,13 @@ func TestSystemdUnit(t *testing.T) {
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
 			p := newPlace(t)
-			pid1 := row.pid1
+			pid1, timeout := row.pid1, await.Patience
+			if strings.HasSuffix(row.name, "hangs") || row.state == Unknown {
+				timeout = 50 * time.Millisecond // it runs out
+			}
 			g, err := New(Config{
 				Name: "web", RunDir: p.dir, Systemd: "nginx.service", Units: pid1.dial,
-				StopTimeout: 50 * time.Millisecond, StartTimeout: 50 * time.Millisecond,
+				StopTimeout: timeout, StartTimeout: timeout,
 			})
 			check(t, err)
 			defer g.Close()

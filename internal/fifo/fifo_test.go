@@ -62,7 +62,7 @@ func TestReader(t *testing.T) {
 // TestReaderIsGone kills the reader. A new one is started, and reads what was written in the meantime.
 func TestReaderIsGone(t *testing.T) {
 	t.Parallel()
-	program, out := reader(t, "echo $$ >$out.pid; exec cat $1 >>$out\n")
+	program, out := reader(t, "test -e $out.down && kill -9 $$; echo $$ >$out.pid; exec cat $1 >>$out\n")
 	p := newPipes(t)
 	p.Use(Config{Path: filepath.Join(t.TempDir(), "pipe"), Reader: script.Script{Args: []string{program}}})
 	p.Tell("one")
@@ -71,11 +71,15 @@ func TestReaderIsGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+	// The status shows the trouble only until the next start. So new readers die, too, until the test has seen it.
+	if err := errors.Join(os.WriteFile(out+".down", nil, 0o600), syscall.Kill(pid, syscall.SIGKILL)); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "its end is noticed", func() bool { return len(p.Status()) == 1 && strings.Contains(p.Status()[0].Trouble, "killed") })
+	await.That(t, "its end is noticed", func() bool { s := p.Status(); return len(s) == 1 && strings.Contains(s[0].Trouble, "killed") })
 	p.Tell("two")
+	if err := os.Remove(out + ".down"); err != nil {
+		t.Fatal(err)
+	}
 	await.That(t, "the second line is read", func() bool { return content(out) == "one\ntwo\n" })
 	if s := p.Status(); len(s) != 0 {
 		t.Errorf("all is well again, but it says %+v", s)
@@ -95,7 +99,7 @@ func TestNobodyReads(t *testing.T) {
 	for i := range lines {
 		p.Tell(fmt.Sprint("line ", i))
 	}
-	if took := time.Since(begun); took > 2*time.Second {
+	if took := time.Since(begun); took > await.Patience {
 		t.Errorf("telling took %v", took)
 	}
 	if s := p.Status(); len(s) != 1 || s[0].Lost == 0 || s[0].Path != path {

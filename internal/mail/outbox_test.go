@@ -64,6 +64,7 @@ func TestNothingIsLost(t *testing.T) {
 	before.Send("VRRP Instance VI_1 - Entering BACKUP state", "=> b <=")
 	sent := time.Now()
 	before.Close(0)
+	before.work.Wait() // Close gives up on a slow disk
 
 	o := open(t, file, log)
 	l := listen(t, at.String())
@@ -114,7 +115,9 @@ func TestSilentRelay(t *testing.T) {
 	l, log := listen(t, "127.0.0.1:0"), &await.Log{}
 	defer l.Close()
 	o := open(t, filepath.Join(t.TempDir(), "mail.json"), log)
-	o.Use(relay(l.Addr(), "ops@example.com"))
+	r := relay(l.Addr(), "ops@example.com")
+	r.Timeout = 2 * await.Patience // a sender that is blocked until then is noticed
+	o.Use(r)
 	o.Send("number 0", "")
 	silent, err := l.Accept() // from now on the outbox waits for the relay's greeting
 	if err != nil {
@@ -125,7 +128,7 @@ func TestSilentRelay(t *testing.T) {
 	for n := 1; n < most+10; n++ {
 		o.Send(fmt.Sprint("number ", n), "")
 	}
-	if took := time.Since(begun); took > time.Second {
+	if took := time.Since(begun); took > await.Patience {
 		t.Errorf("%d alerts took their sender %v", most+10, took)
 	}
 	o.mu.Lock()

@@ -28,6 +28,7 @@ func starts(diary string) int { return strings.Count(strings.Join(lines(diary), 
 func TestAWorkerBesideRests(t *testing.T) {
 	r, second := beside(t, "steady", "rests")
 	r.line(0, "start ")
+	r.tells("READY=1") // the guardian passes no signal on until it has heard from the worker
 	for n := range 3 {
 		awaitLine(t, second, n)
 		r.signals <- syscall.SIGHUP
@@ -46,6 +47,7 @@ func TestAWorkerBesideRests(t *testing.T) {
 func TestAWorkerBesideHasItsOwnTroubles(t *testing.T) {
 	for _, kind := range []string{"stillborn", "refuses"} {
 		r, second := beside(t, "steady", kind)
+		r.line(0, "start ")
 		awaitLine(t, second, 3)
 		if n := starts(r.diary); n != 1 {
 			t.Errorf("%s: the other worker was started %d times", kind, n)

@@ -203,6 +203,16 @@ func pidOf(t *testing.T, line string) int {
 	return pid
 }
 
+// tells waits until the guardian has told the service manager of a state.
+func (r *run) tells(state string) {
+	r.t.Helper()
+	await.That(r.t, state, func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return slices.Contains(r.told, state)
+	})
+}
+
 func (r *run) ends(code int) {
 	r.t.Helper()
 	select {
@@ -277,6 +287,7 @@ func TestAHungWorkerIsReplaced(t *testing.T) {
 func TestSignalsReachTheWorker(t *testing.T) {
 	r := guard(t, "stubborn", nil)
 	pid := r.pid(0)
+	r.tells("READY=1") // the guardian passes no signal on until it has heard from the worker
 	r.signals <- syscall.SIGHUP
 	r.line(1, "hangup")
 	r.signals <- syscall.SIGTERM
@@ -300,15 +311,9 @@ func TestAWorkerThatDiesWhileItStops(t *testing.T) {
 
 // The guardian passes the worker's messages on to systemd. It sends WATCHDOG=1 only while the worker beats.
 func TestTheServiceManagerIsTold(t *testing.T) {
-	heard := func(r *run, state string) bool {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return slices.Contains(r.told, state)
-	}
 	r := guard(t, "steady", func(c *Config) { c.Watchdog = tickEvery })
-	for _, state := range []string{"READY=1", "WATCHDOG=1"} {
-		await.That(t, state, func() bool { return heard(r, state) })
-	}
+	r.tells("READY=1")
+	r.tells("WATCHDOG=1")
 	r.signals <- syscall.SIGTERM
 	r.ends(0)
 }

@@ -179,9 +179,10 @@ func TestFollowsItsInterface(t *testing.T) {
 			if c.why != "" {
 				await.That(t, "it is told that there is a connection again", func() bool { return near.mended() > 0 })
 			}
-			if s := near.state(); s.Why != "" || s.Source.String() != c.from {
-				t.Errorf("in the end it is told %+v", s)
-			}
+			await.That(t, "it is told that it sends from "+c.from, func() bool {
+				s := near.state()
+				return s.Why == "" && s.Source.String() == c.from
+			})
 			if c.why == "" {
 				for _, s := range near.told {
 					if s.Why != "" {
@@ -325,6 +326,7 @@ func TestGoodbye(t *testing.T) {
 	if err := near.Send(p); !errors.Is(err, rawip.ErrInterface) {
 		t.Errorf("it still sends adverts: %v", err)
 	}
+	far.Ears.Read() // earlier adverts may still wait in the kernel
 	before := far.from("10.9.0.1")
 	p.Priority = vrrp.PriorityLeaving
 	if err := near.Send(p); err != nil {

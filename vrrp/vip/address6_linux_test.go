@@ -39,7 +39,7 @@ func TestIPv6AddressComesAndGoes(t *testing.T) {
 	awaitCarrier(t, k)
 	const own = "fd09::/64 dev veth0 proto kernel metric 256 pref medium"
 	for range 2 { // the second Add is a refresh
-		must(t, k.Add(vip6, 5*time.Second))
+		must(t, k.Add(vip6, time.Minute))
 		wantAddresses(t, k, "10.9.0.1/24", "fd09::1/64", "fe80::1/64", "fd09::100/64")
 	}
 	far.Enter(t)
@@ -58,10 +58,11 @@ func TestIPv6AddressComesAndGoes(t *testing.T) {
 		must(t, k.Delete(vip6))
 		wantAddresses(t, k, "10.9.0.1/24", "fd09::1/64", "fe80::1/64")
 	}
+	events := watch(t, k)
+	events.awaitAddress(t, "veth0", "fd09::1/64", true) // the watch has begun
 	if gone, err := k.Restore(vip6, time.Second); !gone || err != nil {
 		t.Errorf("it was gone, and Restore says %t, %v", gone, err)
 	}
-	events := watch(t, k)
 	events.awaitAddress(t, "veth0", "fd09::100/64", true)
 	events.awaitAddress(t, "veth0", "fd09::100/64", false) // removed by the kernel
 	if routes := cable.Run(t, "ip", "-6", "route"); !strings.Contains(routes, own) {

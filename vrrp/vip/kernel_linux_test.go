@@ -177,6 +177,7 @@ func TestLifetimeEnds(t *testing.T) {
 	cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.all.promote_secondaries=0", "net.ipv4.conf.veth0.promote_secondaries=0")
 	k := openKernel(t)
 	events := watch(t, k)
+	events.awaitAddress(t, "veth0", "10.9.0.1/24", true) // the watch has begun
 	started := time.Now()
 	must(t, k.Add(on("10.8.0.100/24"), 900*time.Millisecond))
 	cable.Run(t, "ip", "address", "add", "10.8.0.1/24", "dev", "veth0")

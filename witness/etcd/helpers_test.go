@@ -144,10 +144,12 @@ func within(tb testing.TB) context.Context {
 	return ctx
 }
 
-// do sends a Swap that must be answered.
+// do sends a Swap that must be answered. It waits longer than a short timeout of the client.
 func do(tb testing.TB, c *etcd.Client, s witness.Swap) witness.Outcome {
 	tb.Helper()
-	out, err := c.Do(tb.Context(), s)
+	ctx, cancel := context.WithTimeout(tb.Context(), patience)
+	defer cancel()
+	out, err := c.Do(ctx, s)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -61,7 +61,7 @@ func TestTLS(t *testing.T) {
 		change func(*etcd.Config)
 		want   string // one of these, separated by "|"; empty: it works
 	}{
-		{"good", func(*etcd.Config) {}, ""},
+		{"good", func(c *etcd.Config) { c.Timeout = patience }, ""},
 		{"other CA", func(c *etcd.Config) { c.CAFile = otherCA.File }, "ca_file must hold the CA"},
 		{"no CA", func(c *etcd.Config) { c.CAFile = "" }, "ca_file must hold the CA"},
 		{"no client certificate", func(c *etcd.Config) { c.CertFile, c.KeyFile = "", "" }, "wants a certificate from this node|closed the connection"},
