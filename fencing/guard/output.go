@@ -11,6 +11,10 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/descriptor"
 )
 
 // Limits for the output of commands in the log. What exceeds them is dropped and counted.
@@ -93,17 +97,35 @@ func (o *output) lines(ctx context.Context) []string {
 	return slices.Clone(o.said)
 }
 
-// lastWords is how long the output of a command is waited for after its end. A daemon that it has started may keep the pipe open.
+// lastWords is how long the output of a command is waited for after its end, if a daemon that it has started keeps the pipe open.
 const lastWords = 100 * time.Millisecond
 
 // runSaying runs a command as run does. It logs its output, and returns the last lines.
 func runSaying(ctx context.Context, log *slog.Logger, what string, args, env []string) ([]string, error) {
 	o := newOutput(log)
 	o.kept = what
-	err := run(ctx, args, env, func(r *os.File) { o.follow(r, what, slog.LevelInfo) })
-	ctx, cancel := context.WithTimeout(ctx, lastWords)
+	var pipe *os.File
+	err := run(ctx, args, env, func(r *os.File) {
+		pipe = r
+		o.follow(r, what, slog.LevelInfo)
+	})
+	briefly, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
-	return o.lines(ctx), err
+	if said := o.lines(briefly); pipe == nil || hasWriter(pipe) {
+		return said, err
+	}
+	return o.lines(ctx), err // the end is certain, but the reader may be late
+}
+
+// hasWriter reports whether a process may still write into the pipe.
+func hasWriter(pipe *os.File) (has bool) {
+	_ = descriptor.Use(pipe, func(fd int) error { // it fails only when the reader has reached the end, and has closed the pipe
+		ask := []unix.PollFd{{Fd: int32(fd)}}
+		_, err := unix.Poll(ask, 0)
+		has = err != nil || ask[0].Revents&unix.POLLHUP == 0
+		return nil
+	})
+	return has
 }
 
 // close stops all reading.

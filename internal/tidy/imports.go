@@ -99,7 +99,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"witness/server", "internal/format internal/repeats internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/nftrial internal/repeats"},
-	{"fencing/guard", "internal/durable internal/format internal/nearest internal/ocf internal/own internal/script internal/wait"},
+	{"fencing/guard", "internal/descriptor internal/durable internal/format internal/nearest internal/ocf internal/own internal/script internal/wait"},
 	{"fencing/watchdog", "internal/boottime"},
 	{"fencing/ledger", "fencing internal/format internal/linelog"},
 	{"fencing/agent", "internal/own internal/script internal/wait"},
