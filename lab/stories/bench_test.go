@@ -161,6 +161,10 @@ func (b *bench) machine(name string, octet int) *machine {
 func (m *machine) write(name, text string, mode os.FileMode) string {
 	m.b.t.Helper()
 	path := filepath.Join(m.dir, name)
+	if mode&0o100 != 0 {
+		syscall.ForkLock.RLock() // a process that is started meanwhile would keep the script open for writing, and it could not be run
+		defer syscall.ForkLock.RUnlock()
+	}
 	if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "@DIR@", m.dir)), mode); err != nil {
 		m.b.t.Fatal(err)
 	}

@@ -374,14 +374,6 @@ vrrp_script late {
 	})
 }
 
-// writeProgram writes a script that can be run at once.
-func (m *machine) writeProgram(name, text string) string {
-	m.b.t.Helper()
-	syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
-	defer syscall.ForkLock.RUnlock()
-	return m.write(name, text, 0o755)
-}
-
 // TestWhatOutlastsATakeOver upgrades a node in the middle of things: an operator has taken one instance out by a file, the process
 // of another one is being restarted, and the notify script of a third one waits for a slow one. Nothing changes by that.
 func TestWhatOutlastsATakeOver(t *testing.T) {
@@ -390,7 +382,7 @@ func TestWhatOutlastsATakeOver(t *testing.T) {
 	m := b.machine("p", 11)
 	m.write("slow", "#!/bin/sh\nuntil [ -e @DIR@/go ]; do sleep 0.1; done\n", 0o755)
 	m.write("any", "#!/bin/sh\necho $3 >>@DIR@/told\n", 0o755)
-	process := exec.Command(m.writeProgram("svoutlasts.sh", "#!/bin/sh\nread -r x\n"))
+	process := exec.Command(m.write("svoutlasts.sh", "#!/bin/sh\nread -r x\n", 0o755))
 	in, err := process.StdinPipe()
 	if err = errors.Join(err, process.Start()); err != nil {
 		t.Fatal(err)
