@@ -118,14 +118,14 @@ func runSaying(ctx context.Context, log *slog.Logger, what string, args, env []s
 }
 
 // hasWriter reports whether a process may still write into the pipe.
-func hasWriter(pipe *os.File) (has bool) {
-	_ = descriptor.Use(pipe, func(fd int) error { // it fails only when the reader has reached the end, and has closed the pipe
-		ask := []unix.PollFd{{Fd: int32(fd)}}
+func hasWriter(pipe *os.File) bool {
+	ask := []unix.PollFd{{Revents: unix.POLLHUP}} // it stays so if the reader has reached the end, and has closed the pipe
+	_ = descriptor.Use(pipe, func(fd int) error {
+		ask[0] = unix.PollFd{Fd: int32(fd)}
 		_, err := unix.Poll(ask, 0)
-		has = err != nil || ask[0].Revents&unix.POLLHUP == 0
-		return nil
+		return err
 	})
-	return has
+	return ask[0].Revents&unix.POLLHUP == 0
 }
 
 // close stops all reading.
