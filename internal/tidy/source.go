@@ -238,4 +238,4 @@ func testsDoNotSleep(t *Tree) []Finding {
 }
 
 // maySleep has the tests that may sleep, because they test time itself.
-var maySleep = []string{} //nolint:gochecknoglobals // a table
+var maySleep = []string{"fencing/guard/output_test.go"} //nolint:gochecknoglobals // a table
