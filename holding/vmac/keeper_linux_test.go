@@ -99,13 +99,10 @@ func TestInterfaceComesAgain(t *testing.T) {
 	cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.veth0.arp_announce=1")
 	h.keeper.Keep(wanted("veth0"))
 	h.until("the interface", there)
-	for _, act := range []string{"link del vrrp.51", "link set vrrp.51 down", "link del vrrp.51|link add vrrp.51 link veth0 address " + mac + " type macvlan mode bridge"} {
-		for command := range strings.SplitSeq(act, "|") {
-			if out := h.ip("-o link"); strings.Contains(command, "add") && there(out) {
-				continue // the Keeper was faster
-			}
-			h.ip(command)
-		}
+	// The Keeper may be faster than the stranger that adds the interface.
+	const replace = "ip link del vrrp.51 && { ip link add vrrp.51 link veth0 address " + mac + " type macvlan mode bridge || ip link show vrrp.51; }"
+	for _, act := range []string{"ip link del vrrp.51", "ip link set vrrp.51 down", replace} {
+		cable.Run(t, "sh", "-c", act)
 		h.until("the interface again after "+act, there)
 	}
 	h.end()
