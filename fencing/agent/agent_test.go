@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -157,17 +158,40 @@ func TestConfused(t *testing.T) {
 // An agent that hangs is killed, together with all processes that it has started.
 func TestHangs(t *testing.T) {
 	a, file := device(t, "hangs")
-	a.cfg.Timeout, a.cfg.Retries = time.Second, 0
-	if _, err := a.call(t.Context(), "off"); err == nil || !strings.Contains(err.Error(), "killed after 1s") {
+	a.cfg.Timeout = 500 * time.Millisecond
+	if _, err := a.call(t.Context(), "off"); err == nil || !strings.Contains(err.Error(), "killed after 500ms") {
 		t.Errorf("ended with %v", err)
 	}
-	for _, name := range []string{".pid", ".child"} {
-		pid, err := strconv.Atoi(read(t, file+name))
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, pid := range noted(file) {
 		gone(t, pid)
 	}
+
+	// On a busy machine the timeout may come before the agent has started anything. This call ends only when it has.
+	a, file = device(t, "hangs")
+	a.cfg.Timeout = time.Hour
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { _, err := a.call(ctx, "off"); ended <- err }()
+	await.That(t, "the agent and its child run", func() bool { return len(noted(file)) == 2 })
+	cancel()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("ended with %v", err)
+	}
+	for _, pid := range noted(file) {
+		gone(t, pid)
+	}
+}
+
+// noted returns the processes that a hanging agent has noted so far beside its device: itself and its child.
+func noted(device string) (pids []int) {
+	for _, name := range []string{".pid", ".child"} {
+		text, _ := os.ReadFile(device + name) // it is missing at first
+		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }
 
 // gone waits until a process has exited. A zombie counts as exited.

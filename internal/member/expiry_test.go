@@ -22,7 +22,7 @@ func TestCertificateEndsSoon(t *testing.T) {
 		done := make(chan struct{})
 		go func() { defer close(done); e.Watch(ctx, log.Logger()) }()
 		if name == "old" {
-			await.That(t, "a warning", func() bool { return e.Warning.Load() != nil })
+			await.That(t, "a warning in the status and in the log", func() bool { return e.Warning.Load() != nil && log.String() != "" })
 			if text := *e.Warning.Load(); !strings.Contains(text, file+" ends on ") || !strings.Contains(log.String(), "solovip renew") {
 				t.Errorf("status %q, log %q", text, log)
 			}

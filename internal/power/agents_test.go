@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -46,7 +47,10 @@ func TestAgentBlock(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			program := filepath.Join(t.TempDir(), "fence_test")
-			if err := os.WriteFile(program, []byte(fenceProgram), 0o755); err != nil {
+			syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
+			err := os.WriteFile(program, []byte(fenceProgram), 0o755)
+			syscall.ForkLock.RUnlock()
+			if err != nil {
 				t.Fatal(err)
 			}
 			tt.block.Name, tt.block.Node = program, "b"
@@ -56,7 +60,7 @@ func TestAgentBlock(t *testing.T) {
 				t.Errorf("%d agents are for another node", n)
 			}
 			begun := time.Now()
-			err := d.of("b")[0].Off(t.Context())
+			err = d.of("b")[0].Off(t.Context())
 			text, _ := os.ReadFile(program + ".asked")
 			if asked := strings.Join(strings.Fields(strings.ReplaceAll(string(text), "status", "")), " "); asked != tt.asked || (err == nil) != tt.works || time.Since(begun) > 30*time.Second {
 				t.Errorf("asked for %q, want %q; %v", asked, tt.asked, err)

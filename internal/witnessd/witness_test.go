@@ -120,7 +120,7 @@ func TestWitnessOfManyClusters(t *testing.T) {
 // tells waits until the balancer lb01 of a cluster hears from the witness what is wrong with it.
 func (s *siteUnderTest) tells(file, node, want string) {
 	s.t.Helper()
-	heard := make(chan string, 100)
+	heard := make(chan struct{}, 1)
 	keys, err := mesh.LoadKeys(filepath.Join(s.dir, file+".key"))
 	if err != nil {
 		s.t.Fatal(err)
@@ -129,9 +129,10 @@ func (s *siteUnderTest) tells(file, node, want string) {
 		Name: "lb01", Cluster: "edge", Bind: netip.AddrPortFrom(netip.MustParseAddr(node), s.port), Keys: keys, Logger: s.log.Logger(),
 		Peers: []mesh.Peer{{Name: "w", Addr: netip.MustParseAddr("127.0.0.1")}},
 		Deliver: func(ev mesh.Event) {
-			if seen, is := ev.(mesh.ReportSeen); is && len(seen.Report.Problems) > 0 {
+			// The reports follow the status up to a second later, so the first ones may name other problems.
+			if seen, is := ev.(mesh.ReportSeen); is && len(seen.Report.Problems) > 0 && strings.Contains(seen.Report.Problems[0].Text, want) {
 				select {
-				case heard <- seen.Report.Problems[0].Text:
+				case heard <- struct{}{}:
 				default: // enough was heard
 				}
 			}
@@ -147,12 +148,9 @@ func (s *siteUnderTest) tells(file, node, want string) {
 		s.t.Fatal(err)
 	}
 	select {
-	case text := <-heard:
-		if !strings.Contains(text, want) {
-			s.t.Errorf("the witness says %q, want %q", text, want)
-		}
+	case <-heard:
 	case <-time.After(await.Patience):
-		s.t.Errorf("the balancers do not hear what is wrong with the witness:\n%s", &s.log)
+		s.t.Errorf("the balancers do not hear %q from the witness:\n%s", want, &s.log)
 	}
 	cancel()
 	if err := <-ended; err != nil {
