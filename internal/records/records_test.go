@@ -73,15 +73,20 @@ func TestRunDirectoryFull(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		d, _ := newRecords(ctx, t)
 		d.Watch(mode, dir)
-		if tried := (<-d.bg.Events).(node.StoreTried); tried.Err == nil || !strings.Contains(tried.Err.Error(), dir) {
+		tried := (<-d.bg.Events).(node.StoreTried)
+		if errors.Is(tried.Err, background.ErrNoAnswer) { // the try is slow, and its result follows
+			tried = (<-d.bg.Events).(node.StoreTried)
+		}
+		if tried.Err == nil || !strings.Contains(tried.Err.Error(), dir) {
 			t.Errorf("mode %v, a full run directory: %v", mode, tried.Err)
 		}
 		if err := os.Remove(fill); err != nil {
 			t.Fatal(err)
 		}
-		if tried := (<-d.bg.Events).(node.StoreTried); tried.Err != nil {
-			t.Errorf("mode %v, with room again: %v", mode, tried.Err)
-		}
+		// More tries may have failed before the file was removed.
+		await.That(t, fmt.Sprintf("mode %v, with room again: a try that succeeds", mode), func() bool {
+			return (<-d.bg.Events).(node.StoreTried).Err == nil
+		})
 		cancel()
 		if err := d.bg.Work.Wait(); err != nil {
 			t.Error(err)
