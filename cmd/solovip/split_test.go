@@ -158,7 +158,12 @@ func TestSplitTellsWhatTheNodeMakesOfIt(t *testing.T) {
 		t.Errorf("exit code %d, stderr %q", code, &errOut)
 	}
 	out := said.String()
-	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "s\nDEGRADED", "\nover after 2", "s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before."} {
+	_, rest, _ := strings.Cut(out, "\nover after ")
+	word, _, _ := strings.Cut(rest, "\n")
+	if took, err := time.ParseDuration(word); err != nil || took < 2*time.Second || took > 2*time.Second+deadline {
+		t.Errorf("a cut of 2s is over after %q", word)
+	}
+	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "s\nDEGRADED", "\nover after ", "s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before."} {
 		at := strings.Index(out, want)
 		if at < 0 {
 			t.Fatalf("%q does not come, or not in its place, in what is left of the output:\n%s", want, out)

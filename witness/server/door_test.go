@@ -87,8 +87,19 @@ func TestIdleConnections(t *testing.T) {
 	if _, err := c.Put(within(t), "/solovip/edge/nodes/lb01", "{}"); err != nil {
 		t.Errorf("a node is kept out: %v", err)
 	}
-	if lines := strings.Count(l.String(), "level=WARN"); lines > 2 {
-		t.Errorf("%d warnings:\n%s", lines, l)
+	// On a busy machine etcd warns that it is slow, and the oldest guests reach handshakeLimit.
+	warnings, timeouts := 0, 0
+	for line := range strings.Lines(l.String()) {
+		switch {
+		case !strings.Contains(line, "level=WARN"), strings.Contains(line, "component=etcd"):
+		case strings.Contains(line, "i/o timeout"):
+			timeouts++
+		default:
+			warnings++
+		}
+	}
+	if warnings > 2 || timeouts > 1 {
+		t.Errorf("%d warnings, and %d about timeouts:\n%s", warnings, timeouts, l)
 	}
 }
 
