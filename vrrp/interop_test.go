@@ -99,9 +99,9 @@ func keepalivedIsBetter(t *testing.T, v interopVariant) { //nolint:thelper // a 
 func weAreBetter(t *testing.T, v interopVariant) { //nolint:thelper // a test: a failure is to name the line in it
 	c := newCable(t)
 	us := c.machine(t, v, 150, true)
+	us.await(t, "MASTER") // first: if our timer is late, keepalived becomes master for a moment
 	ka := c.keepalived(t, v, 100)
 	ka.await(t, "BACKUP")
-	us.await(t, "MASTER")
 
 	stopped := us.tell(vrrp.Stop{})
 	ka.awaitAfter(t, "MASTER", stopped, v.interval*156/256)

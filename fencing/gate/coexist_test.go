@@ -45,16 +45,16 @@ func besideRules(t *testing.T, file string, oursFirst bool) {
 	theirs := theirTables(t)
 	vips := []netip.Addr{vip, vip6}
 	check(t, g.Guard(vips))
-	deadline := boottime.Now().Add(300 * time.Millisecond)
-	check(t, g.Arm(deadline, vips))
 	l.hold(vip)
 	l.hold(vip6)
 	l.hold(vip2) // not guarded, for comparison
 	l.listen()
 	l.ask(vip, vip6, vip2)
 	l.talk(vip) // a stream that their rules treat as established
+	kinds := []string{"arp 10.9.0.100", "ping 10.9.0.100", "udp 10.9.0.100", "nd fd09::100", "ping fd09::100"}
+	deadline := l.armWhenHeard(g, 300*time.Millisecond, vips, kinds...)
 	until(deadline.Add(lateAtMost + 100*time.Millisecond))
-	for _, kind := range []string{"arp 10.9.0.100", "ping 10.9.0.100", "udp 10.9.0.100", "nd fd09::100", "ping fd09::100"} {
+	for _, kind := range kinds {
 		l.wantSilence(kind, deadline)
 	}
 	l.waitFor("arp 10.9.0.101", deadline.Add(100*time.Millisecond))
@@ -89,8 +89,6 @@ func TestPublishedPortOfAContainer(t *testing.T) {
 	l.container("testdata/docker.nft")
 	g := open(t)
 	check(t, g.Guard([]netip.Addr{vip}))
-	deadline := boottime.Now().Add(400 * time.Millisecond)
-	check(t, g.Arm(deadline, []netip.Addr{vip}))
 	l.hold(vip)
 	l.listen()
 	for _, a := range []netip.Addr{vip, holderAddr} {
@@ -104,6 +102,7 @@ func TestPublishedPortOfAContainer(t *testing.T) {
 			l.every(func() { _, _ = c.Write([]byte("hello")) })
 		})
 	}
+	deadline := l.armWhenHeard(g, 400*time.Millisecond, []netip.Addr{vip}, "udp 10.9.0.100")
 	until(deadline.Add(300 * time.Millisecond))
 	l.wantSilence("udp 10.9.0.100", deadline)
 	l.waitFor("udp 10.9.0.1", deadline.Add(200*time.Millisecond))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
 
 	"github.com/solovip/solovip/internal/await"
@@ -57,6 +58,19 @@ func (l *link) wantSilence(kind string, deadline time.Time) {
 	}
 }
 
+// armWhenHeard opens the gate until these types of frames are heard, and then for the time that is left. So a slow start of the
+// client does not use up that time. It returns the deadline.
+func (l *link) armWhenHeard(g *Gate, left time.Duration, vips []netip.Addr, kinds ...string) time.Time {
+	l.t.Helper()
+	check(l.t, g.Arm(boottime.Now().Add(time.Minute), vips))
+	for _, kind := range kinds {
+		l.waitFor(kind, time.Time{})
+	}
+	deadline := boottime.Now().Add(left)
+	check(l.t, g.Arm(deadline, vips))
+	return deadline
+}
+
 // renewed renews the permission three times, like a daemon that is then frozen. It returns the last deadline.
 func renewed(t *testing.T, arm func(time.Time, []netip.Addr) error, vips []netip.Addr) (deadline time.Time) {
 	t.Helper()
@@ -100,14 +114,14 @@ func TestVIPsOfSeveralInterfaces(t *testing.T) {
 	check(t, netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
 	vips := []netip.Addr{vip, vip2}
 	check(t, g.Guard(vips))
-	deadline := boottime.Now().Add(400 * time.Millisecond)
-	check(t, g.Arm(deadline, vips))
 	l.holdOn("lo", vip)
 	l.holdOn("br0", vip2)
 	l.listen()
 	l.ask(vip, vip2)
+	kinds := []string{"arp 10.9.0.100", "ping 10.9.0.100", "arp 10.9.0.101", "ping 10.9.0.101"}
+	deadline := l.armWhenHeard(g, 400*time.Millisecond, vips, kinds...)
 	until(deadline.Add(200 * time.Millisecond))
-	for _, kind := range []string{"arp 10.9.0.100", "ping 10.9.0.100", "arp 10.9.0.101", "ping 10.9.0.101"} {
+	for _, kind := range kinds {
 		l.wantSilence(kind, deadline)
 	}
 }
@@ -147,6 +161,7 @@ func TestAnEarlierDeadlineReplacesALaterOne(t *testing.T) {
 	l.hold(vip)
 	l.listen()
 	l.ask(vip)
+	l.waitFor("ping 10.9.0.100", time.Time{})
 	deadline := boottime.Now().Add(400 * time.Millisecond)
 	check(t, g.Arm(deadline, vips))
 	until(deadline.Add(300 * time.Millisecond))
@@ -166,6 +181,7 @@ func TestShutAndArmAgain(t *testing.T) {
 	l.hold(vip2)
 	l.listen()
 	l.ask(vip, vip2)
+	l.waitFor("arp 10.9.0.100", time.Time{})
 	l.waitFor("ping 10.9.0.100", time.Time{})
 
 	check(t, g.Shut([]netip.Addr{vip}))
@@ -178,9 +194,10 @@ func TestShutAndArmAgain(t *testing.T) {
 	}
 	check(t, g.Shut([]netip.Addr{vip})) // shutting twice is not an error
 
+	check(t, g.Arm(boottime.Now().Add(time.Minute), []netip.Addr{vip}))
+	l.waitFor("ping 10.9.0.100", shut.Add(2*time.Millisecond))
 	soon := boottime.Now().Add(100 * time.Millisecond)
 	check(t, g.Arm(soon, []netip.Addr{vip}))
-	l.waitFor("ping 10.9.0.100", shut.Add(2*time.Millisecond))
 	until(soon.Add(50 * time.Millisecond))
 	check(t, g.Arm(boottime.Now().Add(time.Minute), []netip.Addr{vip}))
 	l.waitFor("ping 10.9.0.100", soon.Add(lateAtMost))
@@ -276,19 +293,23 @@ func TestRulesThatOthersRemovedComeBack(t *testing.T) {
 			l := newLink(t)
 			g := open(t)
 			check(t, g.Guard([]netip.Addr{vip, vip2}))
-			deadline := boottime.Now().Add(700 * time.Millisecond)
-			check(t, g.Arm(deadline, []netip.Addr{vip}))
-			check(t, g.Check())
 			l.hold(vip)
 			l.hold(vip2)
 			l.listen()
-			nft(t, "flush", "ruleset")
+			l.ask(vip)
+			other, err := nftables.New(nftables.AsLasting()) // the program nft may take longer to start than the permission lasts
+			check(t, err)
+			defer func() { check(t, other.CloseLasting()) }()
+			deadline := l.armWhenHeard(g, 700*time.Millisecond, []netip.Addr{vip}, "ping 10.9.0.100")
+			check(t, g.Check())
+			other.FlushRuleset()
+			check(t, other.Flush())
 			if err := g.Check(); !errors.Is(err, ErrGone) {
 				t.Fatalf("Check after a flush: %v", err)
 			}
 			check(t, repair(g, deadline))
 			check(t, g.Check())
-			l.ask(vip, vip2)
+			l.ask(vip2)
 			until(deadline.Add(200 * time.Millisecond))
 			l.wantSilence("ping 10.9.0.100", deadline)
 			l.wantSilence("arp 10.9.0.100", deadline)
@@ -310,12 +331,14 @@ func TestRestoreFollowsTheBootClock(t *testing.T) {
 	later := soon.Add(700 * time.Millisecond)
 	check(t, g.Arm(soon, []netip.Addr{vip}))
 	check(t, g.Arm(later, []netip.Addr{vip2}))
+	var longer []string
 	for _, table := range []string{"inet", "arp"} {
 		for _, a := range vips {
-			nft(t, "delete", "element", table, "solovip_test", "armed", "{ "+a.String()+" }")
-			nft(t, "add", "element", table, "solovip_test", "armed", "{ "+a.String()+" timeout 1h }")
+			element := "element " + table + " solovip_test armed { " + a.String()
+			longer = append(longer, "delete "+element+" }", "add "+element+" timeout 1h }")
 		}
 	}
+	nft(t, strings.Join(longer, "; "))
 	l.hold(vip)
 	l.hold(vip2)
 	l.listen()

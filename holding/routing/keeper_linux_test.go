@@ -91,6 +91,14 @@ func (h *host) ip(command string) string {
 	return cable.Run(h.t, "ip", strings.Fields(command)...)
 }
 
+// ipAlone is ip while the Keeper changes nothing.
+func (h *host) ipAlone(command string) string {
+	h.t.Helper()
+	h.keeper.mu.Lock()
+	defer h.keeper.mu.Unlock()
+	return h.ip(command)
+}
+
 // ours returns the routes and rules of both families that have keepalived's protocol number.
 func (h *host) ours() string {
 	h.t.Helper()
@@ -328,7 +336,8 @@ func TestStaticAddressComesFirst(t *testing.T) {
 			h.ip("address add 10.8.0.1/24 dev veth0")
 			a.Label = last
 			h.hold(Host, holding.Extras{Addresses: []holding.Address{a}})
-			if on := h.ip("address"); !strings.Contains(on, "10.8.0.6/24") || !strings.Contains(on, last) {
+			// Watch may be putting the static address behind the host's, and removes it for that.
+			if on := h.ipAlone("address"); !strings.Contains(on, "10.8.0.6/24") || !strings.Contains(on, last) {
 				t.Errorf("after the reload the host has\n%s", on)
 			}
 			h.keeper.Drop(Host)
@@ -378,7 +387,7 @@ func TestHostSpeaksFromItsOwnAddress(t *testing.T) {
 	h.ip("address add 10.8.0.9/24 dev only0")
 	h.ip("address add 10.8.0.1/24 dev only0 valid_lft 600 preferred_lft 600")
 
-	h.ip("address flush dev veth0")
+	h.ipAlone("address flush dev veth0") // ip fails if addresses keep coming back
 	await.That(t, "the static addresses are back", func() bool { return strings.Count(h.ip("-4 address show dev veth0"), "inet") == 2 })
 	h.ip("address add 10.9.0.1/24 dev veth0")
 	await.That(t, "after a restart of the network", func() bool { return speaks("10.9.0.2", "10.9.0.1") })

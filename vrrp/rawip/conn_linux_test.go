@@ -56,7 +56,7 @@ func within(t *testing.T, c *Conn, limit time.Duration) (Datagram, bool) {
 			return d, true
 		}
 		if !ok {
-			arrived, err := c.listener.Wait(time.Until(end).Truncate(time.Millisecond))
+			arrived, err := c.listener.Wait(max(0, time.Until(end))) // a negative limit would be none
 			must(t, err)
 			if !arrived && time.Until(end) < time.Millisecond {
 				return Datagram{}, false
