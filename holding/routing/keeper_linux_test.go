@@ -275,7 +275,7 @@ func TestMissingInterface(t *testing.T) {
 			t.Error("who tracks the route does not hear that it is gone")
 		}
 	}
-	if n := strings.Count(h.log.String(), "is not on;"); n > 6 {
+	if n := strings.Count(h.log.String(), "cannot be added; retrying"); n > 6 {
 		t.Errorf("told %d times:\n%s", n, h.log.String())
 	}
 }
