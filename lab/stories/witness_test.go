@@ -62,7 +62,8 @@ func TestWitnessWithCertificates(t *testing.T) {
 	b.await(30*time.Second, "n1 holds the address by the witness's lease", func() bool { return n1.has("10.99.0.100", "") }, n1, w1)
 	n2.solovip(conf(n2, 12, stranger, 100))
 	b.await(await.Patience, "n2 says what is wrong with its certificate", func() bool { // the log has only the first error, which may be a timeout
-		return strings.Contains(n2.says("--json"), "this node's certificate")
+		out, _ := n2.command("status", "--json") // it fails until the node runs
+		return strings.Contains(out, "this node's certificate")
 	}, n2)
 
 	b.await(await.Patience, "n1 hears n2", func() bool { return strings.Contains(n1.says(), "n2") }, n1)
