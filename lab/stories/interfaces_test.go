@@ -125,7 +125,9 @@ func TestStopWhileWaitingForTheAddress(t *testing.T) {
 		return func() bool { out, _ := n1.command("status"); return strings.Contains(out, text) }
 	}
 	n1.solovip(n1.write("a.conf", conf, 0o644))
-	net.await(20*time.Second, "it runs", says("VI_1"), n1)
+	// A worker that dies before it is ready is not replaced. It is ready when it answers after the start of its instances.
+	net.await(20*time.Second, "its instance has started", func() bool { return n1.told("INIT -> BACKUP") > 0 }, n1)
+	net.await(20*time.Second, "it is ready", says("VI_1"), n1)
 	net.run("ip", "-n", net.ns(n1.name), "address", "delete", n1.addr+"/24", "dev", "eth0")
 	if err := syscall.Kill(n1.worker(), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
