@@ -64,7 +64,6 @@ func TestNothingIsLost(t *testing.T) {
 	before.Send("VRRP Instance VI_1 - Entering BACKUP state", "=> b <=")
 	sent := time.Now()
 	before.Close(0)
-	before.work.Wait() // Close gives up on a slow disk
 
 	o := open(t, file, log)
 	l := listen(t, at.String())
