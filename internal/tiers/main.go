@@ -19,8 +19,11 @@ import (
 //go:embed tiers.txt
 var table string
 
-// waitingAtOnce is how many jobs of the lane "waits" run at the same time.
-const waitingAtOnce = 4
+// How many jobs of the lane "waits" run at the same time. Under the race detector four would fill two cores.
+const (
+	waitingAtOnce = 4
+	racedAtOnce   = 3
+)
 
 func main() {
 	passed, err := run(context.Background(), table, os.Args[1:], os.Stdout)
@@ -56,13 +59,14 @@ func run(ctx context.Context, table string, args []string, out io.Writer) (passe
 	}
 	defer os.RemoveAll(shared)
 	// An ordinary user's PATH lacks nft, keepalived and nginx.
-	r := runner{flags: args[1:], env: append(os.Environ(), "SOLOVIP_TEST_SHARED="+shared, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")}
+	r := runner{flags: args[1:], waiting: waitingAtOnce, env: append(os.Environ(), "SOLOVIP_TEST_SHARED="+shared, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")}
 	if len(os.TempDir()) > len("/var/tmp") { // tests make sockets there, and a socket's path has at most 107 bytes
 		r.env = append(r.env, "TMPDIR=/tmp")
 	}
 	races := filepath.Join(shared, "race")
 	if want.race { // by the environment, so that the daemons that tests build and start are watched, too
 		r.env = append(r.env, "CGO_ENABLED=1", "GOFLAGS="+os.Getenv("GOFLAGS")+" -race", "GORACE=atexit_sleep_ms=0 log_path="+races)
+		r.waiting = racedAtOnce
 	}
 	r.report = &report{out: out, begin: time.Now(), jobs: len(jobs), verbose: slices.Contains(r.flags, "-v")}
 	stop := r.report.remind(30 * time.Second)
@@ -74,9 +78,10 @@ func run(ctx context.Context, table string, args []string, out io.Writer) (passe
 
 // runner runs jobs.
 type runner struct {
-	flags  []string // for go test
-	env    []string
-	report *report
+	flags   []string // for go test
+	env     []string
+	report  *report
+	waiting int // jobs of the lane "waits" at the same time
 }
 
 func (r runner) runAll(ctx context.Context, jobs []job) {
@@ -87,7 +92,7 @@ func (r runner) runAll(ctx context.Context, jobs []job) {
 	compiled := make(chan job, len(jobs))
 	var compiling, idle sync.WaitGroup
 	compiling.Go(func() {
-		for batch := range slices.Chunk(in(waits), 2*waitingAtOnce) {
+		for batch := range slices.Chunk(in(waits), 2*r.waiting) {
 			r.compile(ctx, batch)
 			for _, j := range batch {
 				compiled <- j
@@ -97,7 +102,7 @@ func (r runner) runAll(ctx context.Context, jobs []job) {
 		r.compile(ctx, jobs)
 		idle.Go(func() { r.runLane(ctx, slices.Values(in(computes)), runtime.GOMAXPROCS(0)) })
 	})
-	r.runLane(ctx, received(compiled), waitingAtOnce)
+	r.runLane(ctx, received(compiled), r.waiting)
 	compiling.Wait()
 	r.runLane(ctx, slices.Values(in(crowds)), 1)
 	r.runLane(ctx, slices.Values(in(alone)), 1)

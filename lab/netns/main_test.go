@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,6 +56,9 @@ func needNginx(t *testing.T) {
 // crowd lets these tests take turns.
 var crowd turns.Turns
 
+// raced is true in `make race`. The daemons then need several times the CPU, and two cores carry one cluster.
+var raced = slices.Contains(strings.Fields(os.Getenv("GOFLAGS")), "-race")
+
 // slack is added to each limit of time that a scenario sets. `make accept` judges the limits themselves, on an idle
 // machine. It is less than a backup waits, so a handover that has become a failover still fails.
 const slack = 2 * time.Second
@@ -91,7 +95,7 @@ func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip str
 		job := netns.Job{Scenario: s, System: system, Solovip: solovip, Lab: binary}
 		var result netns.Result
 		var err error
-		crowd.Take(i > 0, func() { result, err = netns.Run(ctx, job, func(verify.Mark) {}) })
+		crowd.Take(i > 0 || raced && solovip != "", func() { result, err = netns.Run(ctx, job, func(verify.Mark) {}) })
 		if err != nil {
 			t.Fatal(err)
 		}

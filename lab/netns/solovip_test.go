@@ -18,6 +18,9 @@ var mainRuns = []string{
 	"quorum/power-off", "quorum/master-isolated", "veto/vrrp-blocked", "vrrp/failover",
 }
 
+// racedRuns are those of mainRuns that `make race` plays, one after the other.
+var racedRuns = []string{"lease/handover", "lease/power-off", "lease/worker-killed", "quorum/master-isolated"}
+
 // variantRuns are mostly variants of another run.
 var variantRuns = []string{
 	"lease/address-changed", "lease/block-all-n1-to-c1", "lease/block-arp-n1-n2", "lease/block-witness-w1-to-n1",
@@ -32,7 +35,7 @@ var variantRuns = []string{
 }
 
 func TestSolovip(t *testing.T) {
-	playRuns(t, func(run string) bool { return slices.Contains(mainRuns, run) })
+	playRuns(t, func(run string) bool { return slices.Contains(racedRuns, run) || !raced && slices.Contains(mainRuns, run) })
 }
 
 func TestSolovipMore(t *testing.T) {
@@ -78,7 +81,7 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 		others[s.Name] = s
 		runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
 	}
-	for _, run := range slices.Concat(mainRuns, variantRuns) {
+	for _, run := range slices.Concat(mainRuns, racedRuns, variantRuns) {
 		if system, name, _ := strings.Cut(run, "/"); !slices.Contains(runs[scenario.System(system)], name) {
 			t.Fatalf("there is no run %s: correct or remove its name", run)
 		}

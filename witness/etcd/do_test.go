@@ -153,6 +153,7 @@ func TestRestartKeepsVersions(t *testing.T) {
 	cfg := server.Config{DataDir: t.TempDir(), ListenClient: []string{"http://" + freeAddr(t)}}
 	stop := serve(t, cfg)
 	c := client(t, etcd.Config{Endpoints: cfg.ListenClient, Timeout: 500 * time.Millisecond})
+	recovered(t, c)
 	before := do(t, c, renew("lb01", 0, 1))
 	stop()
 	serve(t, cfg)

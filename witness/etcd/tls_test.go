@@ -82,7 +82,12 @@ func TestTLS(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			cfg := good
 			test.change(&cfg)
-			_, err := client(t, cfg).Do(t.Context(), witness.Swap{})
+			c := client(t, cfg)
+			var err error
+			await.That(t, "the handshake has a result", func() bool { // it may take longer than one request waits
+				_, err = c.Do(t.Context(), witness.Swap{})
+				return err == nil || !strings.Contains(err.Error(), "no answer to connecting")
+			})
 			if test.want == "" && err == nil {
 				return
 			}
