@@ -68,8 +68,12 @@ linters:
     forbidigo:
       analyze-types: true
       forbid:
-        - pattern: ^time\.(Now|Since|Until|Sleep|After|AfterFunc|Tick|NewTimer|NewTicker)$
+        - pattern: ^time\.(Now|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$
           msg: the core takes now as an argument; only the shell reads clocks
+        - pattern: ^time\.Sleep$
+          msg: neither the core nor a test sleeps; wait for the event itself, with a deadline
+        - pattern: ^fmt\.(Print|Scan)(f|ln)?$
+          msg: the core returns text; the shell has the output
         - pattern: ^(math/)?rand\.
           msg: the core takes a seeded source
         - pattern: ^log\.
@@ -81,21 +85,35 @@ linters:
         core:
           list-mode: strict
           files:
-            - "**/arbiter/*.go"
-            - "**/vrrp/*.go"
-            - "**/witness/*.go"
-            - "**/fencing/*.go"
-            - "**/lvs/*.go"
-            - "**/checks/*.go"
-            - "**/node/*.go"
-            - "**/internal/diagnose/*.go"
-            - "**/internal/shellword/*.go"
+            - "${base-path}/arbiter/*.go"
+            - "${base-path}/bfd/*.go"
+            - "${base-path}/checks/*.go"
+            - "${base-path}/control/text/*.go"
+            - "${base-path}/fencing/*.go"
+            - "${base-path}/health/*.go"
+            - "${base-path}/holding/*.go"
+            - "${base-path}/internal/bucket/*.go"
+            - "${base-path}/internal/diagnose/*.go"
+            - "${base-path}/internal/format/*.go"
+            - "${base-path}/internal/nearest/*.go"
+            - "${base-path}/internal/shellword/*.go"
+            - "${base-path}/internal/succession/*.go"
+            - "${base-path}/lab/scenario/*.go"
+            - "${base-path}/lab/verify/*.go"
+            - "${base-path}/lvs/*.go"
+            - "${base-path}/mesh/fresh/*.go"
+            - "${base-path}/node/*.go"
+            - "${base-path}/permission/*.go"
+            - "${base-path}/status/*.go"
+            - "${base-path}/vrrp/*.go"
+            - "${base-path}/witness/*.go"
             - "!$test"
           allow:
             - bytes
             - cmp
             - container/heap
             - crypto/sha256
+            - embed
             - encoding/binary
             - encoding/hex
             - encoding/json
@@ -113,29 +131,43 @@ linters:
             - strconv
             - strings
             - unicode$
+            - unicode/utf8
             - time
-            - github.com/solovip/solovip/arbiter
-            - github.com/solovip/solovip/health$
-            - github.com/solovip/solovip/internal/diagnose$
-            - github.com/solovip/solovip/internal/shellword$
-            - github.com/solovip/solovip/internal/format$
-            - github.com/solovip/solovip/internal/bucket$
-            - github.com/solovip/solovip/internal/succession$
-            - github.com/solovip/solovip/vrrp$
-            - github.com/solovip/solovip/witness$
+            - github.com/solovip/solovip/arbiter$
+            - github.com/solovip/solovip/bfd$
+            - github.com/solovip/solovip/checks$
+            - github.com/solovip/solovip/control/text$
             - github.com/solovip/solovip/fencing$
+            - github.com/solovip/solovip/health$
+            - github.com/solovip/solovip/holding$
+            - github.com/solovip/solovip/internal/bucket$
+            - github.com/solovip/solovip/internal/diagnose$
+            - github.com/solovip/solovip/internal/format$
+            - github.com/solovip/solovip/internal/nearest$
+            - github.com/solovip/solovip/internal/shellword$
+            - github.com/solovip/solovip/internal/succession$
+            - github.com/solovip/solovip/lab/scenario$
+            - github.com/solovip/solovip/lab/verify$
             - github.com/solovip/solovip/lvs$
+            - github.com/solovip/solovip/mesh/fresh$
+            - github.com/solovip/solovip/node$
             - github.com/solovip/solovip/permission$
             - github.com/solovip/solovip/status$
+            - github.com/solovip/solovip/vrrp$
+            - github.com/solovip/solovip/witness$
   exclusions:
     # The error of a deferred Close of what was only read.
     presets: [std-error-handling]
     rules:
       # The bans on clocks, chance and logs are the core's.
-      - path-except: ^(arbiter|vrrp|witness|fencing|node|lvs|checks)/[^/]+\.go$
+      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/diagnose|internal/format|internal/nearest|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
         linters: [forbidigo]
       - path: _test\.go$
-        linters: [funlen, forbidigo, gochecknoglobals, noctx]
+        linters: [funlen, gochecknoglobals, noctx]
+      # Of those bans only that of sleeps is for tests.
+      - path: _test\.go$
+        linters: [forbidigo]
+        text: because "(the core|log with|cmd/solovip)
       # A test reads better with the names at the call, also when they are always the same.
       - path: _test\.go$
         linters: [unparam]

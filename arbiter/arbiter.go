@@ -46,8 +46,6 @@ const (
 
 // Report is what a member says about itself in the mesh. A report with a higher Incarnation, or the same one and a
 // higher Seq, replaces an older report.
-//
-// Large: a field for each thing that others have to know of a member.
 type Report struct {
 	Node        string `json:"node"`
 	Incarnation uint64 `json:"incarnation"` // grows with each start of the daemon

@@ -81,8 +81,6 @@ type Peer struct {
 }
 
 // Input is all evidence about one claim at one instant.
-//
-// Large: a field for each kind of evidence.
 type Input struct {
 	Now      time.Time
 	Mode     Mode

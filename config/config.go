@@ -96,8 +96,6 @@ type Script struct {
 }
 
 // Instance is a vrrp_instance.
-//
-// Large: a field for each keyword of the block.
 type Instance struct {
 	Name         string
 	State        string // "MASTER" or "BACKUP": the initial state

@@ -12,8 +12,6 @@ import (
 )
 
 // Guard is a guarded service: one that may run only where its claim is held.
-//
-// Large: a field for each keyword.
 type Guard struct {
 	Name         string
 	Protects     string // the claim: a sync group, or an instance that is in none

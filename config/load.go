@@ -223,8 +223,6 @@ func (o Options) syntax() syntax.Options {
 }
 
 // loader turns a syntax tree into a Config.
-//
-// Large: a method for each block and keyword that is read.
 type loader struct {
 	*reading.Reader
 	opt    Options

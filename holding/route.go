@@ -185,8 +185,6 @@ func (r Route) String() string {
 }
 
 // Rule is a policy routing rule with its settings in the kernel.
-//
-// Large: it has a field for each attribute that the kernel knows.
 type Rule struct {
 	IPv6     bool         `json:"ipv6,omitempty"`
 	Not      bool         `json:"not,omitempty"`

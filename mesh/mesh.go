@@ -73,8 +73,6 @@ type Config struct {
 }
 
 // Mesh is one member of a cluster. All methods are safe for concurrent use, and only Run blocks.
-//
-// Large: one lock guards what is heard by any path, for each path says something about the others.
 type Mesh struct {
 	cfg    Config
 	run    uint64 // random: identifies this run in its requests and stamps

@@ -11,9 +11,6 @@ import (
 )
 
 // Claim is this node's permission for one claim.
-//
-// Large: a lease, promises and an operator's word each permit in their own way, and the node needs one answer
-// from all of them.
 type Claim struct {
 	k       *Keeper
 	name    string

@@ -42,8 +42,6 @@ type Restored struct {
 }
 
 // Keeper keeps one node's permission to hold claims. It is not safe for concurrent use.
-//
-// Large: what a member says concerns the lease, the promises and the list of members alike.
 type Keeper struct {
 	Runs   *Runs
 	Bucket *Bucket // nil: there is none

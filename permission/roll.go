@@ -42,8 +42,6 @@ type Enrolled struct {
 }
 
 // Roll is what one member knows about who belongs to the cluster.
-//
-// Large: the list, the wanted changes and who is heard bear on every answer.
 type Roll struct {
 	name  string          // of this member
 	file  arbiter.Members // what its configuration says now

@@ -10,8 +10,6 @@ import (
 
 // Snapshot is the whole status of a node at one instant. It is a stable contract for the command line and all other
 // programs that show a status. Durations are in milliseconds; -1 means never.
-//
-// Large: everything that there is to say about a node.
 type Snapshot struct {
 	Node        string `json:"node"`
 	Mode        string `json:"mode"`
@@ -210,8 +208,6 @@ type Peer struct {
 }
 
 // Claim is one claim.
-//
-// Large: it is flat, so that scripts find each fact under one name.
 type Claim struct {
 	Name        string        `json:"name"`
 	State       string        `json:"state"` // MASTER, BACKUP, FAULT or INIT

@@ -9,8 +9,6 @@ import (
 )
 
 // Config configures one virtual router. New checks it.
-//
-// Large: every setting of a virtual router is a field.
 type Config struct {
 	Name           string        // for error messages
 	VRID           VRID          // 1 to 255

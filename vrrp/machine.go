@@ -12,8 +12,6 @@ import (
 //
 // Unlike the machine of the RFCs, it never changes from BACKUP to MASTER by itself: it emits Want, and the
 // owner answers with Grant when the addresses are on. A Machine is not safe for concurrent use.
-//
-// Large: the timers and transitions of one machine, as RFC 9568 section 6 has them.
 type Machine struct {
 	cfg    Config
 	sorted []netip.Addr // cfg.Addresses, sorted

@@ -39,8 +39,6 @@ type Grant struct {
 // At most one Swap is in flight, and each compares the node's own record. So they take effect in the order in
 // which they were sent, or not at all: when a later answer shows a new version of the node's own record, an
 // earlier Swap whose reply was lost can no longer take effect.
-//
-// Large: one Swap carries everything that is to be written, so all of it has to be known here.
 type Lease struct {
 	cfg  Config
 	pace pace

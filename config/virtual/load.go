@@ -84,8 +84,6 @@ func (l *loader) repeated(block *syntax.Node) {
 }
 
 // loader turns the blocks about virtual servers into a Config.
-//
-// Large: a method for each block and group of keywords that is read.
 type loader struct {
 	*reading.Reader
 	given Given

@@ -47,8 +47,6 @@ var slacks = [...]time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 25
 // Gate controls the nftables tables that silence VIPs. Its methods are safe for concurrent use. Each is one
 // transaction and blocks only for the kernel's answer. Addresses are IPv4 or IPv6; link-local IPv6 addresses,
 // and no others, have a zone.
-//
-// Large: all its methods build transactions on the same tables, under one lock.
 type Gate struct {
 	layout *layout
 	log    *slog.Logger // sums up repetitions

@@ -44,8 +44,6 @@ type Command struct {
 func (c Command) isSet() bool { return len(c.Args) > 0 }
 
 // Config describes one guarded service.
-//
-// Large: a field for each keyword of a guard.
 type Config struct {
 	Name string // of the guard, used for its run file and in log messages
 

@@ -11,7 +11,7 @@ import (
 type slowLog struct{}
 
 func (slowLog) Write(line []byte) (int, error) {
-	time.Sleep(3 * lastWords)
+	time.Sleep(3 * lastWords) //nolint:forbidigo // the reader has to be late
 	return len(line), nil
 }
 

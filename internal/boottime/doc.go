@@ -4,5 +4,5 @@
 // An instant is a time.Time whose Unix time is the time since boot. So Add, Sub, Before and IsZero work as usual,
 // and an instant that is confused with wall time is wrong by half a century, not by a little.
 //
-// Start at Now. Pure packages take such instants as arguments and never call this package (internal/tidy checks that).
+// Start at Now. Pure packages take such instants as arguments and never call this package (the linter checks that).
 package boottime

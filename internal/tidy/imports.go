@@ -209,19 +209,6 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 	"cmd/solovip":        "node",                                                        // plays configurations
 }
 
-// pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing.
-var pure = []string{"internal/bucket", "internal/diagnose", "internal/format", "internal/nearest", "internal/shellword", "internal/succession", "health", "arbiter", "vrrp", "bfd", "witness", "permission", "fencing", "lvs", "checks", "node", "control/text", "status", "lab/scenario", "lab/verify", "mesh/fresh", "holding"} //nolint:gochecknoglobals // a table
-
-// pureStandard has the packages of the standard library that pure packages may import.
-const pureStandard = "bytes cmp container/heap crypto/sha256 embed encoding/binary encoding/hex encoding/json errors fmt hash/crc32 iter maps math math/bits net/netip " +
-	"reflect slices sort strconv strings time unicode unicode/utf8"
-
-// impureCalls has the functions that pure packages may not use in packages that they may import.
-var impureCalls = map[string]string{ //nolint:gochecknoglobals // a table
-	"time": "Now Since Until Sleep After AfterFunc Tick NewTimer NewTicker",
-	"fmt":  "Print Printf Println Scan Scanf Scanln",
-}
-
 // ours returns the packages of this repository that s imports, with the lines of the imports.
 func ours(t *Tree, s *Source) map[string]int {
 	found := map[string]int{}

@@ -15,8 +15,6 @@ import (
 
 // daemon is the process around a node and its executor, like the loop of package node/daemon. It does one thing after the other, so it
 // can be stopped between any two of them.
-//
-// Large: it has a method for each effect that the node wants.
 type daemon struct {
 	host   *Host
 	file   file // as the daemon has read it

@@ -15,8 +15,6 @@ import (
 
 // Host is a load balancer: its clock, disk and kernel, its guarded services, and the daemon around the node under test.
 // Everything but the daemon survives when the daemon is frozen or killed.
-//
-// Large: it has a method for each thing that can happen to a host.
 type Host struct {
 	Name string
 	// Lags makes the host say that it runs a release of format 2.

@@ -12,8 +12,6 @@ import (
 )
 
 // World is one run: hosts, a witness, the network between them, and time.
-//
-// Large: it has a method for each fault of a story, and for what an operator does about it.
 type World struct {
 	Now   time.Duration // true time since the run began
 	Rand  *rand.Rand

@@ -53,8 +53,6 @@ type Options struct {
 var ErrRest = errors.New("no virtual servers are configured")
 
 // daemon runs one balancer. Only the goroutine of the loop may use balancer, plan and the fields directly below them.
-//
-// Large: the state of one loop, with the channels from everything that runs beside it.
 type daemon struct {
 	opt Options
 	log *slog.Logger

@@ -84,8 +84,6 @@ type instanceJSON struct {
 }
 
 // dataJSON is the configuration and state of an instance.
-//
-// Large: the format is keepalived's.
 type dataJSON struct {
 	settingsJSON
 	Name         string      `json:"iname"`

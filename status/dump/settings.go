@@ -6,8 +6,6 @@ import (
 )
 
 // settingsJSON has the keys of the JSON file that follow from the configuration alone. keepalived writes some switches as 0 or 1.
-//
-// Large: the format is keepalived's.
 type settingsJSON struct {
 	NoTrackPrimary     int     `json:"dont_track_primary"`
 	SkipAddresses      int     `json:"skip_check_adv_addr"`
