@@ -77,9 +77,9 @@ VULNDB ?= https://vuln.go.dev
 vuln: ## look for known vulnerabilities in what the program calls, and in this Go; VULNDB=file:///DIR takes a copy of the database
 	$(GO) run $(GOVULNCHECK) -db $(VULNDB) ./...
 
-# internal/tiers/tiers.txt says which test runs in which target, and beside what. With -trimpath the tests, and the programs
+# internal/testing/tiers/tiers.txt says which test runs in which target, and beside what. With -trimpath the tests, and the programs
 # that they build, share Go's build cache with `make build`. A test that calls make must not inherit this one's flags.
-TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/tiers
+TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/tiers
 
 .PHONY: quick
 quick: ## run the tests that need neither root nor anything installed; about a minute

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"sync"
 
-	"github.com/solovip/solovip/internal/altname"
+	"github.com/solovip/solovip/internal/host/altname"
 )
 
 // lookAltnames returns the default of Options.InterfaceName, which lists the interfaces once.

@@ -3,7 +3,7 @@ package config
 import (
 	"testing"
 
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // TestOffersKeywords takes the keywords from the table that the parser reads. Each is named by the blocks around it, as

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/standin"
+	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
 )
@@ -66,7 +66,7 @@ type Client struct {
 // ErrUnreachable.
 func Dial(runDir string) (*Client, error) {
 	remedy := "start it with 'systemctl start solovip', on a witness with 'systemctl start solovip-witness', or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. If it does not start, 'journalctl -u solovip' says why"
-	if standin.Unit() == standin.KeepalivedUnit {
+	if unitname.Unit() == unitname.KeepalivedUnit {
 		remedy = "start it with 'systemctl start keepalived', or name another directory with --run-dir. If it does not start, 'journalctl -u keepalived' says why"
 	}
 	c, err := find(runDir, "solovip", remedy)

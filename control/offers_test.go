@@ -3,7 +3,7 @@ package control
 import (
 	"testing"
 
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // TestOffersJSON takes requests and answers from the table that the daemons serve. Which daemon serves which route is

@@ -3,7 +3,7 @@ package enrol
 import (
 	"testing"
 
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // TestOffersJSON: a host of one release joins at a witness of another, and renews its certificate there.

@@ -3,7 +3,7 @@ package lab
 import (
 	"testing"
 
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/lab/scenario"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/bucket"
-	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"

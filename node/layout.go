@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/core/diagnose"
 )
 
 // Permission is for a claim by its name. If the files of two nodes differ, the same address can be in claims of

@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/core/diagnose"
 )
 
 // reports sends this node's reports to the mesh.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/status"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/diagnose"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"

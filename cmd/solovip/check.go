@@ -13,7 +13,7 @@ import (
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
-	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/command/provision"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"

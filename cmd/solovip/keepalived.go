@@ -15,7 +15,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/keepalived"
+	"github.com/solovip/solovip/internal/command/keepalived"
 	"github.com/solovip/solovip/node/guardian"
 	"github.com/solovip/solovip/node/launch"
 )

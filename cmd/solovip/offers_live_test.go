@@ -25,7 +25,7 @@ import (
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/cable"
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // liveNode has each kind of script. Nobody holds VI_2, which is worth an alert.

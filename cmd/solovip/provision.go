@@ -17,7 +17,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
-	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )

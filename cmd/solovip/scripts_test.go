@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 

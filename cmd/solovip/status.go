@@ -19,7 +19,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"

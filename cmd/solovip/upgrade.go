@@ -14,7 +14,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
-	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/node/launch"
 )
 

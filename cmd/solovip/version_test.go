@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 )
 
 func TestVersionFlagPrintsWhatTheCommandPrints(t *testing.T) {

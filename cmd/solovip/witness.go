@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/internal/provision"
+	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"

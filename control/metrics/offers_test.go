@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // TestOffersMetrics scrapes a node and a witness that have something to say for every metric.

@@ -7,41 +7,41 @@ import (
 
 	"github.com/google/nftables"
 
-	"github.com/solovip/solovip/internal/nftrial"
+	"github.com/solovip/solovip/internal/host/nftcheck"
 )
 
 // ErrRefused means that this kernel has nf_tables, but refuses a part of the tables. The error names that part.
-var ErrRefused = nftrial.ErrRefused
+var ErrRefused = nftcheck.ErrRefused
 
 // needsInet is what every table asks of the kernel.
 const needsInet = "nftables tables of the family inet (CONFIG_NF_TABLES_INET)"
 
 // Missing returns why this kernel does not support the gate. It returns nil if it does, or if this process
 // lacks the permission to ask. The kernel gets the gate's tables on trial: nothing changes, also for a gate that is open.
-func Missing() error { return nftrial.Run(newLayout(nftrial.Table).steps()...) }
+func Missing() error { return nftcheck.Run(newLayout(nftcheck.Table).steps()...) }
 
 // MissingRouted is like Missing, for the table of [Routed]. The name in cfg is not used.
 func MissingRouted(cfg RoutedConfig) error {
-	step := func(needs string, counters bool, addrs []netip.Addr) nftrial.Step {
-		return nftrial.Step{Needs: needs, Queue: func(c *nftables.Conn) error {
-			r := newRouted(RoutedConfig{Table: nftrial.Table, Priority: cfg.Priority, Counters: counters}, map[string][]netip.Addr{"": addrs})
+	step := func(needs string, counters bool, addrs []netip.Addr) nftcheck.Step {
+		return nftcheck.Step{Needs: needs, Queue: func(c *nftables.Conn) error {
+			r := newRouted(RoutedConfig{Table: nftcheck.Table, Priority: cfg.Priority, Counters: counters}, map[string][]netip.Addr{"": addrs})
 			r.sock = &socket{Conn: c}
 			return r.install()
 		}}
 	}
-	steps := []nftrial.Step{
-		{Needs: needsInet, Queue: addTable(&nftables.Table{Name: nftrial.Table, Family: nftables.TableFamilyINet})},
+	steps := []nftcheck.Step{
+		{Needs: needsInet, Queue: addTable(&nftables.Table{Name: nftcheck.Table, Family: nftables.TableFamilyINet})},
 		step("nftables rules with sets of addresses (before Linux 5.7: the module nf_tables_set)", false, oneOfEachKind()),
 	}
 	if cfg.Counters {
 		steps = append(steps, step("counters in nftables rules (before Linux 5.17: the module nft_counter)", true, nil))
 	}
-	return nftrial.Run(steps...)
+	return nftcheck.Run(steps...)
 }
 
 // steps returns what a gate sends to the kernel, in parts that need more and more of it.
-func (l *layout) steps() []nftrial.Step {
-	return []nftrial.Step{
+func (l *layout) steps() []nftcheck.Step {
+	return []nftcheck.Step{
 		{Needs: needsInet, Queue: addTable(l.tables[0])},
 		{Needs: "nftables tables of the family arp (CONFIG_NF_TABLES_ARP)", Queue: addTable(l.tables[1])},
 		{Needs: "nftables sets of addresses with timeouts (before Linux 5.7: the module nf_tables_set)", Queue: l.addSets},

@@ -9,7 +9,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 
-	"github.com/solovip/solovip/internal/nftrial"
+	"github.com/solovip/solovip/internal/host/nftcheck"
 )
 
 // The sets and rules use only what Linux 4.18 has. Before you add to these lists, look up since when Linux has it.
@@ -72,9 +72,9 @@ func TestMissing(t *testing.T) {
 		"chains and rules":  func(l *layout) { l.chains[5].rules[0][0] = &expr.Meta{Key: 250, Register: 1} },
 		"elements":          func(l *layout) { l.pairs[2].kind = ip4 },
 	} {
-		l := newLayout(nftrial.Table)
+		l := newLayout(nftcheck.Table)
 		spoil(l)
-		if err := nftrial.Run(l.steps()...); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), want) {
+		if err := nftcheck.Run(l.steps()...); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/nftrial"
+	"github.com/solovip/solovip/internal/host/nftcheck"
 )
 
 // answerLimit is the timeout for the kernel's answer. The kernel answers before the send returns, so a
@@ -53,7 +53,7 @@ func (s *socket) flush() error {
 	if err := s.raw.SetReadDeadline(time.Now().Add(answerLimit)); err != nil {
 		return err
 	}
-	return hint(nftrial.First(s.Flush()))
+	return hint(nftcheck.First(s.Flush()))
 }
 
 func (s *socket) close() {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/netwatch"
+	"github.com/solovip/solovip/internal/host/netwatch"
 )
 
 // Watch restores what disappears, until ctx ends (nil) or netlink fails (an error). When an interface appears, its

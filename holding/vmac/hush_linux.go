@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/nftrial"
+	"github.com/solovip/solovip/internal/host/nftcheck"
 )
 
 // table is the name of the nftables table.
@@ -76,16 +76,16 @@ func (k *Keeper) install(names, lent []nftables.SetElement) (err error) {
 			return err
 		}
 	}
-	return errors.Join(queue(k.rules, table, names, lent), nftrial.First(k.rules.Flush()))
+	return errors.Join(queue(k.rules, table, names, lent), nftcheck.First(k.rules.Flush()))
 }
 
 // Missing returns why this kernel refuses the nftables rules for interfaces with a virtual MAC. It returns nil if it accepts them,
 // or if this process lacks the permission to ask. It changes nothing.
 func Missing() error {
-	return nftrial.Run(nftrial.Step{
+	return nftcheck.Run(nftcheck.Step{
 		Needs: "nftables rules with sets in the family inet (CONFIG_NF_TABLES_INET; before Linux 5.7: the module nf_tables_set)",
 		Queue: func(c *nftables.Conn) error {
-			return queue(c, nftrial.Table, []nftables.SetElement{element("lo", nil)}, []nftables.SetElement{element("lo", net.IPv6loopback)})
+			return queue(c, nftcheck.Table, []nftables.SetElement{element("lo", nil)}, []nftables.SetElement{element("lo", net.IPv6loopback)})
 		},
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/netwatch"
+	"github.com/solovip/solovip/internal/host/netwatch"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/placer"
-	"github.com/solovip/solovip/internal/conftest"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/testing/conftest"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )

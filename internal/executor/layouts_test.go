@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/conftest"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/testing/conftest"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )

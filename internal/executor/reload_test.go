@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/conftest"
+	"github.com/solovip/solovip/internal/testing/conftest"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )

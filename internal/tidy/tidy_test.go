@@ -1,7 +1,6 @@
 package tidy
 
 import (
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -35,10 +34,12 @@ func TestLayersHaveNoLeftovers(t *testing.T) {
 	}
 	uses := map[string]map[string]int{}
 	for _, dir := range tree.Dirs() {
-		uses[dir] = map[string]int{}
+		uses[layerOf(dir)] = map[string]int{}
 	}
 	for _, s := range tree.Go {
-		maps.Copy(uses[s.Dir], ours(tree, s))
+		for pkg, line := range ours(tree, s) {
+			uses[layerOf(s.Dir)][layerOf(pkg)] = line
+		}
 	}
 	for _, l := range layers {
 		if uses[l.pkg] == nil {
@@ -118,6 +119,7 @@ func TestEachCheckCanFail(t *testing.T) {
 	}{
 		{"upwards", "imports point downwards", "arbiter/b.go", "package arbiter\n\nimport _ \"github.com/solovip/solovip/node\"\n", "arbiter/b.go:3: arbiter may not import node"},
 		{"upwards in a test", "imports point downwards", "arbiter/b_test.go", "package arbiter\n\nimport _ \"github.com/solovip/solovip/node\"\n", "arbiter/b_test.go:3: arbiter may not import node"},
+		{"upwards from a folder", "imports point downwards", "internal/host/h/h.go", "package h\n\nimport _ \"github.com/solovip/solovip/internal/daemon/track\"\n", "internal/host/h may not import internal/daemon/track"},
 		{"new package", "imports point downwards", "util/u.go", "package util\n", "util/u.go: package util is not in the table"},
 		{"goroutine", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nfunc f() { go f() }\n", "may not use goroutines"},
 		{"channel", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nvar c chan int\n", "may not use channels"},

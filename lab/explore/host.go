@@ -10,7 +10,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/internal/restart"
+	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp"

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/solovip/solovip/internal/tinystore"
+	"github.com/solovip/solovip/internal/testing/tinystore"
 	"github.com/solovip/solovip/lab/scenario"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/placer"
 	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/internal/restart"
+	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )

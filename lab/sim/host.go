@@ -9,7 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/restart"
+	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 )
 

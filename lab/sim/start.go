@@ -8,7 +8,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/restart"
+	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/solovip/solovip/permission"
 )
 
-// voter is the mesh witness, as package internal/witnessd runs it. It promises, votes on the list of members, and holds
+// voter is the mesh witness, as package internal/command/witnessd runs it. It promises, votes on the list of members, and holds
 // nothing.
 type voter struct {
 	world  *World

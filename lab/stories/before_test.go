@@ -7,8 +7,8 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/release"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/status"
 )
 

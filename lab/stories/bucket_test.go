@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/tinystore"
+	"github.com/solovip/solovip/internal/testing/tinystore"
 )
 
 const bucketSecret = "wJalrXUtnFEMI"

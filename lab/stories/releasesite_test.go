@@ -18,7 +18,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/release"
+	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/status"
 )
 

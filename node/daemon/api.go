@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/loader"
-	"github.com/solovip/solovip/internal/member"
-	"github.com/solovip/solovip/internal/preflight"
-	"github.com/solovip/solovip/internal/records"
-	"github.com/solovip/solovip/internal/witnessd"
+	"github.com/solovip/solovip/internal/command/preflight"
+	"github.com/solovip/solovip/internal/command/witnessd"
+	"github.com/solovip/solovip/internal/daemon/loader"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/witness/etcd"
 )
 

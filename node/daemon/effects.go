@@ -4,9 +4,9 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/solovip/solovip/internal/neighbour"
-	"github.com/solovip/solovip/internal/operator"
-	"github.com/solovip/solovip/internal/power"
+	"github.com/solovip/solovip/internal/daemon/neighbour"
+	"github.com/solovip/solovip/internal/daemon/operator"
+	"github.com/solovip/solovip/internal/daemon/power"
 	"github.com/solovip/solovip/node"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/restart"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )

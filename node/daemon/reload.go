@@ -7,8 +7,8 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/loader"
 	"github.com/solovip/solovip/internal/latest"
-	"github.com/solovip/solovip/internal/loader"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"

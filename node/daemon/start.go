@@ -8,15 +8,15 @@ import (
 	"sync"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/guarding"
-	"github.com/solovip/solovip/internal/lacks"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
+	"github.com/solovip/solovip/internal/daemon/loader"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/monitor"
+	"github.com/solovip/solovip/internal/daemon/operator"
+	"github.com/solovip/solovip/internal/daemon/power"
 	"github.com/solovip/solovip/internal/lanes"
-	"github.com/solovip/solovip/internal/loader"
-	"github.com/solovip/solovip/internal/member"
-	"github.com/solovip/solovip/internal/monitor"
-	"github.com/solovip/solovip/internal/operator"
 	"github.com/solovip/solovip/internal/own"
-	"github.com/solovip/solovip/internal/power"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -148,7 +148,7 @@ func (d *daemon) start(socket net.Listener) {
 	commands := operator.New(d.bg)
 	d.connect(commands)
 	d.monitor = monitor.Start(d.bg, d.claims, d.opt.shared(), monitor.Parts{
-		Node: d.node, Host: d.host, Lacks: lacks.New(d.claims, d.host), Sockets: d.sockets, Cluster: d.cluster, Records: d.records, Trackers: d.trackers, FIFOs: d.notifier.FIFOs, Reloads: &d.loader.Outcome,
+		Node: d.node, Host: d.host, Lacks: hostcheck.New(d.claims, d.host), Sockets: d.sockets, Cluster: d.cluster, Records: d.records, Trackers: d.trackers, FIFOs: d.notifier.FIFOs, Reloads: &d.loader.Outcome,
 	})
 	server := commands.Server()
 	server.Snapshot, server.Roles = d.monitor.Snapshot, d.monitor.Roles

@@ -3,8 +3,8 @@ package daemon
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/background"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/node"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/background"
+	"github.com/solovip/solovip/internal/daemon/background"
 )
 
 // TestTimers: the loop looks around in time whatever the node needs, and never makes the node wait for that.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/netwatch"
+	"github.com/solovip/solovip/internal/host/netwatch"
 )
 
 // flushTakes is how long KeepSubnets leaves a route away. `ip route flush` repeats until it finds none.

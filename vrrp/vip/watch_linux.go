@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/netwatch"
+	"github.com/solovip/solovip/internal/host/netwatch"
 )
 
 // Watch reports links and addresses to emit: first all that exist, then each change, in the kernel's order. It

@@ -1,0 +1,138 @@
+package preflight
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Check returns the reasons why a node could not start with a configuration that has no errors, or could never hold
+// anything. It uses the code that starts the node. self is the name of the cluster node to check for. If self is empty,
+// Check checks for this host, including the files and the device that the configuration names. It changes nothing.
+func Check(site *config.Site, self string) []config.Finding {
+	cfg := site.Config
+	host, err := checkedHost(cfg, self)
+	if err != nil {
+		return []config.Finding{checked(cfg.Cluster.Pos, err, "write --node and the name of one of: "+strings.Join(memberNames(cfg.Cluster), ", "))}
+	}
+	var found []config.Finding
+	served := false
+	for _, c := range site.Clusters {
+		if _, isWitness, _ := c.Host(host); isWitness { // everything else is for the nodes
+			one := *cfg
+			if one.Cluster = c; served {
+				one.Witness, one.API = nil, nil // their files have been checked already
+			}
+			served = true
+			if self == "" {
+				found = append(found, checkFiles(&one, x509.ExtKeyUsageServerAuth)...)
+			}
+		}
+	}
+	if served {
+		return found
+	}
+	s, err := settings.New(cfg, host)
+	if err != nil {
+		remedy := ""
+		if c := cfg.Cluster; c != nil && self == "" {
+			if _, _, ok := c.Host(host); !ok {
+				remedy = "to check for one of its nodes from another host, write --node " + c.Nodes[0].Name
+			}
+		}
+		var refused *settings.Error
+		if !errors.As(err, &refused) {
+			refused = &settings.Error{Err: err}
+		}
+		return []config.Finding{refused.Finding(remedy)}
+	}
+	for _, e := range s.Check() {
+		found = append(found, e.Finding(""))
+	}
+	if self == "" {
+		found = slices.Concat(found, checkCapabilities(), checkInterfaces(cfg, host), checkPlaces(cfg))
+		files := checkFiles(cfg, x509.ExtKeyUsageClientAuth)
+		if len(files) == 0 {
+			files = checkCommonName(cfg, host)
+			if w := cfg.Witness; w != nil && w.CertFile != "" {
+				if err := member.Expires(w.CertFile, w.CAFile, member.NodeRefused, time.Now()); err != nil {
+					files = append(files, doubted(w.Pos, err, ""))
+				}
+			}
+		}
+		found = append(found, files...)
+		found = slices.Concat(found, checkOutlets(cfg.Global), checkGuards(s), checkKernel(s))
+	}
+	return found
+}
+
+// checkedHost returns the addresses of the host to check for.
+func checkedHost(cfg *config.Config, self string) ([]netip.Addr, error) {
+	if self == "" || cfg.Cluster == nil {
+		return vip.LocalAddresses()
+	}
+	for _, m := range append(cfg.Cluster.Nodes, cfg.Cluster.Witnesses...) {
+		if m.Name == self {
+			return []netip.Addr{m.Addr}, nil
+		}
+	}
+	return nil, fmt.Errorf("cluster %s has no node %q", cfg.Cluster.Name, self)
+}
+
+func memberNames(c *config.Cluster) []string {
+	var names []string
+	for _, m := range c.Nodes {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+// checked turns an error into a finding.
+func checked(at config.Pos, err error, remedy string) config.Finding {
+	return (&settings.Error{Pos: at, Err: err}).Finding(remedy)
+}
+
+// doubted turns an error with which the node runs into a warning.
+func doubted(at config.Pos, err error, remedy string) config.Finding {
+	f := checked(at, err, remedy)
+	f.Severity = config.Warning
+	return f
+}
+
+// checkGuards warns of services that start at boot, or that their guards would not see on this host.
+func checkGuards(s *settings.Settings) []config.Finding {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	var found []config.Finding
+	for _, g := range s.Config.Guards {
+		set := s.Claims[g.Protects]
+		for _, cfg := range slices.Concat(set.Guards, set.Always) {
+			if cfg.Units = guarding.SystemdUnits; cfg.Name != g.Name {
+				continue
+			}
+			cfg.Always = g.Always || g.MayOverlap || g.HasRoles() // then it may start at boot
+			doubts, _ := guard.Inspect(ctx, cfg)                  // the file may be checked where no systemd runs, as in an image that is being built
+			for _, b := range doubts {
+				severity := config.Warning
+				if g.OCF.Type != "" && slices.Contains(guard.Misfits(ctx, cfg), b) {
+					severity = config.Error
+				}
+				found = append(found, config.Finding{Pos: g.Pos, Severity: severity, Text: "guard " + g.Name + ": " + b.Text, Remedy: b.Remedy})
+			}
+			break // a service with roles is in both lists
+		}
+	}
+	return found
+}

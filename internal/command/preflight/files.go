@@ -1,0 +1,172 @@
+package preflight
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control/remote"
+	"github.com/solovip/solovip/internal/adapter/s3store"
+	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/fifo"
+	"github.com/solovip/solovip/internal/mail"
+	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/etcd"
+)
+
+// checkFiles opens the files that a cluster's blocks name. It only checks that the watchdog exists: opening the
+// device would start it. usage is what the certificate is needed for.
+func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
+	var found []config.Finding
+	if c := cfg.Cluster; c != nil && !c.Insecure {
+		if _, err := mesh.LoadKeys(c.KeyFile); err != nil {
+			found = append(found, checked(c.Pos, err, ""))
+		}
+	}
+	if w := cfg.Witness; w != nil && cfg.Cluster != nil {
+		if err := checkCertificate(w, cfg.Cluster.Name, usage); err != nil {
+			found = append(found, checked(w.Pos, err, "the files are those of this host: deploy/README.md says how to make them"))
+		}
+		found = append(found, checkSecret(w.Pos, "cert_key_file", w.CertKeyFile)...)
+	}
+	if b := cfg.Bucket; b != nil {
+		found = append(found, checkBucket(b)...)
+	}
+	if a := cfg.API; a != nil {
+		if err := remote.Check(a); err != nil {
+			found = append(found, doubted(a.Pos, err, "until then the API is not served on TCP"))
+		} else if err := member.Expires(a.CertFile, "", "clients refuse the API", time.Now()); err != nil && (cfg.Witness == nil || a.CertFile != cfg.Witness.CertFile) {
+			found = append(found, doubted(a.Pos, err, ""))
+		}
+		for keyword, path := range map[string]string{"cert_key_file": a.CertKeyFile, "read_token_file": a.ReadTokenFile, "write_token_file": a.WriteTokenFile} {
+			if w := cfg.Witness; w == nil || path != w.CertKeyFile {
+				found = append(found, checkSecret(a.Pos, keyword, path)...)
+			}
+		}
+	}
+	if dog := cfg.Fencing.Watchdog; dog.Mode != config.WatchdogOff && cfg.Cluster != nil {
+		info, err := os.Stat(dog.Device)
+		if err == nil && info.Mode()&fs.ModeCharDevice == 0 {
+			err = fmt.Errorf("%s is no device", dog.Device)
+		}
+		if err != nil {
+			f := checked(cfg.Fencing.Pos, fmt.Errorf("watchdog: %w", err), "load the module of this machine's watchdog, or softdog")
+			if f.Severity = config.Warning; dog.Mode == config.WatchdogRequired {
+				f.Severity = config.Error
+				f.Text += ": it is required, so nothing would ever be held"
+			}
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// checkBucket opens the files of the bucket block. A node starts without keys: the pair then lacks only its third vote.
+func checkBucket(b *config.Bucket) []config.Finding {
+	store, err := s3store.Open(b, &net.Dialer{})
+	if err != nil {
+		return []config.Finding{checked(b.Pos, err, "")}
+	}
+	if wrong, is := errors.AsType[bucket.Trouble](store.CheckKeys()); is {
+		return []config.Finding{doubted(b.Pos, fmt.Errorf("the bucket has no vote, because %w", wrong), wrong.Next)}
+	}
+	return checkSecret(b.Pos, "credentials_file", b.CredentialsFile)
+}
+
+// checkSecret warns if every user of this host may read or write a file with a secret. A group may be there on purpose.
+func checkSecret(at config.Pos, keyword, path string) []config.Finding {
+	info, err := os.Stat(path)
+	if err != nil || info.Mode().Perm()&0o006 == 0 {
+		return nil // whoever opens the file reports that it is missing
+	}
+	return []config.Finding{doubted(at, fmt.Errorf("%s %s has mode %04o: every user of this host may use it", keyword, path, info.Mode().Perm()), "chmod o= "+path)}
+}
+
+// checkOutlets warns about notify FIFOs to which nothing can be written, and about the files for sending mail.
+func checkOutlets(global config.Global) []config.Finding {
+	var found []config.Finding
+	if m := global.Mail; m.Relay != "" {
+		if err := mail.CheckFiles(m); err != nil {
+			found = append(found, doubted(m.Pos, fmt.Errorf("no mail is sent: %w", err), ""))
+		}
+		found = append(found, checkSecret(m.Pos, "password_file", m.PasswordFile)...)
+	}
+	for _, f := range []config.FIFO{global.FIFOs.All, global.FIFOs.VRRP, global.FIFOs.LVS} {
+		if f.Path == "" {
+			continue
+		}
+		if err := fifo.Check(f.Path); err != nil && !errors.Is(err, fs.ErrPermission) {
+			found = append(found, doubted(f.Pos, fmt.Errorf("no events are written to the notify FIFO %s: %w", f.Path, err), "solovip creates the pipe itself, in a directory that exists"))
+		}
+	}
+	return found
+}
+
+// checkCertificate creates the witness client, and checks whether the other side would accept the certificate.
+func checkCertificate(w *config.Witness, cluster string, usage x509.ExtKeyUsage) error {
+	client, err := etcd.New(etcd.Config{
+		Endpoints: w.Endpoints, CAFile: w.CAFile, CertFile: w.CertFile, KeyFile: w.CertKeyFile,
+		Cluster: cluster, Timeout: time.Second, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	client.Close()
+	if w.CertFile == "" || w.CAFile == "" {
+		return nil
+	}
+	pair, err := tls.LoadX509KeyPair(w.CertFile, w.CertKeyFile)
+	if err != nil {
+		return err
+	}
+	ca, err := os.ReadFile(w.CAFile)
+	if err != nil {
+		return err
+	}
+	o := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
+	o.Roots.AppendCertsFromPEM(ca)
+	for _, der := range pair.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			o.Intermediates.AddCert(c)
+		}
+	}
+	_, err = pair.Leaf.Verify(o)
+	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
+		return fmt.Errorf("cert_file %s is not signed by an authority of ca_file %s: the witness and this host would refuse each other", w.CertFile, w.CAFile)
+	}
+	if err != nil {
+		return fmt.Errorf("cert_file %s: %w: the witness and this host would refuse each other", w.CertFile, err)
+	}
+	return nil
+}
+
+// checkCommonName warns if the certificate has another name than this node: it gives no access to the node's records.
+func checkCommonName(cfg *config.Config, host []netip.Addr) []config.Finding {
+	if cfg.Cluster == nil || cfg.Witness == nil || cfg.Witness.CertFile == "" {
+		return nil
+	}
+	w := cfg.Witness
+	self, _, ok := cfg.Cluster.Host(host)
+	pair, err := tls.LoadX509KeyPair(w.CertFile, w.CertKeyFile)
+	if !ok || err != nil {
+		return nil
+	}
+	names := witness.CommonNames(self.Name, cfg.Cluster.Name)
+	if slices.Contains(names, pair.Leaf.Subject.CommonName) || witness.HasDomain(pair.Leaf.Subject.CommonName, self.Name) {
+		return nil
+	}
+	// An etcd without authentication accepts it.
+	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, and this node is %s: the witness will refuse it, unless the cluster comes from a release of format 1", w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
+		fmt.Sprintf("make one with CN=%s or CN=%s: deploy/README.md says how", names[0], names[1]))}
+}

@@ -1,0 +1,160 @@
+package provision
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/adapter/s3store"
+	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/mesh"
+)
+
+// InitPair creates a cluster of two nodes with a bucket, and prints a token for them. It changes nothing on this host, which may be any
+// that reaches the store.
+func (h Host) InitPair(ctx context.Context, name string, nodes []config.Member, b config.Bucket) (err error) {
+	if len(nodes) != 2 {
+		return UsageError{errors.New("a bucket is for two balancers: three or more decide among themselves, with `mode quorum`")}
+	}
+	if b.URL, err = config.BucketURL(b.URL); err != nil {
+		return UsageError{fmt.Errorf("--bucket: %w", err)}
+	}
+	b.URL += "/solovip-" + name + "-" + strings.ToLower(rand.Text()[:8]) // no other pair has it
+	cluster := &config.Cluster{Name: name, Nodes: nodes}
+	if _, report := h.site(drafts{h.conf(): h.pairConf(cluster, &b)}); report.HasErrors() {
+		return UsageError{errors.New(report.Errors()[0].Text)}
+	}
+	if err := h.TestBucket(ctx, &b); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	key, err := mesh.NewKey(rand.Reader)
+	if err != nil {
+		return err
+	}
+	h.progress("TCP and UDP port 7946 have to be open between the balancers.")
+	return h.invitePair(ctx, cluster, &b, mesh.OneKey(key).Text())
+}
+
+// TestBucket races a store, and says so if it keeps the conditions of writes. The error has the remedy.
+func (h Host) TestBucket(ctx context.Context, b *config.Bucket) error {
+	store, err := s3store.Open(b, &net.Dialer{})
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	if err := store.Race(ctx, "setup-"+strings.ToLower(rand.Text()[:8])); err != nil {
+		return withRemedy(err)
+	}
+	if strings.HasPrefix(b.URL, "http://") {
+		h.progress("The connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold. Use https:// if the store has it.")
+	}
+	return h.report("The store keeps the conditions of writes, so %s can vote.", b.URL)
+}
+
+func withRemedy(err error) error {
+	if known, is := errors.AsType[bucket.Trouble](err); is {
+		return fmt.Errorf("%w.\nnext: %s", err, known.Next)
+	}
+	return err
+}
+
+// pairConf returns the cluster.conf of both nodes.
+func (d Dir) pairConf(c *config.Cluster, b *config.Bucket) []byte {
+	text := fmt.Appendf(nil, "%s\n\ncluster %s {\n", joinedLine, c.Name)
+	for _, n := range c.Nodes {
+		text = fmt.Appendf(text, "    node %s %v\n", n.Name, n.Addr)
+	}
+	if c.MeshPort != 0 {
+		text = fmt.Appendf(text, "    mesh_port %d\n", c.MeshPort)
+	}
+	text = fmt.Appendf(text, "    key_file %s\n}\n\nbucket {\n    url %s\n    credentials_file %s\n", d.meshKey(), b.URL, d.bucketKeys())
+	if b.Region != "" {
+		text = fmt.Appendf(text, "    region %s\n", b.Region)
+	}
+	if b.CAFile != "" {
+		text = fmt.Appendf(text, "    ca_file %s\n", d.bucketCA())
+	}
+	return config.Keep(append(text, "}\n"...))
+}
+
+// pair returns the configuration if this host is a node of a pair with a bucket; nil: it is not.
+func (d Dir) pair() *config.Config {
+	if site, _ := d.site(nil); site.Config != nil && site.Cluster != nil && site.Bucket != nil {
+		return site.Config
+	}
+	return nil
+}
+
+// reinvitePair prints a token for the pair that this host belongs to.
+func (h Host) reinvitePair(ctx context.Context, cfg *config.Config) error {
+	key, err := os.ReadFile(cfg.Cluster.KeyFile)
+	if err != nil {
+		return fmt.Errorf("the mesh key: %w", err)
+	}
+	return h.invitePair(ctx, cfg.Cluster, cfg.Bucket, key)
+}
+
+// invitePair puts an invitation into the bucket, in place of the former one, and prints its token.
+func (h Host) invitePair(ctx context.Context, c *config.Cluster, b *config.Bucket, meshKey []byte) (err error) {
+	i := invitation{Conf: h.pairConf(c, b), MeshKey: meshKey}
+	if i.Credentials, err = s3store.Keys(b.CredentialsFile); err != nil {
+		return withRemedy(err)
+	}
+	if b.CAFile != "" {
+		if i.CA, err = os.ReadFile(b.CAFile); err != nil {
+			return err
+		}
+	}
+	t := newTicket()
+	sealed, err := t.seal(i)
+	if err != nil {
+		return err
+	}
+	store, err := s3store.Open(b, &net.Dialer{})
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	at, err := store.Share(ctx, "invitation", sealed, tokenLifetime)
+	if err != nil {
+		return withRemedy(err)
+	}
+	t.url = at.String()
+	return h.report("Within an hour, run this on each balancer, first on the one that does not hold the addresses:\n\n  solovip join %s", t)
+}
+
+// fetch gets this host's configuration and keys by the token. The mesh key is not among the files that it returns.
+func (j joiner) fetch(ctx context.Context) (got enrol.Host, secrets map[string][]byte, err error) {
+	if j.opt.Ticket == nil {
+		got, err = enrol.Join(ctx, j.opt.Token)
+		return got, map[string][]byte{j.ca(): got.CA, j.cert(): got.Cert, j.key(): got.Key}, err
+	}
+	i, err := j.opt.Ticket.redeem(ctx)
+	if err != nil {
+		return got, nil, err
+	}
+	sent, _ := config.Load(j.cluster(), config.Options{FS: drafts{j.cluster(): i.Conf}})
+	if sent.Cluster == nil {
+		return got, nil, errors.New("the invitation has no cluster block: " + anotherTicket)
+	}
+	nodes := sent.Cluster.Nodes
+	self := slices.IndexFunc(nodes, func(m config.Member) bool { return isLocal(m.Addr) })
+	if self < 0 {
+		var names []string
+		for _, m := range nodes {
+			names = append(names, fmt.Sprintf("%s at %v", m.Name, m.Addr))
+		}
+		return got, nil, fmt.Errorf("this host has no address of the cluster %s: the token is for %s", sent.Cluster.Name, strings.Join(names, " and "))
+	}
+	if secrets = map[string][]byte{j.bucketKeys(): i.Credentials}; len(i.CA) > 0 {
+		secrets[j.bucketCA()] = i.CA
+	}
+	return enrol.Host{Name: nodes[self].Name, Conf: i.Conf, MeshKey: i.MeshKey}, secrets, nil
+}

@@ -1,0 +1,394 @@
+package provision
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/host/unitname"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/status"
+)
+
+// JoinOptions says how a host joins a cluster.
+type JoinOptions struct {
+	Token          enrol.Token
+	Ticket         *Ticket // instead of Token, for a pair with a bucket
+	KeepalivedConf string  // the keepalived.conf to go on with; it need not exist
+	ConfChosen     bool    // the operator has named that file
+
+	Status  func(context.Context) (status.Snapshot, error) // queries the local node
+	Confirm func(question string) bool                     // asks the operator before a start or restart
+	Check   func(*config.Site, *config.Report, string)     // adds what would keep the named node from starting
+}
+
+// joiner is a host that has fetched its keys and configuration.
+type joiner struct {
+	Host
+	opt     JoinOptions
+	got     enrol.Host        // what the witness's host has sent
+	secrets map[string][]byte // its keys and certificates, by path
+	cfg     *config.Config    // the configuration after the join
+	self    config.Member
+	runs    bool // solovip runs here already
+}
+
+// Join makes this host a balancer of the token's cluster, and starts solovip in place of keepalived. It writes nothing
+// unless solovip could start with the new configuration.
+func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
+	if err := checkKeepalivedArgs(keepalivedArgs(ctx), opt.KeepalivedConf, opt.ConfChosen); err != nil {
+		return err
+	}
+	j := joiner{Host: h, opt: opt}
+	if j.got, j.secrets, err = j.fetch(ctx); err != nil {
+		return err
+	}
+	files, change, err := j.draftConfig()
+	if err != nil {
+		return err
+	}
+	if j.cfg, err = j.validate(files); err != nil {
+		return err
+	}
+	meshKey, sameCluster := h.chooseMeshKey(j.got.MeshKey)
+	mode := j.runningMode(ctx)
+	j.runs = mode != ""
+	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
+	moves := !standalone && (!sameCluster || opt.Ticket == nil && differs(h.ca(), j.got.CA))
+	if moves {
+		if err := j.confirmMove(ctx); err != nil {
+			return err
+		}
+	}
+	if err := j.install(meshKey, files, change); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(j.cfg.Cluster.Nodes, func(m config.Member) bool { return m.Name == j.got.Name }); i >= 0 {
+		j.self = j.cfg.Cluster.Nodes[i]
+	}
+	if len(j.cfg.Instances) == 0 {
+		return h.report("%s", j.copyAdvice())
+	}
+	if others := j.inOtherCluster(ctx); !j.runs && len(others) > 0 {
+		return fmt.Errorf("nothing was started: solovip runs on %s and is not heard in this cluster. If it has just started, run this again in some seconds. Else it may hold an address for another cluster: run this there first, then again here", strings.Join(others, " and "))
+	}
+	switch {
+	case standalone:
+		return j.start(ctx)
+	case moves:
+		h.progress("solovip restarts in the new cluster. Run this on the other balancers at once, unless they have joined: they may lose what they hold.")
+		return systemctl(ctx, "restart", unitname.Unit())
+	}
+	return j.rejoin(ctx)
+}
+
+// rejoin applies the new files to a daemon that is in this cluster already.
+func (j joiner) rejoin(ctx context.Context) error {
+	if now, err := j.opt.Status(ctx); err == nil && now.Node != j.got.Name {
+		j.progress("solovip restarts, because this host was %s until now.", now.Node)
+		return systemctl(ctx, "restart", unitname.Unit())
+	}
+	j.progress("solovip runs already, and reads the new files.")
+	err := systemctl(ctx, "reload", unitname.Unit())
+	switch now, _ := j.opt.Status(ctx); {
+	case err != nil && now.Reload != nil && now.Reload.Error != "":
+		return fmt.Errorf("solovip goes on with its former configuration: %s", now.Reload.Error)
+	case err != nil && now.Members != nil && now.Members.Refused:
+		return fmt.Errorf("solovip goes on with its former members: %s", now.Members.Trouble)
+	case err == nil && notAdmitted(now):
+		return j.report("%s", j.nextSteps(now, nil))
+	}
+	return err
+}
+
+// confirmMove returns an error if this host must not leave its cluster for another one, or if the operator declines.
+func (j joiner) confirmMove(ctx context.Context) error {
+	now, _ := j.opt.Status(ctx)
+	if left := leftBehind(now, j.cfg); len(left) > 0 {
+		return fmt.Errorf("nothing was changed: %[1]s would stay in the present cluster with the same virtual addresses, and each cluster would have a holder for them. "+
+			"Take %[1]s along: `solovip invite NAME=ADDRESS` on the new witness's host; or first remove the addresses from the configuration here", strings.Join(left, " and "))
+	}
+	if !j.opt.Confirm("This host takes part in another cluster. solovip restarts to leave that one, and lets go of what it holds. " +
+		"Nobody can take over until all balancers have done the same. Go on?") {
+		return errors.New("nothing was changed")
+	}
+	return nil
+}
+
+// leftBehind returns the running balancers of the current cluster that are not in the next one, if both clusters have
+// an instance of the same name.
+func leftBehind(now status.Snapshot, next *config.Config) (names []string) {
+	same := slices.ContainsFunc(now.Claims, func(c status.Claim) bool {
+		return slices.ContainsFunc(c.Instances, func(old status.Instance) bool {
+			return slices.ContainsFunc(next.Instances, func(in config.Instance) bool { return in.Name == old.Name })
+		})
+	})
+	if now.Members == nil || !same {
+		return nil
+	}
+	for _, m := range now.Members.List {
+		if !m.Witness && reachable(now, m.Name) && !slices.ContainsFunc(next.Cluster.Nodes, func(n config.Member) bool { return n.Addr.String() == m.Address }) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// chooseMeshKey returns the mesh key to use, and whether the local key is of the same cluster as the one that was sent.
+// A local key at a later step of a rotation wins: the witness's host may have been restored from a backup.
+func (d Dir) chooseMeshKey(sent []byte) (text []byte, same bool) {
+	present, err := mesh.LoadKeys(d.meshKey())
+	if err != nil {
+		return sent, len(sent) == 0
+	}
+	next, err := mesh.ParseKeys(sent)
+	same = err == nil && bytes.Equal(present.First, next.First)
+	if same && present.Step > next.Step {
+		return present.Text(), true
+	}
+	return sent, same
+}
+
+// differs reports whether a file has another text. A missing file counts as empty.
+func differs(path string, text []byte) bool {
+	present, _ := os.ReadFile(path)
+	return !bytes.Equal(present, text)
+}
+
+// runningMode returns the mode of the local daemon; empty: it does not run.
+func (j joiner) runningMode(ctx context.Context) string {
+	if systemctl(ctx, "--quiet", "is-active", unitname.Unit()) != nil {
+		return ""
+	}
+	s, err := j.opt.Status(ctx)
+	if err != nil {
+		return "unknown"
+	}
+	return s.Mode
+}
+
+// probePeers returns the other balancers whose mesh port answers, and those whose port does not.
+func (j joiner) probePeers(ctx context.Context) (up, down []string) {
+	for _, n := range j.cfg.Cluster.Nodes {
+		switch {
+		case n.Name == j.self.Name:
+		case Probe(ctx, netip.AddrPortFrom(n.Addr, j.cfg.Cluster.MeshPort).String(), time.Second) == nil:
+			up = append(up, n.Name)
+		default:
+			down = append(down, n.Name)
+		}
+	}
+	return up, down
+}
+
+// inOtherCluster returns the balancers that run solovip but that the witness does not see in this cluster.
+func (j joiner) inOtherCluster(ctx context.Context) []string {
+	if j.got.Present == nil {
+		return nil // the witness has not said whom it sees
+	}
+	up, _ := j.probePeers(ctx)
+	return slices.DeleteFunc(up, func(name string) bool { return slices.Contains(j.got.Present, name) })
+}
+
+// copyAdvice says how a host without a virtual address gets the configuration of another balancer.
+func (j joiner) copyAdvice() string {
+	from, present := config.Member{}, j.got.Present
+	for _, m := range j.cfg.Cluster.Nodes {
+		if m.Name != j.self.Name && (!from.Addr.IsValid() || slices.Contains(present, m.Name) && !slices.Contains(present, from.Name)) {
+			from = m
+		}
+	}
+	return fmt.Sprintf("There is no virtual address here yet. If no balancer has one, write a vrrp_instance into %[4]s on each.\n"+
+		"If %[1]s has a keepalived.conf, copy it instead. On %[1]s run\n\n  scp -p %[2]s root@%[3]v:%[2]s\n\n"+
+		"and copy the scripts and files that it names. Copy %[4]s too, if it has guards or other blocks of its own.\n"+
+		"Then change in the copy of %[2]s here:\n"+
+		"  priority                        each balancer has its own\n"+
+		"  unicast_src_ip, unicast_peer    if they are there: this host's address, and those of the others\n"+
+		"Then run this again.", from.Name, j.opt.KeepalivedConf, j.self.Addr, j.conf())
+}
+
+const (
+	readyAfter  = 5 * time.Second // how long a new node takes nothing, unless its timing is slower
+	readyWithin = time.Minute     // how long awaitReady waits
+	stableAfter = 2 * time.Second // a reason that stays the same this long is lasting: a temporary one counts down each second
+)
+
+// start runs solovip as a member of the cluster, in place of keepalived or of a solovip in mode vrrp or veto.
+func (j joiner) start(ctx context.Context) error {
+	if err := checkWitnessReachable(ctx, j.cfg); err != nil {
+		return err
+	}
+	if err := j.checkPeerCanHold(ctx); err != nil {
+		return err
+	}
+	question := "Stop keepalived, if it runs, and start solovip now?"
+	if j.runs {
+		question = "Restart solovip now, as a member of the cluster?"
+	}
+	if !j.opt.Confirm(question) {
+		return j.report("Nothing was started. To start later, run this again.")
+	}
+	if err := j.switchUnits(ctx); err != nil || !hasSystemd() {
+		return err
+	}
+	j.progress("solovip runs; waiting until it could take over...")
+	now, err := j.awaitReady(ctx)
+	if err != nil {
+		return err
+	}
+	_, down := j.probePeers(ctx)
+	return j.report("%s", j.nextSteps(now, down))
+}
+
+// checkWitnessReachable returns an error if no endpoint of the witness accepts a connection: this node could hold nothing.
+func checkWitnessReachable(ctx context.Context, cfg *config.Config) error {
+	if cfg.Witness == nil {
+		return nil
+	}
+	var last error
+	for _, endpoint := range cfg.Witness.Endpoints {
+		u, err := url.Parse(endpoint)
+		if err != nil {
+			return err
+		}
+		if err = Probe(ctx, u.Host, 2*time.Second); err == nil {
+			return nil
+		}
+		last = fmt.Errorf("nothing was started: the witness cannot be reached from here, and without it this node would hold nothing. Open that port there, and run this again: %w", err)
+	}
+	return last
+}
+
+// checkPeerCanHold returns an error if a start would leave the addresses without a holder: this host holds one now, and
+// no other balancer has joined yet.
+func (j joiner) checkPeerCanHold(ctx context.Context) error {
+	var vips []config.Address
+	for _, in := range j.cfg.Instances {
+		vips = append(vips, in.Addresses...)
+	}
+	held := slices.IndexFunc(vips, func(v config.Address) bool { return isLocal(v.Prefix.Addr()) })
+	if running := j.runs || systemctl(ctx, "--quiet", "is-active", "keepalived.service") == nil; !running || held < 0 {
+		return nil
+	}
+	_, others := j.probePeers(ctx)
+	if len(others) < len(j.cfg.Cluster.Nodes)-1 {
+		return nil
+	}
+	return fmt.Errorf("this host holds %v now, and no other balancer answers at TCP port %d: join %s first, with the same token, then run this again. If it has joined, open that port between the balancers", vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
+}
+
+// switchUnits disables keepalived and the units that guards start, and enables solovip, restarting it if it runs.
+func (j joiner) switchUnits(ctx context.Context) (err error) {
+	for _, g := range j.cfg.Guards {
+		if err == nil && hasSystemd() && g.Systemd != "" && !g.Always {
+			err = systemctl(ctx, "disable", g.Systemd)
+		}
+	}
+	if err == nil && unitname.Unit() != unitname.KeepalivedUnit && systemctl(ctx, "cat", unitname.KeepalivedUnit) == nil {
+		err = systemctl(ctx, "disable", "--now", "keepalived.service")
+	}
+	if err == nil && j.runs {
+		err = systemctl(ctx, "restart", unitname.Unit())
+	}
+	if err != nil {
+		return err
+	}
+	if j.cfg.Bucket != nil { // it has no certificate
+		return j.enable(ctx, unitname.Unit())
+	}
+	return j.enable(ctx, unitname.Unit(), "solovip-renew.timer")
+}
+
+// awaitReady returns the node's status once it could take over, is isolated, or stays ineligible. Only then may the next
+// balancer be converted.
+func (j joiner) awaitReady(ctx context.Context) (status.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	for reason, since := "", time.Now(); ; {
+		s, err := j.opt.Status(ctx)
+		if now := Ineligible(s); now != reason {
+			reason, since = now, time.Now()
+		}
+		uptime := readyAfter
+		if s.Witness != nil {
+			uptime = max(uptime, time.Duration(s.Witness.WaitMS+s.Witness.HoldMS)*time.Millisecond)
+		}
+		heard := s.Witness == nil || !s.Witness.Silent || isolated(s)
+		if b := s.Bucket; b != nil && !b.Votes && !isolated(s) {
+			uptime = 3 * readyAfter // by then the store has been tested, and both nodes have seen its object
+		}
+		if stable := reason == "" || isolated(s) || time.Since(since) > stableAfter; err == nil && s.UptimeMS > uptime.Milliseconds() && heard && stable {
+			return s, nil
+		}
+		if !wait.Pause(ctx, 200*time.Millisecond) {
+			return s, errors.New("solovip runs, but could not take over yet: `solovip status` says why")
+		}
+	}
+}
+
+// nextSteps describes the node's state after its start, and what to do next. others are the unreachable balancers.
+func (j joiner) nextSteps(now status.Snapshot, others []string) string {
+	if now.Members != nil && now.Members.Epoch > 0 { // the block may still name one that was replaced
+		others = slices.DeleteFunc(others, func(name string) bool { return MemberNamed(now, name).Address == "" })
+	}
+	text := j.self.Name + " is ready to take over. `solovip status` shows who holds what."
+	if why := Ineligible(now); why != "" {
+		text = j.self.Name + " cannot take " + why + ". `solovip status` says what to do."
+	} else if b := now.Bucket; b != nil && !b.Votes {
+		text = j.self.Name + " could not take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
+	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
+		text = fmt.Sprintf("%s is ready to take over, but the configurations differ. %s: %s.\nCompare %s with that of another balancer: guards are not copied by themselves.",
+			j.self.Name, now.Problems[i].Member, now.Problems[i].Text, j.conf())
+	}
+	switch {
+	case now.Mode == arbiter.ModeQuorum.String() && len(others) > 0 && !j.got.Guest:
+		text = "It runs, and takes nothing until all members have been heard once."
+	case j.got.Guest || notAdmitted(now):
+		text = fmt.Sprintf("It runs, and is not a member of the cluster yet. If %s on the other balancers has guards or other blocks that are missing here, copy them and restart solovip. "+
+			"Then one command is left, on any other balancer:\n\n  solovip member add %s %v", j.conf(), j.self.Name, j.self.Addr)
+		for _, name := range others {
+			text += fmt.Sprintf("\n\n%s does not answer. If this host takes its place, run this instead:\n\n  solovip member replace %s %s %v", name, name, j.self.Name, j.self.Addr)
+		}
+		return text
+	case isolated(now):
+		text = fmt.Sprintf("It runs, but hears no other member. Open TCP and UDP %d between all hosts.", j.cfg.Cluster.MeshPort)
+	}
+	if len(others) > 0 {
+		text += fmt.Sprintf("\nJoin %s now, too. As long as keepalived, or solovip without the cluster, runs there, two may hold an address if it moves.", strings.Join(others, " and "))
+	}
+	return text
+}
+
+// notAdmitted reports whether the members have agreed on a list without this node.
+func notAdmitted(s status.Snapshot) bool {
+	return s.Members != nil && s.Members.Epoch > 0 && MemberNamed(s, s.Node).Address == ""
+}
+
+// isolated reports whether the node hears no other member. Members do not talk to a host that they do not know.
+func isolated(s status.Snapshot) bool {
+	return !slices.ContainsFunc(s.Peers, func(p status.Peer) bool { return p.Heard })
+}
+
+// Ineligible names a claim that the node would not take over, with the reason, as "CLAIM over: REASON"; empty: none.
+func Ineligible(s status.Snapshot) string {
+	for _, c := range s.Claims {
+		for _, next := range c.Next {
+			if next.Name == s.Node && next.Barred != "" && !next.Follower {
+				return c.Name + " over: " + next.Barred
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,80 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/host/unitname"
+	"github.com/solovip/solovip/status"
+)
+
+// CheckLeave returns an error if the node with this status is no member, or if no other balancer could take its claims.
+func (d Dir) CheckLeave(s status.Snapshot) error {
+	switch {
+	case s.Members == nil:
+		return fmt.Errorf("in mode %s nobody has to agree: run `systemctl disable --now solovip` here, and take this node out of the cluster block of the others", s.Mode)
+	case MemberNamed(s, s.Node).Address == "":
+		return fmt.Errorf("this node is not a member of the cluster. To stop solovip here and remove its keys, run %s", d.manualLeave())
+	}
+	var others []string
+	for _, m := range s.Members.List {
+		if m.Witness || m.Name == s.Node {
+			continue
+		}
+		if reachable(s, m.Name) {
+			return d.checkSuccessors(s)
+		}
+		others = append(others, m.Name)
+	}
+	why := fmt.Sprintf("%s is the last balancer, and a cluster needs one. To keep the addresses, let another one join first: `solovip invite NAME=ADDRESS` on the witness's host", s.Node)
+	if len(others) > 0 {
+		why = "no other balancer is heard, so nobody would hold the addresses. Start solovip on " + strings.Join(others, " or ") + " first"
+	}
+	return fmt.Errorf("nothing was changed: %s. To give up the cluster and its addresses, run %s", why, d.manualLeave())
+}
+
+// checkSuccessors returns an error if this balancer holds a claim that none of the others would take.
+func (d Dir) checkSuccessors(s status.Snapshot) error {
+	for _, c := range s.Claims {
+		if c.Phase != status.Held || slices.ContainsFunc(c.Next, func(next status.Candidate) bool { return next.Barred == "" }) {
+			continue
+		}
+		var why strings.Builder
+		for _, next := range c.Next {
+			fmt.Fprintf(&why, "; %s: %s", next.Name, next.Barred)
+		}
+		return fmt.Errorf("nothing was changed: no other balancer would take %s%s. Mend that first, as `solovip status` says. To give up the addresses, run %s", c.Name, why.String(), d.manualLeave())
+	}
+	return nil
+}
+
+// Leave takes the local node, which has that name, out of its cluster, stops it and deletes its keys. resign has to put
+// it into standby and wait until the members have removed it. Call CheckLeave first.
+func (h Host) Leave(ctx context.Context, node string, resign func() error) error {
+	resignErr := resign()
+	client, err := control.Dial(h.RunDir)
+	if err == nil {
+		_, err = client.Standby(ctx, false) // standby would outlast a restart, and a later join
+	}
+	if err = errors.Join(resignErr, err); err != nil {
+		return fmt.Errorf("%w. solovip goes on here, with its keys. `solovip member list` shows whether it is still a member: if so, mend what `solovip status` names and run this again; if not, run %s", err, h.manualLeave())
+	}
+	if err := systemctl(ctx, "disable", "--now", unitname.Unit(), "solovip-renew.timer"); err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(h.tls()), os.RemoveAll(h.bucketKeys()), os.Remove(h.meshKey())); err != nil {
+		return err
+	}
+	return h.report("%s has left. The cluster blocks of the others follow by themselves, except where the members were written or edited by hand.\n"+
+		"solovip cannot start here without its keys. To come back, run `solovip invite %[1]s=ADDRESS` on the witness's host, and here the `solovip join` that it prints.", node)
+}
+
+// manualLeave returns the commands that stop solovip for good and remove its keys.
+func (d Dir) manualLeave() string {
+	return fmt.Sprintf("`systemctl disable --now solovip solovip-renew.timer` and `rm -r %s %s`", d.tls(), d.meshKey())
+}

@@ -1,0 +1,284 @@
+package witnessd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/server"
+)
+
+// cluster is one of the clusters that a witness serves.
+type cluster struct {
+	config   *config.Config // of the whole site, with this cluster
+	self     config.Member  // this host as a member of the cluster
+	id       string         // see member.RecordsID
+	me       string         // the name of self
+	key      string         // name and id: identifies the cluster on this witness and on its disk
+	stateDir string         // for what the witness remembers about it
+	timing   witness.Timing
+	port     *sharedPort
+	mesh     *mesh.Mesh
+	meshKey  member.MeshKey
+	members  atomic.Pointer[arbiter.Members] // the list that was last agreed on
+	asked    arbiter.Members                 // what the configuration asks for
+	voter    *voter
+	cancel   context.CancelFunc
+	ended    chan struct{}
+
+	mu      sync.Mutex // guards the fields below
+	trouble string     // why it has stopped by itself
+	left    []control.Departure
+}
+
+// planCluster works out how a witness serves a cluster. It starts nothing.
+func planCluster(cfg *config.Config, host []netip.Addr) (*cluster, error) {
+	self, isWitness, ok := cfg.Cluster.Host(host)
+	switch {
+	case !ok:
+		return nil, fmt.Errorf("%v: no witness of cluster %s has an address of this host (%s): add this host to the cluster block, or give it the address",
+			cfg.Cluster.Pos, cfg.Cluster.Name, settings.AddressList(host))
+	case !isWitness:
+		return nil, fmt.Errorf("%v: this host (%s, %v) is a node of cluster %s: run `solovip node` here, not `solovip witness`", self.Pos, self.Name, self.Addr, cfg.Cluster.Name)
+	}
+	id, err := member.RecordsID(cfg.Cluster)
+	if err != nil {
+		return nil, fmt.Errorf("%v: cluster %s: %w", cfg.Cluster.Pos, cfg.Cluster.Name, err)
+	}
+	timing, err := settings.Timing(cfg)
+	return &cluster{
+		config: cfg, me: self.Name, self: self, id: id, timing: timing, ended: make(chan struct{}),
+		key: path.Base(witness.Prefix(cfg.Cluster.Name, id)),
+	}, err
+}
+
+// goesOn reports whether the running cluster can change to another configuration without a restart. Members and
+// timing may differ: a voter that was restarted would forget its promises and could permit a second holder.
+func (c *cluster) goesOn(next *cluster) bool {
+	return settings.Mode(c.config) == settings.Mode(next.config) && c.self.Name == next.self.Name && c.self.Addr == next.self.Addr &&
+		c.config.Cluster.MeshPort == next.config.Cluster.MeshPort && c.alive()
+}
+
+// follow changes the cluster to another configuration. The site's mu is held.
+func (c *cluster) follow(next *cluster) {
+	now := member.Asked(next.config.Cluster, settings.Mode(next.config), *c.members.Load(), c.asked, c.self.Name)
+	if !now.Same(c.asked) || c.timing != next.timing {
+		c.voter.edited.Store(&edited{members: now, timing: next.timing})
+	}
+	c.asked = now
+	c.config, c.self, c.timing = next.config, next.self, next.timing
+	c.meshKey.Use(c.config.Cluster)
+	c.voter.alerts.Use(next.config)
+}
+
+// start begins to take part in a cluster.
+func (s *site) start(c *cluster) error {
+	log := s.log.With("mesh", c.key)
+	c.stateDir = s.stateDir(c.key)
+	if err := member.RefuseNewer(c.stateDir); err != nil {
+		return err
+	}
+	kept := member.OpenStore(c.stateDir, member.Owner{Cluster: c.key, Node: c.self.Name}, log)
+	var err error
+	if c.port, err = s.ports.open(netip.AddrPortFrom(c.self.Addr, c.config.Cluster.MeshPort), s.log); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	c.cancel = cancel
+	events := make(chan mesh.Event, background.Queue)
+	enrolled := kept.Restored().Enrolled
+	c.asked = member.Asked(c.config.Cluster, settings.Mode(c.config), enrolled.Members, enrolled.File, c.self.Name)
+	first := member.Known(enrolled.Members, c.asked)
+	c.members.Store(&first)
+	c.mesh, err = member.NewMesh(c.config.Cluster, c.self, enrolled, c.port.port, log, func(ev mesh.Event) { background.Send(ctx, events, ev) })
+	if err != nil {
+		cancel()
+		return err
+	}
+	v, err := newVoter(arbiter.Member{Name: c.self.Name, Address: c.self.Addr}, c.asked, c.timing, c.mesh, kept, s.opt.Version, log)
+	if err != nil {
+		cancel()
+		return err
+	}
+	c.voter = v
+	v.changed = func(m arbiter.Members) {
+		c.agree(m)
+		s.admit()
+	}
+	v.site = &s.ill
+	v.alerts = &member.Alerts{File: filepath.Join(c.stateDir, "incident.json"), Log: log}
+	v.alerts.Use(c.config)
+	work, workCtx := errgroup.WithContext(ctx)
+	work.Go(func() error { v.alerts.Run(workCtx, c.around); return nil })
+	work.Go(func() error { c.keepHistory(workCtx, log); return nil })
+	work.Go(func() error { return c.mesh.Run(workCtx) })
+	c.meshKey.Use(c.config.Cluster)
+	work.Go(func() error { c.meshKey.Watch(workCtx, c.mesh, log); return nil })
+	work.Go(func() error { return v.run(workCtx, work, events) })
+	go func() {
+		defer close(c.ended)
+		if err := work.Wait(); err != nil && !errors.Is(err, context.Canceled) {
+			log.Error("this cluster no longer has this witness: fix the error and reload", "err", err)
+			c.mu.Lock()
+			c.trouble = err.Error()
+			c.mu.Unlock()
+		}
+	}()
+	return nil
+}
+
+// stateDir returns the directory for what a witness has to remember about a cluster. The first cluster uses the
+// state directory itself, as on a node; each further one has a directory of its own.
+func (s *site) stateDir(key string) string {
+	if s.first == "" {
+		s.first = member.StoredCluster(s.opt.StateDir)
+	}
+	own := filepath.Join(s.opt.StateDir, "clusters", key)
+	if _, err := os.Stat(own); err == nil || s.first != "" && s.first != key {
+		return own
+	}
+	s.first = key
+	return s.opt.StateDir
+}
+
+// agree notes a new list of members, and who is no longer on it.
+func (c *cluster) agree(next arbiter.Members) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.members.Swap(&next)
+	if before.Epoch == 0 {
+		return // it was only what the file says
+	}
+	for _, m := range before.List {
+		if next.At(m.Address) == "" {
+			c.left = slices.DeleteFunc(c.left, func(d control.Departure) bool { return d.Address == m.Address })
+			c.left = append(c.left, control.Departure{Address: m.Address, At: time.Now()})
+		}
+	}
+}
+
+func (c *cluster) alive() bool {
+	select {
+	case <-c.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+// corner returns the cluster's part of the witness's store, with the nodes that get access: those that the members
+// have agreed on, and those of the configuration. A new node has to read the store before the members can agree on it.
+func (c *cluster) corner() server.Corner {
+	own := server.Corner{Cluster: c.config.Cluster.Name, Prefix: witness.Prefix(c.config.Cluster.Name, c.id)}
+	for _, list := range []arbiter.Members{settings.Members(c.config.Cluster, arbiter.ModeNone), *c.members.Load()} {
+		for _, m := range list.List {
+			if n := (server.Node{Name: m.Name, Addr: m.Address}); !m.Witness && !slices.Contains(own.Nodes, n) {
+				own.Nodes = append(own.Nodes, n)
+			}
+		}
+	}
+	return own
+}
+
+// heard returns the latest reports of all other members.
+func (c *cluster) heard() []status.Heard {
+	members := c.members.Load()
+	others := slices.DeleteFunc(slices.Clone(members.List), func(m arbiter.Member) bool { return m.Name == c.me })
+	all := c.voter.heard.of(boottime.Now(), others)
+	for i := range all {
+		all[i].New = !c.voter.agreed.Load() && all[i].Report.Incarnation == 0
+	}
+	return all
+}
+
+func (c *cluster) snapshot() control.WitnessCluster {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	snap := control.WitnessCluster{
+		Name: c.config.Cluster.Name, ID: c.id, Address: netip.AddrPortFrom(c.self.Addr, c.config.Cluster.MeshPort), Trouble: c.trouble,
+		Members: []control.WitnessMember{}, Claims: []control.WitnessClaim{}, // null in JSON would break scripts
+	}
+	snap.Problems, snap.Left = []health.Problem{}, slices.Clone(c.left)
+	if c.voter != nil {
+		if why := c.voter.disk.Load(); why != nil && snap.Trouble == "" {
+			snap.Trouble = "the witness's state cannot be stored, so it promises nothing: " + *why
+		}
+	}
+	if c.voter != nil && c.voter.agreed.Load() {
+		snap.Agreed = status.MembersOf(*c.members.Load())
+	}
+	select {
+	case <-c.port.ended:
+		snap.Trouble = fmt.Sprint("its mesh port cannot be used: ", c.port.err)
+	default:
+	}
+	now := boottime.Now()
+	var heard []status.Heard
+	if c.voter != nil {
+		heard = c.heard()
+		snap.Judgement, snap.Claims, snap.Formats = status.Survey(heard), claimsOf(heard), status.AgreeOnFormat(c.me, heard)
+		snap.Judge(slices.Concat(c.voter.abstention(), c.voter.alerts.Problems(witnessUnit)), snap.Why)
+		if why := outside(arbiter.Member{Name: c.me, Address: c.self.Addr}, *c.members.Load()); why != "" {
+			snap.Judgement = status.Judgement{}
+			snap.Judge([]health.Problem{{Kind: health.Members, Level: health.Degraded, Member: c.me, Text: why, Next: "on a balancer: solovip member list; then correct the cluster block there, and: systemctl reload solovip"}}, "")
+		}
+	}
+	for _, m := range c.mesh.Members() {
+		if !m.Alive && len(snap.Agreed) > 0 && c.members.Load().At(m.Addr) == "" {
+			continue // a former member: the mesh only waits to tell it so
+		}
+		peer := control.WitnessMember{Name: m.Name, Address: m.Addr, Alive: m.Alive, HeardMS: -1}
+		if !m.Heard.IsZero() {
+			peer.HeardMS = now.Sub(m.Heard).Milliseconds()
+		}
+		if i := slices.IndexFunc(heard, func(h status.Heard) bool { return h.Report.Node == m.Name }); i >= 0 {
+			peer.Version, peer.MeshKey, peer.Claims = heard[i].Report.Version, heard[i].Report.MeshKey, heard[i].Report.Claims
+		}
+		snap.Members = append(snap.Members, peer)
+	}
+	return snap
+}
+
+// outside says that the members do not know this witness, or not by its address: it hears none of them then. Empty: they do.
+func outside(self arbiter.Member, members arbiter.Members) string {
+	switch m, there := members.Member(self.Name); {
+	case !there:
+		return fmt.Sprintf("this witness is not a member of the cluster any more (%v)", members)
+	case m.Address != self.Address:
+		return fmt.Sprintf("the members know this witness by another address (%v), and do not hear it", m.Address)
+	}
+	return ""
+}
+
+// around returns what the alerts of a witness have to know.
+func (c *cluster) around() member.Surroundings {
+	heard := c.heard()
+	now := member.Surroundings{Member: c.me, Judgement: status.Survey(heard)}
+	for _, h := range heard {
+		if h.Fresh {
+			now.Add(h.Report.Alerted.Told, h.Report.Alerted.Count, !h.Report.Witness || h.Report.Node < c.me)
+		}
+	}
+	return now
+}

@@ -1,0 +1,356 @@
+package witnessd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/control/metrics"
+	"github.com/solovip/solovip/control/ports"
+	"github.com/solovip/solovip/control/remote"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/latest"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp/vip"
+	"github.com/solovip/solovip/witness/server"
+)
+
+// site is a running witness. It serves several clusters; a mistake in one of them does not affect the others.
+type site struct {
+	opt   member.Options
+	log   *slog.Logger
+	block *config.Witness // settings of the embedded etcd; nil: there is none, and the witness only votes
+	ports sharedPorts
+
+	metrics *ports.Server
+	api     *remote.Server
+	expiry  member.Expiry
+
+	ill atomic.Pointer[[]health.Problem] // what is wrong with the witness itself, for its reports; nil: not known yet
+
+	first string // the cluster whose state is in the state directory itself
+
+	mu       sync.Mutex // guards the fields below
+	etcd     *server.Server
+	clusters map[string]*cluster
+	problems []string
+}
+
+// Run runs the witness of all clusters in the configuration until ctx ends. In each cluster it is a member
+// of the mesh that votes and relays; with a witness block it also runs one etcd for all of them.
+func Run(ctx context.Context, opt member.Options) error {
+	s := &site{opt: opt, log: opt.Logger, clusters: map[string]*cluster{}, ports: sharedPorts{}}
+	s.metrics = metrics.New(metrics.Source{Witness: s.snapshot, Events: s.events}, s.log)
+	s.api = remote.New(control.WitnessDir(opt.RunDir), s.log)
+	reader := latest.New(member.ReloadLimit, s.read)
+	reader.Ask()
+	var first *config.Site
+	select {
+	case r := <-reader.Results():
+		if r.Err != nil {
+			return r.Err
+		}
+		first = r.Value
+	case <-ctx.Done():
+		return nil
+	}
+	if err := member.RefuseNewer(opt.StateDir); err != nil { // it says which cluster has its state where
+		return err
+	}
+	socket, err := control.Listen(control.WitnessDir(opt.RunDir))
+	if err != nil {
+		return err
+	}
+	defer s.stop()
+	s.block = first.Witness
+	if s.apply(first); len(s.clusters) == 0 {
+		_ = socket.Close() // nobody has sent a request yet
+		if len(s.problems) == 0 {
+			return fmt.Errorf("%s: %w: there is no cluster block: `solovip init` makes a cluster with this host as its witness", opt.File, member.ErrConfig)
+		}
+		return fmt.Errorf("%s: %w: there is no cluster that this witness can serve: %s", opt.File, member.ErrConfig, strings.Join(s.problems, "; "))
+	}
+	work, workCtx := errgroup.WithContext(ctx)
+	if s.block != nil {
+		etcd, err := newServer(s.block, opt)
+		if err != nil {
+			return errors.Join(err, socket.Close())
+		}
+		s.mu.Lock()
+		s.etcd = etcd
+		s.mu.Unlock()
+		s.admit()
+		work.Go(func() error { return etcd.Run(workCtx, s.ready) })
+		if s.expiry.File, s.expiry.CA, s.expiry.Then = s.block.CertFile, s.block.CAFile, member.WitnessRefused; s.expiry.File != "" {
+			work.Go(func() error { s.expiry.Watch(workCtx, s.log); return nil })
+		}
+	} else {
+		s.ready()
+	}
+	work.Go(func() error { s.metrics.Run(workCtx); return nil })
+	work.Go(func() error { s.api.Run(workCtx); return nil })
+	work.Go(func() error { s.examine(workCtx); return nil })
+	answers := control.Server{Witness: s.snapshot, Logger: s.log}
+	work.Go(func() error { return answers.Serve(workCtx, socket) })
+	work.Go(func() error {
+		for {
+			select {
+			case <-opt.Reload:
+				reader.Ask()
+			case r := <-reader.Results():
+				s.reload(r.Value, r.Err)
+			case <-workCtx.Done():
+				return nil
+			}
+		}
+	})
+	return work.Wait()
+}
+
+func (s *site) ready() {
+	s.mu.Lock()
+	clusters := len(s.clusters)
+	s.mu.Unlock()
+	s.log.Info("witness ready", "clusters", clusters, "etcd", s.block != nil)
+	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
+		s.log.Warn("telling systemd", "err", err)
+	}
+}
+
+// read reads the configuration and logs its findings.
+func (s *site) read(context.Context) (*config.Site, error) {
+	found, report := config.LoadSite(s.opt.File, config.Options{ConfigID: s.opt.ConfigID, FS: member.NewFiles()})
+	member.LogFindings(s.log, report)
+	if !found.Sound {
+		return nil, s.opt.BrokenBy(report)
+	}
+	return found, nil
+}
+
+// reload applies another configuration. If that has errors that concern all clusters, the witness continues with
+// the old one.
+func (s *site) reload(next *config.Site, err error) {
+	if err != nil {
+		s.log.Error("reload refused: the witness continues with its old configuration", "err", err)
+		s.mu.Lock()
+		s.problems = []string{"the last reload was refused (" + err.Error() + ")"}
+		s.mu.Unlock()
+		return
+	}
+	s.apply(next)
+	s.admit()
+	s.log.Info("witness reloaded", "clusters", len(s.clusters), "problems", len(s.problems))
+}
+
+// sitePlan is what a configuration asks of a witness.
+type sitePlan struct {
+	wanted   map[string]*cluster // by cluster.key
+	broken   map[string]bool     // files with an error
+	problems []string
+}
+
+// planSite works out which clusters can be served. An error in one cluster excludes only that one.
+func planSite(next *config.Site) sitePlan {
+	p := sitePlan{wanted: map[string]*cluster{}, broken: map[string]bool{}}
+	for _, f := range next.LeftOut {
+		p.problems = append(p.problems, fmt.Sprintf("%v: %s: %s", f.Pos, f.Text, f.Remedy))
+		p.broken[f.Pos.File], p.broken[f.Of.File] = true, true
+	}
+	host, err := vip.LocalAddresses()
+	if err != nil {
+		p.problems = append(p.problems, err.Error())
+	}
+	for _, c := range next.Clusters {
+		one := *next.Config
+		one.Cluster = c
+		made, err := planCluster(&one, host)
+		if err == nil && p.wanted[made.key] != nil {
+			err = fmt.Errorf("%v: cluster %s is already defined at %v, with the same mesh key: take one of the two out, or give it a key of its own",
+				c.Pos, c.Name, p.wanted[made.key].config.Cluster.Pos)
+		}
+		if err != nil {
+			p.problems = append(p.problems, err.Error())
+			p.broken[c.Pos.File] = true
+			continue
+		}
+		p.wanted[made.key] = made
+	}
+	return p
+}
+
+// apply starts new clusters, stops those that are gone, and updates the others. A cluster that cannot be served
+// does not affect the others; if it was served before, it continues with its old configuration.
+func (s *site) apply(next *config.Site) {
+	p := planSite(next)
+	if !sameWitness(s.block, next.Witness) {
+		p.problems = append(p.problems, "the witness block has changed: run `systemctl restart solovip-witness`")
+	}
+	now := map[string]*cluster{}
+	var ending []*cluster
+	for key, c := range s.clusters { // only this goroutine changes it
+		switch wanted := p.wanted[key]; {
+		case wanted == nil && p.broken[c.config.Cluster.Pos.File]:
+			now[key] = c
+			p.problems = append(p.problems, fmt.Sprintf("cluster %s is served with its old configuration because of the errors in %s", c.config.Cluster.Name, c.config.Cluster.Pos.File))
+		case wanted != nil && c.goesOn(wanted):
+			now[key] = c
+			s.mu.Lock()
+			c.follow(wanted)
+			s.mu.Unlock()
+		default:
+			c.cancel()
+			ending = append(ending, c)
+		}
+	}
+	for _, c := range ending {
+		<-c.ended
+		s.log.Info("cluster no longer served, or about to be restarted", "mesh", c.key)
+	}
+	for _, key := range slices.Sorted(maps.Keys(p.wanted)) {
+		if now[key] != nil {
+			continue
+		}
+		c := p.wanted[key]
+		if err := s.start(c); err != nil {
+			p.problems = append(p.problems, fmt.Sprintf("%v: cluster %s: %v", c.config.Cluster.Pos, c.config.Cluster.Name, err))
+			continue
+		}
+		now[key] = c
+	}
+	for _, why := range p.problems {
+		s.log.Error("witness: a part of the configuration is not in effect", "why", why)
+	}
+	s.mu.Lock()
+	s.clusters, s.problems = now, p.problems
+	s.mu.Unlock()
+	s.ports.keep(now)
+	s.serveTCP(now, next.API)
+}
+
+// serveTCP serves metrics wherever one of the clusters wants them, and the API at the address in the first cluster.
+func (s *site) serveTCP(clusters map[string]*cluster, api *config.API) {
+	var at []netip.AddrPort
+	var self netip.Addr
+	for _, key := range slices.Sorted(maps.Keys(clusters)) {
+		c := clusters[key]
+		if !self.IsValid() {
+			self = c.self.Addr
+		}
+		for _, a := range member.MetricsAt(c.config.Cluster, c.self) {
+			if !slices.Contains(at, a) {
+				at = append(at, a)
+			}
+		}
+	}
+	s.metrics.Keep(at)
+	s.api.Use(api, self)
+}
+
+// sameWitness reports whether two witness blocks need the same etcd.
+func sameWitness(a, b *config.Witness) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	one, other := *a, *b
+	one.Pos, one.Timing = other.Pos, other.Timing
+	return reflect.DeepEqual(one, other)
+}
+
+// stop stops all clusters.
+func (s *site) stop() {
+	for _, c := range s.clusters {
+		c.cancel()
+	}
+	for _, c := range s.clusters {
+		<-c.ended
+	}
+	s.ports.keep(nil)
+}
+
+// admit tells etcd which nodes get access.
+func (s *site) admit() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.etcd == nil {
+		return
+	}
+	var corners []server.Corner
+	for _, key := range slices.Sorted(maps.Keys(s.clusters)) {
+		corners = append(corners, s.clusters[key].corner())
+	}
+	s.etcd.Admit(corners)
+}
+
+// newServer creates the embedded etcd.
+func newServer(w *config.Witness, opt member.Options) (*server.Server, error) {
+	host, err := vip.LocalAddresses()
+	if err != nil {
+		return nil, err
+	}
+	listen, err := server.Listeners(w.Endpoints, host)
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w", w.Pos, err)
+	}
+	return server.New(server.Config{
+		DataDir: filepath.Join(opt.StateDir, "etcd"), ListenClient: listen,
+		CertFile: w.CertFile, KeyFile: w.CertKeyFile, CAFile: w.CAFile, Logger: opt.Logger,
+	})
+}
+
+// examine notes every second what is wrong with the witness itself, until ctx ends. Its reports have it, so that every member can
+// name it.
+func (s *site) examine(ctx context.Context) {
+	background.Every(ctx, time.Second, func() { s.ill.Store(new(s.itself().Own())) })
+}
+
+// itself returns the status of the witness without its clusters.
+func (s *site) itself() control.WitnessSnapshot {
+	s.mu.Lock()
+	snap := control.WitnessSnapshot{At: time.Now(), Version: s.opt.Version, Problems: slices.Clone(s.problems), Clusters: []control.WitnessCluster{}}
+	s.mu.Unlock()
+	for _, served := range []struct {
+		what string
+		at   []status.Port
+	}{{"metrics are", s.metrics.Status()}, {"the API is", s.api.Status()}} {
+		for _, p := range served.at {
+			if p.Error != "" {
+				snap.Problems = append(snap.Problems, fmt.Sprintf("%s not served at %s: %s", served.what, p.Address, p.Error))
+			}
+		}
+	}
+	if s.block != nil {
+		snap.Etcd = s.block.Endpoints
+	}
+	if c := s.expiry.Certificate.Load(); c != nil {
+		snap.Certificates = append(snap.Certificates, *c)
+	}
+	return snap
+}
+
+// snapshot returns the status of the witness.
+func (s *site) snapshot() control.WitnessSnapshot {
+	snap := s.itself()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, key := range slices.Sorted(maps.Keys(s.clusters)) {
+		snap.Clusters = append(snap.Clusters, s.clusters[key].snapshot())
+	}
+	return snap
+}

@@ -1,0 +1,234 @@
+package guarding
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Guards has the guarded services of all claims. It is an [executor.Follower]. Only the daemon's loop may use it.
+type Guards struct {
+	bg      *background.Group
+	claims  *executor.Claims
+	runDir  string
+	record  func(claim string, guards []string) error // in the run state
+	byClaim map[string]*services
+}
+
+// New returns Guards that know no service yet. record lists the guards of a held claim in the run state.
+func New(bg *background.Group, claims *executor.Claims, runDir string, record func(claim string, guards []string) error) *Guards {
+	return &Guards{bg: bg, claims: claims, runDir: runDir, record: record, byClaim: map[string]*services{}}
+}
+
+// Begin creates the drivers of a claim's services.
+func (gs *Guards) Begin(s executor.Scope) {
+	if c := s.Claim; s.Whole {
+		gs.byClaim[c.Name] = gs.open(c.Name, c.Settings)
+		gs.watchStrays(c.Name, gs.byClaim[c.Name])
+	}
+}
+
+// End closes them.
+func (gs *Guards) End(s executor.Scope) {
+	if s.Whole {
+		go gs.byClaim[s.Claim.Name].close() // it may have to wait for a command
+		delete(gs.byClaim, s.Claim.Name)
+	}
+}
+
+// Close stops watching all services, and leaves them as they are.
+func (gs *Guards) Close() {
+	for _, g := range gs.byClaim {
+		g.close()
+	}
+}
+
+// open creates the drivers of a claim's guarded services. They also take over services that a previous run of
+// the daemon started.
+func (gs *Guards) open(claim string, set settings.Claim) *services {
+	g := &services{only: guard.NewSet(), always: guard.NewSet(), off: true, cancel: map[bool]context.CancelCauseFunc{}, stops: map[bool]*orderlyStop{}}
+	gs.grow(g, claim, set)
+	return g
+}
+
+// grow creates the drivers that the set lacks.
+func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
+	open := func(always bool) func(guard.Config) (*guard.Guard, error) {
+		return func(cfg guard.Config) (*guard.Guard, error) {
+			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = gs.runDir, gs.bg.Log, SystemdUnits, always
+			cfg.Exited = func(err error) {
+				err = fmt.Errorf("guard %s has ended (%w)", cfg.Name, cmp.Or(err, errEnded))
+				// Not in the guard's own goroutine: it must not wait for the loop.
+				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
+			}
+			cfg.Doubted = func(err error) { gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, Doubt: true, Err: err}) }
+			if always || !cfg.Stateful.HasRoles() {
+				return guard.New(cfg)
+			}
+			if service := g.always.Named(cfg.Name); service != nil {
+				return guard.NewRole(cfg, service)
+			}
+			return nil, fmt.Errorf("guard %s has no service to promote", cfg.Name)
+		}
+	}
+	failed := g.always.Grow(set.Always, open(true))
+	failed = errors.Join(failed, g.only.Grow(set.Guards, open(false)))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.err, g.strayEvery = failed, strayPause(set.Guards)
+}
+
+// Reload gives the claims the guards that a reload has added, and the guards their present health checks and timeouts.
+func (gs *Guards) Reload() {
+	for name, g := range gs.byClaim {
+		set := gs.claims.Claim(name).Settings
+		gs.grow(g, name, set)
+		g.only.Tune(set.Guards)
+		g.always.Tune(set.Always)
+		gs.watchStrays(name, g)
+		if err := gs.record(name, set.GuardNames()); err != nil {
+			gs.bg.Log.Warn("the run state lacks a new guard: an upgrade would release the claim", "claim", name, "err", err)
+		}
+	}
+}
+
+var errTooLate = errors.New("the permission has ended meanwhile")
+
+var errEnded = errors.New("exit status 0")
+
+// Start starts a claim's services in order, beside the loop, and then monitors them until they are stopped.
+func (gs *Guards) Start(a node.StartGuards) {
+	g := gs.byClaim[a.Claim]
+	ctx, cancel := context.WithCancelCause(gs.bg.Ctx)
+	g.turns(a.Always)
+	g.mu.Lock()
+	if before := g.cancel[a.Always]; before != nil {
+		before(nil) // after a pause the same services are started again, and must not be watched twice
+	}
+	g.cancel[a.Always] = cancel
+	g.mu.Unlock()
+	env := []string{"SOLOVIP_CLAIM=" + a.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", a.Token)}
+	gs.bg.Lanes.Run(guardLane(a.Claim, a.Always), func(context.Context) {
+		set, broken := g.kind(a.Always), g.broken()
+		if a.Before {
+			set = set.Where((*guard.Guard).Early, true)
+		}
+		err := broken
+		if err == nil && executor.Late(a.Until, boottime.Now()) {
+			err = errTooLate
+		}
+		if err == nil {
+			err = set.Start(ctx, env)
+		}
+		done := started(a, err)
+		done.Unseen = strings.Join(set.Unseen(), ", ")
+		gs.bg.Post(done)
+		if broken != nil {
+			cancel(nil)
+			return
+		}
+		gs.bg.Go(func() {
+			defer cancel(nil)
+			gs.watchGuards(ctx, a, set, err == nil)
+		})
+	})
+}
+
+// watchGuards reports when a service has ended or is ill, and when all of them run again. The node cancels ctx when it restarts
+// them. It does not during an operator's pause: then the operator starts them.
+func (gs *Guards) watchGuards(ctx context.Context, a node.StartGuards, set *guard.Set, run bool) {
+	for ; ; run = !run {
+		wait := set.Await
+		if run {
+			wait = set.Watch
+		}
+		err := wait(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		gs.bg.Post(started(a, err))
+	}
+}
+
+// started returns the event that says whether the services of a start run.
+func started(a node.StartGuards, err error) node.GuardsDone {
+	return node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Before: errors.As(err, new(guard.EarlyError))}
+}
+
+// Stop stops the services in reverse order. It first cancels a start that is under way.
+func (gs *Guards) Stop(a node.StopGuards) {
+	g := gs.byClaim[a.Claim]
+	turn := g.turns(a.Always)
+	g.mu.Lock()
+	if cancel := g.cancel[a.Always]; cancel != nil {
+		cancel(guard.ErrStopFollows)
+	}
+	if g.endRejoin != nil && a.Kill {
+		g.endRejoin()
+	}
+	g.mu.Unlock()
+	stop := g.stopper(a)
+	if c := gs.claims.Claim(a.Claim); !c.Held && !a.Always {
+		go gs.disconnect(a.Claim, c.Settings.Addresses)
+	}
+	gs.bg.Lanes.Run(guardLane(a.Claim, a.Always), func(ctx context.Context) {
+		err := stop(ctx)
+		g.mu.Lock()
+		g.off = g.off || err == nil && !a.Always && !a.After && g.turn == turn
+		g.mu.Unlock()
+		gs.bg.Post(node.GuardsDone{Claim: a.Claim, Always: a.Always, Err: err})
+	})
+}
+
+// Hurry kills the services that are taking their time to stop.
+func (gs *Guards) Hurry(a node.HurryGuards) {
+	g := gs.byClaim[a.Claim]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if stop := g.stops[a.Always]; stop != nil && a.All {
+		stop.cut()
+	} else if stop != nil {
+		stop.hurry()
+	}
+}
+
+// Stopping reports whether the services of some claim are being stopped with permission.
+func (gs *Guards) Stopping() bool {
+	for _, g := range gs.byClaim {
+		g.mu.Lock()
+		stop := g.stops[false]
+		g.mu.Unlock()
+		if stop != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// disconnect ends the connections of clients with addresses that have left this host. A service that stops in an orderly way
+// would else wait for them, and the next holder for the service.
+func (gs *Guards) disconnect(claim string, all []holding.Address) {
+	var addrs []netip.Addr
+	for _, a := range all {
+		addrs = append(addrs, a.Prefix.Addr())
+	}
+	if n, err := vip.Disconnect(addrs); n > 0 || err != nil {
+		gs.bg.Log.Debug("ended the connections with addresses that have left this host", "claim", claim, "connections", n, "err", err)
+	}
+}
+
+func guardLane(claim string, always bool) string {
+	return fmt.Sprintf("guards %s %t", claim, always)
+}

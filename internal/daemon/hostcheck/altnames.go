@@ -1,0 +1,43 @@
+package hostcheck
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/host/altname"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// lateAltnames returns the interfaces of the claims that do not exist by that name, but are altnames now.
+func lateAltnames(s *settings.Settings, exists func(iface string) bool) (late []diagnose.Altname) {
+	var missing []string
+	note := func(iface string) {
+		if iface != "" && !exists(iface) && !slices.Contains(missing, iface) {
+			missing = append(missing, iface)
+		}
+	}
+	for _, c := range s.Node.Claims {
+		for _, in := range c.Instances {
+			note(in.Interface)
+			for _, t := range in.Tracks {
+				if t.Kind == node.Interface {
+					note(t.Name)
+				}
+			}
+		}
+		for _, a := range s.Claims[c.Name].Addresses {
+			note(a.Interface)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	names, _ := altname.List() // after an error they are told as missing
+	for _, iface := range missing {
+		if name, is := names[iface]; is {
+			late = append(late, diagnose.Altname{Written: iface, Name: name})
+		}
+	}
+	return late
+}

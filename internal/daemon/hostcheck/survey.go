@@ -1,0 +1,122 @@
+package hostcheck
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+const (
+	// foreseeEvery is how often the kernel is asked although no interface or address has changed. Routes and settings change without that.
+	foreseeEvery = 5 * time.Second
+	// rememberAfter is how long something has to be missing on the holder to count after the release. What is missing for less may
+	// have gone with the cause of the release.
+	rememberAfter = 3 * time.Second
+)
+
+// Survey knows what this host lacks. Only the daemon's loop may use it.
+type Survey struct {
+	// Altnames are the interfaces that the settings name by an altname which did not exist when they were read.
+	Altnames []diagnose.Altname
+
+	claims *executor.Claims
+	host   *hostnet.Host
+
+	of       *settings.Settings // that foreseen is about
+	due      time.Time          // when the kernel is asked again
+	foreseen map[string][]diagnose.Lack
+	surprise map[string]surprise
+	present  map[string][]diagnose.Lack // by claim; it has only those that lack something
+}
+
+// surprise is what was missing on the holder, and not foreseen. Only another holding could show that it is over. So it counts
+// until then or until a reload: otherwise this node would take the claim back again and again.
+type surprise struct {
+	lacks       []diagnose.Lack
+	first, last time.Time // when something was seen to be missing
+}
+
+// New returns a Survey that has not looked yet.
+func New(claims *executor.Claims, host *hostnet.Host) *Survey {
+	return &Survey{claims: claims, host: host, present: map[string][]diagnose.Lack{}}
+}
+
+// Changed makes the next Look ask the kernel.
+func (s *Survey) Changed() { s.due = time.Time{} }
+
+// Look brings the survey up to date. It returns what has changed, for the node.
+func (s *Survey) Look(now time.Time, n *node.Node) (news []node.Lacking) {
+	if present := s.claims.Settings(); present != s.of {
+		s.of, s.due, s.surprise = present, time.Time{}, map[string]surprise{}
+	}
+	if !now.Before(s.due) {
+		s.foreseen, s.due = foresee(s.of), now.Add(foreseeEvery)
+		s.Altnames = lateAltnames(s.of, s.host.HasInterface)
+	}
+	refused := map[string][]diagnose.Lack{}
+	for _, m := range s.host.Routing.Missing() {
+		refused[m.Claim] = append(refused[m.Claim], diagnose.Lack{Claim: m.Claim, What: m.What, Cause: diagnose.Refused})
+	}
+	clear(s.present)
+	for c := range s.claims.Running() {
+		is := node.Lacking{Claim: c.Name}
+		if all := s.look(now, c, refused[c.Name]); len(all) > 0 {
+			s.present[c.Name], is.What = all, all[0].What
+		}
+		if is != node.LackOf(n, c.Name) {
+			news = append(news, is)
+		}
+	}
+	return news
+}
+
+// look returns what one claim lacks. refused are its routes and rules that the kernel does not accept.
+func (s *Survey) look(now time.Time, c *executor.Claim, refused []diagnose.Lack) []diagnose.Lack {
+	foreseen, was := s.foreseen[c.Name], s.surprise[c.Name]
+	if !c.Held {
+		if was.last.Sub(was.first) < rememberAfter {
+			delete(s.surprise, c.Name)
+			return foreseen
+		}
+		return slices.Concat(foreseen, was.lacks)
+	}
+	all := slices.DeleteFunc(slices.Clone(foreseen), func(l diagnose.Lack) bool { return !l.Address }) // about routes the kernel has the last word
+	for _, a := range s.host.Placer.Missing(c.Name) {
+		if !slices.ContainsFunc(all, func(l diagnose.Lack) bool { return l.What == a.Prefix.Addr().String() }) {
+			all = append(all, addressLack(c.Name, a, diagnose.Refused, a.Interface))
+		}
+	}
+	if len(c.Without) == 0 { // else routes may wait for an address that another node still has
+		all = append(all, refused...)
+	}
+	if delete(s.surprise, c.Name); len(all) > 0 && len(foreseen) == 0 {
+		if was.first.IsZero() {
+			was.first = now
+		}
+		s.surprise[c.Name] = surprise{slices.Clone(all), was.first, now}
+	}
+	for i := range all {
+		all[i].Held = true
+	}
+	return all
+}
+
+// All returns what the last Look has found, by claim.
+func (s *Survey) All() (all []diagnose.Lack) {
+	if len(s.present) > 0 {
+		for _, c := range s.of.Node.Claims {
+			all = append(all, s.present[c.Name]...)
+		}
+	}
+	return all
+}
+
+func addressLack(claim string, a holding.Address, cause diagnose.Cause, iface string) diagnose.Lack {
+	return diagnose.Lack{Claim: claim, What: a.Prefix.Addr().String(), Address: true, Cause: cause, Where: iface}
+}

@@ -1,0 +1,185 @@
+package hostnet
+
+import (
+	"io"
+	"net/netip"
+	"time"
+
+	"github.com/solovip/solovip/fencing/gate"
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/placer"
+	"github.com/solovip/solovip/holding/routing"
+	"github.com/solovip/solovip/holding/vmac"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Host is the network of this host. Its pointers are nil until Open, and Gate stays nil in the modes without a deadline.
+type Host struct {
+	Kernel      *vip.Kernel
+	Placer      *placer.Placer
+	Routing     *routing.Keeper
+	Links       *vmac.Keeper
+	Gate        *gate.Gate
+	Run         *runstate.State
+	Repairs     Repairs
+	NoAccept    NoAccept
+	Resets      *Resets
+	Clock       Clock
+	Changes     chan vip.Event // of interfaces and addresses, except those that this process has caused
+	OwnAddrLost bool           // the host has lost the address by which it is a member
+
+	bg         *background.Group
+	claims     *executor.Claims
+	runDir     string
+	unrouted   map[string]bool // the claims whose routes and rules have to be added again
+	interfaces interfaces
+	returns    returns
+	gateLock   io.Closer // keeps other daemons away from the gate
+	measured   bool      // how late the gate shuts is measured, or being measured
+}
+
+// New returns a Host that has opened nothing yet.
+func New(bg *background.Group, claims *executor.Claims, runDir string) *Host {
+	h := &Host{bg: bg, claims: claims, runDir: runDir, Repairs: Repairs{log: bg.Limited}, Changes: make(chan vip.Event), unrouted: map[string]bool{}}
+	h.interfaces.up, h.interfaces.greet = map[string]bool{}, map[string]time.Time{}
+	h.returns.last = map[string]holding.Extras{}
+	h.NoAccept = NoAccept{bg: bg, claims: claims, repairs: &h.Repairs}
+	h.Resets = newResets(bg, claims)
+	_, suspended := boottime.Read()
+	h.Clock = Clock{h, suspension{before: suspended}}
+	return h
+}
+
+// Open reads the run state, and takes over the routes, rules and interfaces that it lists.
+func (h *Host) Open() (err error) {
+	if h.Kernel, err = vip.Open(); err != nil {
+		return err
+	}
+	if h.Run, err = runstate.Open(h.runDir); err != nil {
+		return err
+	}
+	repaired := func(what string) func(string, string) {
+		return func(of, found string) { h.Repairs.Add(what, of, found) }
+	}
+	h.Placer = placer.New(placer.Config{
+		Kernel: yielding{h.Kernel, h}, Log: h.bg.Log, Beat: h.bg.Heart.Beat, Greet: h.greet, Record: h.Run.SetAddresses, Freed: h.Unguard,
+		Mended: repaired("address"), Inherited: h.formerHosts(),
+	})
+	if h.Routing, err = routing.New(routing.Config{
+		Log: h.bg.Log, Record: h.Run.SetExtras, Promote: h.Kernel.PromoteSecondaries, Leaving: h.leaving, Mended: repaired("route"),
+		Virtual: func(iface string, a netip.Addr) bool { return h.Placer.Virtual(iface)(a) },
+	}, h.Run.Data.Extras); err != nil {
+		return err
+	}
+	h.interfaces.linked.Store(new(h.Run.Data.Links.Links))
+	h.Links, err = vmac.New(vmac.Config{Log: h.bg.Log, Record: h.Run.SetLinks, Beat: h.bg.Heart.Tell, Mended: repaired("interface")}, h.Run.Data.Links)
+	return err
+}
+
+// Watch starts to follow the kernel, and to repair routes, interfaces and the gate.
+func (h *Host) Watch() {
+	h.bg.Work.Go(func() error { return h.Kernel.Watch(h.bg.Ctx, h.linkChanged) })
+	h.bg.Go(h.keepSubnets)
+	h.bg.Go(h.watchFilters)
+	h.bg.Work.Go(func() error { return h.Routing.Watch(h.bg.Ctx) })
+	h.bg.Work.Go(func() error { return h.Links.Watch(h.bg.Ctx) })
+	if h.Gate != nil {
+		h.bg.Work.Go(func() error { return h.Gate.Watch(h.bg.Ctx) })
+	}
+	h.MeasureGate()
+}
+
+// linkChanged passes on the kernel's events about links and addresses, except for those that this process caused.
+func (h *Host) linkChanged(ev vip.Event) {
+	switch ev := ev.(type) {
+	case vip.LinkEvent:
+		h.bg.Post(node.Link{Interface: ev.Interface, Up: ev.Up, Gone: ev.Index == 0})
+	case vip.AddressEvent:
+		if h.Placer.Expected(ev) {
+			return
+		}
+	case vip.LifetimeEvent:
+	}
+	background.Send(h.bg.Ctx, h.Changes, ev)
+}
+
+// KeepStanding applies what is on this host whoever holds the claims: interfaces and static items. Call it before ConfigurePlacer, or
+// the placer takes a static address that is about to go for the host's own.
+func (h *Host) KeepStanding() {
+	h.keepLinks()
+	if err := h.Routing.Hold(routing.Host, h.claims.Settings().Config.Static); err != nil {
+		h.bg.Log.Error("static addresses, routes and rules cannot be added", "err", err)
+	}
+}
+
+// Begin does nothing: interfaces with a virtual MAC exist before their instances begin.
+func (*Host) Begin(executor.Scope) {}
+
+// End removes the interfaces of instances that have ended for good.
+func (h *Host) End(executor.Scope) { h.keepLinks() }
+
+// Reload applies the interfaces, routes and rules that claims have now.
+func (h *Host) Reload() {
+	h.keepLinks()
+	var held []string
+	for c := range h.claims.Held() {
+		held = append(held, c.Name)
+	}
+	h.NoAccept.Open(held)
+	for c := range h.claims.Held() {
+		on := holding.Extras{Addresses: h.Run.Data.Claims[c.Name].Addresses}
+		wanted := holding.Extras{Addresses: h.Placer.Wanted(c.Name, c.Settings.Addresses)}
+		Routes{h}.add(c, wanted.Without(on).Addresses...)
+	}
+}
+
+// keepLinks keeps the interfaces of all instances on this host.
+func (h *Host) keepLinks() {
+	all := h.claims.Links()
+	h.interfaces.linked.Store(&all)
+	h.Links.Keep(all)
+}
+
+// Linked returns the interfaces that are kept. Any goroutine may call it.
+func (h *Host) Linked() []holding.Link {
+	if links := h.interfaces.linked.Load(); links != nil {
+		return *links
+	}
+	return nil
+}
+
+// DropStanding removes what is on this host whoever holds the claims: static addresses, routes and rules, and the interfaces of
+// instances. The kernel may be slow.
+func (h *Host) DropStanding() {
+	h.Routing.Drop(routing.Host)
+	h.Links.Keep(nil)
+}
+
+// Tidy removes released claims from the run state's file. If that fails, a successor looks for them and finds nothing.
+func (h *Host) Tidy() {
+	if err := h.Run.Tidy(); err != nil {
+		h.bg.Log.Warn("the run state still lists claims that are released", "err", err)
+	}
+}
+
+// Close closes the sockets. It leaves addresses, routes and the gate as they are.
+func (h *Host) Close() {
+	h.NoAccept.Close()
+	h.Resets.Close()
+	if h.Routing != nil {
+		h.Routing.Close()
+	}
+	if h.Links != nil {
+		h.Links.Close()
+	}
+	if h.Kernel != nil {
+		if err := h.Kernel.Close(); err != nil {
+			h.bg.Log.Warn("closing the kernel's sockets", "err", err)
+		}
+	}
+}

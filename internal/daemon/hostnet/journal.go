@@ -1,0 +1,51 @@
+package hostnet
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/executor"
+)
+
+// Journal is the [executor.Journal] in the run state.
+type Journal struct {
+	*Host
+	Token func(claim string) arbiter.Token // returns the highest one that is stored
+}
+
+// Knows reports whether the run state lists the claim.
+func (j Journal) Knows(claim string) bool { return j.Run.Knows(claim) }
+
+// Record lists claims before anything of them is on this host.
+func (j Journal) Record(claims ...*executor.Claim) error {
+	fresh := map[string]runstate.Claim{}
+	for _, c := range claims {
+		if set := c.Settings; !j.Run.Knows(c.Name) {
+			fresh[c.Name] = runstate.Claim{Token: j.Token(c.Name), Gated: j.Gate != nil, Addresses: j.Placer.Wanted(c.Name, set.Addresses), Guards: set.GuardNames()}
+			j.Run.ListExtras(c.Name, j.Run.Data.Extras[c.Name].Join(set.Extras)) // which saves a write for each claim
+		}
+	}
+	return j.Run.Remember(fresh)
+}
+
+// RecordAddresses lists the addresses that are about to be on this host, together with those that already are.
+func (j Journal) RecordAddresses(c *executor.Claim) error {
+	all := slices.Clip(j.Run.Data.Claims[c.Name].Addresses)
+	for _, a := range j.Placer.Wanted(c.Name, c.Settings.Addresses) {
+		if !slices.Contains(all, a) {
+			all = append(all, a)
+		}
+	}
+	return j.Run.SetAddresses(c.Name, all)
+}
+
+// Settle notes that the guarded services of the previous holder can no longer run.
+func (j Journal) Settle(claim string) {
+	if err := j.Run.Settle(claim); err != nil {
+		j.bg.Log.Warn("the run state cannot be written: if this daemon dies, the next holder waits for guarded services that no longer run", "claim", claim, "err", err)
+	}
+}
+
+// Forget drops a released claim. [Host.Tidy] writes that.
+func (j Journal) Forget(claim string) { j.Run.Forget(claim) }

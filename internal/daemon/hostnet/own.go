@@ -1,0 +1,111 @@
+package hostnet
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"path/filepath"
+	"slices"
+
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// noteOwnAddress notes whether the host has the address by which it is a member of its cluster.
+func (h *Host) noteOwnAddress(ev vip.AddressEvent) {
+	if ev.Prefix.Addr() != h.claims.Settings().Self.Addr {
+		return
+	}
+	if host, err := vip.LocalAddresses(); err == nil { // another interface may have it, too
+		h.OwnAddrLost = !slices.Contains(host, h.claims.Settings().Self.Addr)
+	}
+}
+
+// TakesOwnAddress returns an error if the next settings make a virtual address of the one from which this host sends adverts. The
+// next release would remove it. With another prefix length, or with priority 255, it stays the host's own: see holding.OfHost.
+func (h *Host) TakesOwnAddress(next *settings.Settings) error {
+	type socket struct {
+		iface  string
+		source netip.Addr
+	}
+	looked, sources := map[socket]bool{}, map[holding.Place]netip.Prefix{}
+	look := func(s socket) {
+		if !looked[s] {
+			own := h.ownSource(s.iface, s.source)
+			looked[s], sources[holding.Place{Interface: s.iface, Addr: own.Addr()}] = true, own
+		}
+	}
+	for _, in := range h.claims.Settings().Instances {
+		look(socket{in.Socket.Interface, in.Socket.Source})
+	}
+	for _, in := range next.Instances {
+		if !in.Socket.Source.IsValid() { // it may be the first instance on its interface
+			look(socket{iface: in.Socket.Interface})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(next.Instances)) {
+		for _, a := range next.Instances[name].Addresses {
+			if a.Prefix == sources[a.Place()] && !next.Instances[name].Owner && !slices.ContainsFunc(h.Placer.Hosts(), at(a)) {
+				return fmt.Errorf("%s: %v is this host's own address, and would be removed when another node holds it: "+
+					"correct the address, or give the instance priority 255; nothing was changed", name, a)
+			}
+		}
+	}
+	return nil
+}
+
+// ownSource returns the address of an interface from which adverts are sent: the given one, or else the first IPv4 address that is
+// not a virtual one. Invalid: there is none, or it is a static or a virtual one.
+func (h *Host) ownSource(iface string, given netip.Addr) netip.Prefix {
+	there, _ := h.Kernel.Entries(iface) // a missing interface has none
+	for _, e := range there {
+		if given.IsValid() && e.Prefix.Addr() != given.WithZone("") {
+			continue
+		}
+		if slices.ContainsFunc(h.claims.Settings().Config.Static.Addresses, at(e.Address)) {
+			break
+		}
+		if (given.IsValid() || e.Prefix.Addr().Is4()) && !h.Placer.Virtual(iface)(e.Prefix.Addr()) {
+			return e.Prefix
+		}
+	}
+	return netip.Prefix{}
+}
+
+// at returns a function that reports whether an address has the same place as a.
+func at(a holding.Address) func(holding.Address) bool {
+	return func(o holding.Address) bool { return o.Place() == a.Place() }
+}
+
+// hostsFile, in the run directory, lists the addresses of the configuration that are the host's own. Without it the next run would
+// remove the address of an owner whose priority was lowered. It is not part of the run state, which older versions have to read.
+const hostsFile = "own-addresses.json"
+
+// formerHosts returns the addresses that the previous run knew as the host's own.
+func (h *Host) formerHosts() (own []holding.Address) {
+	if err := durable.ReadJSON(filepath.Join(h.runDir, hostsFile), &own); err != nil {
+		if format.Refused(err) {
+			member.LogUnread(h.bg.Log, err)
+		}
+		return nil // the configuration alone decides, as after a boot
+	}
+	return own
+}
+
+// recordHosts stores the host's own addresses for the next run.
+func (h *Host) recordHosts() {
+	path, own := filepath.Join(h.runDir, hostsFile), h.Placer.Hosts()
+	var err error
+	if len(own) == 0 {
+		err = durable.RemoveJSON(path)
+	} else {
+		err = durable.ReplaceJSON(path, own, 0o600)
+	}
+	if err != nil {
+		h.bg.Limited.Warn("the host's own addresses cannot be noted for the next start", "err", err)
+	}
+}

@@ -1,0 +1,146 @@
+package hostnet
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/routing"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Routes is the [executor.Resource] for the virtual routes and rules of claims. If they cannot be added, the claim is held all the same.
+type Routes struct{ *Host }
+
+// Acquire adds them.
+func (r Routes) Acquire(c *executor.Claim) error {
+	r.add(c)
+	return nil
+}
+
+// Extend moves their end. It never waits for the keeper, which may be busy with repairs.
+func (r Routes) Extend(all []*executor.Claim) []*executor.Claim {
+	for _, c := range all {
+		if r.routed(c) {
+			r.limit(c)
+		}
+	}
+	return slices.DeleteFunc(all, func(c *executor.Claim) bool { return r.unrouted[c.Name] })
+}
+
+// Release removes them.
+func (r Routes) Release(c *executor.Claim) error {
+	delete(r.unrouted, c.Name)
+	delete(r.returns.last, c.Name)
+	r.Routing.Drop(c.Name)
+	r.Run.ListExtras(c.Name, holding.Extras{}) // they are listed even if it never came to adding them
+	return nil
+}
+
+// Verify has nothing to add: the keeper logs what it cannot remove.
+func (Routes) Verify(*executor.Claim) error { return nil }
+
+// KernelEnds is false: the kernel only wakes this process, which then removes them. See docs/decisions/0020-routes-of-a-stopped-daemon.md.
+func (Routes) KernelEnds() bool { return false }
+
+// add adds the routes and rules of a held claim. coming are addresses that are about to be added: routes wait for them without a warning.
+func (r Routes) add(c *executor.Claim, coming ...holding.Address) {
+	for _, a := range c.Settings.Addresses {
+		if slices.Contains(c.Without, a.Prefix.Addr()) {
+			coming = append(coming, a)
+		}
+	}
+	r.limit(c)
+	err := r.Routing.Hold(c.Name, r.extras(c), coming...)
+	if r.unrouted[c.Name] = err != nil; err != nil {
+		r.bg.Log.Error("the routes and rules of a claim cannot be added", "claim", c.Name, "err", err)
+	}
+}
+
+// routed reports whether a claim may have routes or rules.
+func (r Routes) routed(c *executor.Claim) bool {
+	return !c.Settings.Extras.Empty() || len(r.Filtered()) > 0
+}
+
+// limit makes the routes and rules of a held claim end when its addresses do.
+func (r Routes) limit(c *executor.Claim) {
+	var end time.Time // a daemon without routes and rules is never woken
+	if r.routed(c) {
+		if end = c.Until; end.IsZero() {
+			now := boottime.Now()
+			end = now.Add(c.Lifetime(now))
+		}
+	}
+	if err := r.Routing.EndAt(c.Name, end); err != nil {
+		r.bg.Limited.Warn("if this process is stopped, the routes and rules of a claim stay until it is replaced", "claim", c.Name, "err", err)
+	}
+}
+
+// keepSubnets restores the routes to the subnets of virtual addresses. Its failure must not cost any claim.
+func (h *Host) keepSubnets() {
+	background.Every(h.bg.Ctx, 500*time.Millisecond, func() {
+		if err := h.Kernel.KeepSubnets(h.bg.Ctx, h.Placer.ClaimOf, h.subnetRestored); err != nil {
+			h.bg.Limited.Error("restoring the addresses of this host", "err", err)
+		}
+	})
+}
+
+// subnetRestored logs the attempt to restore the route to the subnet of a virtual address.
+func (h *Host) subnetRestored(claim string, a holding.Address, err error) {
+	if err != nil {
+		h.bg.Limited.Error("restoring the addresses of this host", "err", fmt.Errorf("add the route to the subnet of %s: %w", a, err))
+		return
+	}
+	h.Repairs.Add("route", claim, a.String()+": the route to its subnet was gone")
+}
+
+// leaving reports whether this run or the previous one may have a virtual address at this place that the configuration no longer has.
+func (h *Host) leaving(at holding.Place) bool {
+	here := func(a holding.Address) bool { return a.Place() == at }
+	for _, c := range h.claims.Settings().Claims {
+		if slices.ContainsFunc(c.Addresses, here) {
+			return false
+		}
+	}
+	for _, c := range h.Run.Data.Claims {
+		if slices.ContainsFunc(c.Addresses, here) {
+			return true
+		}
+	}
+	return false
+}
+
+// yielding is the kernel for virtual addresses. It does not remove one that has become a static address, but hands it over.
+type yielding struct {
+	*vip.Kernel
+	host *Host
+}
+
+// Remove is vip.Kernel.Remove.
+func (y yielding) Remove(a holding.Address) error {
+	if static, err := y.host.Routing.Inherit(a, y.Kernel.Remove); static {
+		return err
+	}
+	return y.Kernel.Remove(a)
+}
+
+// Delete is vip.Kernel.Delete.
+func (y yielding) Delete(a holding.Address) error {
+	if static, err := y.host.Routing.Inherit(a, y.Kernel.Remove); static {
+		return err
+	}
+	return y.Kernel.Delete(a)
+}
+
+// DropExtras removes the routes and rules that the previous run left, except for those of the kept claims.
+func (h *Host) DropExtras(kept []string) {
+	for _, claim := range h.Routing.Claims() {
+		if claim != routing.Host && !slices.Contains(kept, claim) {
+			h.Routing.Drop(claim)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package loader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"time"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// AwaitAddress waits while this host lacks its address in the cluster block, as when DHCP is late. It returns the configuration
+// that is to be used: a reload may have brought another one. Meanwhile the socket tells everybody what the node waits for.
+func (l *Loader) AwaitAddress(ctx context.Context, socket net.Listener, first Configuration) (Configuration, error) {
+	var reload status.Reload // counts how often the configuration was read again
+	for {
+		why := l.absent(first.Config)
+		if why == "" {
+			if reload.Error != "" { // whoever has asked for the reload is still waiting
+				l.At, l.Why, l.Next = boottime.Now(), reload.Error, checkFile
+			}
+			return first, nil
+		}
+		if err := l.parts.Recovery.CleanUpAll(l.bg.Ctx); err != nil {
+			return first, err
+		}
+		l.bg.Log.Error("this node takes no part yet", "why", why)
+		l.opt.Notify("STATUS=" + why)
+		l.opt.Notify(sd.SdNotifyReady) // the boot does not have to wait, and the virtual servers go on
+		end := control.Excuse(socket, why, reload)
+		unguard := l.parts.Guards.KeepStopped(anyMembers(first.Config))
+		err := l.untilMember(ctx, first.Config.Cluster)
+		unguard()
+		end()
+		l.opt.Notify("STATUS=")
+		if err != nil {
+			return first, err
+		}
+		reload = status.Reload{Asked: reload.Asked + 1, Done: reload.Asked + 1}
+		switch next, err := l.First(ctx); {
+		case errors.Is(err, ErrStopped):
+			return first, err
+		case err != nil || next.Config.Whole() != nil: // as in a reload; the errors have been logged
+			reload.Error = cmp.Or(err, member.ErrConfig).Error()
+			l.bg.Log.Error("the configuration was read again and has errors: the one before it stays", "remedy", checkFile)
+		default:
+			first = next
+		}
+	}
+}
+
+// anyMembers returns the claims that a member has with the configuration, and those that are left out. That will do to find the services.
+func anyMembers(cfg *config.Config) map[string]settings.Claim {
+	var nodes []netip.Addr
+	for _, n := range cfg.Cluster.Nodes {
+		nodes = append(nodes, n.Addr)
+	}
+	s, err := settings.New(cfg, nodes)
+	if err != nil {
+		return nil // the start fails later, and says why
+	}
+	all := s.LeftOut()
+	maps.Copy(all, s.Claims)
+	return all
+}
+
+// absent returns what this host waits for; empty: nothing. A host that has never been a member, and has other addresses, probably
+// has the wrong file. It does not wait, so that its start fails.
+func (l *Loader) absent(cfg *config.Config) string {
+	c := cfg.Cluster
+	if c == nil {
+		return ""
+	}
+	host, err := vip.LocalAddresses()
+	var static []netip.Addr // nobody else adds them, so waiting would not help
+	for _, a := range cfg.Static.Addresses {
+		static = append(static, a.Prefix.Addr())
+	}
+	if _, _, listed := c.Host(slices.Concat(host, static)); listed || err != nil {
+		return ""
+	}
+	was, _ := background.Within(background.DiskAnswers, func() (member.Stored, error) { return member.ReadStored(filepath.Join(l.opt.StateDir, "node.json")) }) // without it the host is new
+	for _, n := range c.Nodes {
+		if was.Cluster == c.Name && was.Node == n.Name {
+			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: give this host that address, or correct the cluster block and restart solovip", n.Addr, n.Name, c.Name)
+		}
+	}
+	if !slices.ContainsFunc(host, netip.Addr.IsGlobalUnicast) {
+		return fmt.Sprintf("waiting for the address of a node of cluster %s: this host has no address yet", c.Name)
+	}
+	return ""
+}
+
+// untilMember returns when this host has the address of a member, or a reload is asked for.
+func (l *Loader) untilMember(ctx context.Context, c *config.Cluster) error {
+	look := time.NewTicker(background.BeatEvery)
+	defer look.Stop()
+	for {
+		l.bg.Heart.Tell()
+		host, err := vip.LocalAddresses()
+		if _, _, listed := c.Host(host); listed || err != nil {
+			return err
+		}
+		select {
+		case <-look.C:
+		case <-l.opt.Reload:
+			return nil
+		case <-ctx.Done():
+			return ErrStopped
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package loader
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/adverts"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/peering"
+	"github.com/solovip/solovip/internal/daemon/recovery"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/latest"
+	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// Parts are the parts of the daemon that a Loader asks.
+type Parts struct {
+	Host     *hostnet.Host
+	Recovery *recovery.Recovery
+	Guards   *guarding.Guards
+	Sockets  *adverts.Sockets
+	Cluster  *peering.Cluster
+}
+
+// Outcome is how the reloads and live upgrades of this run have ended.
+type Outcome struct {
+	Asked   uint64    // number of the last reload that was requested
+	Done    uint64    // number of the last reload that is finished
+	At      time.Time // when the last reload was requested or, if it is finished, when it finished
+	Why     string    // why the last reload was refused; empty: it was not
+	Next    string    // what to do about that
+	Stayed  int       // how many live upgrades were refused
+	StayWhy string    // why the last one was
+}
+
+// Loader reads the configuration. Only the daemon's loop may call its methods, except for TrySuccessors.
+type Loader struct {
+	Outcome
+	Leaving    bool                          // a live upgrade was requested: leave everything in place if the next result is valid
+	Reader     *latest.Reader[Configuration] // its results are for Verify
+	Successors chan error                    // for each request of a live upgrade: why the program's file cannot run; nil: it can
+
+	bg     *background.Group
+	claims *executor.Claims
+	opt    member.Options
+	parts  Parts
+}
+
+// New returns a Loader that has read nothing yet.
+func New(bg *background.Group, claims *executor.Claims, opt member.Options, parts Parts) *Loader {
+	l := &Loader{bg: bg, claims: claims, opt: opt, parts: parts, Successors: make(chan error)}
+	l.Reader = latest.New(member.ReloadLimit, l.planReload)
+	return l
+}
+
+// Configuration is one that was read beside the loop.
+type Configuration struct {
+	Config   *config.Config
+	Next     *settings.Settings     // the settings made from it; nil at the start
+	read     *member.Files          // nil: it is the copy of the previous run
+	misfits  map[string]guard.Doubt // by guard: why its OCF agent cannot work; nil at the start
+	unusable map[string]error       // the health programs that cannot be run, with the reason; nil at the start
+}
+
+// readConfig reads the configuration and logs its findings.
+func (l *Loader) readConfig(from fs.FS) (*config.Config, error) {
+	cfg, report := config.Load(l.opt.File, config.Options{ConfigID: l.opt.ConfigID, FS: from, Running: l.parts.Host.Linked(), Keepalived: l.opt.Keepalived})
+	member.LogFindings(l.bg.Log, report)
+	if err := cfg.Start(); err != nil {
+		return nil, l.opt.BrokenBy(report)
+	}
+	if len(cfg.Virtual.Servers) > 0 {
+		own.SpareSoon()
+	}
+	for i := range cfg.Virtual.Servers {
+		cfg.Virtual.Servers[i].RealServers = nil // they belong to the other worker, and may take more memory than everything else
+	}
+	return cfg, nil
+}
+
+// Read reads the configuration, for as long as it takes or until ctx ends.
+func (l *Loader) Read(ctx context.Context) (*config.Config, error) {
+	reader := latest.New(0, func(context.Context) (*config.Config, error) { return l.readConfig(member.NewFiles()) })
+	reader.Ask()
+	select {
+	case r := <-reader.Results():
+		return r.Value, r.Err
+	case <-ctx.Done():
+		return nil, ErrStopped
+	}
+}
+
+// ErrStopped is returned when the daemon is stopped before it has a configuration.
+var ErrStopped = errors.New("stopped before there was a configuration")
+
+// Partly is logged at a start with a configuration that has errors.
+const Partly = "the configuration has errors: this node goes on without the broken parts"
+
+// First returns the configuration to start with. While one of its files does not answer, First cleans
+// up what the previous run left in place as soon as that can no longer be adopted. If the previous run died, its
+// configuration is used instead: then its claims are released and this node is a standby again.
+func (l *Loader) First(ctx context.Context) (Configuration, error) {
+	from := member.NewFiles()
+	disk := latest.New(0, func(context.Context) (Configuration, error) {
+		cfg, err := l.readConfig(from)
+		return Configuration{Config: cfg, read: from}, err
+	})
+	former := latest.New(0, func(context.Context) (Configuration, error) {
+		cfg, err := l.readConfig(os.DirFS(control.ConfigCopy(l.opt.RunDir)))
+		return Configuration{Config: cfg}, err
+	})
+	look := time.NewTicker(background.BeatEvery)
+	defer look.Stop()
+	disk.Ask()
+	for told, asked := false, false; ; {
+		select {
+		case r := <-disk.Results():
+			if r.Err == nil && r.Value.Config.Flaw != "" {
+				l.bg.Log.Error(Partly, "err", r.Value.Config.Flaw, "remedy", "solovip config check "+l.opt.File)
+			}
+			return r.Value, r.Err
+		case r := <-former.Results():
+			if r.Err == nil {
+				l.bg.Log.Warn("starting with the configuration of the previous run; `systemctl reload solovip` reads the file again")
+				l.Why = "a file of the configuration does not answer; this node uses the configuration of its previous run"
+				l.At = boottime.Now()
+				return r.Value, nil
+			}
+		case <-look.C:
+			if err := l.parts.Recovery.CleanUp(l.bg.Ctx); err != nil {
+				return Configuration{}, err
+			}
+			if told = told || from.Hangs(); told {
+				l.bg.Heart.Tell() // the file hangs, not this process
+			}
+			if told && !asked {
+				asked = true
+				l.bg.Log.Error("a file of the configuration does not answer: this node waits for it", "file", l.opt.File)
+				l.opt.Notify("STATUS=waiting for a file of the configuration that does not answer")
+				if _, err := os.Stat(control.ConfigCopy(l.opt.RunDir)); err == nil {
+					former.Ask()
+				}
+			}
+		case <-l.opt.Reload:
+			disk.Ask()
+		case <-ctx.Done():
+			return Configuration{}, ErrStopped
+		}
+	}
+}
+
+// copyLane is the lane in which the copy of the configuration is written and removed.
+const copyLane = "configuration"
+
+// KeepCopy stores a copy of the configuration that this daemon uses, beside the loop. An orderly stop removes it.
+// So a copy found at the start means that the previous run died, or left what it held in place for its successor.
+func (l *Loader) KeepCopy(r Configuration) {
+	if r.read == nil {
+		return // it was read from that copy
+	}
+	l.bg.Lanes.Run(copyLane, func(context.Context) {
+		if err := r.read.Write(control.ConfigCopy(l.opt.RunDir)); err != nil {
+			l.bg.Log.Warn("the copy of the configuration cannot be written: if this process dies, its successor has to wait until the configuration can be read", "err", err)
+		}
+		if r.Config.Process.SaveDir == "" {
+			return
+		}
+		if err := r.read.Write(filepath.Join(r.Config.Process.SaveDir, time.Now().Format("2006-01-02T15.04.05.000"))); err != nil {
+			l.bg.Log.Warn("the configuration cannot be saved in config_save_dir", "err", err)
+		}
+	})
+}
+
+// DropCopy removes that copy.
+func (l *Loader) DropCopy() {
+	l.bg.Lanes.Run(copyLane, func(context.Context) {
+		if err := os.RemoveAll(control.ConfigCopy(l.opt.RunDir)); err != nil {
+			l.bg.Log.Warn("removing the copy of the configuration", "err", err)
+		}
+	})
+}

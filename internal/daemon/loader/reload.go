@@ -1,0 +1,165 @@
+package loader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/latest"
+	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// planReload reads the configuration again and makes the settings from it. It runs beside the loop, so it uses
+// nothing that the loop changes.
+func (l *Loader) planReload(ctx context.Context) (Configuration, error) {
+	r := Configuration{read: member.NewFiles()}
+	var err error
+	if r.Config, err = l.readConfig(r.read); err != nil {
+		return r, err
+	}
+	if err := r.Config.Whole(); err != nil {
+		return r, err
+	}
+	if c := r.Config.Cluster; c != nil && l.parts.Cluster.Mesh != nil {
+		if id, err := member.RecordsID(c); err != nil || id != l.parts.Cluster.ID {
+			return r, cmp.Or[error](err, refusalError{errKey, restart})
+		}
+	}
+	host, err := vip.LocalAddresses()
+	if err != nil {
+		return r, err
+	}
+	guarding.NameUnits(l.bg.Ctx, r.Config, l.bg.Log)
+	if r.Next, err = settings.New(r.Config, host); err != nil {
+		return r, err
+	}
+	l.parts.Sockets.SetSources(r.Next)
+	r.unusable, r.misfits = unusableHealth(ctx, r.Config), misfitAgents(ctx, r.Next)
+	return r, r.Next.Err() // the same checks as at a start
+}
+
+// Ask requests that the configuration is read again, beside the loop.
+func (l *Loader) Ask() {
+	l.opt.Notify(sd.SdNotifyReloading)
+	l.Asked, l.At = l.Reader.Ask(), boottime.Now()
+}
+
+// refusalError is the error of a reload for which there is a better remedy than checkFile.
+type refusalError struct {
+	error
+	remedy string // what to type
+}
+
+// Verify returns why neither this node nor a successor can go on with what was read; nil: they can.
+func (l *Loader) Verify(r latest.Result[Configuration]) error {
+	s := l.claims.Settings()
+	if r.Err != nil {
+		return r.Err
+	}
+	if s.SameCluster(r.Value.Next) {
+		return l.parts.Host.TakesOwnAddress(r.Value.Next)
+	}
+	if next := r.Value.Config; next.Cluster == nil && len(next.Instances)+len(next.Virtual.Servers) == 0 {
+		return refusalError{errEmpty, "put the former file back, then: systemctl reload solovip"}
+	}
+	if from, to := s.Node.Mode, r.Value.Next.Node.Mode; from != to && s.Config.Permits() {
+		return refusalError{
+			fmt.Errorf("the file results in mode %v, and after a restart this node would take nothing, as it runs in mode %v; %s; nothing was changed", to, from, permission.ModeBack(from, to)),
+			status.IfBlocksLost + status.Rejoin + "reload solovip",
+		}
+	}
+	return refusalError{errCluster, restart}
+}
+
+// Awaited reports whether a reload waits for this result. Otherwise it was read only for a live upgrade, or is about to be read once more.
+func (l *Loader) Awaited(r latest.Result[Configuration]) bool {
+	return r.Asked >= l.Asked && l.Done < l.Asked
+}
+
+// Finish ends a reload, and reports whether the node is to use what was read. err is the result of Verify.
+func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node.Node) (accepted bool) {
+	if err == nil {
+		old := l.claims.Settings().Config
+		err = cmp.Or(r.Value.newUnusableHealth(old), r.Value.newMisfitAgent(old), l.endsPause(r.Value.Next, running), l.tooEarly(r.Value.Next, running))
+	}
+	l.Done, l.At, l.Why = r.Asked, boottime.Now(), ""
+	if err != nil {
+		l.Why, l.Next = err.Error(), checkFile
+		if refused, is := errors.AsType[refusalError](err); is {
+			l.Next = refused.remedy
+		}
+		l.bg.Log.Error("reload refused; the running configuration stays", "err", err)
+		l.opt.Notify("STATUS=reload refused, the configuration before it stays: " + strings.ReplaceAll(l.Why, "\n", "; "))
+		return false
+	}
+	l.bg.Log.Info("configuration reloaded", "file", l.opt.File)
+	l.opt.Notify("STATUS=")
+	l.KeepCopy(r.Value)
+	return true
+}
+
+// tooEarly returns an error if the next settings give a claim guards that some member's release cannot go along with.
+func (l *Loader) tooEarly(next *settings.Settings, running *node.Node) error {
+	names := node.Lagging(running)
+	for _, c := range next.Node.Claims {
+		had := func(old node.ClaimConfig) bool { return old.Name == c.Name && old.Stateful == c.Stateful }
+		if names != "" && c.Stateful != (node.Stateful{}) && !slices.ContainsFunc(l.claims.Settings().Node.Claims, had) {
+			return refusalError{
+				fmt.Errorf("the guards of %s cannot use before_address, roles or stay_out while %s runs an earlier release; nothing was changed", c.Name, names),
+				"install this release on " + names + "; systemctl reload solovip",
+			}
+		}
+	}
+	return nil
+}
+
+// endsPause returns an error if the next settings would release a claim whose guarded services are paused.
+func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
+	var changed []string
+	for _, old := range l.claims.Settings().Node.Claims {
+		goesOn := func(c node.ClaimConfig) bool { return c.Name == old.Name && old.Same(c) }
+		if len(old.Guards) > 0 && !slices.ContainsFunc(next.Node.Claims, goesOn) {
+			changed = append(changed, old.Name)
+		}
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	for _, c := range running.Snapshot(boottime.Now()).Claims {
+		if c.PausedMS > 0 && slices.Contains(changed, c.Name) {
+			return refusalError{
+				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that; run `solovip guard resume %s` first; nothing was changed", c.Name, shellword.Quote(c.Name)),
+				"solovip guard resume " + shellword.Quote(c.Name) + "; systemctl reload solovip",
+			}
+		}
+	}
+	return nil
+}
+
+// What to type after a reload was refused.
+const (
+	checkFile = "solovip config check; correct the configuration, then: systemctl reload solovip"
+	restart   = "systemctl restart solovip"
+)
+
+// errCluster refuses a reload that changes what only a restart can change.
+var errCluster = errors.New("the cluster, witness, bucket or fencing block, or net_namespace, has changed, which needs a restart of solovip; nothing was changed")
+
+// errEmpty refuses a reload after the file was emptied.
+var errEmpty = errors.New("the file has no vrrp_instance, no virtual_server and no cluster block; nothing was changed")
+
+// errKey refuses a reload after the file with the mesh key was replaced.
+var errKey = errors.New("the mesh key is another one than at the start; restart solovip for that, or put the former one back; nothing was changed")

@@ -1,0 +1,45 @@
+package member
+
+import (
+	"context"
+	"time"
+
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/wait"
+)
+
+// How often writing is tested: rarely while it works, to spare the disk. A disk that takes longer than
+// slowDisk is too slow for a take: the permission would end before the token is stored.
+const (
+	tryEvery      = 30 * time.Second
+	tryAgainEvery = 2 * time.Second
+	slowDisk      = 3 * time.Second
+)
+
+// WatchDisk calls try regularly and passes the result to say, so that a failure is known before anything has to be
+// written.
+func WatchDisk(ctx context.Context, try func() error, say func(error)) {
+	for {
+		done := make(chan error, 1)
+		go func() { done <- try() }()
+		var err error
+		select {
+		case err = <-done:
+		case <-time.After(slowDisk):
+			say(background.ErrNoAnswer)
+			select {
+			case err = <-done:
+			case <-ctx.Done():
+				return
+			}
+		}
+		say(err)
+		pause := tryEvery
+		if err != nil {
+			pause = tryAgainEvery
+		}
+		if !wait.Pause(ctx, pause) {
+			return
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package member
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/mesh"
+)
+
+// meshKeyEvery is the time between two looks at the file.
+const meshKeyEvery = 2 * time.Second
+
+// MeshKey gives a running mesh the keys that are in its file. So the key can be changed without a restart: see mesh.Keys.
+type MeshKey struct {
+	file atomic.Pointer[string] // nil: the mesh has no key
+}
+
+// Use says which cluster the mesh belongs to, also after a reload.
+func (k *MeshKey) Use(c *config.Cluster) {
+	if c == nil || c.Insecure {
+		k.file.Store(nil)
+		return
+	}
+	k.file.Store(&c.KeyFile)
+}
+
+// Watch looks at the file until ctx ends. With a file that cannot be used, the mesh goes on with the keys that it has.
+func (k *MeshKey) Watch(ctx context.Context, m *mesh.Mesh, log *slog.Logger) {
+	used, logged := "", ""
+	background.Every(ctx, meshKeyEvery, func() {
+		if file := k.file.Load(); file != nil {
+			keys, err := mesh.LoadKeys(*file)
+			if now := keys.Fingerprint(); err == nil && now != used {
+				if err = m.Use(keys); err == nil {
+					used = now
+					log.Debug("mesh keys", "fingerprint", now)
+				}
+			}
+			why := ""
+			if err != nil {
+				why = err.Error()
+			}
+			if why != "" && why != logged {
+				log.Warn("the mesh key's file cannot be used: the mesh goes on with the key that it has, and the next restart needs the file", "err", err)
+			}
+			logged = why
+		}
+	})
+}

@@ -1,0 +1,210 @@
+package member
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/permission"
+)
+
+// Store keeps what has to survive a crash, such as the incarnation and the highest token of each claim. A change
+// counts only when it is on disk.
+type Store struct {
+	path   string
+	before uint64    // the incarnation found on disk at the start
+	opened time.Time // the start of this run
+
+	format1 bool // see stored.ofFormat1
+
+	// disk is held while the file is written, and locked before mu. Readers lock only mu, so they never wait for
+	// the disk.
+	disk sync.Mutex
+	mu   sync.Mutex // guards data
+	data Stored
+}
+
+// Owner says whose state a file has. Disks are copied, and machines move to other clusters: what another member has promised,
+// or this one in another cluster, says nothing about this one.
+type Owner struct {
+	Cluster string `json:"cluster,omitempty"` // empty: none
+	Node    string `json:"node,omitempty"`
+	// Key distinguishes clusters of the same name: see RecordsID.
+	Key string `json:"key,omitempty"`
+}
+
+// OwnerOn returns the owner of the state of a node on a host with these addresses. It is not known while the host lacks its
+// address, as when DHCP is late, or the key cannot be read. Then the start fails, and the state has to stay as it is.
+func OwnerOn(cfg *config.Config, host []netip.Addr) Owner {
+	if cfg.Cluster == nil {
+		return Owner{}
+	}
+	self, _, member := cfg.Cluster.Host(host)
+	key, err := RecordsID(cfg.Cluster)
+	if !member || err != nil {
+		return Owner{}
+	}
+	return Owner{Cluster: cfg.Cluster.Name, Node: self.Name, Key: key}
+}
+
+// copied says why the data belongs to another node; empty: it does not. Files of earlier versions name no owner.
+func (o Owner) copied(data Stored) string {
+	if data.Cluster != "" && o.Cluster != "" && data.Node != "" && data.Node != o.Node {
+		return fmt.Sprintf("it is of %s, and this is %s: the disk is a copy, or the node was renamed", data.Node, o.Node)
+	}
+	return ""
+}
+
+// moved says that this node has moved to another cluster since the data was written; empty: it has not.
+func (o Owner) moved(data Stored) string {
+	switch {
+	case data.Cluster == "" || o.Cluster == "":
+		return ""
+	case data.Cluster != o.Cluster:
+		return fmt.Sprintf("from %s to %s", data.Cluster, o.Cluster)
+	case data.Key != "" && data.Key != o.Key:
+		return "to a cluster of the same name that has another mesh key"
+	}
+	return ""
+}
+
+// inAnotherCluster returns what is left of the data when the node has moved to another cluster. What the members there have agreed
+// on says nothing here, and might seem newer than what the members here have. But promises that were made there still bind this
+// node, and tokens have to grow, because storage may check them.
+func (s Stored) inAnotherCluster() Stored {
+	return Stored{Disk: restart.Disk{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Standby: s.Standby, Runs: s.Runs}}
+}
+
+// Stored is the file node.json.
+type Stored struct {
+	Owner
+	restart.Disk
+}
+
+// lostWitness stands for the previous witness when its id is lost. No etcd cluster has this id, so the present one
+// counts only once the other nodes see it, too.
+const lostWitness = ^uint64(0)
+
+// OpenStore reads the store and begins a new incarnation. A store that cannot be written, for example on a full
+// disk, is still used: no token can be stored, so nothing can be taken, but the node can release, vote and report.
+//
+// A store that is damaged or of another node is set aside, and the worst is assumed about what it contained: this node may have
+// left a promise behind, and another etcd may have been the witness.
+func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
+	s := &Store{path: filepath.Join(dir, "node.json"), opened: time.Now()}
+	var err error
+	s.data, err = background.Within(background.DiskAnswers, func() (Stored, error) { return ReadStored(s.path) })
+	if why := self.copied(s.data); err == nil && why != "" {
+		err, s.data = errors.New(why), Stored{}
+	}
+	if how := self.moved(s.data); err == nil && how != "" {
+		log.Info("this node has moved to another cluster: it follows the list of members there", "moved", how)
+		s.data = s.data.inAnotherCluster()
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if !errors.Is(err, background.ErrNoAnswer) && !format.Refused(err) {
+			aside, asideErr := durable.SetAside(s.path)
+			err = errors.Join(fmt.Errorf("kept as %s: %w", cmp.Or(aside, s.path), err), asideErr)
+		}
+		log.Error("the node's state cannot be used: it counts as lost. In a cluster this node takes nothing until every other node has answered it; whether it was in standby is forgotten", "err", err)
+		s.data.Left, s.data.Witness, s.data.Standby, s.data.Bound = true, lostWitness, false, permission.Bound{Longest: permission.LostBind}
+	}
+	s.format1 = err == nil && s.data.ofFormat1()
+	if self.Cluster != "" { // else it may return to its cluster
+		s.data.Owner = self
+	}
+	s.before = s.data.Start(uint64(time.Now().UnixNano()))
+	_, err = background.Within(background.DiskAnswers, func() (struct{}, error) {
+		return struct{}{}, errors.Join(os.MkdirAll(dir, 0o750), s.Change(func(*Stored) {}))
+	})
+	if err != nil {
+		log.Error("in a cluster this node takes nothing until its state can be stored: free the disk, or mend the state directory", "err", err)
+	}
+	return s
+}
+
+// LacksCluster returns an error if the cluster block may be in a file that could not be read. The node would take addresses without
+// permission, while the members of its cluster believe that nobody does.
+func (s *Store) LacksCluster(cfg *config.Config) error {
+	if cfg.Cluster != nil || cfg.Missing == "" || s.data.Cluster == "" {
+		return nil
+	}
+	return fmt.Errorf("this node belongs to the cluster %s, and there is no cluster block: it may be in the file that is missing (%s): restore that file, or remove the include",
+		s.data.Cluster, cfg.Missing)
+}
+
+// ReadStored reads the file. It may return a part of the data together with an error.
+func ReadStored(path string) (data Stored, err error) {
+	if err := durable.ReadJSON(path, &data); err != nil {
+		return data, err
+	}
+	if data.Incarnation == 0 {
+		return data, errors.New("it has no incarnation")
+	}
+	return data, nil
+}
+
+// StoredCluster returns the cluster that the store in dir belongs to; empty if there is no store or it names none.
+func StoredCluster(dir string) string {
+	data, err := ReadStored(filepath.Join(dir, "node.json"))
+	if err != nil {
+		return ""
+	}
+	return data.Cluster
+}
+
+// Restored returns the state that a node starts with.
+func (s *Store) Restored() node.Restored {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.data.Restored(s.before)
+}
+
+// Token returns the claim's highest token that is stored or is being stored.
+func (s *Store) Token(claim string) arbiter.Token {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.data.Tokens[claim]
+}
+
+// Change makes a change and returns when it is on disk.
+func (s *Store) Change(do func(*Stored)) error {
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	s.mu.Lock()
+	do(&s.data)
+	s.data.Pass(time.Since(s.opened))
+	data := s.data // its maps change only while disk is held
+	s.mu.Unlock()
+	// After a crash there is either the old file or the new one.
+	if err := durable.WriteJSON(s.path, data, 0o640); err != nil {
+		return fmt.Errorf("write the node's state: %w", err)
+	}
+	return nil
+}
+
+// SetToken stores tokens, unless higher ones are stored already, and for how long a promise may bind the next start.
+func (s *Store) SetToken(all ...permission.StoreToken) error {
+	return s.Change(func(d *Stored) {
+		for _, a := range all {
+			d.Keep(node.StoreToken(a))
+		}
+	})
+}
+
+// Try writes the store unchanged. That also restores a file that somebody has deleted.
+func (s *Store) Try() error { return s.Change(func(*Stored) {}) }

@@ -1,0 +1,55 @@
+package monitor
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/lvs"
+)
+
+// TestUnservedVirtualServers: clients come to the node, and no real server works. The verdict has to say so, although the node
+// itself is well. On a standby it is not an outage.
+func TestUnservedVirtualServers(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	socket, err := control.Listen(control.LVSDir(dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var outages atomic.Pointer[[]lvs.Outage]
+	tell := func(all ...lvs.Outage) { outages.Store(&all) }
+	tell(lvs.Outage{Why: "too few real servers work", Servers: []string{"web", "mail", "dns", "ntp"}})
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	server := control.Server{Outages: func() []lvs.Outage { return *outages.Load() }}
+	go func() { ended <- server.Serve(ctx, socket) }()
+	var b balancing
+	go b.watch(ctx, dir)
+	problems := func(holds bool) []health.Problem { return diagnose.Host{Outages: b.current(), Holds: holds}.Problems() }
+	says := func(holds bool, level health.Verdict, text string) {
+		t.Helper()
+		var all []health.Problem
+		await.That(t, text, func() bool { all = problems(holds); return len(all) == 1 && all[0].Text == text })
+		if all[0].Level != level {
+			t.Errorf("%s: %v, want %v", text, all[0].Level, level)
+		}
+	}
+	const few = "nobody serves virtual server web, mail, dns and 1 more (too few real servers work)"
+	says(true, health.Down, few)
+	says(false, health.Degraded, few)
+	tell(lvs.Outage{Why: "the kernel has no IPVS", Servers: []string{"web"}})
+	says(true, health.Down, "nobody serves virtual server web (the kernel has no IPVS)")
+	tell(lvs.Outage{Why: "no such interface"}) // of the sync daemon
+	says(true, health.Degraded, "the kernel does not balance as configured (no such interface)")
+	tell()
+	await.That(t, "the end of the problem", func() bool { return len(problems(true)) == 0 })
+	cancel()
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
+}

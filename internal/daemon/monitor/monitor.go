@@ -1,0 +1,123 @@
+package monitor
+
+import (
+	"path/filepath"
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/control/metrics"
+	"github.com/solovip/solovip/control/ports"
+	"github.com/solovip/solovip/control/remote"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/adverts"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
+	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/daemon/loader"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/peering"
+	"github.com/solovip/solovip/internal/daemon/records"
+	"github.com/solovip/solovip/internal/daemon/track"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/fifo"
+	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/history"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// Parts are the parts of the daemon that a Monitor reads.
+type Parts struct {
+	Node     *node.Node
+	Host     *hostnet.Host
+	Lacks    *hostcheck.Survey
+	Sockets  *adverts.Sockets
+	Cluster  *peering.Cluster
+	Records  *records.Records
+	Trackers *track.Trackers
+	FIFOs    *fifo.Pipes
+	Reloads  *loader.Outcome
+}
+
+// Monitor tells how the node stands. Only the daemon's loop may use it, except for Snapshot and Roles.
+type Monitor struct {
+	Parts
+	Questions chan func() // of other goroutines; the loop has to call them
+
+	bg        *background.Group
+	claims    *executor.Claims
+	opt       member.Options
+	cleared   map[string]vrrp.Counters // by instance: see ClearStats
+	metrics   *ports.Server
+	api       *remote.Server
+	alerts    member.Alerts
+	balancing balancing
+}
+
+// Start serves metrics and the API if the configuration wants them, and watches for incidents. Nothing waits for that.
+func Start(bg *background.Group, claims *executor.Claims, opt member.Options, parts Parts) *Monitor {
+	m := &Monitor{Parts: parts, Questions: make(chan func()), bg: bg, claims: claims, opt: opt, api: remote.New(opt.RunDir, bg.Log)}
+	m.alerts.File, m.alerts.Log = filepath.Join(opt.StateDir, "incident.json"), bg.Log
+	from := metrics.Source{Node: m.Snapshot, RunDir: opt.RunDir, Events: func() ([]status.Event, error) {
+		events, _, err := history.Read(opt.StateDir)
+		return events, err
+	}}
+	if c := m.claims.Settings().Config.Cluster; c != nil {
+		from.Cluster = c.Name
+	}
+	if m.Host.Gate != nil {
+		from.Gate = m.Host.Gate.Margins
+	}
+	m.metrics = metrics.New(from, bg.Log)
+	m.Configure()
+	bg.Go(func() { m.metrics.Run(bg.Ctx) })
+	bg.Go(func() { m.api.Run(bg.Ctx) })
+	bg.Go(func() { m.alerts.Run(bg.Ctx, m.aroundNode) })
+	bg.Go(func() { m.balancing.watch(bg.Ctx, opt.RunDir) })
+	return m
+}
+
+// Configure applies the present settings.
+func (m *Monitor) Configure() {
+	s := m.claims.Settings()
+	m.alerts.Use(s.Config)
+	m.metrics.Keep(member.MetricsAt(s.Config.Cluster, s.Self))
+	m.api.Use(s.Config.API, s.Self.Addr)
+}
+
+// Complete adds to the node's report what only the daemon knows.
+func (m *Monitor) Complete(r *arbiter.Report) {
+	r.Format, r.Version, r.Alerted = format.Current, m.opt.Version, m.alerts.Alerted()
+	r.Problems = health.Told(slices.Concat(r.Problems, node.Seen(m.Node, boottime.Now(), m.problems)))
+}
+
+// Snapshot asks the loop for a snapshot. It blocks for as long as the loop is blocked.
+func (m *Monitor) Snapshot() status.Snapshot { return ask(m, m.snapshotNow) }
+
+// Roles asks the loop what the worker for virtual servers follows. It blocks like Snapshot.
+func (m *Monitor) Roles() status.Roles {
+	return ask(m, func() status.Roles { return status.Roles{Masters: node.Masters(m.Node), BFD: m.Trackers.Sessions()} })
+}
+
+// ask lets the loop call a function, and returns the result; zero: the daemon is stopping.
+func ask[A any](m *Monitor, question func() A) (answer A) {
+	done := make(chan struct{})
+	if background.Send(m.bg.Ctx, m.Questions, func() { answer = question(); close(done) }) {
+		<-done
+	}
+	return answer
+}
+
+// aroundNode returns what the alerts of a node have to know. Nodes come before witnesses.
+func (m *Monitor) aroundNode() member.Surroundings {
+	snap := m.Snapshot()
+	now := member.Surroundings{Member: snap.Node, Judgement: snap.Judgement}
+	for _, p := range snap.Peers {
+		if p.Heard {
+			now.Add(p.Alerted.Told, p.Alerted.Count, !p.Witness && p.Name < snap.Node)
+		}
+	}
+	return now
+}

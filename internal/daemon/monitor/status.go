@@ -1,0 +1,52 @@
+package monitor
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/unitname"
+	"github.com/solovip/solovip/status"
+)
+
+// snapshotNow returns the status of the node, together with what only the loop knows.
+func (m *Monitor) snapshotNow() status.Snapshot {
+	now := boottime.Now()
+	s := m.Node.Snapshot(now)
+	s.Version = m.opt.Version
+	host := m.hostFacts()
+	host.Unroutable = unroutable(m.claims.Settings(), s.Peers)
+	s.Judgement, s.Missing, s.FIFOs = host.Judge(s.Node, s.Judgement), host.Missing, host.FIFOs
+	if file := status.MembersOf(m.claims.Settings().Node.Members); s.Members != nil && !slices.Equal(file, s.Members.List) {
+		s.Members.File = file
+	}
+	if !m.Reloads.At.IsZero() {
+		s.Reload = &status.Reload{
+			Asked: m.Reloads.Asked, Done: m.Reloads.Done, AgeMS: now.Sub(m.Reloads.At).Milliseconds(), Error: m.Reloads.Why,
+		}
+	}
+	if m.Reloads.Stayed > 0 {
+		s.TakeOver = &status.TakeOver{Refused: m.Reloads.Stayed, Error: m.Reloads.StayWhy}
+	}
+	for i := range s.Claims {
+		s.Claims[i].Moves = m.Records.Moves[s.Claims[i].Name]
+	}
+	s.Mended = m.Host.Repairs.Snapshot()
+	if m.Host.Gate != nil && m.Host.Gate.Mended() > 0 {
+		s.Mended = append(s.Mended, status.Mended{What: "gate", Count: m.Host.Gate.Mended()})
+	}
+	s.BFD = m.Trackers.Sessions()
+	if s.Witness != nil {
+		s.Witness.Requests = m.Cluster.Requests.Snapshot()
+	}
+	if c := m.Cluster.Expiry.Certificate.Load(); c != nil {
+		s.Certificates = append(s.Certificates, *c)
+	}
+	s.Scripts, s.Metrics, s.API = m.Trackers.Scripts(), m.metrics.Status(), m.api.Status()
+	if m.opt.Keepalived != nil {
+		s.Problems = slices.Clone(s.Problems)
+		for i := range s.Problems {
+			s.Problems[i].Next = unitname.Remedy(s.Problems[i].Next)
+		}
+	}
+	return s
+}

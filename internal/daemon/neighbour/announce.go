@@ -1,0 +1,129 @@
+package neighbour
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Announcer announces the addresses of held claims. With pauses between the packets that may take minutes, and has to end with the
+// holding. So it is an [executor.Resource]. Only the daemon's loop may use it.
+type Announcer struct {
+	executor.Untimed
+	bg     *background.Group
+	claims *executor.Claims
+	kernel *vip.Kernel
+	slow   map[string]*atomic.Pointer[time.Time] // by claim: when its permission ends; nil: the holding is over
+}
+
+// NewAnnouncer returns an Announcer.
+func NewAnnouncer(bg *background.Group, claims *executor.Claims, kernel *vip.Kernel) *Announcer {
+	return &Announcer{bg: bg, claims: claims, kernel: kernel, slow: map[string]*atomic.Pointer[time.Time]{}}
+}
+
+// Announce sends gratuitous ARP, and neighbour advertisements for IPv6. With a pause between packets it runs beside
+// the loop.
+func (an *Announcer) Announce(a node.Announce) {
+	set := an.claims.Instance(a.Instance)
+	c := an.claims.Claim(set.Claim)
+	if !c.Permitted(boottime.Now()) {
+		return // this process was slow, and another node may have announced them already. The gate does not stop announcements
+	}
+	addrs := set.Addresses
+	if a.Elsewhere {
+		addrs = set.Elsewhere
+	}
+	addrs = slices.DeleteFunc(slices.Clone(addrs), func(addr vip.Address) bool {
+		return a.Address.IsValid() && a.Address != addr.Prefix.Addr() || slices.Contains(c.Without, addr.Prefix.Addr())
+	})
+	// send announces addresses of one interface.
+	send := func(some []vip.Address) bool {
+		err := an.kernel.Announce(some[0].Interface, vips(some)...)
+		if err != nil {
+			an.bg.Limited.Warn("announcing an address", "instance", a.Instance, "err", err)
+		}
+		return err == nil
+	}
+	if set.GARP+set.GNA > 0 {
+		may := an.begin(c)
+		an.bg.Lanes.Run("garp "+set.Socket.Interface, func(ctx context.Context) {
+			for range a.Count {
+				for i, addr := range addrs {
+					gap := set.GARP
+					if addr.Prefix.Addr().Is6() {
+						gap = set.GNA
+					}
+					if !may() || !send(addrs[i:i+1]) || gap > 0 && !wait.Pause(ctx, gap) {
+						return
+					}
+				}
+			}
+		})
+		return
+	}
+	for left := a.Count; left > 0; left -= hostnet.AnnounceTogether { // repetitions share a look at the interface
+		for rest := slices.Repeat(addrs, min(left, hostnet.AnnounceTogether)); len(rest) > 0; {
+			n := 1
+			for n < min(len(rest), hostnet.AnnounceTogether) && rest[n].Interface == rest[0].Interface {
+				n++
+			}
+			if !send(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+			an.bg.Heart.Beat()
+		}
+	}
+}
+
+func vips(addrs []vip.Address) []netip.Addr {
+	var all []netip.Addr
+	for _, a := range addrs {
+		all = append(all, a.Prefix.Addr())
+	}
+	return all
+}
+
+// begin returns a function that reports whether this holding still lasts. Any goroutine may call that function.
+func (an *Announcer) begin(c *executor.Claim) (may func() bool) {
+	end := cmp.Or(an.slow[c.Name], new(atomic.Pointer[time.Time]))
+	an.slow[c.Name] = end
+	end.Store(new(c.Until))
+	return func() bool { until := end.Load(); return until != nil && !executor.Late(*until, boottime.Now()) }
+}
+
+// Acquire does nothing: the node says when to announce.
+func (*Announcer) Acquire(*executor.Claim) error { return nil }
+
+// Extend lets the announcements that are under way go on.
+func (an *Announcer) Extend(all []*executor.Claim) []*executor.Claim {
+	for _, c := range all {
+		if end := an.slow[c.Name]; end != nil {
+			end.Store(new(c.Until))
+		}
+	}
+	return all
+}
+
+// Release ends them.
+func (an *Announcer) Release(c *executor.Claim) error {
+	if end := an.slow[c.Name]; end != nil {
+		end.Store(nil)
+		delete(an.slow, c.Name)
+	}
+	return nil
+}
+
+// KernelEnds is false: the gate does not stop announcements.
+func (*Announcer) KernelEnds() bool { return false }

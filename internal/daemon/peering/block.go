@@ -1,0 +1,80 @@
+package peering
+
+import (
+	"context"
+	"os"
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// KeepBlock writes the nodes that the members have agreed on into the cluster block, beside the loop, if solovip keeps that block. Then
+// the loop gets them from Written.
+func (p *Cluster) KeepBlock() {
+	s := p.claims.Settings()
+	if c := s.Config.Cluster; p.roster == nil || c == nil || !c.Kept {
+		return
+	}
+	agreed, self := p.roster.Agreed(), arbiter.Member{Name: s.Self.Name, Address: s.Self.Addr}
+	if agreed.Epoch == 0 || agreed.Mode != s.Node.Mode || !slices.Contains(agreed.List, self) {
+		return
+	}
+	p.bg.Lanes.Run("cluster block", func(ctx context.Context) {
+		written, err := writeNodes(p.opt, agreed)
+		if err != nil {
+			p.bg.Log.Warn("the cluster block does not follow the members: write them there", "members", agreed.String(), "err", err)
+		}
+		if written {
+			background.Send(ctx, p.Written, agreed)
+		}
+	})
+}
+
+// writeNodes writes the nodes into the cluster block on disk. It returns false if the block has other members afterwards, as when somebody has
+// edited it.
+func writeNodes(opt member.Options, agreed arbiter.Members) (bool, error) {
+	cfg, _ := config.Load(opt.File, config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived})
+	c := cfg.Cluster
+	if c == nil || !c.Kept {
+		return false, nil
+	}
+	var nodes []config.Member
+	for _, m := range agreed.List {
+		if !m.Witness {
+			nodes = append(nodes, config.Member{Name: m.Name, Addr: m.Address})
+		}
+	}
+	same := func(a, b config.Member) bool { return a.Name == b.Name && a.Addr == b.Addr }
+	if !slices.EqualFunc(nodes, c.Nodes, same) {
+		info, err := os.Stat(c.Pos.File) // an operator may have written secrets into it
+		if err != nil {
+			return false, err
+		}
+		text, err := os.ReadFile(c.Pos.File)
+		if err == nil {
+			err = durable.WriteFile(c.Pos.File, c.WithNodes(text, nodes, agreed.Mode == arbiter.ModeQuorum), info.Mode().Perm())
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	c.Nodes = nodes
+	return settings.Members(c, agreed.Mode).Same(agreed), nil
+}
+
+// Follow tells the node that its cluster block has the members now that were agreed on.
+func (p *Cluster) Follow(agreed arbiter.Members, post func(node.Event)) {
+	set := &p.claims.Settings().Node
+	next := arbiter.NewMembers(agreed.Mode, agreed.List)
+	if agreed.Epoch != p.roster.Agreed().Epoch || next.Same(set.Members) {
+		return
+	}
+	set.Members = next
+	post(node.MembersWritten{Members: next})
+}

@@ -1,0 +1,100 @@
+package records
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/history"
+)
+
+// historyLane is the lane in which events are written, beside the loop.
+const historyLane = "history"
+
+// historyAnswers is how long reading the history may delay the start. Without it, this start notes every holder anew.
+const historyAnswers = 200 * time.Millisecond
+
+// openHistory returns who held each claim when the previous run ended, or since when nobody did.
+func (rec *Records) openHistory() map[string]status.Event {
+	rec.history = history.New(rec.dir)
+	holders, err := background.Within(historyAnswers, func() (map[string]status.Event, error) { return history.Holders(rec.dir) })
+	if err != nil {
+		rec.bg.Log.Warn("the history of the cluster cannot be read: every holder is noted anew", "err", err)
+	}
+	for claim, e := range holders {
+		e.At = boottime.Now().Add(time.Until(e.Time))
+		holders[claim] = e
+	}
+	return holders
+}
+
+// Note logs changes of holders, and stores all events for `solovip events`. It never waits for the disk.
+func (rec *Records) Note(events ...status.Event) {
+	if len(events) == 0 {
+		return
+	}
+	for i := range events {
+		events[i].Time = boottime.Wall(events[i].At)
+		if what := events[i].What; what == status.Holds || what == status.Nobody && !events[i].Lost || what == status.TwoHolders || what == status.OneHolder { // the node logs the others
+			rec.logHolder(events[i])
+		}
+		if e := events[i]; e.What == status.Holds && e.GapMS >= 0 {
+			m := rec.Moves[e.Claim]
+			if e.Lost {
+				m.TakeOvers.Add(e.GapMS)
+			} else {
+				m.Handovers.Add(e.GapMS)
+			}
+			rec.Moves[e.Claim] = m
+		}
+	}
+	if rec.history.Add(events...) {
+		rec.bg.Lanes.Run(historyLane, func(context.Context) { rec.historyWritten(rec.history.Write()) })
+	}
+}
+
+// historyWritten logs when the history cannot be written, and when it can be written again.
+func (rec *Records) historyWritten(err error) {
+	switch failed := err != nil; {
+	case failed && rec.forgetful.CompareAndSwap(false, true):
+		rec.bg.Log.Error("the history of the cluster cannot be written: events wait in memory", "err", err)
+	case !failed && rec.forgetful.CompareAndSwap(true, false):
+		rec.bg.Log.Info("the history of the cluster can be written again")
+	}
+}
+
+// logHolder logs a change of a claim's holder in one line, or that nobody holds it.
+func (rec *Records) logHolder(e status.Event) {
+	attrs := []slog.Attr{slog.String("claim", e.Claim)}
+	if e.Member != "" {
+		attrs = append(attrs, slog.String("holder", e.Member))
+	}
+	if e.Former != "" {
+		attrs = append(attrs, slog.String("former", e.Former))
+	}
+	if e.Token > 0 {
+		attrs = append(attrs, slog.Uint64("token", uint64(e.Token)))
+	}
+	if e.GapMS >= 0 {
+		attrs = append(attrs, slog.Duration("gap", time.Duration(e.GapMS)*time.Millisecond))
+	}
+	if e.Why != "" {
+		attrs = append(attrs, slog.String("why", e.Why))
+	}
+	level, text := slog.LevelInfo, "the claim has a new holder"
+	if e.Lost {
+		level = slog.LevelWarn
+	}
+	switch e.What { //nolint:exhaustive // the node logs the others
+	case status.Nobody:
+		level, text = slog.LevelError, "nobody holds the claim"
+	case status.TwoHolders:
+		level, text = slog.LevelError, "two stations have the claim's addresses"
+	case status.OneHolder:
+		text = "the holder alone has the claim's addresses again"
+	}
+	rec.bg.Log.LogAttrs(context.Background(), level, text, attrs...) //nolint:sloglint // one of four constants
+}

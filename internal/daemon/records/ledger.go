@@ -1,0 +1,99 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/fencing/ledger"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/node"
+)
+
+// ledgerLane is the lane in which fencings are written, one after the other and beside the loop: a disk that hangs
+// must not keep the node from releasing a claim.
+const ledgerLane = "ledger"
+
+// ledgerRetry is the pause before the next attempt to write the ledger.
+const ledgerRetry = 10 * time.Second
+
+// mostFencings is how many records may wait for the disk: all claims can be fenced at once, and each fencing has several.
+const mostFencings = 8 * arbiter.MaxClaims
+
+// LedgerDir returns the directory in which a daemon with this state directory keeps its fencings.
+func LedgerDir(stateDir string) string { return filepath.Join(stateDir, "ledger") }
+
+// openLedger reads the ledger and returns the fencings that are still open. It logs and skips what cannot be read:
+// a node has to start from any disk.
+func (rec *Records) openLedger() []fencing.Record {
+	boot, err := boottime.ID()
+	if err != nil {
+		rec.bg.Log.Error("the boot ID cannot be read: fencings of earlier starts count as from another boot", "err", err)
+	}
+	rec.boot = boot
+	dir := LedgerDir(rec.dir)
+	history, err := background.Within(background.DiskAnswers, func() (*ledger.History, error) { return ledger.Read(dir) })
+	if err != nil {
+		rec.bg.Log.Error("the ledger of fencings cannot be read: whether this node was fenced is not known", "err", err)
+		history = &ledger.History{}
+	}
+	for _, damage := range history.Damaged {
+		rec.bg.Log.Warn("the ledger of fencings has a damaged line", "at", damage.String())
+	}
+	for _, line := range history.Refused {
+		member.LogUnread(rec.bg.Log, errors.New(line))
+	}
+	rec.ledger = ledger.New(ledger.Config{Dir: dir}, history)
+	open := history.Open()
+	var records []fencing.Record
+	for _, claim := range slices.Sorted(maps.Keys(open)) {
+		r := open[claim]
+		if r.Boot == rec.boot && rec.boot != "" {
+			r.Began = boottime.At(time.Duration(r.BootMS) * time.Millisecond)
+		}
+		records = append(records, r)
+	}
+	return records
+}
+
+// WriteFencing appends a record to the ledger, beside the loop.
+func (rec *Records) WriteFencing(a node.WriteFencing) {
+	r := a.Record
+	if r.Boot == "" { // it began in this run
+		r.Time, r.Boot, r.BootMS = boottime.Wall(r.Began), rec.boot, r.Began.UnixMilli()
+	}
+	if rec.fencings.Size() >= mostFencings {
+		rec.bg.Log.Error("a fencing is missing in the ledger: the disk is too slow", "claim", r.Claim, "cause", r.Cause, "why", r.Why, "result", r.Result)
+		return
+	}
+	rec.fencings.Add(r, func() bool {
+		return rec.bg.Lanes.Run(ledgerLane, func(context.Context) { rec.ledgerWritten(rec.ledger.Append(rec.fencings.Take()...)) })
+	})
+}
+
+// ledgerWritten tells the node the result of a write, and after a failure retries later.
+func (rec *Records) ledgerWritten(err error) {
+	rec.bg.Post(node.FencingWritten{Err: err})
+	if err == nil || !rec.unwritten.CompareAndSwap(false, true) {
+		return
+	}
+	rec.bg.Log.Error("the ledger of fencings cannot be written; retrying", "err", err)
+	rec.bg.Go(func() {
+		for wait.Pause(rec.bg.Ctx, ledgerRetry) {
+			if err := rec.ledger.Retry(); err == nil {
+				rec.unwritten.Store(false)
+				rec.bg.Log.Info("the ledger of fencings can be written again")
+				rec.bg.Post(node.FencingWritten{})
+				break
+			}
+		}
+	})
+}

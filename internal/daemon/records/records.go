@@ -1,0 +1,115 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/fencing/ledger"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/history"
+)
+
+// Records is the state directory of a node. Only the daemon's loop may use it.
+type Records struct {
+	Store *member.Store
+	Moves map[string]status.Moves // by claim
+
+	bg        *background.Group
+	dir       string
+	tokens    background.Batch[permission.StoreToken] // waiting to be written to Store
+	ledger    *ledger.Ledger
+	fencings  background.Batch[fencing.Record] // waiting to be written to ledger
+	boot      string                           // the host's boot ID
+	unwritten atomic.Bool                      // the ledger cannot be written; a retry is scheduled
+	history   *history.Store
+	forgetful atomic.Bool // the history cannot be written
+}
+
+// New returns Records that have opened nothing yet.
+func New(bg *background.Group, stateDir string) *Records {
+	return &Records{bg: bg, dir: stateDir, Moves: map[string]status.Moves{}}
+}
+
+// Restore opens the ledger and the history, and returns the state that the node starts with. Store has to be set.
+func (rec *Records) Restore() node.Restored {
+	restored := rec.Store.Restored()
+	restored.Fenced, restored.Holders = rec.openLedger(), rec.openHistory()
+	return restored
+}
+
+// Close writes what is waiting.
+func (rec *Records) Close() {
+	if rec.ledger != nil {
+		if err := rec.ledger.Close(); err != nil {
+			rec.bg.Log.Error("closing the ledger of fencings", "err", err)
+		}
+	}
+	if rec.history != nil {
+		rec.historyWritten(rec.history.Close())
+	}
+}
+
+// storeLane is the lane in which Store is written.
+const storeLane = "store"
+
+// StoreToken stores a token, together with all that wait by then.
+func (rec *Records) StoreToken(a node.StoreToken) {
+	rec.tokens.Add(permission.StoreToken(a), func() bool { return rec.bg.Lanes.Run(storeLane, func(context.Context) { rec.keepTokens() }) })
+}
+
+// Keep carries out the other actions that store something.
+func (rec *Records) Keep(a node.Action) {
+	rec.bg.Lanes.Run(storeLane, func(context.Context) { rec.keep(a) })
+}
+
+// keep stores what has to survive the end of the daemon.
+func (rec *Records) keep(a node.Action) {
+	err, forgets := rec.Store.Change(func(s *member.Stored) { s.Keep(a) }), ""
+	switch a := a.(type) { //nolint:gochecksumtype // only what has to be stored
+	case node.StoreMembers:
+		rec.bg.Post(node.MembersStored{Enrolled: a.Enrolled, Err: err})
+	case node.StoreRuns:
+		rec.bg.Post(node.RunsStored{Kept: a.Kept, Err: err})
+	case node.StoreLeft:
+		rec.bg.Post(node.LeftStored{Err: err})
+	case node.StoreStandby:
+		forgets = "the standby"
+	case node.StoreWitness:
+		forgets = "which etcd cluster is the witness"
+	}
+	if err != nil && forgets != "" {
+		rec.bg.Log.Error("a setting cannot be stored and will be forgotten at the next start", "what", forgets, "err", err)
+	}
+}
+
+// keepTokens stores the waiting tokens.
+func (rec *Records) keepTokens() {
+	all := rec.tokens.Take()
+	err := rec.Store.SetToken(all...)
+	var results node.TokensStored
+	for _, a := range all {
+		results = append(results, node.TokenStored{Claim: a.Claim, Token: a.Token, Bind: a.Bind, Err: err})
+	}
+	rec.bg.Post(results)
+}
+
+// Watch tells the node regularly whether everything that a take writes can be written: the token and the run
+// state.
+func (rec *Records) Watch(mode arbiter.Mode, runDir string) {
+	try := func() error { return cmp.Or(rec.Store.Try(), runstate.KeepRoom(runDir)) }
+	if mode == arbiter.ModeVRRP { // it needs no token, so the state directory may fail
+		try = func() error { return runstate.KeepRoom(runDir) }
+		rec.bg.Go(func() { member.WatchDisk(rec.bg.Ctx, rec.Store.Try, func(error) {}) })
+	}
+	rec.bg.Go(func() {
+		member.WatchDisk(rec.bg.Ctx, try, func(err error) { rec.bg.Post(node.StoreTried{Err: err}) })
+	})
+}

@@ -1,0 +1,51 @@
+package recovery
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// Leave records what is held, so that a successor may adopt it. left has the states of the trackers.
+func (r *Recovery) Leave(now time.Time, kept map[string]node.Kept, left *runstate.Left) error {
+	if err := r.host.Run.Leave(now, r.claims.Settings(), kept, left); err != nil {
+		return err
+	}
+	if err := guard.Linger(r.runDir); err != nil {
+		r.bg.Log.Warn("a guarded service that writes to its standard output may get SIGPIPE", "err", err)
+	}
+	r.bg.Log.Info("leaving what is held in place for a successor", "claims", slices.Sorted(maps.Keys(kept)))
+	return nil
+}
+
+// Adopt keeps the claims that were left in place and are unchanged in the present configuration, and cleans up the others.
+func (r *Recovery) Adopt(ctx context.Context) error {
+	s := r.claims.Settings()
+	r.found.File = &restart.File{Mode: s.Node.Mode, Claims: map[string]restart.Claim{}}
+	for name := range r.host.Run.Data.Claims {
+		if set, there := s.Claims[name]; there && r.Left != nil && !r.guardsChanged(set) {
+			r.found.File.Claims[name] = restart.Claim{Addresses: r.host.Placer.Wanted(name, set.Addresses), Guards: set.GuardNames()}
+		}
+	}
+	if err := r.CleanUp(ctx); err != nil {
+		return err
+	}
+	r.host.NoAccept.Open(slices.Sorted(maps.Keys(r.Adopted)))
+	return nil
+}
+
+// guardsChanged reports whether the claim's guarded services were started in another way than the configuration has now.
+// Then they are stopped as they were started, and the claim is released.
+func (r *Recovery) guardsChanged(set settings.Claim) bool {
+	return slices.ContainsFunc(slices.Concat(set.Guards, set.Always), func(g guard.Config) bool {
+		g.RunDir = r.runDir
+		return guard.Changed(g)
+	})
+}

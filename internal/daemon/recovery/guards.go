@@ -1,0 +1,94 @@
+package recovery
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/wait"
+)
+
+// killGuards kills, in parallel, the guarded services that which selects. It finds them by their run files; those in
+// names are found without one, too. Services that are confirmed stopped are added to killed, the others to alive.
+func (r *Recovery) killGuards(ctx context.Context, names []string, which func(*guard.Guard) bool) {
+	left, err := guard.Adopt(r.runDir, names, guarding.SystemdUnits, r.bg.Log)
+	if err != nil {
+		r.unsure = true
+		r.bg.Log.Error("a run file of a guarded service cannot be used; its service is stopped when the configuration has been read", "err", err)
+	}
+	var all sync.WaitGroup
+	var mu sync.Mutex // guards killed and alive
+	for _, g := range left {
+		if !which(g) {
+			g.Close()
+			continue
+		}
+		all.Go(func() {
+			defer g.Close()
+			err := r.insist(ctx, g.Kill)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				r.bg.Log.Error("a guarded service of the previous run cannot be shown to be stopped", "guard", g.Name(), "err", err)
+				r.alive = append(r.alive, g.Name())
+				return
+			}
+			r.killed = append(r.killed, g.Name())
+		})
+	}
+	all.Wait()
+}
+
+// A guarded service of the previous run is killed every insistEvery, insistTimes at most. Together that is less
+// than the guardian's timeout for a start.
+const (
+	insistEvery = time.Second
+	insistTimes = 5
+)
+
+// insist kills a guarded service until it is confirmed stopped. A machine on which a daemon has just died may be
+// too busy to confirm that at once.
+func (r *Recovery) insist(ctx context.Context, kill func(context.Context) error) error {
+	for try := 1; ; try++ {
+		err := kill(ctx)
+		if err == nil || try == insistTimes || !wait.Pause(ctx, insistEvery) {
+			return err
+		}
+		r.bg.Log.Warn("a guarded service of the previous run cannot be shown to be stopped yet", "err", err)
+	}
+}
+
+// stopOthers stops guarded services that the configuration names and killGuards has not killed. Somebody else has
+// started them, so they are stopped in order. A claim whose services cannot be confirmed stopped is not released.
+func (r *Recovery) stopOthers(ctx context.Context) {
+	var all sync.WaitGroup
+	var mu sync.Mutex // guards the fields of r
+	alive := slices.Clone(r.alive)
+	for _, name := range slices.Sorted(maps.Keys(r.claims.Settings().Claims)) {
+		set := r.claims.Settings().Claims[name]
+		if _, kept := r.Adopted[name]; kept || !slices.ContainsFunc(set.Guards, func(g guard.Config) bool { return !slices.Contains(r.killed, g.Name) }) {
+			continue
+		}
+		// A primary that no run has promoted may be healthy. The node decides about it, and about what runs beside it.
+		spared := slices.ContainsFunc(set.Guards, func(g guard.Config) bool { return g.Stateful.HasRoles() })
+		if spared && !slices.ContainsFunc(set.GuardNames(), func(g string) bool { return slices.Contains(alive, g) }) {
+			continue
+		}
+		all.Go(func() {
+			err := r.guards.StopOthers(ctx, name, set)
+			mu.Lock()
+			defer mu.Unlock()
+			r.alive = slices.DeleteFunc(r.alive, func(g string) bool { return err == nil && slices.Contains(set.GuardNames(), g) })
+			if err != nil {
+				r.bg.Log.Error("guarded services that ran before cannot be shown to be stopped: the claim is not released, and they are killed again", "claim", name, "err", err)
+				r.found.Unstopped = append(r.found.Unstopped, name)
+				r.Strays = append(r.Strays, name)
+			}
+		})
+	}
+	all.Wait()
+}

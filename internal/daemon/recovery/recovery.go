@@ -1,0 +1,225 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// Recovery is what a start has found of the previous run.
+type Recovery struct {
+	Left    *runstate.Left         // what the previous run left in place; nil: nothing
+	Adopted map[string]node.Kept   // the claims of Left that this run holds on
+	Former  map[string]node.Former // the claims whose addresses were still on, and that the node may release
+	Strays  []string               // claims whose guarded services ran before the start and may still run
+
+	bg      *background.Group
+	claims  *executor.Claims
+	host    *hostnet.Host
+	guards  *guarding.Guards
+	runDir  string
+	found   restart.Found
+	cleaned []string // claims of the previous run that were cleaned up
+	killed  []string // its guarded services that were stopped
+	alive   []string // those that could not be confirmed stopped
+	unsure  bool     // there may be guarded services that killGuards did not find
+	swept   bool     // killGuards has looked through all run files
+}
+
+// New returns a Recovery that has done nothing yet.
+func New(bg *background.Group, claims *executor.Claims, host *hostnet.Host, guards *guarding.Guards, runDir string) *Recovery {
+	return &Recovery{bg: bg, claims: claims, host: host, guards: guards, runDir: runDir}
+}
+
+// Begin is the first thing that a daemon does. It removes what the previous run left, and uses only the run
+// state, because the configuration may have changed or be broken by now. The previous run is dead: this process has
+// the lock of the run directory, which the kernel releases when its owner is gone. What was left in place on
+// purpose stays for now.
+func (r *Recovery) Begin(ctx context.Context) error {
+	err := r.open(ctx)
+	if err != nil {
+		return err
+	}
+	if r.Left, err = r.host.Run.Take(); err != nil {
+		r.bg.Log.Error("what the previous run left in place cannot be adopted", "err", err)
+		r.Left = nil
+	}
+	r.found.Left = r.Left
+	return r.CleanUp(ctx)
+}
+
+// open opens the host. If the run state cannot be used, it stops all guarded services that a previous run may have started for a claim:
+// the kernel ends the addresses, but not the services. Assume handles the rest once the configuration is known.
+func (r *Recovery) open(ctx context.Context) error {
+	err := r.host.Open()
+	damaged := err == nil && r.host.Run.Damage != nil
+	if damaged {
+		r.bg.Log.Error("unknown what the previous run left: removing everything that the configuration names", "err", r.host.Run.Damage)
+	}
+	if damaged || format.Refused(err) {
+		r.killGuards(ctx, nil, func(g *guard.Guard) bool { return !g.Always() })
+	}
+	return err
+}
+
+// Assume records all claims of the configuration in a damaged run state, because any of them may have been held.
+// Those of their addresses that have a lifetime were added by this program.
+func (r *Recovery) Assume() error {
+	if r.host.Run.Damage == nil {
+		return nil
+	}
+	for name, set := range r.claims.Settings().Claims {
+		c := runstate.Claim{Gated: r.claims.Settings().Gated(), Guards: set.GuardNames()}
+		for _, a := range set.Addresses {
+			there, err := r.host.Kernel.Entries(a.Interface)
+			if err != nil && !errors.Is(err, vip.ErrInterface) {
+				return err
+			}
+			for _, e := range there {
+				if e.Place() == a.Place() && e.Lifetime != 0 {
+					c.Addresses = append(c.Addresses, e.Address)
+				}
+			}
+		}
+		r.host.Run.Data.Claims[name] = c
+	}
+	if err := r.host.Run.Write(); err != nil {
+		r.bg.Log.Error("the run state cannot be written: if this process dies, its successor does not know what to clean up", "err", err)
+	}
+	return nil
+}
+
+// CleanUpAll removes what was left in place, too.
+func (r *Recovery) CleanUpAll(ctx context.Context) error {
+	r.found.Left = nil
+	return r.CleanUp(ctx)
+}
+
+// Restored adds to what the disk says the claims that the node adopts, and those that it releases.
+func (r *Recovery) Restored(stored node.Restored) node.Restored {
+	r.found.Stored = stored
+	return r.decide().Restored
+}
+
+// decide makes the plan for what has been found so far.
+func (r *Recovery) decide() restart.Plan {
+	plan := restart.Decide(r.found)
+	r.Adopted, r.Former = plan.Restored.Kept, plan.Restored.Former
+	return plan
+}
+
+// CleanUp removes what the run state names, except for what was left in place and may still be adopted. It notes what it finds on the way.
+func (r *Recovery) CleanUp(ctx context.Context) error {
+	r.found.Now, r.found.Listed, r.found.Damaged = boottime.Now(), maps.Clone(r.host.Run.Data.Claims), r.host.Run.Damage != nil
+	plan := r.decide()
+	r.host.DropExtras(plan.Stay)
+	var names, guards []string
+	listed := map[string][]holding.Entry{}
+	for _, name := range plan.Clean {
+		if slices.Contains(r.cleaned, name) {
+			continue
+		}
+		c := r.host.Run.Data.Claims[name]
+		if c.Gated {
+			if err := r.host.LockGate(); err != nil {
+				return fmt.Errorf("clean up what the previous run left of %s: %w", name, err)
+			}
+		}
+		on, err := r.anyThere(c.Addresses, listed)
+		if err == nil {
+			err = r.host.RemoveLeft(c.Addresses)
+		}
+		if err == nil && c.Gated {
+			err = r.host.Gate.Unguard(executor.Gated(c.Addresses))
+		}
+		if err != nil {
+			return fmt.Errorf("clean up what the previous run left of %s: %w", name, err)
+		}
+		if on {
+			r.found.On = append(r.found.On, name)
+		}
+		names, guards = append(names, name), append(guards, c.Guards...)
+		if on || r.host.Run.Damage == nil {
+			r.bg.Log.Warn("the previous run ended without releasing a claim: its addresses have been removed", "claim", name, "were_on", on)
+		}
+	}
+	// A run that died while it let go has already dropped the claim from the run state, but its services may still
+	// run. Their run files show that.
+	if len(guards) > 0 || !r.swept {
+		r.swept = true
+		r.killGuards(ctx, guards, func(g *guard.Guard) bool {
+			return slices.Contains(guards, g.Name()) || !g.Always() && !slices.ContainsFunc(plan.Stay, func(name string) bool {
+				return slices.Contains(r.host.Run.Data.Claims[name].Guards, g.Name())
+			})
+		})
+	}
+	for _, name := range names {
+		if slices.ContainsFunc(r.host.Run.Data.Claims[name].Guards, func(g string) bool { return slices.Contains(r.alive, g) }) {
+			r.found.Unstopped = append(r.found.Unstopped, name) // not released: the next holder has to wait for these services
+		}
+	}
+	r.cleaned = append(r.cleaned, names...)
+	r.decide()
+	return nil
+}
+
+// anyThere reports whether one of the addresses is on this host exactly as this program adds it. The host's own
+// configuration may have the same address with another prefix length. listed has the interfaces that were listed already.
+func (r *Recovery) anyThere(addrs []vip.Address, listed map[string][]holding.Entry) (bool, error) {
+	for _, a := range addrs {
+		there, known := listed[a.Interface]
+		if !known {
+			var err error
+			if there, err = r.host.Kernel.Entries(a.Interface); err != nil && !errors.Is(err, vip.ErrInterface) {
+				return false, err
+			}
+			listed[a.Interface] = there
+		}
+		if slices.ContainsFunc(there, func(e holding.Entry) bool { return e.Prefix == a.Prefix }) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// Sweep removes what the configuration names and the run state does not: left by a run whose run directory is
+// gone, or by another program. At the start this node holds nothing.
+func (r *Recovery) Sweep(ctx context.Context) error {
+	s := r.claims.Settings()
+	for _, name := range slices.Sorted(maps.Keys(s.Claims)) {
+		if _, kept := r.Adopted[name]; kept {
+			continue
+		}
+		r.host.Routing.Sweep(name, s.Claims[name].Extras)
+		off, err := r.host.Placer.Drop(name, s.Claims[name].Addresses)
+		if err != nil {
+			return fmt.Errorf("claim %s: cleaning up what the previous run left: %w", name, err)
+		}
+		if err := r.host.Unguard(off); err != nil {
+			return fmt.Errorf("claim %s: %w", name, err)
+		}
+	}
+	r.bg.Heart.While(func() { r.stopOthers(ctx) })
+	return nil
+}
+
+// Released drops the claims of the previous run from the run state, after the other nodes have been told of their release.
+func (r *Recovery) Released() {
+	r.host.Run.Forget(r.cleaned...)
+	r.host.Tidy()
+}

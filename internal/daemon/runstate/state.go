@@ -1,0 +1,244 @@
+package runstate
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/holding/routing"
+	"github.com/solovip/solovip/holding/vmac"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/internal/format"
+)
+
+// State tells a successor what to clean up if this process dies: what of each claim may be on this host. It is a
+// file in the run directory, written before a take has its first effect and after a release has had its last. So it
+// may list too much, but never too little. It needs no configuration, which may have changed by then.
+//
+// The file is not synced. It does not have to survive the kernel, because nothing that it lists does.
+type State struct {
+	path  string
+	Data  Data
+	stale bool // the file lists more than data
+	// rested is when ten times as long as the last write took has passed.
+	rested time.Time
+
+	encoded encoded
+	foreign []byte // the last text of the file, if it has fields of a newer release
+
+	// Damage is the error that made the previous run's file unusable, and the name under which it is kept; nil:
+	// none. After damage, everything that the configuration names may be on this host, and every guarded service
+	// with a run file may be running.
+	Damage error
+}
+
+// Data is the file. It has no number and gets no new field, because the release of format 2 would take either for damage.
+type Data struct {
+	Boot   string           `json:"boot"` // boot ID of the host; after another boot the file is void
+	Claims map[string]Claim `json:"claims,omitzero"`
+	Left   *Left            `json:"left,omitempty"` // for the successor to adopt; nil: it has to clean up
+	// Extras are routes and rules that may be on this host, by claim; those of the host itself are under routing.Host.
+	Extras map[string]holding.Extras `json:"extras,omitempty"`
+	Links  vmac.State                `json:"links,omitzero"`
+}
+
+// Claim is what may be on this host for one claim.
+type Claim = restart.Claim
+
+// Open reads the run state of the previous run. A file of an earlier boot is ignored. A damaged file is set
+// aside. One of a newer format stays as it is, and is an error. So is a guard's run file of a newer format.
+func Open(dir string) (*State, error) {
+	boot, err := boottime.ID()
+	if err != nil {
+		return nil, fmt.Errorf("read the run state: %w", err)
+	}
+	if err := guard.CheckFormats(dir); err != nil {
+		return nil, member.NewerError{Err: err}
+	}
+	r := &State{path: control.RunStateFile(dir), Data: Data{Boot: boot, Claims: map[string]Claim{}}}
+	r.encoded = encoded{claims: map[string]encodedClaim{}, extras: map[string][]byte{}}
+	old, text, err := readRunData(r.path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case format.Refused(err):
+		return nil, member.NewerError{Err: fmt.Errorf("read %s: %w", r.path, err)}
+	case err != nil:
+		aside, asideErr := durable.SetAside(r.path)
+		r.Damage = errors.Join(fmt.Errorf("the run state is damaged, and kept as %s: %w", cmp.Or(aside, r.path), err), asideErr)
+	case old.Boot == boot:
+		r.Data = *old
+		if format.HasUnknown[Data](text) {
+			r.foreign = text
+		}
+	}
+	if r.Data.Extras == nil {
+		r.Data.Extras = map[string]holding.Extras{}
+	}
+	return r, nil
+}
+
+// readRunData reads a complete run state, and returns its text, too.
+func readRunData(path string) (*Data, []byte, error) {
+	text, err := durable.ReadFile(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	var data Data
+	if err := format.Decode(text, &data); err != nil {
+		return nil, nil, err
+	}
+	if data.Boot == "" || data.Claims == nil {
+		return nil, nil, errors.New("it has no boot ID or no claims")
+	}
+	return &data, text, nil
+}
+
+// Remember records claims before anything of them takes effect. It takes them together, because each write replaces
+// the whole file.
+func (r *State) Remember(claims map[string]Claim) error {
+	if len(claims) == 0 {
+		return nil
+	}
+	maps.Copy(r.Data.Claims, claims)
+	err := r.Write()
+	if err != nil {
+		for name := range claims {
+			delete(r.Data.Claims, name)
+		}
+	}
+	return err
+}
+
+// Knows reports whether the claim is recorded.
+func (r *State) Knows(name string) bool {
+	_, known := r.Data.Claims[name]
+	return known
+}
+
+// Settle records that the guarded services of the previous holder can no longer run.
+func (r *State) Settle(name string) error {
+	c, known := r.Data.Claims[name]
+	if !known || c.Settled {
+		return nil
+	}
+	c.Settled = true
+	r.Data.Claims[name] = c
+	return r.Write()
+}
+
+// SetGuards records the guards of a claim that is on this host.
+func (r *State) SetGuards(name string, guards []string) error {
+	c, known := r.Data.Claims[name]
+	if !known || slices.Equal(c.Guards, guards) {
+		return nil
+	}
+	c.Guards = guards
+	r.Data.Claims[name] = c
+	return r.Write()
+}
+
+// Forget drops claims of which nothing is left. Tidy then updates the file.
+func (r *State) Forget(names ...string) {
+	for _, name := range names {
+		r.stale = r.stale || r.Knows(name)
+		delete(r.Data.Claims, name)
+	}
+}
+
+// Tidy writes the file if it lists more than there is.
+func (r *State) Tidy() error {
+	if !r.stale {
+		return nil
+	}
+	return r.Write()
+}
+
+// Restore writes the file again if somebody has removed it, for example with the whole run directory.
+func (r *State) Restore() {
+	if _, err := os.Lstat(r.path); r.encoded.size > 0 && errors.Is(err, fs.ErrNotExist) {
+		_ = r.Write() // the control socket makes the directory anew, and logs it
+	}
+}
+
+// Write replaces the file. After a crash there is either the old file or the new one.
+func (r *State) Write() error {
+	defer func(begin time.Time) { r.rested = begin.Add(10 * time.Since(begin)) }(time.Now())
+	text, err := r.encode()
+	if err != nil {
+		return fmt.Errorf("encode the run state: %w", err)
+	}
+	if r.foreign != nil {
+		text = format.Keep[Data](r.foreign, text)
+		r.foreign = text
+	}
+	err = durable.Replace(r.path, text, 0o600)
+	if err != nil && os.Remove(filepath.Join(filepath.Dir(r.path), roomFile)) == nil {
+		err = durable.Replace(r.path, text, 0o600) // now there is room
+	}
+	if err != nil {
+		return fmt.Errorf("write the run state: %w: without it a crash would leave addresses behind", err)
+	}
+	r.stale = false
+	return nil
+}
+
+// SetAddresses records which addresses of a known claim may be on this host.
+func (r *State) SetAddresses(name string, addrs []holding.Address) error {
+	c, known := r.Data.Claims[name]
+	if !known || slices.Equal(c.Addresses, addrs) {
+		return nil
+	}
+	before := c
+	c.Addresses = addrs
+	r.Data.Claims[name] = c
+	if err := r.Write(); err != nil {
+		r.Data.Claims[name] = before
+		return fmt.Errorf("note the addresses of claim %s: %w", name, err)
+	}
+	return nil
+}
+
+// SetExtras records which routes and rules of a claim may be on this host. If the file lists them all, Tidy updates it after the
+// step. Those of the host change outside of a step.
+func (r *State) SetExtras(claim string, e holding.Extras) error {
+	before := r.Data.Extras[claim]
+	r.ListExtras(claim, e)
+	if claim != routing.Host && e.Without(before).Empty() {
+		r.stale = r.stale || !before.Without(e).Empty()
+		return nil
+	}
+	err := r.Write()
+	if err != nil {
+		r.ListExtras(claim, before)
+	}
+	return err
+}
+
+// ListExtras changes what the next write lists for a claim.
+func (r *State) ListExtras(claim string, e holding.Extras) {
+	delete(r.encoded.extras, claim)
+	if r.Data.Extras[claim] = e; e.Empty() {
+		delete(r.Data.Extras, claim)
+	}
+}
+
+// SetLinks records which interfaces with virtual MACs may be on this host.
+func (r *State) SetLinks(s vmac.State) error {
+	r.Data.Links, r.encoded.links = s, nil
+	return r.Write()
+}
+
+// Due reports whether Tidy has something to write, and the file has not just been written. A thousand releases would otherwise take seconds.
+func (r *State) Due() bool { return r.stale && !time.Now().Before(r.rested) }

@@ -1,0 +1,169 @@
+package track
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	bfdspeaker "github.com/solovip/solovip/bfd/speaker"
+	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/numberfile"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/status"
+)
+
+// Trackers has the running trackers. Only the daemon's loop may use it.
+type Trackers struct {
+	Tokens Tokens
+
+	bg      *background.Group
+	claims  *executor.Claims
+	host    *hostnet.Host
+	running map[node.Tracker]runningTracker
+	up      map[node.TrackerKind]map[string]bool // last states of scripts, processes and BFD sessions
+	bfd     *bfdspeaker.Speaker
+	files   numberfile.Files
+}
+
+// New returns Trackers of which none runs.
+func New(bg *background.Group, claims *executor.Claims, host *hostnet.Host) *Trackers {
+	return &Trackers{
+		bg: bg, claims: claims, host: host, running: map[node.Tracker]runningTracker{}, bfd: bfdspeaker.New(bg.Log),
+		up: map[node.TrackerKind]map[string]bool{node.Script: {}, node.BFD: {}, node.Process: {}},
+	}
+}
+
+// runningTracker is a tracker that is being followed.
+type runningTracker struct {
+	settings.Tracker
+	cancel context.CancelFunc
+}
+
+// Configure starts the trackers of the present settings and stops all others. One that is already running with the same settings
+// continues undisturbed. With keepFiles no file is overwritten: an operator may have taken this node out by it.
+func (tr *Trackers) Configure(keepFiles bool) {
+	trackers, user := tr.claims.Settings().Trackers, tr.claims.Settings().Config.Global.ScriptUser
+	wanted := map[node.Tracker]settings.Tracker{}
+	for _, t := range trackers {
+		s := &t.Script
+		s.User = cmp.Or(s.User, user)
+		t.Process.Pos, t.Process.Weight, t.Process.Reverse = syntax.Pos{}, 0, false
+		s.Pos, s.Command.Pos, s.Weight, s.Reverse = syntax.Pos{}, syntax.Pos{}, 0, false // no difference to the running script
+		wanted[t.Tracker] = t
+	}
+	for name, r := range tr.running {
+		t, stays := wanted[name]
+		if stays && reflect.DeepEqual(t, r.Tracker) {
+			delete(wanted, name)
+			continue
+		}
+		r.cancel()
+		delete(tr.running, name)
+		if !stays {
+			delete(tr.up[name.Kind], name.Name)
+		}
+	}
+	for _, t := range trackers {
+		t, starts := wanted[t.Tracker]
+		if !starts {
+			continue
+		}
+		ctx, cancel := context.WithCancel(tr.bg.Ctx)
+		tr.running[t.Tracker] = runningTracker{t, cancel}
+		switch t.Kind {
+		case node.File:
+			t.File.Overwrite = t.File.Overwrite && !keepFiles
+			go tr.watchFile(ctx, t) // not in the group: its disk may never answer
+			continue
+		case node.Process:
+			up, known := tr.up[node.Process][t.Name]
+			tr.bg.Go(func() { tr.watchProcesses(ctx, t, up, known) })
+			continue
+		case node.Static:
+			tr.bg.Go(func() { tr.watchStatic(ctx, t) })
+			continue
+		case node.BFD:
+			up := tr.up[node.BFD][t.Name]
+			tr.bg.Go(func() { tr.watchBFD(ctx, t, up) })
+			continue
+		case node.Script, node.Interface:
+		}
+		state := hysteresis{rise: t.Script.Rise, fall: t.Script.Fall}
+		state.up, state.known = tr.up[node.Script][t.Name] // from the previous run, or from before a reload that changed the script
+		tr.bg.Go(func() {
+			tr.watchScript(ctx, t, state)
+		})
+	}
+}
+
+// Note notes the value of a tracker before the node learns it.
+func (tr *Trackers) Note(t node.Tracked) {
+	if up := tr.up[t.Tracker.Kind]; up != nil {
+		tr.logScript(t)
+		up[t.Tracker.Name] = t.Value != 0
+	}
+}
+
+// logScript logs the result of a tracked script in keepalived's words if it differs from the last one.
+func (tr *Trackers) logScript(t node.Tracked) {
+	good, known := tr.up[node.Script][t.Tracker.Name]
+	if t.Tracker.Kind != node.Script || known && good == (t.Value != 0) {
+		return
+	}
+	is := "failed"
+	if t.Value != 0 {
+		is = "succeeded"
+	}
+	tr.bg.Log.Info("VRRP_Script(" + t.Tracker.Name + ") " + is) //nolint:sloglint // keepalived's words
+}
+
+// Sessions returns the states of the BFD sessions.
+func (tr *Trackers) Sessions() (all []status.BFD) {
+	for _, b := range tr.bfd.Sessions() {
+		all = append(all, status.BFD{
+			Name: b.Name, Neighbor: b.Neighbor.String(), Up: b.State.Up, New: b.State.New, SinceMS: time.Since(b.Since).Milliseconds(), Why: b.State.Why,
+		})
+	}
+	return all
+}
+
+// Scripts returns the results of the tracked scripts.
+func (tr *Trackers) Scripts() []status.Script {
+	var all []status.Script
+	for _, name := range slices.Sorted(maps.Keys(tr.up[node.Script])) {
+		all = append(all, status.Script{Name: name, Up: tr.up[node.Script][name]})
+	}
+	return all
+}
+
+// Leave returns the states for a successor.
+func (tr *Trackers) Leave() *runstate.Left {
+	return &runstate.Left{Scripts: tr.up[node.Script], BFD: tr.up[node.BFD], Processes: tr.up[node.Process], Files: tr.files.Numbers()}
+}
+
+// Resume goes on with the states of the previous run, and returns them as events.
+func (tr *Trackers) Resume(left *runstate.Left) (all []node.Tracked) {
+	for path, number := range left.Files {
+		tr.files.Remember(path, number)
+	}
+	for kind, up := range map[node.TrackerKind]map[string]bool{node.Script: left.Scripts, node.BFD: left.BFD, node.Process: left.Processes} {
+		for _, name := range slices.Sorted(maps.Keys(up)) {
+			all = append(all, node.Tracked{Tracker: node.Tracker{Kind: kind, Name: name}, Value: node.Up(up[name])})
+		}
+	}
+	return all
+}
+
+// Script returns the last result of a tracked script.
+func (tr *Trackers) Script(name string) (up, known bool) {
+	up, known = tr.up[node.Script][name]
+	return up, known
+}

@@ -1,7 +1,0 @@
-// Package lacks finds out what this host cannot serve of each claim: the addresses, routes and rules that are missing while it holds
-// the claim, and those that would be if it took it.
-//
-// It changes nothing on the host, and does not decide who holds. It leaves out what puts an instance into FAULT anyway.
-//
-// Start at Survey.
-package lacks

@@ -1,4 +1,0 @@
-// Package standin knows by which unit a host runs solovip: its own, or that of the package solovip-keepalived.
-//
-// Start reading at [Unit].
-package standin
