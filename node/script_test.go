@@ -23,7 +23,7 @@ import (
 
 // TestScripts plays the stories in testdata/*.txt; see package golden. A trace has everything that node n1 did, each
 // line with the time in seconds since the story began. What repeats unchanged within a step is shown once. Plain
-// renewals at the witness are not shown. The commands:
+// renewals at the witness are not shown, and sentences are shown by their codes: see sentenceFile. The commands:
 //
 //	node KEY=VALUE...          a new node n1; see setting
 //	start | stop | run D       run lets time pass, with a tick at each deadline
@@ -57,11 +57,14 @@ import (
 //	events                     what the history has noted since the last time
 //	show                       phase, verdict and guards of each claim
 func TestScripts(t *testing.T) {
-	golden.Play(t, "testdata/*.txt", func() golden.Player { return &scriptRun{} })
+	const stories = "testdata/*.txt"
+	book := phrasebookOf(t, stories)
+	golden.Play(t, stories, func() golden.Player { return &scriptRun{book: book} })
 }
 
 type scriptRun struct {
 	w     *world
+	book  *phrasebook
 	text  strings.Builder
 	shown map[string]bool // in this step
 	said  string          // last report, in words
@@ -132,7 +135,7 @@ func (s *scriptRun) command(line string) error {
 		if s.w, err = newWorld(cfg); err != nil {
 			return err
 		}
-		s.w.trace = s.line
+		s.w.trace, s.w.book = s.line, s.book
 		return nil
 	}
 	if s.w == nil {
@@ -342,7 +345,7 @@ func (s *scriptRun) events() {
 			}
 		}
 		if e.Why != "" {
-			fmt.Fprintf(&s.text, " (%s)", e.Why)
+			fmt.Fprintf(&s.text, " (%s)", s.book.coded(e.Why))
 		}
 		s.text.WriteByte('\n')
 	}
@@ -351,7 +354,7 @@ func (s *scriptRun) events() {
 func (s *scriptRun) show() {
 	for _, name := range s.w.node.claimNames() {
 		c := s.w.node.claims[name]
-		fmt.Fprintf(&s.text, "%7.3f = %s: %v, %v, %s: %s\n", seconds(s.w.now), name, c.phase.is(), c.state(), c.services.held.state, c.verdict.Why)
+		fmt.Fprintf(&s.text, "%7.3f = %s: %v, %v, %s: %s\n", seconds(s.w.now), name, c.phase.is(), c.state(), c.services.held.state, s.book.coded(c.verdict.Why))
 	}
 }
 
