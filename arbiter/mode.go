@@ -1,6 +1,9 @@
 package arbiter
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Mode is the kind of permission that a node needs before it may hold a claim. The zero Mode permits nothing.
 type Mode uint8
@@ -14,9 +17,9 @@ const (
 	ModeLease              // the lease of the etcd witness; while etcd is silent, promises of all other nodes
 )
 
-// conduct is what a node does in a mode. Package node asks for that, and names a mode only to describe it to people.
+// conduct is what a node does in a mode. Package node asks for that, and names no mode.
 type conduct struct {
-	name                                 string
+	name, inWords                        string
 	consults, byEvidence, permits, rests bool
 }
 
@@ -24,15 +27,15 @@ type conduct struct {
 func (m Mode) conduct() conduct {
 	switch m {
 	case ModeNone:
-		return conduct{name: "none", consults: true}
+		return conduct{name: "none", consults: true, inWords: "not known yet"}
 	case ModeVRRP:
-		return conduct{name: "vrrp", rests: true}
+		return conduct{name: "vrrp", rests: true, inWords: "plain VRRP, as keepalived: two nodes can hold a VIP at once when adverts are lost"}
 	case ModeVeto:
-		return conduct{name: "veto", consults: true, byEvidence: true}
+		return conduct{name: "veto", consults: true, byEvidence: true, inWords: "two nodes without a third: nothing is taken while any path shows a live holder; in a total cut two nodes can hold a VIP at once"}
 	case ModeQuorum:
-		return conduct{name: "quorum", consults: true, permits: true}
+		return conduct{name: "quorum", consults: true, permits: true, inWords: "promises of a majority of voters: never two holders"}
 	case ModeLease:
-		return conduct{name: "lease", consults: true, permits: true, rests: true}
+		return conduct{name: "lease", consults: true, permits: true, rests: true, inWords: "a lease of the witness, or promises of all other nodes while it is silent: never two holders"}
 	}
 	return conduct{consults: true}
 }
@@ -49,6 +52,9 @@ func (m Mode) Permits() bool { return m.conduct().permits }
 
 // Rests reports whether a verdict stays valid until an event or a deadline. Otherwise it depends on evidence that grows old.
 func (m Mode) Rests() bool { return m.conduct().rests }
+
+// InWords says what the mode guarantees.
+func (m Mode) InWords() string { return cmp.Or(m.conduct().inWords, m.String()) }
 
 // String returns the mode as it is written in the configuration and the status.
 func (m Mode) String() string {

@@ -83,15 +83,13 @@ func (l *link) tellAnswers(now time.Time) {
 		return // the verdict names them
 	}
 	then := "this node takes the claim anyway once it has permission"
-	switch l.c.n.cfg.Mode {
-	case arbiter.ModeVeto:
+	switch mode, name := l.c.n.cfg.Mode, l.unmet(); {
+	case mode.ByEvidence():
 		then = "this node does not take the claim before that station is gone"
-	case arbiter.ModeVRRP:
+	case !mode.Consults():
 		then = fmt.Sprintf("with nopreempt this node waits until that station is gone, but %v at most", lateFor)
-	case arbiter.ModeNone, arbiter.ModeQuorum, arbiter.ModeLease:
-		if name := l.unmet(); name != "" && !l.proxied {
-			then = "this node waits until that station is gone, or " + name + " is heard"
-		}
+	case name != "" && !l.proxied:
+		then = "this node waits until that station is gone, or " + name + " is heard"
 	}
 	for _, a := range l.Answers() {
 		if met := l.See(l.Answered(), a); met != nil && met.TellOnce(now) {
@@ -224,7 +222,7 @@ func (l *link) status(now time.Time) []status.Conflict {
 	var all []status.Conflict
 	for _, met := range l.Conflicts(now) {
 		if !l.leaves(met.Address) {
-			all = append(all, status.Conflict{Station: met.MAC, Address: met.Address.String(), LastMS: age(now, met.Last), Count: met.Count})
+			all = append(all, status.Conflict{Station: met.MAC, Address: met.Address.String(), LastMS: status.Age(now, met.Last), Count: met.Count})
 		}
 	}
 	return all

@@ -1,17 +1,11 @@
 package node
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/bucket"
-	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/permission"
-	"github.com/solovip/solovip/status"
 )
 
 type (
@@ -37,44 +31,6 @@ func applyBucket(now time.Time, b *permission.Bucket, ev Event) {
 	} else if tried, is := ev.(BucketTried); is && b != nil {
 		b.Tried(tried.Err, tried.Lies)
 	}
-}
-
-// bucketStatus returns the state of the bucket for the status; nil: there is none.
-func bucketStatus(v view) *status.Bucket {
-	b := v.n.keeper.Bucket
-	if b == nil {
-		return nil
-	}
-	f := bucketFacts(b)
-	return &status.Bucket{AnsweredMS: age(v.now, b.Answered()), Votes: f.Why == "", Slow: f.Slow, Why: f.Why}
-}
-
-// bucketFacts returns what may be wrong with the bucket; nil: there is none.
-func bucketFacts(b *permission.Bucket) *diagnose.Bucket {
-	if b == nil {
-		return nil
-	}
-	f := &diagnose.Bucket{Slow: b.Slow()}
-	if err := b.Trouble(); err != nil {
-		known, _ := errors.AsType[bucket.Trouble](err)
-		f.Why, f.Next = err.Error(), cmp.Or(known.Next, "solovip witness setup, which tests the store")
-	}
-	return f
-}
-
-// bucketSays returns the bucket's part of the evidence about a claim.
-func bucketSays(s sight, by arbiter.By) fencing.Evidence {
-	b := s.n.keeper.Bucket
-	e := fencing.Evidence{Source: "bucket", AgeMS: age(s.now, b.Answered()), Says: "it would vote if the other node fell silent"}
-	switch holder, renewed := s.permission.Holder(s.now); {
-	case b.Trouble() != nil:
-		e.Says = "it has no vote, because " + b.Trouble().Error()
-	case by == arbiter.ByBucket:
-		e.Says = "this node holds the claim by its vote"
-	case holder != "" && s.now.Sub(renewed) < bucket.Wait:
-		e.Says = holder + " holds the claim by its vote"
-	}
-	return e
 }
 
 // ifBucketLost says what would happen if the bucket failed now.

@@ -216,9 +216,9 @@ func (c *claim) settle(now time.Time) {
 	case c.is(Held) && c.n.keeper.Needed():
 		c.again(renewBy(now, c))
 	case c.is(Idle) && c.turn.rest.is:
-		c.turn.renewal = c.permission.Waits(now)
+		c.turn.renewal = c.permission.Record(now).Free
 	case c.is(Idle):
-		c.again(c.permission.Waits(now))
+		c.again(c.permission.Record(now).Free)
 	case !c.is(Leaving):
 		c.again(c.verdict.Until)
 	}

@@ -1,6 +1,8 @@
 package node
 
-import "github.com/solovip/solovip/status"
+import (
+	"github.com/solovip/solovip/status"
+)
 
 // Snapshot is the former name of [status.Snapshot].
 //

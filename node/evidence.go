@@ -62,10 +62,11 @@ func (s sight) complete(peers []arbiter.Peer) arbiter.Input {
 	if s.n.cfg.Reference {
 		in.Reference = s.n.reference.answer(s.now, s.n.keeper.Fresh())
 	}
-	in.Until, in.By = s.permission.Until(s.now)
+	granted := s.permission.Grant(s.now)
+	in.Until, in.By = granted.Until, granted.By
 	in.Vouched = s.permission.Vouched(s.now)
 	in.Dared = s.rival.dares(s.now)
-	in.Lease, in.Bound = s.permission.Lease(s.now), s.permission.Bound(s.now)
+	in.Lease, in.Bound = s.permission.Record(s.now).Lease, s.permission.Bound(s.now)
 	if s.n.cfg.Isolation == arbiter.IsolationFence {
 		in.Off = s.off(peers)
 	}
@@ -348,11 +349,8 @@ func (s sight) holder() (name, by string) {
 			return p.Name, fmt.Sprintf("mesh, %v, %v ago", p.Path, p.Age.Round(time.Millisecond))
 		}
 	}
-	if holder, at := s.permission.Holder(s.now); holder != "" && s.now.Sub(at) < s.n.cfg.Timing.Wait && !denies(s, holder) {
-		if s.n.keeper.Bucket != nil {
-			return holder, fmt.Sprintf("bucket, renewed %v ago", s.now.Sub(at).Round(time.Millisecond))
-		}
-		return holder, fmt.Sprintf("witness, renewed %v ago", s.now.Sub(at).Round(time.Millisecond))
+	if r := s.permission.Record(s.now); r.Holder != "" && s.now.Sub(r.Renewed) < s.n.cfg.Timing.Wait && !denies(s, r.Holder) {
+		return r.Holder, fmt.Sprintf("%s, renewed %v ago", r.Source, s.now.Sub(r.Renewed).Round(time.Millisecond))
 	}
 	if m := hearing(s.now, s.instances); m != nil {
 		name, _ := stationed(s, m.MasterAddr())

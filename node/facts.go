@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
-	"github.com/solovip/solovip/witness"
 )
 
 // pathLostAfter is how long a peer's direct messages or adverts have to be missing before that is a problem.
@@ -41,19 +39,14 @@ func (v view) judgement() status.Judgement {
 func (v view) localFacts() *diagnose.Node {
 	n, k := v.n, v.n.keeper
 	f := &diagnose.Node{
-		Name: n.cfg.Name, Mode: n.cfg.Mode, ModeInWords: modeInWords(n.cfg.Mode), Uptime: v.now.Sub(n.started), Layout: n.reports.layout,
+		Name: n.cfg.Name, Mode: n.cfg.Mode, ModeInWords: n.cfg.Mode.InWords(), Uptime: v.now.Sub(n.started), Layout: n.reports.layout,
 		Standby: n.kept.Standby, LedgerError: n.fencings.unwritten, Watchdog: v.watchdog(),
 	}
-	f.Witness = diagnose.Witness{Silent: k.Silent(v.now), WarmingUp: v.now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
-	f.Bucket = bucketFacts(k.Bucket)
-	w, _ := k.Witness(v.now)
-	if held, is := errors.AsType[*witness.FormerHolderError](w.Err); is {
-		f.Witness.FormerHolder = held.Node
-	}
+	f.Sources(k, v.now)
 	outside := k.Outside(v.now)
 	for _, name := range slices.Concat(n.peers.nodes, n.peers.witnesses) {
 		p := n.peers.by[name]
-		h := status.Heard{Report: p.report, AgeMS: age(v.now, p.seen), Fresh: v.hears(p), Mismatch: v.mismatch(p)}
+		h := status.Heard{Report: p.report, AgeMS: status.Age(v.now, p.seen), Fresh: v.hears(p), Mismatch: v.mismatch(p)}
 		h.Report.Node = name // it may never have reported
 		f.Peers = append(f.Peers, diagnose.Peer{
 			Heard: h, Name: name, Witness: p.witness, Stranger: k.IsStranger(v.now, name), Outside: slices.Contains(outside, name),

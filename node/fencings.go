@@ -137,7 +137,7 @@ func (s sight) cause() fencing.Cause {
 			return fencing.Outranked
 		}
 	}
-	if name, renewed := s.permission.Holder(s.now); name != "" && (s.n.keeper.Bucket == nil || renewed.After(s.since)) { // a bucket keeps old records
+	if r := s.permission.Record(s.now); r.Holder != "" && (!r.Lingers || r.Renewed.After(s.since)) {
 		return fencing.Lost
 	}
 	return fencing.Permission

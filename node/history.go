@@ -22,9 +22,9 @@ type history struct {
 	members map[string]*contact
 	epoch   uint64 // of the members; 0: not seen yet
 	standby bool
-	silent  bool      // the etcd witness, or the bucket
-	ended   bool      // that this node stops has been noted
-	stepped time.Time // when the previous Step was
+	out     map[string]bool // by source of permission: it has failed
+	ended   bool            // that this node stops has been noted
+	stepped time.Time       // when the previous Step was
 
 	events []status.Event
 	allow  int       // how many more events are noted before refill
@@ -96,7 +96,7 @@ func (h *history) review(now time.Time) {
 
 // recall takes over who held the claims when the previous run ended.
 func (h *history) recall(now time.Time, last map[string]status.Event) {
-	h.tenures, h.members, h.standby = map[string]*tenure{}, map[string]*contact{}, h.n.kept.Standby
+	h.tenures, h.members, h.out, h.standby = map[string]*tenure{}, map[string]*contact{}, map[string]bool{}, h.n.kept.Standby
 	for claim, e := range last {
 		t := &tenure{holder: e.Member, token: e.Token, last: e.At, why: "solovip was not running on " + h.n.cfg.Name + " when it moved"}
 		if e.What == status.Nobody {
@@ -463,7 +463,7 @@ func (h *history) contact(now time.Time, p *peer) {
 	}
 }
 
-// cluster notes changes of the members, and of the etcd witness or the bucket.
+// cluster notes changes of the members, and of the sources of permission.
 func (h *history) cluster(now time.Time) {
 	if members, _ := h.n.keeper.Members(); members.Epoch != h.epoch {
 		if h.epoch != 0 {
@@ -475,24 +475,10 @@ func (h *history) cluster(now time.Time) {
 		}
 		h.epoch = members.Epoch
 	}
-	if b := h.n.keeper.Bucket; b != nil && b.Troubled() != h.silent {
-		h.silent = b.Troubled()
-		e := status.Event{What: status.BucketBack, Member: h.n.cfg.Name, GapMS: -1}
-		if err := b.Trouble(); h.silent && err != nil {
-			e.What, e.Why = status.BucketOut, err.Error()
+	for _, s := range h.n.keeper.States(now) {
+		if s.Event.What != "" && s.Out != h.out[s.Name] {
+			h.out[s.Name], s.Event.Member, s.Event.GapMS = s.Out, h.n.cfg.Name, -1
+			h.add(now, s.Event)
 		}
-		h.add(now, e)
-	}
-	if w, ok := h.n.keeper.Witness(now); ok && !w.Answered.IsZero() && w.Silent != h.silent {
-		h.silent = w.Silent
-		e := status.Event{What: status.WitnessBack, Member: h.n.cfg.Name, GapMS: -1}
-		if w.Silent {
-			e.What = status.WitnessQuiet
-			e.Why = w.Condition
-			if w.Err != nil {
-				e.Why = w.Err.Error()
-			}
-		}
-		h.add(now, e)
 	}
 }

@@ -29,13 +29,13 @@ func (i *idle) settle(now time.Time, c *claim) {
 	c.link.ask(now)
 	wish := c.at(now).wish()
 	c.permission.Review(now, c.want, c.verdict.Do, wish, c.n.peers.saidGoodbye)
-	if c.n.keeper.Bucket != nil && c.at(now).barred().Code == "" {
+	if c.n.keeper.Needed() && c.at(now).barred().Code == "" {
 		c.again(c.permission.Foresee(now))
 	}
 	switch c.verdict.Do {
 	case arbiter.Refuse:
 		c.asking.since = time.Time{}
-		if _, by := c.permission.Until(now); by == arbiter.ByLease && c.permission.Permitted(now) && (c.at(now).barred().Code != "" || c.permission.Bound(now).Node != "") {
+		if g := c.permission.Grant(now); g.Lasting && g.Until.After(now) && (c.at(now).barred().Code != "" || c.permission.Bound(now).Node != "") {
 			c.permission.GiveBack(now, "") // granted too late: this node has not used it, and may have promised the claim since
 		}
 	case arbiter.Consult:

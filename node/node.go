@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -39,13 +40,16 @@ type Node struct {
 }
 
 // New returns a node that has seen no event yet. It holds nothing except what a previous run has left in place.
-func New(cfg Config, kept Restored) (*Node, error) {
+func New(cfg Config, kept Restored) (*Node, error) { return newNode(cfg, kept, nil) }
+
+// newNode is New with a source of permission besides those of the mode.
+func newNode(cfg Config, kept Restored, source grant.Source) (*Node, error) {
 	n := &Node{cfg: cfg, kept: kept, claims: map[string]*claim{}, tracked: trackers{}}
 	n.reports.n, n.watchdog.n, n.former.n, n.history.n = n, n, n, n
 	n.fencings = fencings{n: n, open: map[string]*fenced{}, counts: map[fencing.Cause]int{}}
 	var err error
 	n.keeper, err = permission.New(permission.Settings{
-		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing, Bucket: cfg.Bucket,
+		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing, Bucket: cfg.Bucket, Source: source,
 	}, permission.Restored{
 		Enrolled: kept.Enrolled, Incarnation: kept.Incarnation, Before: kept.Before, Lost: kept.Lost, Beat: kept.Beat, Tokens: kept.Tokens, Bind: kept.Bind, Left: kept.Left, Owed: kept.Owed, Trusted: kept.Trusted,
 		Held: kept.grants(), Settled: kept.settled(), Runs: kept.Runs,
@@ -235,7 +239,7 @@ func (n *Node) start(now time.Time) {
 	n.history.recall(now, n.kept.Holders)
 	n.reports.layOut()
 	n.keeper.Start(now)
-	n.tell(Info, "", "started", modeInWords(n.cfg.Mode))
+	n.tell(Info, "", "started", n.cfg.Mode.InWords())
 	if why := n.keeper.Excluded(); why != "" {
 		n.tell(Warning, "", "this node takes nothing", why)
 	}

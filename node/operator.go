@@ -243,7 +243,7 @@ func (o order) members(ev ChangeMembers) (text string, err error) {
 			return "", err
 		}
 	}
-	if err := o.canAgree(); err != nil {
+	if err := n.keeper.CanAgree(o.now, n.peers.unheard(o.now, n.keeper.Fresh())); err != nil {
 		return "", err
 	}
 	return n.keeper.Change(o.now, ev.Steps...)
@@ -256,20 +256,6 @@ func (o order) elsewhere(name string) error {
 		return nil
 	}
 	return fmt.Errorf("%s is not off: it sends packets with another mesh key, and may hold an address: run `solovip join` there or here, so that both have the same", name)
-}
-
-// canAgree says why the cluster cannot agree on other members now; nil: it can.
-func (o order) canAgree() error {
-	n := o.n
-	if w, ok := n.keeper.Witness(o.now); ok && w.Silent {
-		return errors.New("the witness keeps the list of members, and does not answer: try again when it does. If it is gone for good: docs/cluster.md, A witness that is gone for good")
-	}
-	all, silent := 1+len(n.peers.nodes)+len(n.peers.witnesses), n.peers.unheard(o.now, n.keeper.Fresh())
-	if !n.keeper.Voting() || 2*len(silent) < all {
-		return nil
-	}
-	return fmt.Errorf("a majority of the %d members has to agree, and these are not heard: %s; start them, or, if they are gone for good, "+
-		"let the cluster block here name only the members that are left, with `mode quorum`, reload, and run `solovip member reset`", all, strings.Join(silent, ", "))
 }
 
 // mayReset says why the list of members cannot begin anew here; nil: nothing shows that another node is alive. A live

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -31,8 +32,7 @@ func rests(now time.Time, c *claim) bool {
 	if !c.is(Held) || !c.n.keeper.Needed() {
 		return true
 	}
-	until, _ := c.permission.Until(now)
-	return until.Equal(c.verdict.Until)
+	return c.permission.Grant(now).Until.Equal(c.verdict.Until)
 }
 
 // noteRestless notes the claims of a round: those that do not rest. A claim whose time has come has its Tick.
@@ -55,7 +55,7 @@ func renewed(now time.Time, c *claim) bool {
 	if !c.is(Idle) || !c.turn.rest.is || c.turn.rest.under != c.n.agenda.around.number {
 		return false
 	}
-	free := c.permission.Waits(now)
+	free := c.permission.Record(now).Free
 	if free.IsZero() {
 		return false
 	}
@@ -80,7 +80,7 @@ func calm(now time.Time, c *claim, in arbiter.Input) bool {
 	}
 	switch p := c.phase.(type) {
 	case *held:
-		return c.verdict.Do == arbiter.Hold && (!in.Mode.Consults() || in.By == arbiter.ByLease && p.storing == 0 && c.armed.Equal(c.verdict.Until))
+		return c.verdict.Do == arbiter.Hold && (!in.Mode.Consults() || c.permission.Grant(now).Lasting && p.storing == 0 && c.armed.Equal(c.verdict.Until))
 	case *idle:
 		if in.Want != arbiter.WantNone || !c.agreed(vrrp.StateBackup) || slices.ContainsFunc(c.instances, func(one *instance) bool { return one.machine.Wants() }) {
 			return false
@@ -120,12 +120,9 @@ type surroundings struct {
 
 // facts are the surroundings except for the other members.
 type facts struct {
-	bars, heldBars string // see permission.Keeper.Bars
+	permission     permission.Conditions
 	watchdog, disk string // why this node could hold nothing
-	elsewhere      string // see permission.Keeper.Elsewhere
-	watched        time.Time
-	silent         bool // the witness
-	differ         bool // see reports.differs
+	differ         bool   // see reports.differs
 	standby        bool
 	stopping       bool
 }
@@ -140,8 +137,7 @@ type presence struct {
 // look notices changes of the surroundings.
 func (s *surroundings) look(now time.Time, n *Node) {
 	is := facts{
-		bars: n.keeper.Bars(now, false), heldBars: n.keeper.Bars(now, true), watchdog: n.watchdog.bars(), disk: n.disk, elsewhere: n.keeper.Elsewhere(),
-		watched: n.keeper.WatchedAt(), silent: n.keeper.Silent(now), differ: n.reports.differs(), standby: n.kept.Standby, stopping: n.stopping,
+		permission: n.keeper.Conditions(now), watchdog: n.watchdog.bars(), disk: n.disk, differ: n.reports.differs(), standby: n.kept.Standby, stopping: n.stopping,
 	}
 	changed, place := is != s.facts, 0
 	for _, names := range [][]string{n.peers.nodes, n.peers.witnesses} {
@@ -222,11 +218,10 @@ func (a *agenda) prolong(now time.Time, n *Node, ev Event) {
 	a.renewal = earliest{}
 	for _, c := range n.inOrder() {
 		if c.turn.rest.is && c.turn.rest.under == a.around.number && c.is(Held) {
-			until, by := c.permission.Until(now)
-			if by == arbiter.ByLease && until.After(c.verdict.Until) && c.verdict.Until.After(now) {
-				c.verdict.Until, c.armed = until, until
+			if g := c.permission.Grant(now); g.Lasting && g.Until.After(c.verdict.Until) && c.verdict.Until.After(now) {
+				c.verdict.Until, c.armed = g.Until, g.Until
 				c.turn.renewal = renewBy(now, c)
-				n.emit(ArmGate{Claim: c.cfg.Name, Until: until, Prolongs: true})
+				n.emit(ArmGate{Claim: c.cfg.Name, Until: g.Until, Prolongs: true})
 			}
 		}
 		a.renewal.add(c.turn.renewal)

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
@@ -34,20 +33,12 @@ type view struct {
 
 func (v view) snapshot() status.Snapshot {
 	s := status.Snapshot{
-		Node: v.n.cfg.Name, Mode: v.n.cfg.Mode.String(), ModeInWords: modeInWords(v.n.cfg.Mode),
-		UptimeMS: age(v.now, v.n.started), Stopping: v.n.stopping, Standby: v.n.kept.Standby, LedgerError: v.n.fencings.unwritten,
+		Node: v.n.cfg.Name, Mode: v.n.cfg.Mode.String(), ModeInWords: v.n.cfg.Mode.InWords(),
+		UptimeMS: status.Age(v.now, v.n.started), Stopping: v.n.stopping, Standby: v.n.kept.Standby, LedgerError: v.n.fencings.unwritten,
 		Watchdog: v.watchdog(), Peers: []status.Peer{}, Claims: []status.Claim{},
 		Fencings: maps.Clone(v.n.fencings.counts),
 	}
-	if w, ok := v.n.keeper.Witness(v.now); ok {
-		s.Witness = &status.Witness{
-			AnsweredMS: age(v.now, w.Answered), Silent: w.Silent, Condition: w.Condition,
-			RenewMS: w.Timing.Renew.Milliseconds(), HoldMS: w.Timing.Hold.Milliseconds(), WaitMS: w.Timing.Wait.Milliseconds(),
-		}
-		if w.Err != nil {
-			s.Witness.Error = w.Err.Error()
-		}
-	}
+	v.n.keeper.Show(v.now, &s)
 	for _, names := range [][]string{v.n.peers.nodes, v.n.peers.witnesses} {
 		for _, name := range names {
 			s.Peers = append(s.Peers, v.peer(v.n.peers.by[name]))
@@ -56,7 +47,7 @@ func (v view) snapshot() status.Snapshot {
 	for _, name := range v.n.claimNames() {
 		s.Claims = append(s.Claims, v.claim(v.n.claims[name]))
 	}
-	s.Members, s.Bucket = v.members(), bucketStatus(v)
+	s.Members = v.members()
 	if len(s.Peers) > 0 {
 		s.Formats = Formats(v.n)
 	}
@@ -64,17 +55,10 @@ func (v view) snapshot() status.Snapshot {
 	return s
 }
 
-func age(now, at time.Time) int64 {
-	if at.IsZero() {
-		return -1
-	}
-	return now.Sub(at).Milliseconds()
-}
-
 func (v view) peer(p *peer) status.Peer {
 	s := status.Peer{
 		Name: p.name, Witness: p.witness, Alive: p.alive.String(), Path: p.path.String(), Relayed: p.path.Via != "",
-		AgeMS: age(v.now, p.seen), DirectMS: age(v.now, p.direct), BeatMS: -1, Claims: p.report.Claims,
+		AgeMS: status.Age(v.now, p.seen), DirectMS: status.Age(v.now, p.direct), BeatMS: -1, Claims: p.report.Claims,
 	}
 	if !p.seen.IsZero() {
 		s.Mode, s.Version = p.report.Mode.String(), p.report.Version
@@ -83,7 +67,7 @@ func (v view) peer(p *peer) status.Peer {
 		}
 	}
 	if at, ok := v.n.keeper.Beat(p.name); ok && !p.witness {
-		s.BeatMS = age(v.now, at)
+		s.BeatMS = status.Age(v.now, at)
 	}
 	return s
 }
@@ -91,7 +75,7 @@ func (v view) peer(p *peer) status.Peer {
 func (v view) claim(c *claim) status.Claim {
 	at := c.at(v.now)
 	s := status.Claim{
-		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: age(v.now, shownSince(c)),
+		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: status.Age(v.now, shownSince(c)),
 		Token: c.permission.Known(), Priority: c.priority(), Why: at.why(), RemainingMS: -1,
 		Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: at.needs().Text,
 		WitnessLost: at.ifWitnessLost(), PeersLost: ifPeersLost(at),
@@ -115,7 +99,7 @@ func (v view) claim(c *claim) status.Claim {
 		s.Instances = append(s.Instances, status.Instance{
 			Name: in.name(), State: in.machine.State().String(), VRID: uint8(in.cfg.VRRP.VRID),
 			Priority: in.machine.Priority(), Configured: in.cfg.VRRP.Priority, Weights: v.n.tracked.inWords(in.cfg),
-			SinceMS: age(v.now, in.machine.Since()), Fault: in.fault.Text, Adverts: adverts(in.machine.Counters()),
+			SinceMS: status.Age(v.now, in.machine.Since()), Fault: in.fault.Text, Adverts: adverts(in.machine.Counters()),
 		})
 	}
 	return s
@@ -124,7 +108,7 @@ func (v view) claim(c *claim) status.Claim {
 // heldFor returns for how long the holder has had the claim, in milliseconds; -1: it does not say.
 func (v view) heldFor(c *claim, holder string) int64 {
 	if c.is(Held) {
-		return age(v.now, shownSince(c))
+		return status.Age(v.now, shownSince(c))
 	}
 	p := v.n.peers.by[holder]
 	if p == nil {
@@ -132,7 +116,7 @@ func (v view) heldFor(c *claim, holder string) int64 {
 	}
 	for _, r := range p.report.Claims {
 		if r.Claim == c.cfg.Name {
-			return status.Heard{Report: p.report, AgeMS: age(v.now, p.seen)}.HoldsFor(r)
+			return status.Heard{Report: p.report, AgeMS: status.Age(v.now, p.seen)}.HoldsFor(r)
 		}
 	}
 	return -1
@@ -166,7 +150,7 @@ func (v view) fenced(claim string) *status.Fenced {
 	}
 	s := &status.Fenced{
 		ID: f.record.ID, Cause: f.record.Cause, Why: f.record.Why, Result: f.record.Result,
-		SinceMS: age(v.now, f.record.Began), RemainingMS: -1, WaitsFor: f.ban.Waits(),
+		SinceMS: status.Age(v.now, f.record.Began), RemainingMS: -1, WaitsFor: f.ban.Waits(),
 	}
 	if !f.ban.Until.IsZero() {
 		s.RemainingMS = max(0, f.ban.Until.Sub(v.now).Milliseconds())
@@ -183,25 +167,8 @@ func (v view) watchdog() *status.Watchdog {
 		return nil
 	}
 	return &status.Watchdog{
-		Mode: v.n.cfg.Watchdog.String(), TimeoutMS: w.timeout.Milliseconds(), PettedMS: age(v.now, w.petted), Trouble: w.trouble,
+		Mode: v.n.cfg.Watchdog.String(), TimeoutMS: w.timeout.Milliseconds(), PettedMS: status.Age(v.now, w.petted), Trouble: w.trouble,
 	}
-}
-
-// modeInWords says what a mode guarantees.
-func modeInWords(mode arbiter.Mode) string {
-	switch mode {
-	case arbiter.ModeNone:
-		return "not known yet"
-	case arbiter.ModeVRRP:
-		return "plain VRRP, as keepalived: two nodes can hold a VIP at once when adverts are lost"
-	case arbiter.ModeVeto:
-		return "two nodes without a third: nothing is taken while any path shows a live holder; in a total cut two nodes can hold a VIP at once"
-	case arbiter.ModeQuorum:
-		return "promises of a majority of voters: never two holders"
-	case arbiter.ModeLease:
-		return "a lease of the witness, or promises of all other nodes while it is silent: never two holders"
-	}
-	return mode.String()
 }
 
 // MasterPriorities returns, by instance, the priority in the last advert of a master that it has heard.

@@ -46,7 +46,7 @@ func tenant(s sight) (seen occupant) {
 	if p := underOtherName(s); p != nil {
 		return occupant{p.name, s.permission.Known(), p.seen, byItself}
 	}
-	if holder, _ := s.permission.Holder(s.now); holder != "" && !denies(s, holder) {
+	if holder := s.permission.Record(s.now).Holder; holder != "" && !denies(s, holder) {
 		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
 			return occupant{holder, s.permission.Known(), at, byRecord}
 		}

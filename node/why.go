@@ -10,7 +10,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/shellword"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -18,26 +18,7 @@ import (
 // own, so that the words change only when the facts do.
 func (s sight) inWords() []fencing.Evidence {
 	in := s.evidence()
-	var all []fencing.Evidence
-	if w, ok := s.n.keeper.Witness(s.now); ok {
-		all = append(all, fencing.Evidence{Source: "witness", AgeMS: age(s.now, w.Answered), Says: witnessSays(w, in.Lease)})
-	}
-	if s.n.keeper.Bucket != nil {
-		all = append(all, bucketSays(s, in.By))
-	}
-	if at, missing := s.permission.Asked(); s.n.keeper.Needed() {
-		e := fencing.Evidence{Source: "promise", AgeMS: age(s.now, at), Says: "not enough members promise this node the claim"}
-		if missing != "" {
-			e.Says += ": " + missing
-		}
-		if in.By == arbiter.ByPromises && in.Until.After(s.now) {
-			e.Says = "enough members promise this node the claim"
-		}
-		all = append(all, e)
-		if in.Bound != (arbiter.Bond{}) {
-			all = append(all, fencing.Evidence{Source: "promise", Who: s.n.cfg.Name, Says: in.Bound.String()})
-		}
-	}
+	all := s.permission.Evidence(s.now)
 	for _, p := range in.Peers {
 		e := fencing.Evidence{Source: "mesh", Who: p.Name, Path: p.Path.String(), AgeMS: -1, Says: peerSays(p)}
 		if seen := s.n.peers.by[p.Name].seen; !seen.IsZero() || p.Age > 0 {
@@ -48,51 +29,24 @@ func (s sight) inWords() []fencing.Evidence {
 	if s.n.cfg.Isolation == arbiter.IsolationFence {
 		for _, p := range in.Peers {
 			shot := s.shot(p)
-			all = append(all, fencing.Evidence{Source: "agent", Who: p.Name, AgeMS: age(s.now, shot.Last()), Says: shot.String()})
+			all = append(all, fencing.Evidence{Source: "agent", Who: p.Name, AgeMS: status.Age(s.now, shot.Last()), Says: shot.String()})
 		}
 	}
 	for _, in := range s.instances {
 		if at := in.machine.MasterHeard(); !at.IsZero() {
 			all = append(all, fencing.Evidence{
-				Source: "vrrp", Who: in.machine.MasterAddr().String(), Path: in.name(), AgeMS: age(s.now, at),
+				Source: "vrrp", Who: in.machine.MasterAddr().String(), Path: in.name(), AgeMS: status.Age(s.now, at),
 				Says: fmt.Sprintf("last advert, priority %d", in.machine.MasterPriority()),
 			})
 		}
 	}
 	for _, a := range s.link.Answers() {
-		all = append(all, fencing.Evidence{Source: "arp", Who: a.MAC, Path: "direct", AgeMS: age(s.now, s.link.Answered()), Says: "answers for " + a.Address.String()})
+		all = append(all, fencing.Evidence{Source: "arp", Who: a.MAC, Path: "direct", AgeMS: status.Age(s.now, s.link.Answered()), Says: "answers for " + a.Address.String()})
 	}
 	if s.n.cfg.Reference {
-		all = append(all, fencing.Evidence{Source: "reference", AgeMS: age(s.now, s.n.reference.at), Says: "answers: " + in.Reference.String()})
+		all = append(all, fencing.Evidence{Source: "reference", AgeMS: status.Age(s.now, s.n.reference.at), Says: "answers: " + in.Reference.String()})
 	}
 	return all
-}
-
-func witnessSays(w permission.Witness, l arbiter.Lease) string {
-	says := ""
-	switch l.State {
-	case arbiter.LeaseMine:
-		says = fmt.Sprintf("this node holds it, token %d", l.Token)
-	case arbiter.LeaseFree:
-		says = "nobody holds it"
-	case arbiter.LeaseWaiting:
-		says = "it may be held by a node that is not known yet"
-		if l.Holder != "" {
-			says = fmt.Sprintf("%s holds it, token %d", l.Holder, l.Token)
-		}
-	case arbiter.LeaseSilent:
-	}
-	if w.Silent {
-		word := "silent"
-		if w.Err != nil {
-			word += " (" + w.Err.Error() + ")"
-		}
-		if says != "" {
-			return word + "; before that " + says
-		}
-		return word
-	}
-	return says
 }
 
 func peerSays(p arbiter.Peer) string {
@@ -175,12 +129,11 @@ func probablyTheHolder(silent []string) string {
 
 func (s sight) change() arbiter.Reason {
 	if s.is(Adding, Held) {
-		switch s.n.cfg.Mode {
-		case arbiter.ModeQuorum, arbiter.ModeLease:
+		switch mode := s.n.cfg.Mode; {
+		case mode.Permits():
 			return arbiter.Because(arbiter.ReasonOther, "this node lets go when its permission is not renewed in time, when a node with a higher token is met, or when an operator says so")
-		case arbiter.ModeVeto:
+		case mode.ByEvidence():
 			return arbiter.Because(arbiter.ReasonOther, "this node lets go when it meets a node that holds it too, with a higher token or rank, or when an operator says so")
-		case arbiter.ModeVRRP, arbiter.ModeNone:
 		}
 		return arbiter.Because(arbiter.ReasonOther, "this node lets go when an advert of a higher priority is heard, or when an operator says so")
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/status"
 )
 
 // A pair in mode quorum may have a bucket as its third voter. While the other node promises, the bucket is only looked at. When a
@@ -34,6 +36,33 @@ type Bucket struct {
 
 	offers map[string]offer // by claim: what the write under way asks for
 	told   told
+}
+
+// theBucket is its name as a source of permission.
+const theBucket = "bucket"
+
+// bucketSource is the bucket as a source of permission.
+type bucketSource struct{ *Bucket }
+
+func (b bucketSource) Begin(claim string) grant.Permit {
+	c := b.k.claims[claim]
+	c.seat = &seat{b: b.Bucket, c: c}
+	return c.seat
+}
+
+func (b bucketSource) State(time.Time) grant.State {
+	s := grant.State{Name: theBucket, Store: b.stamp(), Out: b.troubled, Event: status.Event{What: status.BucketBack}}
+	if s.Out && b.Trouble() != nil {
+		s.Event = status.Event{What: status.BucketOut, Why: b.Trouble().Error()}
+	}
+	return s
+}
+
+func (b bucketSource) Show(now time.Time, s *status.Snapshot) {
+	s.Bucket = &status.Bucket{AnsweredMS: status.Age(now, b.answered), Votes: true, Slow: b.Slow()}
+	if err := b.Trouble(); err != nil {
+		s.Bucket.Votes, s.Bucket.Why = false, err.Error()
+	}
 }
 
 // trial is the result of the race at the start, by which a store shows that it keeps conditions.
@@ -197,8 +226,8 @@ func (b *Bucket) object() bucket.Object {
 	return o
 }
 
-// settle stores the pairing, and tells the operator when the bucket loses its vote or has it again.
-func (b *Bucket) settle(now time.Time) {
+// Update stores the pairing, and tells the operator when the bucket loses its vote or has it again.
+func (b bucketSource) Update(now time.Time) {
 	if b.k.started.IsZero() {
 		return
 	}
@@ -213,8 +242,7 @@ func (b *Bucket) settle(now time.Time) {
 	}
 }
 
-// send sends what is due.
-func (b *Bucket) send(now time.Time) {
+func (b bucketSource) Send(now time.Time) {
 	need := b.need(now)
 	step, at := b.pacer.Next(now, need)
 	if step == bucket.Rest || now.Before(at) {
@@ -228,10 +256,11 @@ func (b *Bucket) send(now time.Time) {
 	b.k.emit(AskBucket{b.pacer.Send(now, id, write)})
 }
 
-// due returns when send has to be called again; zero: after the next result.
-func (b *Bucket) due(now time.Time) time.Time {
-	_, at := b.pacer.Next(now, b.need(now))
-	return at
+func (b bucketSource) Due(now time.Time) time.Time {
+	if _, at := b.pacer.Next(now, b.need(now)); now.Before(at) && !b.k.started.IsZero() {
+		return at
+	}
+	return time.Time{}
 }
 
 // Done handles the result of an AskBucket.
@@ -308,11 +337,3 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 
 // fromBucket is the source of what a record says about guarded services. No member can have this name.
 const fromBucket = "the bucket"
-
-// holder returns the other node if the record says that it holds the claim, and when it was seen to renew.
-func (b *Bucket) holder(claim string) (name string, renewed time.Time) {
-	if r := b.object().Record; r.Claims[claim].Held && r.Node != b.k.set.Name && !b.told.renewed.IsZero() {
-		return r.Node, b.told.renewed
-	}
-	return "", time.Time{}
-}

@@ -7,7 +7,9 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -20,6 +22,8 @@ type Settings struct {
 	Timing  witness.Timing  // in ModeLease and ModeQuorum; must pass Check
 	// Bucket names the object that is the third voter of a pair in ModeQuorum; empty: there is none.
 	Bucket string
+	// Source is a source of permission that is asked before those of the mode; nil: there is none.
+	Source grant.Source
 }
 
 // Restored is what previous runs of this node have left on its disk.
@@ -46,45 +50,25 @@ type Keeper struct {
 	Runs   *Runs
 	Bucket *Bucket // nil: there is none
 
-	set       Settings
-	roll      *Roll
-	nodes     []string // other nodes, sorted
-	witnesses []string // members that only vote, sorted
-	left      bool     // as Restored.Left, until that is settled
-	owed      []Debt   // with left: the nodes that may not know yet that this node is back
-	returned  bool     // with left: no node is owed anything any more; left ends after quietUntil
-	storing   int      // StoreLeft actions that are not done yet
-	trusted   uint64
-	disk      age // tells whether the disk lacks something that this node has done
-	emit      func(Action)
+	membership
+	absence
+	binding
+	tokenBook
 
-	started      time.Time
-	stopBy       time.Time // when stopping: how long to wait for a swap that is in flight
-	fresh        time.Duration
-	strangers    map[string]time.Time // members whose address speaks for another cluster: when that was heard last
-	dismissed    []string             // nodes of another cluster that are off by an operator's word, whatever other members say
-	quietUntil   time.Time            // nothing is taken before: a member may still rely on a promise of a previous run
-	leaving      leaving
-	told         arbiter.Tri // whether the operator was told that the witness is silent
-	request      uint64
-	bind         time.Duration // the longest promise of any run that the disk knows
-	inherited    time.Duration // bind at the start, in mode lease
-	lost         bool          // what earlier runs have promised is not known
-	bound        time.Duration // the longest promise of this run that the disk knows: see StoreToken
-	outlast      time.Duration // the disk has at least this Enrolled.Outlast
-	retimed      bool          // there may be promises from before a change of the timing
-	ahead        ahead
-	others       map[string]*other
-	starts       map[string]uint64 // by node: its newest incarnation that the witness has shown
-	vouched      bool              // an operator vouches that all members that are not heard are off
-	vouchedFor   uint64            // with vouched: the epoch of the list of members that this is about
-	agreedBefore arbiter.Members   // by which the others may hold, while this node's file has a mode without permission; empty: none
-	claims       map[string]*Claim
-	in           map[string][]*Claim // by address or service: the claims that have it; two while a reload moves it
-	tokens       map[string]*tokens  // by claim, including claims that are not configured here
-	away         *arbiter.Token      // the highest token of claims that are not configured here; nil: not computed yet
-	lease        *witness.Lease      // nil: the mode has no lease
-	promises     *Promises
+	sources []grant.Source // in the order in which they are asked
+	lease   *leases        // one of them; nil: the mode has no lease
+	forcing *forcing       // another one
+
+	set        Settings
+	emit       func(Action)
+	started    time.Time
+	stopBy     time.Time // when stopping: how long to wait for a swap that is in flight
+	quietUntil time.Time // nothing is taken before: a member may still rely on a promise of a previous run
+	fresh      time.Duration
+	request    uint64
+	retimed    bool // there may be promises from before a change of the timing
+	claims     map[string]*Claim
+	in         map[string][]*Claim // by address or service: the claims that have it; two while a reload moves it
 }
 
 // other is what the Keeper knows about another node.
@@ -104,10 +88,12 @@ const freshFor = time.Second
 
 // New returns a Keeper that has no permission for anything. The Keeper calls emit from within its methods.
 func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
-	k := &Keeper{
-		set: set, left: kept.Left, trusted: kept.Trusted, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}, emit: emit, fresh: freshFor, request: kept.Incarnation, bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0,
-		others: map[string]*other{}, claims: map[string]*Claim{}, in: map[string][]*Claim{}, tokens: map[string]*tokens{}, starts: map[string]uint64{}, strangers: map[string]time.Time{},
-	}
+	k := &Keeper{set: set, emit: emit, fresh: freshFor, request: kept.Incarnation, claims: map[string]*Claim{}, in: map[string][]*Claim{}}
+	k.membership = membership{k: k, others: map[string]*other{}, strangers: map[string]time.Time{}}
+	k.absence = absence{k: k, left: kept.Left, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}}
+	k.binding = binding{k: k, bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0}
+	k.tokenBook = tokenBook{k: k, tokens: map[string]*tokens{}, starts: map[string]uint64{}}
+	k.forcing = &forcing{k: k}
 	if !k.Needed() {
 		if kept.Enrolled.Members.Mode.Permits() && !kept.untouched(set.Witness) {
 			k.agreedBefore = kept.Enrolled.Members
@@ -128,6 +114,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 		t.known, t.stored = token, token
 	}
 	if !k.Needed() {
+		k.sources = []grant.Source{k.forcing}
 		return k, nil
 	}
 	if err := set.Timing.Check(); err != nil {
@@ -136,16 +123,28 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	// The last report of a dead holder must not delay a takeover for longer than its permission lasts. But a member must count
 	// as heard between two reports: for faster timings see Claim.Outlived.
 	k.fresh = min(freshFor, max(set.Timing.Hold, witness.Fast().Hold))
-	if set.Bucket != "" && k.Voting() {
-		k.Bucket = &Bucket{k: k, name: set.Bucket, pacer: bucket.Pacer{Node: set.Name}}
-	}
-	if set.Mode == arbiter.ModeLease && !set.Witness {
-		k.lease = witness.NewLease(witness.Config{
-			Node: set.Name, Incarnation: kept.Incarnation, Timing: set.Timing, Held: kept.Held, Settled: kept.Settled, Trusted: kept.Trusted, ByMembers: true,
-		})
-		witness.TellRuns(k.lease, k.Runs.list)
-	}
+	k.sources = k.sourcesOfMode(kept)
 	return k, nil
+}
+
+// sourcesOfMode returns the sources of a mode that needs permission.
+func (k *Keeper) sourcesOfMode(kept Restored) (all []grant.Source) {
+	set := k.set
+	if set.Source != nil {
+		all = append(all, set.Source)
+	}
+	switch {
+	case set.Mode == arbiter.ModeQuorum && set.Bucket != "":
+		k.Bucket = &Bucket{k: k, name: set.Bucket, pacer: bucket.Pacer{Node: set.Name}}
+		all = append(all, bucketSource{k.Bucket})
+	case set.Mode == arbiter.ModeLease && !set.Witness:
+		k.lease = &leases{k: k, trusted: kept.Trusted, Lease: witness.NewLease(witness.Config{
+			Node: set.Name, Incarnation: kept.Incarnation, Timing: set.Timing, Held: kept.Held, Settled: kept.Settled, Trusted: kept.Trusted, ByMembers: true,
+		})}
+		witness.TellRuns(k.lease.Lease, k.Runs.list)
+		all = append(all, k.lease)
+	}
+	return append(all, k.forcing, &voting{k: k})
 }
 
 // untouched reports whether the member has taken no part in its cluster yet: it has promised nothing, voted for
@@ -177,8 +176,8 @@ func (k *Keeper) Wait(now time.Time) time.Duration {
 		return wait
 	}
 	for _, c := range k.claims {
-		if c.ballot != nil && now.Before(c.ballot.until) {
-			wait = max(wait, c.ballot.lasts)
+		if c.votes != nil && now.Before(c.votes.ballot.until) {
+			wait = max(wait, c.Lasts())
 		}
 	}
 	return wait
@@ -219,69 +218,6 @@ func (k *Keeper) Start(now time.Time) {
 	if k.left {
 		k.storeLeft(k.owed) // store the names now: the next list of members may lack one of them
 	}
-}
-
-// forgotten returns until when this node may not promise anything, because its previous run may have promised
-// it to another node. In mode lease that is not needed: an asker needs the promises of all other nodes, and the
-// node that has the old promise refuses its own. But there this node must not take a claim before the old
-// promise has expired. It waits for its own Wait anyway, so only a longer promise matters.
-func (k *Keeper) forgotten(now time.Time) time.Time {
-	if k.Voting() || k.set.Witness {
-		return now.Add(max(k.bind, k.set.Timing.Wait))
-	}
-	k.inherited = k.bind
-	k.keepQuiet()
-	return time.Time{}
-}
-
-// keepQuiet makes this node take nothing while a promise of its previous run may last, if its own Wait does not cover that. A reload
-// may shorten the Wait right after the start.
-func (k *Keeper) keepQuiet() {
-	if k.lease != nil && k.inherited > k.set.Timing.Wait {
-		k.quietUntil = later(k.quietUntil, k.started.Add(k.inherited))
-	}
-}
-
-// LostBind is how long a promise that a disk has lost may bind its member. It is longer than any but very slow
-// timings need.
-const LostBind = time.Minute
-
-// findLost finds out how long a promise that this member's disk has lost may bind it. Each node says how long it needs.
-// If one has not been heard in this run, it may hold by that promise, and its timing is not known. Once all have been
-// heard, a node that is new does not matter: it has no such promise.
-func (k *Keeper) findLost(now time.Time) {
-	p := k.promises
-	defer func() {
-		if p != nil && !p.lost.IsZero() && !now.Before(p.lost.Add(p.lostFor)) {
-			p.lost = time.Time{} // it has expired
-		}
-	}()
-	if p == nil || p.lost.IsZero() || p.found {
-		return
-	}
-	p.lostFor, p.found = k.set.Timing.Wait, true
-	for _, name := range k.nodes {
-		if o := k.others[name]; o == nil || o.seen.IsZero() {
-			p.lostFor, p.found = max(p.lostFor, LostBind), false
-		} else {
-			p.lostFor = max(p.lostFor, o.wait)
-		}
-	}
-}
-
-// binds returns how long what this member has promised may bind its next run, now that it takes part in the cluster.
-func (k *Keeper) binds() time.Duration {
-	bind := max(k.bound, expired, k.ahead.bind)
-	switch p := k.promises; {
-	case p == nil:
-	case p.lost.IsZero():
-		bind = max(bind, p.Longest())
-	case p.found:
-		bind = max(bind, p.Longest(), p.lostFor)
-	default: // it holds by an operator's word; the next run has to find out what was lost, too
-		return k.bound
-	}
-	return bind
 }
 
 // NewRequest returns a number that no request of this node has had before.
@@ -383,13 +319,8 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 		o.met = true
 		k.settleWith(a.From, false) // it knows that this node is back
 	}
-	if c.ballot != nil {
-		c.ballot.Answered(a)
-		c.count()
-		c.patience.answered(a)
-		if !a.Yes && a.Bind > 0 && a.ID == c.ballot.id {
-			c.boundTo = later(c.boundTo, now.Add(a.Bind))
-		}
+	if c.votes != nil {
+		c.votes.answered(now, a)
 	}
 	if a.GuardLimit != 0 {
 		k.learnLimit(a.Claim, "told by "+a.From, a.GuardLimit)
@@ -400,58 +331,72 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 // Settle updates what follows from recent events and from the time that has passed.
 func (k *Keeper) Settle(now time.Time) {
 	k.findLost(now)
-	k.settleTrust(now)
-	k.settleReturn(now)
-	if k.Bucket != nil {
-		k.Bucket.settle(now)
+	for _, s := range k.sources {
+		s.Update(now)
 	}
+	k.settleReturn(now)
 	k.settleMembers(now)
 	k.Runs.settle(now)
 }
 
-// Send sends the witness or the bucket what is due.
+// Send has the sources send what is due.
 func (k *Keeper) Send(now time.Time) {
-	if k.Bucket != nil && !k.started.IsZero() {
-		k.Bucket.send(now)
-	}
-	if k.lease == nil || k.started.IsZero() {
+	if k.started.IsZero() {
 		return
 	}
-	if op, due := k.lease.Poll(now); due {
-		k.emit(AskWitness{op})
+	for _, s := range k.sources {
+		s.Send(now)
 	}
-	k.tellWitness(now)
 }
 
 // Deadline returns when Settle and Send should be called next; zero: no timer is needed.
-func (k *Keeper) Deadline(now time.Time) time.Time {
-	var due time.Time
-	var free, ask time.Time
-	if k.Bucket != nil && !k.started.IsZero() {
-		ask = k.Bucket.due(now)
-	}
+func (k *Keeper) Deadline(now time.Time) (due time.Time) {
+	var free time.Time
 	if k.promises != nil && !k.promises.found {
 		free = k.promises.freeAt()
 	}
-	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free, ask} {
-		if now.Before(at) && (due.IsZero() || at.Before(due)) {
-			due = at
+	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free} {
+		if now.Before(at) {
+			due = earliest(due, at)
 		}
 	}
-	if k.lease != nil {
-		if at := k.lease.Deadline(now); !at.IsZero() && (due.IsZero() || at.Before(due)) {
-			due = at
-		}
+	for _, s := range k.sources {
+		due = earliest(due, s.Due(now))
 	}
 	return due
 }
 
-// Bars says why this node may take nothing now or, if it holds the claim, why it may not go on; empty: it may.
-// A promise of a previous run does not end a holding that this run has continued: that run held the claim, so
-// it cannot have promised it.
-func (k *Keeper) Bars(now time.Time, held bool) string { return k.Bar(now, held).Text }
+// States returns how the sources stand that are no members of the mesh.
+func (k *Keeper) States(now time.Time) (all []grant.State) {
+	for _, s := range k.sources {
+		if state := s.State(now); state.Name != "" {
+			all = append(all, state)
+		}
+	}
+	return all
+}
 
-// Bar is Bars with a code.
+// Show fills in the part of the status that is about the sources.
+func (k *Keeper) Show(now time.Time, snapshot *status.Snapshot) {
+	for _, s := range k.sources {
+		s.Show(now, snapshot)
+	}
+}
+
+// Conditions are what the permissions of all claims depend on alike. They can only be compared.
+type Conditions struct {
+	bars, heldBars, elsewhere string
+	watched                   time.Time
+	silent                    bool
+}
+
+// Conditions returns the present ones.
+func (k *Keeper) Conditions(now time.Time) Conditions {
+	return Conditions{k.Bar(now, false).Text, k.Bar(now, true).Text, k.Elsewhere(), k.WatchedAt(), k.Silent(now)}
+}
+
+// Bar says why this node may take nothing now or, if it holds the claim, why it may not go on; zero: it may. A promise of a previous
+// run does not end a holding that this run has continued: that run held the claim, so it cannot have promised it.
 func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 	if why := k.Exclusion(); why.Code != "" {
 		return why

@@ -108,7 +108,7 @@ func TestNoPromiseCountsAfterItsRelease(t *testing.T) {
 	for range 1000 {
 		d.want()
 	}
-	if len(d.claim.ballot.earlier) == 0 {
+	if len(d.claim.votes.ballot.earlier) == 0 {
 		t.Fatal("no answer to an earlier renewal is on its way")
 	}
 	d.claim.GiveBack(d.now, "")

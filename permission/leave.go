@@ -28,6 +28,17 @@ import (
 // explained above, and one more for clocks that run at different rates.
 const quietWaits = 3
 
+// absence keeps this node's open-ended promise, and knows those of the others.
+type absence struct {
+	k        *Keeper
+	left     bool   // as Restored.Left, until that is settled
+	owed     []Debt // with left: the nodes that may not know yet that this node is back
+	returned bool   // with left: no node is owed anything any more; left ends after quietUntil
+	storing  int    // StoreLeft actions that are not done yet
+	leaving  leaving
+	disk     age // tells whether the disk lacks something that this node has done
+}
+
 // leaving is how far this node is with its open-ended promise.
 type leaving uint8
 
@@ -47,25 +58,25 @@ type Debt struct {
 }
 
 // Leave reports whether this node may exit now. It may not while its open-ended promise is being stored.
-func (k *Keeper) Leave(now time.Time) bool {
-	if k.leaving == notLeft {
-		k.leaving = leftPlainly
-		if k.lease != nil && len(k.nodes) > 0 && (k.Silent(now) || k.unconfirmed()) {
-			k.leaving = leftStoring
-			k.storeLeft(k.nodesAnd(k.owed))
+func (a *absence) Leave(now time.Time) bool {
+	if a.leaving == notLeft {
+		a.leaving = leftPlainly
+		if a.k.lease != nil && len(a.k.nodes) > 0 && (a.k.Silent(now) || a.unconfirmed()) {
+			a.leaving = leftStoring
+			a.storeLeft(a.nodesAnd(a.owed))
 		}
 	}
-	return k.leaving != leftStoring
+	return a.leaving != leftStoring
 }
 
 // LeftForGood reports whether this node has left an open-ended promise, which covers every claim.
-func (k *Keeper) LeftForGood() bool { return k.leaving == leftStored }
+func (a *absence) LeftForGood() bool { return a.leaving == leftStored }
 
 // unconfirmed reports whether the witness may have missed a release. Then the next holder may have to live by
 // promises after this node has exited.
-func (k *Keeper) unconfirmed() bool {
-	for name := range k.claims {
-		if k.lease.Unsettled(name) || k.lease.Releasing(name) {
+func (a *absence) unconfirmed() bool {
+	for name := range a.k.claims {
+		if a.k.lease.Unsettled(name) || a.k.lease.Releasing(name) {
 			return true
 		}
 	}
@@ -73,26 +84,26 @@ func (k *Keeper) unconfirmed() bool {
 }
 
 // LeftStored handles the result of a StoreLeft.
-func (k *Keeper) LeftStored(err error) {
-	k.storing--
+func (a *absence) LeftStored(err error) {
+	a.storing--
 	switch {
 	case err != nil:
-		k.tell(true, "", "cannot store that this node left", err.Error())
-		if k.leaving == leftStoring {
-			k.leaving = leftPlainly
+		a.k.tell(true, "", "cannot store that this node left", err.Error())
+		if a.leaving == leftStoring {
+			a.leaving = leftPlainly
 		}
-	case k.leaving == leftStoring && k.storing == 0:
-		k.leaving = leftStored
+	case a.leaving == leftStoring && a.storing == 0:
+		a.leaving = leftStored
 	}
 }
 
 // noteAnswers notes when the witness answered for the first time after a node had left.
-func (k *Keeper) noteAnswers() {
-	if k.lease == nil {
+func (a *absence) noteAnswers() {
+	if a.k.lease == nil {
 		return
 	}
-	at, _ := k.lease.Answered()
-	for _, o := range k.others {
+	at, _ := a.k.lease.Answered()
+	for _, o := range a.k.others {
 		if !o.left.IsZero() && o.heardOf.IsZero() && !at.Before(o.left) {
 			o.heardOf = at
 		}
@@ -101,18 +112,18 @@ func (k *Keeper) noteAnswers() {
 
 // PromiseLeft reports whether another node has stopped and its open-ended promise is valid. It is until the witness answers, and for
 // one Wait more, which is how long it may take to get a lease then.
-func (k *Keeper) PromiseLeft(now time.Time, name string) bool {
-	o := k.others[name]
-	if o == nil || o.left.IsZero() || k.lease == nil {
+func (a *absence) PromiseLeft(now time.Time, name string) bool {
+	o := a.k.others[name]
+	if o == nil || o.left.IsZero() || a.k.lease == nil {
 		return false
 	}
-	return o.heardOf.IsZero() || now.Before(o.heardOf.Add(k.set.Timing.Wait))
+	return o.heardOf.IsZero() || now.Before(o.heardOf.Add(a.k.set.Timing.Wait))
 }
 
 // absent returns a node that has stopped and whose open-ended promise is valid; empty: there is none.
-func (c *Claim) absent(now time.Time) string {
-	for _, name := range c.k.nodes {
-		if c.k.PromiseLeft(now, name) {
+func (a *absence) absent(now time.Time) string {
+	for _, name := range a.k.nodes {
+		if a.PromiseLeft(now, name) {
 			return name
 		}
 	}
@@ -120,12 +131,12 @@ func (c *Claim) absent(now time.Time) string {
 }
 
 // owing returns the first node that may still rely on this node's absence; empty: there is none.
-func (k *Keeper) owing() string {
-	if !k.left || len(k.owed) == 0 {
+func (a *absence) owing() string {
+	if !a.left || len(a.owed) == 0 {
 		return ""
 	}
-	m := k.owed[0]
-	if o, there := k.roll.kept.Members.Member(m.Name); there && o != m.Member {
+	m := a.owed[0]
+	if o, there := a.k.roll.kept.Members.Member(m.Name); there && o != m.Member {
 		return fmt.Sprintf("the former %s (%v)", m.Name, m.Address)
 	}
 	return m.Name
@@ -134,10 +145,10 @@ func (k *Keeper) owing() string {
 // settleWith notes that the node with this name does not rely on this node's absence any more. If the node in
 // question was removed from the members, another machine may have its name now. Then only the witness can tell:
 // shown says that it has shown the node, and the incarnation must be the same.
-func (k *Keeper) settleWith(name string, shown bool) {
-	members := k.roll.kept.Members.List
-	k.owed = slices.DeleteFunc(k.owed, func(d Debt) bool {
-		same := slices.Contains(members, d.Member) || shown && d.Start != 0 && d.Start == k.starts[name]
+func (a *absence) settleWith(name string, shown bool) {
+	members := a.k.roll.kept.Members.List
+	a.owed = slices.DeleteFunc(a.owed, func(d Debt) bool {
+		same := slices.Contains(members, d.Member) || shown && d.Start != 0 && d.Start == a.k.starts[name]
 		return d.Name == name && same
 	})
 }
@@ -145,75 +156,76 @@ func (k *Keeper) settleWith(name string, shown bool) {
 // writeOff stops waiting for the nodes that may rely on this node's absence, because an operator says that they are off.
 // They may have held with tokens that nobody else knows: an open-ended promise stores none. So all claims skip
 // tokens, and a restart must not undo that. The claim named by taken is left out: it skips them when it is taken.
-func (k *Keeper) writeOff(taken string) {
-	if k.owing() != "" {
-		for _, name := range slices.Sorted(maps.Keys(k.claims)) {
-			if c := k.claims[name]; name != taken {
+func (a *absence) writeOff(taken string) {
+	if a.owing() != "" {
+		for _, name := range slices.Sorted(maps.Keys(a.k.claims)) {
+			if c := a.k.claims[name]; name != taken {
 				c.tokens.bar = c.wordToken() - 1 // another node that does the same gets another token
 				c.Store(c.tokens.bar)
 			}
 		}
 	}
-	k.owed = nil
+	a.owed = nil
 }
 
 // absentStill reports whether another node may rely on an open-ended promise of a previous run, whatever this run says.
-func (k *Keeper) absentStill(now time.Time) bool { return k.left || now.Before(k.quietUntil) }
+func (a *absence) absentStill(now time.Time) bool { return a.left || now.Before(a.k.quietUntil) }
 
 // Awaited reports whether a node that may rely on this node's absence has not been heard yet. This node then
 // has to send it requests until it answers.
-func (k *Keeper) Awaited() bool { return !k.started.IsZero() && k.owing() != "" }
+func (a *absence) Awaited() bool { return !a.k.started.IsZero() && a.owing() != "" }
 
 // settleReturn follows the return of this node after it had left an open-ended promise, and ends the promise.
-func (k *Keeper) settleReturn(now time.Time) {
-	k.noteAnswers()
-	if !k.left || k.started.IsZero() || k.leaving != notLeft {
+func (a *absence) settleReturn(now time.Time) {
+	k := a.k
+	a.noteAnswers()
+	if !a.left || k.started.IsZero() || a.leaving != notLeft {
 		return
 	}
 	longest := k.set.Timing.Wait
 	if k.lease != nil {
 		longest = k.lease.LongestWait()
 	}
-	for _, d := range slices.Clone(k.owed) {
+	for _, d := range slices.Clone(a.owed) {
 		if k.lease != nil && k.lease.Alive(d.Name) {
-			k.settleWith(d.Name, true)
+			a.settleWith(d.Name, true)
 		}
 	}
 	for _, o := range k.others {
 		longest = max(longest, o.wait)
 	}
 	switch {
-	case k.owing() != "":
-	case !k.returned:
-		k.returned = true
+	case a.owing() != "":
+	case !a.returned:
+		a.returned = true
 		k.quietUntil = later(k.quietUntil, now.Add(quietWaits*longest))
 	case !now.Before(k.quietUntil): // a restart before this point has to wait again
-		k.left, k.returned = false, false
-		k.storing++
+		a.left, a.returned = false, false
+		a.storing++
 		k.emit(StoreLeft{})
 	}
 }
 
 // owe notes that all other nodes, and the given ones, may rely on an open-ended promise of this node.
-func (k *Keeper) owe(former []Debt) {
-	k.left, k.returned, k.owed = true, false, k.nodesAnd(former)
+func (a *absence) owe(former []Debt) {
+	a.left, a.returned, a.owed = true, false, a.nodesAnd(former)
 }
 
 // nodesAnd returns the given nodes and all other nodes that are members now.
-func (k *Keeper) nodesAnd(named []Debt) []Debt {
+func (a *absence) nodesAnd(named []Debt) []Debt {
 	all := slices.Clone(named)
-	for _, m := range k.roll.kept.Members.List {
-		if !m.Witness && m.Name != k.set.Name && !slices.ContainsFunc(all, func(d Debt) bool { return d.Member == m }) {
-			all = append(all, Debt{m, k.starts[m.Name]})
+	for _, m := range a.k.roll.kept.Members.List {
+		if !m.Witness && m.Name != a.k.set.Name && !slices.ContainsFunc(all, func(d Debt) bool { return d.Member == m }) {
+			all = append(all, Debt{m, a.k.starts[m.Name]})
 		}
 	}
 	return all
 }
 
 // storeLeft writes to disk that this node has left an open-ended promise, and who may rely on it.
-func (k *Keeper) storeLeft(owed []Debt) {
-	k.storing++
-	k.emit(StoreLeft{Left: true, Owed: slices.Clone(owed)})
+func (a *absence) storeLeft(owed []Debt) {
+	a.storing++
+	a.k.emit(StoreLeft{Left: true, Owed: slices.Clone(owed)})
 }
 
 // age tells whether this node's disk is new or was put back to an older state: then the witness knows more
@@ -245,28 +257,28 @@ func (a *age) lacks(r witness.NodeRecord) bool {
 
 // missStore checks whether this node's disk lacks what a previous run has stored. That run may have left an
 // open-ended promise.
-func (k *Keeper) missStore(o witness.Observation) {
-	r := o.Nodes[k.set.Name].Record
-	if r.Incarnation == k.disk.start {
-		k.disk.beats = r.Beat
+func (a *absence) missStore(o witness.Observation) {
+	r := o.Nodes[a.k.set.Name].Record
+	if r.Incarnation == a.disk.start {
+		a.disk.beats = r.Beat
 		return
 	}
-	if k.left || k.disk.beats != 0 || !k.disk.lacks(r) { // only the first observation shows what was there before this run
+	if a.left || a.disk.beats != 0 || !a.disk.lacks(r) { // only the first observation shows what was there before this run
 		return
 	}
 	text := "the state directory of this node is new, but the witness knows the node"
-	if k.disk.before != 0 {
+	if a.disk.before != 0 {
 		text = "the state directory of this node was restored from an older copy: the witness has newer records of the node"
 	}
-	k.disk.before, k.disk.beat = max(k.disk.before, r.Incarnation), r.Beat
-	k.owe(nil)
-	for name, other := range k.others {
+	a.disk.before, a.disk.beat = max(a.disk.before, r.Incarnation), r.Beat
+	a.owe(nil)
+	for name, other := range a.k.others {
 		if other.met {
-			k.settleWith(name, false)
+			a.settleWith(name, false)
 		}
 	}
-	k.storeLeft(k.owed)
-	k.tell(true, "", text, "another node may still rely on a promise of this node: it takes nothing until it has heard each of them")
+	a.storeLeft(a.owed)
+	a.k.tell(true, "", text, "another node may still rely on a promise of this node: it takes nothing until it has heard each of them")
 }
 
 func later(a, b time.Time) time.Time {
@@ -276,9 +288,10 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-func sooner(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
+// earliest returns the earlier of two instants. A zero one does not count.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
 	}
-	return b
+	return a
 }

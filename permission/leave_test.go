@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -153,7 +154,7 @@ func TestStoppedNodeIsNotOff(t *testing.T) {
 	k := leaseKeeper(t, Restored{Incarnation: 7}, "n1", "n2")
 	for _, leaving := range []bool{false, true} {
 		k.Heard(tableNow, arbiter.Report{Node: "n2", Store: 2, Leaving: leaving}, arbiter.Path{})
-		if k.allSee(tableNow, 2) == leaving {
+		if k.lease.allSee(tableNow, 2) == leaving {
 			t.Errorf("n2 sees the new witness, leaving: %t; it is trusted: %t", leaving, !leaving)
 		}
 	}
@@ -322,7 +323,7 @@ func TestWordOutlastsOldRecords(t *testing.T) {
 			}
 			s.play(k, now, step)
 			now = now.Add(step)
-			c.renewWord(now)
+			c.word.Renew(now, grant.Holding{})
 		}
 		if c.Vouched(now) == alive {
 			t.Errorf("the holder renews: %t; the word stands: %t", alive, c.Vouched(now))

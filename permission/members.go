@@ -19,79 +19,35 @@ import (
 // who does not, and when that node's earlier promises have expired. Before that a new node takes nothing, and
 // no further change is made.
 
+// membership knows who belongs to the cluster, and who runs in another one.
+type membership struct {
+	k            *Keeper
+	roll         *Roll
+	nodes        []string // other nodes, sorted
+	witnesses    []string // members that only vote, sorted
+	others       map[string]*other
+	strangers    map[string]time.Time // members whose address speaks for another cluster: when that was heard last
+	dismissed    []string             // nodes of another cluster that are off by an operator's word, whatever other members say
+	agreedBefore arbiter.Members      // by which the others may hold, while this node's file has a mode without permission; empty: none
+}
+
 // settleMembers adopts the list that the members have agreed on, and gets the next change agreed on.
-func (k *Keeper) settleMembers(now time.Time) {
+func (ms *membership) settleMembers(now time.Time) {
+	k := ms.k
 	if !k.Needed() || k.started.IsZero() {
 		return
 	}
-	k.roll.Binds(k.bind)
+	ms.roll.Binds(k.bind)
 	if k.lease != nil {
-		k.noteOutlasting(now)
-		k.settleRecord(now)
+		k.lease.noteOutlasting(now)
+		k.lease.settleRecord(now)
 	} else if k.Voting() {
-		k.roll.Propose(now)
+		ms.roll.Propose(now)
 	}
-	if k.counts(now) {
-		k.roll.Settle(now)
+	if ms.counts(now) {
+		ms.roll.Settle(now)
 	}
-	k.roll.Store(now)
-}
-
-// noteOutlasting stores how long another node may go on after its last renewal, if that is longer than this
-// node's own Wait. The witness may have lost the records that say so when this node starts again.
-func (k *Keeper) noteOutlasting(now time.Time) {
-	longest := k.lease.LongestWait()
-	k.roll.Binds(longest)
-	if longest <= k.configured().Wait {
-		longest = 0
-	}
-	if longest > k.roll.draft.Outlast || longest < k.roll.draft.Outlast && k.lease.Watched(now) && !now.Before(k.quietUntil) {
-		k.roll.draft.Outlast = longest
-		k.roll.draft.Revision++
-	}
-	// While a write is under way, the disk may have any value that was drafted since the last one.
-	if k.outlast = min(k.outlast, k.roll.draft.Outlast); k.roll.kept.Revision == k.roll.draft.Revision {
-		k.outlast = k.roll.kept.Outlast
-	}
-	k.lease.Outlasts(max(k.outlast, k.configured().Wait))
-}
-
-// settleRecord compares this node's list with the one at the witness.
-func (k *Keeper) settleRecord(now time.Time) {
-	theirs, version, known := k.lease.Members()
-	mine, _ := k.roll.Members()
-	switch {
-	case !known || k.roll.mode != mine.Mode:
-	case version == 0 && mine.Epoch == 0 && !k.mayFound(now):
-	case version == 0:
-		mine.Epoch = max(1, mine.Epoch) // the first node of a cluster, or of a witness that has lost its data
-		k.lease.Agree(now, mine)
-	case theirs.Epoch > mine.Epoch:
-		k.roll.Learn(theirs)
-	case theirs.Epoch < mine.Epoch: // the witness was restored from an older backup
-		k.lease.Agree(now, mine)
-	case !theirs.Same(mine): // written by a node without a list, at a witness that had lost its data
-		mine.Epoch++
-		k.lease.Agree(now, mine)
-	case k.roll.Replaced():
-		k.lease.Mute() // the records with this node's name belong to another machine
-	default:
-		epoch := mine.Epoch
-		if k.absentStill(now) {
-			epoch = 0 // a node may rely on this one's absence, and is not refused yet
-		}
-		_, member := mine.Member(k.set.Name)
-		k.lease.GoBy(now, epoch, version, member)
-		next, wanted := k.roll.next(now)
-		switch {
-		case !wanted:
-			k.lease.Retract() // the command that wanted it has failed
-		case wanted && k.counts(now):
-			k.lease.Agree(now, next)
-		case wanted:
-			k.roll.waits = k.uncounted().Text
-		}
-	}
+	ms.roll.Store(now)
 }
 
 // foundAfter is how long a first start listens for members of another cluster before it founds a cluster at an
@@ -101,26 +57,26 @@ const foundAfter = time.Second
 // Other notes that a member's address speaks for another cluster: it has another mesh key or another cluster
 // name. The records of that member are elsewhere at the witness, so a lease would not exclude it. Anybody can
 // forge this, so it matters only until that member has taken part at this witness once.
-func (k *Keeper) Other(now time.Time, name string) {
-	k.strangers[name] = now
-	k.setApart(name)
+func (ms *membership) Other(now time.Time, name string) {
+	ms.strangers[name] = now
+	ms.setApart(name)
 }
 
 // setApart notes that a node takes part in another cluster, unless it has taken part in this one.
-func (k *Keeper) setApart(name string) {
-	if k.lease != nil && slices.Contains(k.nodes, name) && !k.lease.Met(name) {
-		k.roll.apart(name)
+func (ms *membership) setApart(name string) {
+	if ms.k.lease != nil && slices.Contains(ms.nodes, name) && !ms.k.lease.Met(name) {
+		ms.roll.apart(name)
 	}
 }
 
 // Apart returns the nodes that take part in another cluster, and have never taken part in this one.
-func (k *Keeper) Apart() []string {
-	if k.lease == nil {
+func (ms *membership) Apart() []string {
+	if ms.k.lease == nil {
 		return nil
 	}
 	var all []string
-	for _, name := range k.roll.draft.Apart {
-		if slices.Contains(k.nodes, name) && !k.lease.Met(name) {
+	for _, name := range ms.roll.draft.Apart {
+		if slices.Contains(ms.nodes, name) && !ms.k.lease.Met(name) {
 			all = append(all, name)
 		}
 	}
@@ -130,18 +86,19 @@ func (k *Keeper) Apart() []string {
 // Outside returns the nodes that take no part in this cluster, as far as is known, and may hold elsewhere: those that have spoken for
 // another cluster since they were heard here, and in mode lease those that have never taken part. There are none after an operator's
 // word that they are off, nor while the witness is silent.
-func (k *Keeper) Outside(now time.Time) (names []string) {
-	if !k.Needed() || k.vouches(now, true) || k.lease != nil && k.Silent(now) {
+func (ms *membership) Outside(now time.Time) (names []string) {
+	k := ms.k
+	if !k.Needed() || k.forcing.vouches(now, true) || k.lease != nil && k.Silent(now) {
 		return nil
 	}
-	for _, name := range k.nodes {
-		if o := k.others[name]; !o.seen.IsZero() && !o.leaving && now.Sub(o.seen) <= k.fresh {
+	for _, name := range ms.nodes {
+		if o := ms.others[name]; !o.seen.IsZero() && !o.leaving && now.Sub(o.seen) <= k.fresh {
 			continue // it speaks here, and that cannot be forged
 		}
-		spoke, outside := k.strangers[name]
+		spoke, outside := ms.strangers[name]
 		if k.lease != nil {
 			beat, met := k.lease.Beat(name)
-			outside = outside && beat.Before(spoke) || !met && k.others[name].seen.IsZero()
+			outside = outside && beat.Before(spoke) || !met && ms.others[name].seen.IsZero()
 		}
 		if outside {
 			names = append(names, name)
@@ -152,12 +109,13 @@ func (k *Keeper) Outside(now time.Time) (names []string) {
 
 // Unmet returns a member that this node has not heard since its start, or the witness if that has not answered; empty: there is none. Such
 // a member may know of a holder that this node's disk does not.
-func (k *Keeper) Unmet() string {
+func (ms *membership) Unmet() string {
+	k := ms.k
 	if !k.Needed() {
 		return ""
 	}
-	for _, name := range k.nodes {
-		if k.others[name].seen.IsZero() && Renewed(k, name).IsZero() {
+	for _, name := range ms.nodes {
+		if ms.others[name].seen.IsZero() && Renewed(k, name).IsZero() {
 			return name
 		}
 	}
@@ -167,8 +125,8 @@ func (k *Keeper) Unmet() string {
 		}
 		return ""
 	}
-	for _, name := range k.witnesses {
-		if k.roll.heard[name].start == 0 {
+	for _, name := range ms.witnesses {
+		if ms.roll.heard[name].start == 0 {
 			return name
 		}
 	}
@@ -176,14 +134,14 @@ func (k *Keeper) Unmet() string {
 }
 
 // mayFound reports whether this node may found the cluster at an empty witness.
-func (k *Keeper) mayFound(now time.Time) bool {
-	return now.Sub(k.started) >= foundAfter && k.Stranger(now) == ""
+func (ms *membership) mayFound(now time.Time) bool {
+	return now.Sub(ms.k.started) >= foundAfter && ms.Stranger(now) == ""
 }
 
 // Stranger returns the first member whose address speaks for another cluster now; empty: there is none.
-func (k *Keeper) Stranger(now time.Time) string {
-	for _, name := range slices.Sorted(maps.Keys(k.strangers)) {
-		if k.IsStranger(now, name) {
+func (ms *membership) Stranger(now time.Time) string {
+	for _, name := range slices.Sorted(maps.Keys(ms.strangers)) {
+		if ms.IsStranger(now, name) {
 			return name
 		}
 	}
@@ -191,8 +149,8 @@ func (k *Keeper) Stranger(now time.Time) string {
 }
 
 // IsStranger reports whether a member's address speaks for another cluster now.
-func (k *Keeper) IsStranger(now time.Time, name string) bool {
-	at, heard := k.strangers[name]
+func (ms *membership) IsStranger(now time.Time, name string) bool {
+	at, heard := ms.strangers[name]
 	return heard && now.Sub(at) <= 2*foundAfter
 }
 
@@ -201,30 +159,31 @@ const otherKey = " has another mesh key than this node, or another name of the c
 // separate says that a node takes part in another cluster and has never taken part in this one; empty: none does. It may hold
 // there, for example by promises of machines that were installed anew since, and may do so for as long as it runs, whether it is
 // heard or not. Only its arrival here ends that, or an operator's word that it is off.
-func (k *Keeper) separate() string {
-	if apart := k.Apart(); len(apart) > 0 {
+func (ms *membership) separate() string {
+	if apart := ms.Apart(); len(apart) > 0 {
 		return apart[0] + otherKey + "run `solovip join` there; if it is off for good: `solovip member remove " + apart[0] + "`, or `solovip take CLAIM` here"
 	}
 	return ""
 }
 
 // counts reports whether the present list is in force: nobody can act by the previous one any more.
-func (k *Keeper) counts(now time.Time) bool {
-	mine, _ := k.roll.Members()
-	if k.lease == nil || k.roll.kept.Settled || len(mine.Former) == 0 {
-		return k.roll.Settled(now)
+func (ms *membership) counts(now time.Time) bool {
+	k := ms.k
+	mine, _ := ms.roll.Members()
+	if k.lease == nil || ms.roll.kept.Settled || len(mine.Former) == 0 {
+		return ms.roll.Settled(now)
 	}
-	if slices.Contains(mine.Former, k.set.Name) && k.roll.Settled(now) && !k.absentStill(now) {
+	if slices.Contains(mine.Former, k.set.Name) && ms.roll.Settled(now) && !k.absentStill(now) {
 		return true // this node refuses everyone who uses the previous list
 	}
 	since, ok := k.lease.Acknowledged(mine.Former, mine.Epoch)
-	return ok && now.Sub(since) >= k.roll.wait
+	return ok && now.Sub(since) >= ms.roll.wait
 }
 
 // uncounted says what the present list waits for before it is in force.
-func (k *Keeper) uncounted() arbiter.Reason {
-	mine, _ := k.roll.Members()
-	if _, ok := k.lease.Acknowledged(mine.Former, mine.Epoch); ok || slices.Contains(mine.Former, k.set.Name) {
+func (ms *membership) uncounted() arbiter.Reason {
+	mine, _ := ms.roll.Members()
+	if _, ok := ms.k.lease.Acknowledged(mine.Former, mine.Epoch); ok || slices.Contains(mine.Former, ms.k.set.Name) {
 		return arbiter.Because(arbiter.ReasonOther, "until the previous list has expired")
 	}
 	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does; start one of them (%s) with the address that it has there; if that cannot be, "+
@@ -232,43 +191,44 @@ func (k *Keeper) uncounted() arbiter.Reason {
 }
 
 // Founding reports whether this member started with the list in its file and has not heard all members on it yet.
-func (k *Keeper) Founding() bool { return k.Needed() && k.roll.kept.Founding }
+func (ms *membership) Founding() bool { return ms.k.Needed() && ms.roll.kept.Founding }
 
 // founding says what a first start waits for.
-func (k *Keeper) founding(now time.Time) string {
-	if len(k.roll.kept.Members.List) == 1 {
+func (ms *membership) founding(now time.Time) string {
+	if len(ms.roll.kept.Members.List) == 1 {
 		return "this is the first start of this node, and the cluster block names no other: if the others are a cluster already, run `solovip member add` there; " +
 			"if there are none, or all are off, run `solovip member reset` here"
 	}
 	return fmt.Sprintf("this is the first start of this node: it takes nothing until every member was heard with the same cluster block; missing: %s; "+
 		"if the others are a cluster already, run `solovip member add` there, or `solovip member replace` if they know this name by another address; if one of them is gone for good, leave it out of the cluster block and reload",
-		strings.Join(k.roll.Unfounded(now), ", "))
+		strings.Join(ms.roll.Unfounded(now), ", "))
 }
 
 // membersBar says why the list of members keeps this node from holding anything; empty: it does not.
-func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
+func (ms *membership) membersBar(now time.Time, held bool) arbiter.Reason {
+	k := ms.k
 	if !k.Needed() {
 		return arbiter.Reason{}
 	}
-	mine, _ := k.roll.Members()
-	switch why := k.roll.bar; {
+	mine, _ := ms.roll.Members()
+	switch why := ms.roll.bar; {
 	case why.Code != "":
 		return why
-	case k.vouches(now, held):
-	case k.lease != nil && mine.Epoch == 0 && k.Stranger(now) != "":
-		return arbiter.Because(arbiter.ReasonOther, k.Stranger(now)+otherKey+"copy the key file from there, make the name the same, and restart solovip here")
+	case k.forcing.vouches(now, held):
+	case k.lease != nil && mine.Epoch == 0 && ms.Stranger(now) != "":
+		return arbiter.Because(arbiter.ReasonOther, ms.Stranger(now)+otherKey+"copy the key file from there, make the name the same, and restart solovip here")
 	case k.lease != nil && mine.Epoch == 0:
 		return arbiter.Because(arbiter.ReasonOther, "the witness has never answered this node, which needs the list of members from it")
-	case k.roll.kept.Founding:
-		return arbiter.Because(arbiter.ReasonManual, k.founding(now))
-	case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):
+	case ms.roll.kept.Founding:
+		return arbiter.Because(arbiter.ReasonManual, ms.founding(now))
+	case !slices.Contains(mine.Former, k.set.Name) && !ms.counts(now):
 		if k.lease != nil && k.Silent(now) {
 			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and the witness has to answer it before it takes anything")
 		}
 		if k.lease == nil {
 			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and waits until the previous list has expired")
 		}
-		why := k.uncounted()
+		why := ms.uncounted()
 		why.Text = "this node is a new member: it waits " + why.Text
 		return why
 	}
@@ -276,16 +236,17 @@ func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
 }
 
 // membersDue returns when the list of members needs attention next; zero: no timer is needed.
-func (k *Keeper) membersDue(now time.Time) time.Time {
+func (ms *membership) membersDue(now time.Time) time.Time {
+	k := ms.k
 	if !k.Needed() || k.started.IsZero() {
 		return time.Time{}
 	}
-	due := k.roll.Due(now)
-	if at := k.started.Add(foundAfter); k.lease != nil && k.roll.kept.Members.Epoch == 0 && now.Before(at) && (due.IsZero() || at.Before(due)) {
+	due := ms.roll.Due(now)
+	if at := k.started.Add(foundAfter); k.lease != nil && ms.roll.kept.Members.Epoch == 0 && now.Before(at) && (due.IsZero() || at.Before(due)) {
 		due = at
 	}
-	if !k.roll.kept.Settled {
-		if at := k.roll.since.Add(k.roll.wait); now.Before(at) && (due.IsZero() || at.Before(due)) {
+	if !ms.roll.kept.Settled {
+		if at := ms.roll.since.Add(ms.roll.wait); now.Before(at) && (due.IsZero() || at.Before(due)) {
 			due = at
 		}
 	}
@@ -293,67 +254,67 @@ func (k *Keeper) membersDue(now time.Time) time.Time {
 }
 
 // AskedMembers answers a RequestMembers.
-func (k *Keeper) AskedMembers(now time.Time, q arbiter.Request) {
-	if k.Needed() {
-		k.roll.Asked(now, q)
+func (ms *membership) AskedMembers(now time.Time, q arbiter.Request) {
+	if ms.k.Needed() {
+		ms.roll.Asked(now, q)
 		return
 	}
-	k.emit(Reply{arbiter.Answer{ID: q.ID, From: k.set.Name, To: q.From, Claim: q.Claim, Why: "this node's mode has no agreed list of members"}})
+	ms.k.emit(Reply{arbiter.Answer{ID: q.ID, From: ms.k.set.Name, To: q.From, Claim: q.Claim, Why: "this node's mode has no agreed list of members"}})
 }
 
 // MembersStored handles the result of a StoreMembers. If the list is on disk, this node uses it from now on.
-func (k *Keeper) MembersStored(now time.Time, e Enrolled, err error) {
+func (ms *membership) MembersStored(now time.Time, e Enrolled, err error) {
+	k := ms.k
 	if !k.Needed() {
 		if err != nil {
 			k.tell(true, "", "cannot delete the agreed list of members: this node takes nothing", err.Error())
 		} else {
-			k.agreedBefore = arbiter.Members{}
+			ms.agreedBefore = arbiter.Members{}
 		}
 		return
 	}
-	if !k.roll.Stored(now, e, err) {
+	if !ms.roll.Stored(now, e, err) {
 		return
 	}
-	k.enrol()
+	ms.enrol()
 	k.Remember() // a removed member may have been the only other one that knew these tokens
 	names, needed := k.voters()
 	for _, c := range k.claims {
-		if c.ballot != nil {
-			c.ballot.Ask(names, needed)
-		}
+		c.votes.ballot.Ask(names, needed)
 	}
 	k.emit(UseMembers{e.Members})
 }
 
 // enrol updates who the other members are.
-func (k *Keeper) enrol() {
-	members, _ := k.roll.Members()
-	k.nodes, k.witnesses = members.Others(k.set.Name)
-	for name := range k.others {
+func (ms *membership) enrol() {
+	members, _ := ms.roll.Members()
+	ms.nodes, ms.witnesses = members.Others(ms.k.set.Name)
+	for name := range ms.others {
 		// A node in owed may hold until it hears that it was removed.
-		if !slices.Contains(k.nodes, name) && !slices.ContainsFunc(k.owed, func(d Debt) bool { return d.Name == name }) {
-			delete(k.others, name)
+		if !slices.Contains(ms.nodes, name) && !slices.ContainsFunc(ms.k.owed, func(d Debt) bool { return d.Name == name }) {
+			delete(ms.others, name)
 		}
 	}
-	for _, name := range k.nodes {
-		if k.others[name] == nil {
-			k.others[name] = &other{}
+	for _, name := range ms.nodes {
+		if ms.others[name] == nil {
+			ms.others[name] = &other{}
 		}
 	}
 }
 
 // Edited handles a changed list of members in the configuration. It returns why this node does not follow it;
 // empty: it does.
-func (k *Keeper) Edited(m arbiter.Members) string {
+func (ms *membership) Edited(m arbiter.Members) string {
+	k := ms.k
 	if k.Needed() {
 		if k.untouched() {
-			k.roll.Begin(m)
+			ms.roll.Begin(m)
 		}
-		return k.roll.Edited(m)
+		return ms.roll.Edited(m)
 	}
-	if before, _ := k.roll.Members(); !before.Same(m) { // this mode needs no agreement
-		k.roll = NewRoll(k.set.Name, m, Enrolled{}, k.NewRequest, k.emit)
-		k.enrol()
+	if before, _ := ms.roll.Members(); !before.Same(m) { // this mode needs no agreement
+		ms.roll = NewRoll(k.set.Name, m, Enrolled{}, k.NewRequest, k.emit)
+		ms.enrol()
 		k.emit(UseMembers{m})
 	}
 	return ""
@@ -361,42 +322,43 @@ func (k *Keeper) Edited(m arbiter.Members) string {
 
 // Written says that the agreed list was written into the configuration. Changes that are still wanted stay so, such as the second
 // half of a replacement.
-func (k *Keeper) Written(m arbiter.Members) {
-	wanted := k.roll.edits
-	k.roll.edits = nil
-	k.roll.Edited(m)
-	k.roll.edits = wanted
+func (ms *membership) Written(m arbiter.Members) {
+	wanted := ms.roll.edits
+	ms.roll.edits = nil
+	ms.roll.Edited(m)
+	ms.roll.edits = wanted
 }
 
 // Members returns the list that this node uses, and its digest.
-func (k *Keeper) Members() (m arbiter.Members, digest string) { return k.roll.Members() }
+func (ms *membership) Members() (m arbiter.Members, digest string) { return ms.roll.Members() }
 
 // MembersTrouble says what an operator should repair about the list; empty: nothing. refused says that it is an edit of the
 // cluster block which is not followed.
-func (k *Keeper) MembersTrouble() (trouble string, refused bool) {
-	return cmp.Or(k.roll.Bars(), k.roll.Trouble()), k.roll.Bars() == "" && k.roll.notFollowed != ""
+func (ms *membership) MembersTrouble() (trouble string, refused bool) {
+	return cmp.Or(ms.roll.Bars(), ms.roll.Trouble()), ms.roll.Bars() == "" && ms.roll.notFollowed != ""
 }
 
 // Excluded says why the list of members forbids this node to hold anything; empty: it does not.
-func (k *Keeper) Excluded() string { return k.Exclusion().Text }
+func (ms *membership) Excluded() string { return ms.Exclusion().Text }
 
 // Exclusion is Excluded with a code.
-func (k *Keeper) Exclusion() arbiter.Reason {
+func (ms *membership) Exclusion() arbiter.Reason {
 	switch {
-	case k.Needed():
-		return k.roll.bar
-	case len(k.agreedBefore.List) > 0:
-		return arbiter.Because(arbiter.ReasonManual, modesDiffer(k.agreedBefore, k.set.Mode))
+	case ms.k.Needed():
+		return ms.roll.bar
+	case len(ms.agreedBefore.List) > 0:
+		return arbiter.Because(arbiter.ReasonManual, modesDiffer(ms.agreedBefore, ms.k.set.Mode))
 	}
 	return arbiter.Reason{}
 }
 
 // AgreedBefore returns the list by which the others may hold while this node's file sets a mode without permission; empty: there is none.
-func (k *Keeper) AgreedBefore() arbiter.Members { return k.agreedBefore }
+func (ms *membership) AgreedBefore() arbiter.Members { return ms.agreedBefore }
 
 // Reset makes the configured members the members of the cluster, on an operator's word that all others are off.
 // In a mode without permission it forgets what the members had agreed on.
-func (k *Keeper) Reset() string {
+func (ms *membership) Reset() string {
+	k := ms.k
 	if !k.Needed() {
 		k.emit(StoreMembers{})
 		return fmt.Sprintf("this node uses its configuration file, in mode %v", k.set.Mode)
@@ -404,8 +366,8 @@ func (k *Keeper) Reset() string {
 	for _, c := range k.claims {
 		c.tokens.bar = c.leap()
 	}
-	next := k.roll.Reset()
-	k.vouched, k.vouchedFor = true, next.Epoch
+	next := ms.roll.Reset()
+	k.forcing.vouched, k.forcing.vouchedFor = true, next.Epoch
 	return "the cluster begins anew with " + next.String()
 }
 
@@ -414,35 +376,48 @@ func (k *Keeper) Reset() string {
 const ChangeWithin = 30 * time.Second
 
 // Change asks for a change of the members. It returns a sentence on what happens next.
-func (k *Keeper) Change(now time.Time, steps ...arbiter.Change) (string, error) {
-	mine, _ := k.roll.Members()
-	if why := k.roll.Bars(); why != "" {
+func (ms *membership) Change(now time.Time, steps ...arbiter.Change) (string, error) {
+	mine, _ := ms.roll.Members()
+	if why := ms.roll.Bars(); why != "" {
 		return "", fmt.Errorf("this node cannot change the members: %s", why)
 	}
-	if k.lease != nil && mine.Epoch == 0 {
+	if ms.k.lease != nil && mine.Epoch == 0 {
 		return "", errors.New("this node cannot change the members: the witness has never answered it: run the command on a node that holds, or stands by")
 	}
-	if k.roll.kept.Founding {
-		return "", errors.New("this node cannot change the members: " + k.founding(now))
+	if ms.roll.kept.Founding {
+		return "", errors.New("this node cannot change the members: " + ms.founding(now))
 	}
 	to := mine
 	for _, s := range steps {
-		if said, there := k.roll.file.Member(s.Add.Name); there && said.Witness && !s.Add.Witness {
+		if said, there := ms.roll.file.Member(s.Add.Name); there && said.Witness && !s.Add.Witness {
 			return "", fmt.Errorf("%s is a witness in the cluster block here, but would be added as a node: add it with --witness", s.Add.Name)
 		}
 		next, err := to.With(s)
 		if err != nil {
 			return "", err
 		}
-		if why := k.roll.strands(now, to, next); why != "" {
+		if why := ms.roll.strands(now, to, next); why != "" {
 			return "", errors.New(why)
 		}
 		to = next
 	}
-	k.roll.Want(now.Add(ChangeWithin), steps...)
+	ms.roll.Want(now.Add(ChangeWithin), steps...)
 	text := "asked for: " + to.String()
-	if k.lease != nil && !k.counts(now) {
-		text += "; it waits " + k.uncounted().Text
+	if ms.k.lease != nil && !ms.counts(now) {
+		text += "; it waits " + ms.uncounted().Text
 	}
 	return text, nil
+}
+
+// CanAgree says why the cluster cannot agree on other members now; nil: it can. silent are the members that are not heard.
+func (ms *membership) CanAgree(now time.Time, silent []string) error {
+	all := 1 + len(ms.nodes) + len(ms.witnesses)
+	switch {
+	case ms.k.lease != nil && ms.k.Silent(now):
+		return errors.New("the witness keeps the list of members, and does not answer: try again when it does. If it is gone for good: docs/cluster.md, A witness that is gone for good")
+	case ms.k.Voting() && 2*len(silent) >= all:
+		return fmt.Errorf("a majority of the %d members has to agree, and these are not heard: %s; start them, or, if they are gone for good, "+
+			"let the cluster block here name only the members that are left, with `mode quorum`, reload, and run `solovip member reset`", all, strings.Join(silent, ", "))
+	}
+	return nil
 }

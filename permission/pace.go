@@ -1,8 +1,6 @@
 package permission
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -37,8 +35,8 @@ func (k *Keeper) use(t witness.Timing) {
 	k.set.Timing, k.retimed = t, true
 	k.keepQuiet()
 	for _, c := range k.claims {
-		if c.ballot != nil {
-			c.ballot.Retime(t)
+		if c.votes != nil {
+			c.votes.ballot.Retime(t)
 		}
 	}
 }
@@ -82,41 +80,11 @@ func (k *Keeper) follow(now time.Time) {
 	}
 }
 
-// ahead is what a node in mode lease stores before it is asked for a promise. The witness may fall silent because its disk
-// stalls, and then this node's disk may stall, too. In mode quorum each holder has had a promise when it took the claim.
-type ahead struct {
-	bind time.Duration // the longest promise that is given without a write
-	next time.Time     // when the tokens are looked at again
-}
-
-const (
-	// aheadEvery is how often a node looks for tokens that it has not stored yet.
-	aheadEvery = 250 * time.Millisecond
-	// aheadRetry is the pause after a write that has failed.
-	aheadRetry = 10 * time.Second
-)
-
-// storeAhead stores the tokens with which other nodes hold, and how long they would ask this node to bind itself.
-func (k *Keeper) storeAhead(now time.Time) {
-	bind := k.configured().Wait
-	for _, o := range k.others {
-		bind = max(bind, o.wait)
-	}
-	longer := bind > max(k.ahead.bind, k.bound)
-	k.ahead = ahead{bind, now.Add(aheadEvery)}
-	for _, name := range slices.Sorted(maps.Keys(k.claims)) {
-		if c := k.claims[name]; !c.busy && !c.leased(now) && (c.tokens.known > c.tokens.storing || longer && c.tokens.known > 0) {
-			c.Store(c.tokens.known)
-			longer = false // the disk has one bind for all claims
-		}
-	}
-}
-
 // Outlived returns from when on the report of a member no longer shows that it holds the claim; zero: not before it stops being
 // fresh. wait is the member's own, and seen is when the report came. With a fast timing a permission ends between two
 // reports. The report of a dead holder must not delay the take-over.
 func (c *Claim) Outlived(now, seen time.Time, wait time.Duration) time.Time {
-	if wait == 0 || wait >= witness.Fast().Wait || c.Lease(now).State == arbiter.LeaseWaiting {
+	if wait == 0 || wait >= witness.Fast().Wait || c.Record(now).Lease.State == arbiter.LeaseWaiting {
 		return time.Time{}
 	}
 	return seen.Add(wait * 3 / 4) // its last renewal may be a quarter of that older than the report

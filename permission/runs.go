@@ -99,7 +99,7 @@ func (r *Runs) Stored(now time.Time, kept succession.Kept, err error) {
 	}
 	r.stored, r.list = kept, kept.Book.List()
 	if l := r.k.lease; l != nil {
-		witness.TellRuns(l, r.list)
+		witness.TellRuns(l.Lease, r.list)
 		l.Hasten(now)
 	}
 }
@@ -154,7 +154,7 @@ func (r *Runs) Unread(q Inquiry) []string {
 	missing := slices.DeleteFunc(slices.Clone(r.k.nodes), answered)
 	switch l := r.k.lease; {
 	case q.first == 0:
-	case l != nil && witness.ReadSince(l, q.began):
+	case l != nil && witness.ReadSince(l.Lease, q.began):
 		return slices.DeleteFunc(missing, l.Met)
 	case r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.told.read.After(q.began):
 		return nil
@@ -174,7 +174,7 @@ func (r *Runs) Counts(guard string, at succession.Mark, word bool) bool {
 	switch l := r.k.lease; {
 	case r.stored.Book[guard].At != at:
 		return false
-	case word, l != nil && has(witness.ToldRuns(l)), r.k.Bucket != nil && has(r.k.Bucket.told.runs), r.majority(true, confirms):
+	case word, l != nil && has(witness.ToldRuns(l.Lease)), r.k.Bucket != nil && has(r.k.Bucket.told.runs), r.majority(true, confirms):
 		return true
 	}
 	return !slices.ContainsFunc(r.k.nodes, func(name string) bool { return !confirms(name) })

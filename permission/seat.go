@@ -4,15 +4,22 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/status"
 )
 
-// seat is a claim's part of the bucket's vote. The zero seat has and wants nothing.
+// seat is a claim's part of the bucket's vote.
 type seat struct {
-	since time.Time     // since when this node has asked for the claim or has held it, without promising it; zero: it does not
-	until time.Time     // when the permission by the bucket ends
-	token arbiter.Token // with which the claim is held, or with which a write has permitted its take
+	grant.Passive
+	b      *Bucket
+	c      *Claim
+	linger time.Time     // until when a node that stops waits for its successor
+	since  time.Time     // since when this node has asked for the claim or has held it, without promising it; zero: it does not
+	until  time.Time     // when the permission by the bucket ends
+	token  arbiter.Token // with which the claim is held, or with which a write has permitted its take
 }
 
 // offer is what a write asks for one claim.
@@ -40,10 +47,10 @@ func (b *Bucket) silent(now time.Time) bool {
 
 // Foresee is for a claim that this node could take. If its holder is silent, the wait at the bucket begins while the promise to it still binds.
 // The result is when to call it again; zero: there is no hurry.
-func (c *Claim) Foresee(now time.Time) time.Time {
-	b, lapse := c.k.Bucket, c.Lapsed()
+func (s *seat) Foresee(now time.Time) time.Time {
+	b, lapse := s.b, s.c.Lapsed()
 	switch {
-	case b == nil || b.peer() == nil || !now.Before(lapse):
+	case b.peer() == nil || !now.Before(lapse):
 		return time.Time{}
 	case !b.silent(now):
 		return b.peer().seen.Add(bucket.SilentAfter)
@@ -53,59 +60,86 @@ func (c *Claim) Foresee(now time.Time) time.Time {
 	return now.Add(wishEvery)
 }
 
-// obtainSeat asks the bucket for a claim that this node does not hold, unless the other node promises it at once.
-func (c *Claim) obtainSeat(now time.Time) {
-	b := c.k.Bucket
-	if b == nil {
-		return
+// Obtain asks the bucket for a claim that this node does not hold, unless the other node promises it at once.
+func (s *seat) Obtain(now time.Time, _ grant.Wish) (enough bool) {
+	b := s.b
+	if s.since.IsZero() {
+		s.since = now
 	}
-	if c.seat.since.IsZero() {
-		c.seat.since = now
-	}
-	if b.silent(now) || now.Sub(c.seat.since) >= askAfter {
+	if b.silent(now) || now.Sub(s.since) >= askAfter {
 		b.wish.take = now
 	}
+	return false
 }
 
-// renewSeat asks the bucket for a claim that is held, if the promise is overdue.
-func (c *Claim) renewSeat(now time.Time, token arbiter.Token) {
-	b := c.k.Bucket
-	if b == nil {
-		return
+// Renew asks the bucket for a claim that is held, if the promise is overdue.
+func (s *seat) Renew(now time.Time, h grant.Holding) grant.Holding {
+	b := s.b
+	if s.token = h.Token; s.since.IsZero() {
+		s.since = now
 	}
-	if c.seat.token = token; c.seat.since.IsZero() {
-		c.seat.since = now
-	}
-	switch until, _ := c.ordinary(); {
-	case !c.renewable(now): // it is held by an operator's word
+	switch {
+	case !s.renewable(now): // it is held by an operator's word
 		b.wish.take = now
-	case until.Sub(now) <= bucket.Margin:
+	case s.c.ordinary(now).Until.Sub(now) <= bucket.Margin:
 		b.wish.renew = now
 	}
+	return h
 }
 
-// seatDue returns when renewSeat has to be called again.
-func (c *Claim) seatDue(now time.Time) time.Time {
-	until, _ := c.ordinary()
-	if due := until.Add(-bucket.Margin); due.After(now) {
-		return due
+// RenewAt looks at the promise in time to turn to the bucket.
+func (s *seat) RenewAt(now, _ time.Time) time.Time {
+	due := s.c.ordinary(now).Until.Add(-bucket.Margin)
+	if !due.After(now) {
+		due = now.Add(wishEvery)
 	}
-	return now.Add(wishEvery)
+	return earliest(due, later(s.c.votes.ballot.Asked().Add(s.c.k.set.Timing.Renew), now.Add(time.Millisecond)))
 }
 
 // renewable reports whether the claim is held by a permission that has not ended. Then no other node holds it. A host whose clock
 // has stood still is wrong about that, and learns it from the token of the later holding.
-func (c *Claim) renewable(now time.Time) bool {
-	until, _ := c.ordinary()
-	return c.busy && until.After(now) && c.seat.token >= c.tokens.held
+func (s *seat) renewable(now time.Time) bool {
+	return s.c.busy && s.c.ordinary(now).Until.After(now) && s.token >= s.c.tokens.held
 }
 
-// seated reports whether a write has permitted this node to take the claim, with a token that is still the highest.
-func (c *Claim) seated(now time.Time) bool {
-	if c.seat.until.After(now) && c.seat.token <= c.Highest() {
-		c.seat.until = time.Time{} // the next write has a higher one
+// Take returns the token with which a write has permitted this node to take the claim, if that is still the highest.
+func (s *seat) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
+	if s.until.After(now) && s.token <= s.c.Highest() {
+		s.until = time.Time{} // the next write has a higher one
 	}
-	return c.seat.until.After(now)
+	return s.token, s.until.After(now)
+}
+
+func (s *seat) Grant(time.Time) grant.Grant { return grant.Grant{Until: s.until, By: arbiter.ByBucket} }
+
+func (s *seat) Drop() { s.since, s.until, s.token = time.Time{}, time.Time{}, 0 }
+
+func (s *seat) GiveBack(now time.Time, to string) {
+	if s.Drop(); to != "" {
+		s.linger = now.Add(lingerFor)
+	}
+}
+
+// Record names the other node if the object says that it holds the claim, and it was seen to renew.
+func (s *seat) Record(time.Time) grant.Record {
+	r := grant.Record{Source: theBucket, Lingers: true}
+	if o := s.b.object().Record; o.Claims[s.c.name].Held && o.Node != s.c.k.set.Name && !s.b.told.renewed.IsZero() {
+		r.Holder, r.Renewed = o.Node, s.b.told.renewed
+	}
+	return r
+}
+
+func (s *seat) Evidence(now time.Time, by arbiter.By) []fencing.Evidence {
+	e := fencing.Evidence{Source: theBucket, AgeMS: status.Age(now, s.b.answered), Says: "it would vote if the other node fell silent"}
+	switch r := s.Record(now); {
+	case s.b.Trouble() != nil:
+		e.Says = "it has no vote, because " + s.b.Trouble().Error()
+	case by == arbiter.ByBucket:
+		e.Says = "this node holds the claim by its vote"
+	case r.Holder != "" && now.Sub(r.Renewed) < bucket.Wait:
+		e.Says = r.Holder + " holds the claim by its vote"
+	}
+	return []fencing.Evidence{e}
 }
 
 // record returns what this node writes now, and notes what that asks for.
@@ -127,7 +161,7 @@ func (b *Bucket) record(now time.Time, stamp uint64, need bucket.Need) *bucket.R
 	}
 	r.Purpose, b.offers = bucket.Bid, map[string]offer{}
 	for name, c := range k.claims {
-		if o, asks := c.offer(now, need.Take && b.pacer.Ripe(now)); asks {
+		if o, asks := c.seat.offer(now, need.Take && b.pacer.Ripe(now)); asks {
 			r.Purpose, b.offers[name] = bucket.Holds, o
 			r.Claims[name] = bucket.Claim{Token: max(o.token, r.Claims[name].Token), Held: !o.takes, GuardMS: r.Claims[name].GuardMS}
 		}
@@ -136,18 +170,18 @@ func (b *Bucket) record(now time.Time, stamp uint64, need bucket.Need) *bucket.R
 }
 
 // offer returns what a write that is sent now asks for the claim; false: nothing. ripe says that the write can take.
-func (c *Claim) offer(now time.Time, ripe bool) (offer, bool) {
+func (s *seat) offer(now time.Time, ripe bool) (offer, bool) {
 	switch {
-	case c.seat.since.IsZero() || c.busy && c.seat.token == 0:
+	case s.since.IsZero() || s.c.busy && s.token == 0:
 		return offer{}, false
-	case c.renewable(now):
-		return offer{token: c.seat.token, has: c.has}, true
-	case !ripe || c.Bound(now) != arbiter.Bond{}:
+	case s.renewable(now):
+		return offer{token: s.token, has: s.c.has}, true
+	case !ripe || s.c.Bound(now) != arbiter.Bond{}:
 		return offer{}, false
-	case c.busy:
-		return offer{c.seat.token, c.has, true}, c.seat.token >= c.tokens.held
+	case s.c.busy:
+		return offer{s.token, s.c.has, true}, s.token >= s.c.tokens.held
 	}
-	return offer{max(c.floor(), c.tokens.spent) + 1, c.has, true}, true
+	return offer{max(s.c.floor(), s.c.tokens.spent) + 1, s.c.has, true}, true
 }
 
 // written gives the claims the permission that a successful write has asked for.
@@ -165,7 +199,7 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 			continue // this node has let go of it meanwhile, or has promised it
 		}
 		alone := out.Alone && c.Bound(now) == arbiter.Bond{}
-		if o.takes && !alone || !o.takes && !c.renewable(now) {
+		if o.takes && !alone || !o.takes && !c.seat.renewable(now) {
 			continue
 		}
 		c.seat.until = out.Sent.Add(bucket.Hold)
@@ -182,7 +216,7 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 // lingerFor is how long a stopping node waits until its successor holds. Without its promise the successor would have to wait at the bucket.
 const lingerFor = time.Second
 
-// lingers reports whether this node has given the claim away just now, and its successor has not taken it yet.
-func (c *Claim) lingers(now time.Time) bool {
-	return c.k.Bucket != nil && now.Before(c.linger) && c.tokens.known <= c.tokens.spent
+// Unfinished keeps a node that has given the claim away just now, until its successor has taken it.
+func (s *seat) Unfinished(now time.Time) grant.Unfinished {
+	return grant.Unfinished{Stop: now.Before(s.linger) && s.c.tokens.known <= s.c.tokens.spent}
 }

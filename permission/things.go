@@ -54,7 +54,7 @@ func (c *Claim) Elsewhere(now time.Time, thing string) (witness.ClaimRecord, boo
 // Unrecorded reports whether the claim's permission does not cover the thing yet: no record of this node at the witness lists it, or it was
 // not named when the voters were asked. Until then another node may take the thing in a claim of another name.
 func (c *Claim) Unrecorded(now time.Time, thing string) bool {
-	_, by := c.Until(now)
+	by := c.Grant(now).By
 	if by == arbiter.ByNothing || by == arbiter.ByWord {
 		return false
 	}
@@ -72,7 +72,7 @@ func (c *Claim) Unrecorded(now time.Time, thing string) bool {
 func (c *Claim) hasElsewhere(r arbiter.Request) string {
 	for thing := range strings.FieldsSeq(r.Has) {
 		for _, o := range c.k.in[thing] {
-			if o != c && (o.busy || o.Doubtful() || o.ballot != nil && o.ballot.Running() || !o.seat.since.IsZero()) && slices.Contains(strings.Fields(o.has), thing) {
+			if o != c && (o.busy || o.Doubtful() || o.votes != nil && o.votes.ballot.Running() || o.seat != nil && !o.seat.since.IsZero()) && slices.Contains(strings.Fields(o.has), thing) {
 				return o.name
 			}
 		}

@@ -20,52 +20,61 @@ type tokens struct {
 	limits  map[string]time.Duration // by source: see limits.go
 }
 
+// tokenBook has the tokens of all claims.
+type tokenBook struct {
+	k      *Keeper
+	tokens map[string]*tokens // by claim, including claims that are not configured here
+	away   *arbiter.Token     // the highest token of claims that are not configured here; nil: not computed yet
+	starts map[string]uint64  // by node: its newest incarnation that the witness has shown
+}
+
 // maxNames limits the names of claims for which tokens are kept while they are not configured here.
 const maxNames = 4096
 
-func (k *Keeper) tokensOf(claim string) *tokens {
-	t := k.tokens[claim]
+func (b *tokenBook) tokensOf(claim string) *tokens {
+	t := b.tokens[claim]
 	if t == nil {
 		t = &tokens{}
-		if len(k.tokens) < maxNames || k.claims[claim] != nil {
-			k.tokens[claim] = t
+		if len(b.tokens) < maxNames || b.k.claims[claim] != nil {
+			b.tokens[claim] = t
 		}
 	}
 	return t
 }
 
 // Learn notes the token of a holding that was heard of.
-func (k *Keeper) Learn(claim string, token arbiter.Token) {
+func (b *tokenBook) Learn(claim string, token arbiter.Token) {
 	if token == 0 {
 		return
 	}
-	t := k.tokensOf(claim)
+	t := b.tokensOf(claim)
 	t.known = max(t.known, token.Bounded(t.known))
-	if k.away != nil && k.claims[claim] == nil {
-		*k.away = max(*k.away, t.known)
+	if b.away != nil && b.k.claims[claim] == nil {
+		*b.away = max(*b.away, t.known)
 	}
 }
 
 // sawHolding notes that another node holds the claim with the token, or has held it. Unlike a token on disk, that is no failed bid.
-func (k *Keeper) sawHolding(claim string, token arbiter.Token) {
+func (b *tokenBook) sawHolding(claim string, token arbiter.Token) {
 	if token != 0 {
-		t := k.tokensOf(claim)
+		t := b.tokensOf(claim)
 		t.held = max(t.held, min(token, t.known))
 	}
 }
 
 // learnAll notes the tokens and limits in the witness's records, even if the records count for nothing else. known says that the
 // claims in it are known already.
-func (k *Keeper) learnAll(o witness.Observation, known bool) {
+func (b *tokenBook) learnAll(o witness.Observation, known bool) {
+	k := b.k
 	for name, v := range o.Nodes {
-		k.starts[name] = v.Record.Incarnation
+		b.starts[name] = v.Record.Incarnation
 		k.Runs.learnFrom(k.Runs.recorded, name, v.Record.Runs)
 	}
 	if known {
 		return
 	}
 	for name, v := range o.Claims {
-		k.Learn(name, v.Record.Token)
+		b.Learn(name, v.Record.Token)
 		if v.Record.Holder != k.set.Name {
 			k.learnLimit(name, "the witness", time.Duration(v.Record.GuardMS)*time.Millisecond)
 		}

@@ -1,6 +1,7 @@
 package permission
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -16,11 +17,7 @@ import (
 // Silent reports whether the last answer of the witness is too old to rely on. It returns true if the mode has
 // no witness.
 func (k *Keeper) Silent(now time.Time) bool {
-	if k.lease == nil {
-		return true
-	}
-	at, err := k.lease.Answered()
-	return at.IsZero() || err != nil && now.Sub(at) > k.set.Timing.Renew
+	return k.lease == nil || k.lease.silent(now)
 }
 
 // WitnessDone handles the result of an AskWitness. With an error the reply was lost, and the operation may have
@@ -83,28 +80,29 @@ func Renewed(k *Keeper, node string) time.Time {
 	if k.lease == nil {
 		return time.Time{}
 	}
-	return witness.Renewed(k.lease, node)
+	return witness.Renewed(k.lease.Lease, node)
 }
 
 // Knows reports whether an observation of the witness says nothing new about claims.
 func (k *Keeper) Knows(o witness.Observation) bool { return k.lease == nil || k.lease.Knows(o) }
 
-// tellWitness tells the operator once when the witness falls silent, and once when it is back.
-func (k *Keeper) tellWitness(now time.Time) {
-	at, err := k.lease.Answered()
+// tell tells the operator once when the witness falls silent, and once when it is back.
+func (l *leases) tell(now time.Time) {
+	k := l.k
+	at, err := l.Answered()
 	if at.IsZero() && now.Sub(k.started) < k.set.Timing.Wait {
 		return // it has hardly been asked yet
 	}
 	silent := arbiter.No
-	if k.Silent(now) {
+	if l.silent(now) {
 		silent = arbiter.Yes
 	}
-	if silent == k.told {
+	if silent == l.told {
 		return
 	}
-	k.told = silent
+	l.told = silent
 	if silent == arbiter.No {
-		k.tell(false, "", "the witness answers", k.lease.Timing().String()+" renew/hold/wait")
+		k.tell(false, "", "the witness answers", l.Timing().String()+" renew/hold/wait")
 		return
 	}
 	why := "holders stay by promises of all other nodes, and nobody takes over from a node that dies"
@@ -114,30 +112,28 @@ func (k *Keeper) tellWitness(now time.Time) {
 	k.tell(true, "", "the witness is silent", why)
 }
 
-// settleTrust trusts another etcd cluster when all other nodes use it, and stores which one is trusted.
-func (k *Keeper) settleTrust(now time.Time) {
-	if k.lease == nil {
-		return
-	}
-	switch id := k.lease.Stranger(); {
+// Update trusts another etcd cluster when all other nodes use it, and stores which one is trusted.
+func (l *leases) Update(now time.Time) {
+	k := l.k
+	switch id := l.Stranger(); {
 	case id == 0:
-		k.moved(func(name string) bool { return k.lease.Met(name) || k.others[name] == nil })
-	case !k.allSee(now, id):
+		k.moved(func(name string) bool { return l.Met(name) || k.others[name] == nil })
+	case !l.allSee(now, id):
 	case !slices.Equal(k.roll.draft.Unmoved, k.nodes): // to see it is not to trust it, and a restart must not forget that
 		k.roll.draft.Unmoved = slices.Clone(k.nodes)
 		k.roll.draft.Revision++
 	case k.roll.kept.Revision == k.roll.draft.Revision:
 		k.tell(true, "", "the witness is another etcd cluster from now on", fmt.Sprintf("%x; every node sees it", id))
-		k.lease.Trust(now)
+		l.Trust(now)
 	}
-	id, aged := k.lease.Trusted(), k.disk.note()
-	if id != k.trusted || aged {
-		if id != k.trusted {
+	id, aged := l.Trusted(), k.disk.note()
+	if id != l.trusted || aged {
+		if id != l.trusted {
 			for _, c := range k.claims {
-				c.told = "" // that was about the previous witness
+				c.lease.told = "" // that was about the previous witness
 			}
 		}
-		k.trusted = id
+		l.trusted = id
 		k.emit(StoreWitness{Cluster: id, Beat: k.disk.beat})
 	}
 }
@@ -152,36 +148,30 @@ func (k *Keeper) moved(has func(name string) bool) {
 
 // allSee reports whether every other node says that it sees the etcd cluster. A node that has stopped does not
 // count as one that does: it may be starting again, and renew at the previous cluster.
-func (k *Keeper) allSee(now time.Time, id uint64) bool {
-	for _, name := range k.nodes {
-		if o := k.others[name]; o.leaving || now.Sub(o.seen) > k.fresh || o.store != id {
+func (l *leases) allSee(now time.Time, id uint64) bool {
+	for _, name := range l.k.nodes {
+		if o := l.k.others[name]; o.leaving || now.Sub(o.seen) > l.k.fresh || o.store != id {
 			return false
 		}
 	}
 	return true
 }
 
-// Store returns the etcd cluster that answers this node, or the stamp of the newest record in the bucket; 0: there is none.
-func (k *Keeper) Store() uint64 {
-	if k.Bucket != nil {
-		return k.Bucket.stamp()
+// Store returns what tells this node's witness, or the newest record in its bucket, from others; 0: there is none.
+func (k *Keeper) Store() (store uint64) {
+	for _, s := range k.sources {
+		store = cmp.Or(store, s.State(k.started).Store) // it does not depend on the time
 	}
-	if k.lease == nil {
-		return 0
-	}
-	if id := k.lease.Stranger(); id != 0 {
-		return id
-	}
-	return k.lease.Trusted()
+	return store
 }
 
 // elsewhere returns a node that used another etcd cluster as its witness when it was last heard, or has not come to this one yet; empty:
 // none is known. A lease does not exclude such a node. If it has fallen silent it may still hold, until it has stopped in
 // order, or an operator says that it is off.
-func (k *Keeper) elsewhere() string {
-	for _, name := range k.nodes {
-		o := k.others[name]
-		if o.store != 0 && o.store != k.lease.Trusted() && !o.leaving || slices.Contains(k.roll.draft.Unmoved, name) {
+func (l *leases) elsewhere() string {
+	for _, name := range l.k.nodes {
+		o := l.k.others[name]
+		if o.store != 0 && o.store != l.Trusted() && !o.leaving || slices.Contains(l.k.roll.draft.Unmoved, name) {
 			return name
 		}
 	}
@@ -201,22 +191,22 @@ func (k *Keeper) Elsewhere() string {
 	if k.lease == nil {
 		return ""
 	}
-	return k.elsewhere()
+	return k.lease.elsewhere()
 }
 
 // NotByWitness is the message that a lease would not exclude all nodes, so that only promises can permit a claim.
 const NotByWitness = "not taken by the witness"
 
-// mayLease reports whether a lease would exclude all other nodes, as far as is known. It cancels a take if not.
-func (c *Claim) mayLease() bool {
-	who := c.k.elsewhere()
+// excludesAll reports whether a lease would exclude all other nodes, as far as is known. It cancels a take if not.
+func (l *lease) excludesAll() bool {
+	who := l.at.elsewhere()
 	if who != "" {
-		c.k.lease.Drop(c.name)
-		if who != c.told {
-			c.k.tell(false, c.name, NotByWitness, who+" uses another etcd cluster: if it is off, run `solovip trust-witness`")
+		l.Drop()
+		if who != l.told {
+			l.c.k.tell(false, l.c.name, NotByWitness, who+" uses another etcd cluster: if it is off, run `solovip trust-witness`")
 		}
 	}
-	c.told = who
+	l.told = who
 	return who == ""
 }
 

@@ -1,6 +1,7 @@
 package permission
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This is the side of a member that gives promises; votes.go has the side that asks.
+//
 // A mesh witness runs a Keeper that holds nothing. It promises claims of which it knows only the names and
 // tokens, and votes on who belongs to the cluster.
 
@@ -71,4 +74,104 @@ func (k *Keeper) Remember() {
 // still bind it.
 func (k *Keeper) Abstains(now time.Time) bool {
 	return k.Voting() && k.promises != nil && now.Before(k.promises.freeAt())
+}
+
+// Promise answers a member that asks for a promise of the claim. priority is this node's own priority.
+func (c *Claim) Promise(now time.Time, r arbiter.Request, priority uint8) {
+	a := arbiter.Answer{ID: r.ID, From: c.k.set.Name, To: r.From, Claim: r.Claim, Token: c.Highest()} // without this node's own bid
+	if a.Why = c.promise(now, r, priority); a.Why != "" {
+		if bond := c.Bound(now); bond.Node != "" && bond.Node != r.From {
+			a.Bind = max(0, c.k.promises.Until(c.name).Sub(now))
+		}
+		c.k.emit(Reply{a})
+		return
+	}
+	a.Yes, a.Bind, a.GuardLimit = true, r.Bind, c.tokens.limit()
+	c.tokens.bar = max(c.tokens.bar, r.Token)
+	if r.Token <= c.tokens.stored && r.Bind <= c.k.bound {
+		c.k.emit(Reply{a})
+		return
+	}
+	// After a restart this node must not take the claim with the same token, and must know that it is bound.
+	c.replies = append(c.replies, reply{a, r.Token})
+	c.Store(r.Token)
+}
+
+// promise decides on the request. It returns why it is refused; empty: promised.
+func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why string) {
+	k := c.k
+	switch {
+	case c.votes == nil || k.promises == nil:
+		return "this node's mode has no promises"
+	case c.busy:
+		return "this node holds it"
+	case k.roll.Refuses(r) != "":
+		return k.roll.Refuses(r)
+	case c.Doubtful():
+		return "this node is taking it"
+	case r.Token != r.Token.Bounded(c.Highest()):
+		return "the token is implausibly high"
+	case k.Voting() && r.Token < c.tokens.held: // the asker's host may have been paused
+		return fmt.Sprintf("it has been held with the higher token %d since", c.tokens.held)
+	case c.votes.ballot.Running() && !ComesFirst(r, priority, k.set.Name) && k.promises.To(now, c.name).Node != r.From:
+		return "this node is asking for it too, and comes first"
+	}
+	if why := c.Unavailable(now, r); why != "" {
+		return why
+	}
+	if why := k.promises.Grant(now, r); why != "" {
+		return why
+	}
+	if c.votes.ballot.Running() {
+		c.votes.withdraw()
+	}
+	c.Drop()
+	return ""
+}
+
+// ComesFirst reports whether the sender of r goes before a node with the given priority and name.
+func ComesFirst(r arbiter.Request, priority uint8, name string) bool {
+	if r.Priority != priority {
+		return r.Priority > priority
+	}
+	return r.From > name
+}
+
+// Bound returns the node to which this node has promised the claim, or something that is in it.
+func (c *Claim) Bound(now time.Time) arbiter.Bond {
+	if c.votes == nil || c.k.promises == nil { // promises is nil before Start
+		return arbiter.Bond{}
+	}
+	bond := c.k.promises.To(now, c.name)
+	if bond.Node == "" {
+		bond.Node, _ = c.k.promises.taken(now, arbiter.Request{From: c.k.set.Name, Claim: c.name, Has: c.has})
+	}
+	return bond
+}
+
+// Lapsed returns when this node's promise to a holder ends if that holder does not renew it; zero: it does not matter
+// then. In mode quorum this is what an expired lease is in mode lease: the holder may still have the promises of
+// others, but they will say so.
+func (c *Claim) Lapsed() time.Time {
+	if c.k.set.Mode != arbiter.ModeQuorum || c.k.promises == nil {
+		return time.Time{}
+	}
+	return c.k.promises.Until(c.name)
+}
+
+// Released handles a member's message that it has let go of the claim and has verified that.
+func (c *Claim) Released(now time.Time, r arbiter.Request) {
+	ReleasedFormer(c.k, r)
+	if c.k.lease != nil {
+		c.k.lease.Hasten(now)
+	}
+}
+
+// ReleasedFormer is the part of Released that also concerns a claim which a reload has removed here. Its promise would keep this node from
+// the same addresses in another claim.
+func ReleasedFormer(k *Keeper, r arbiter.Request) {
+	k.sawHolding(r.Claim, r.Token)
+	if k.promises != nil {
+		k.promises.Release(r)
+	}
 }

@@ -28,7 +28,7 @@ func TestWaitCoversASlowerTiming(t *testing.T) {
 		}
 		k.Start(now)
 		c := k.Begin("VI_1")
-		c.ask(now, 1, 100)
+		c.votes.ask(now, 1, 100)
 		for _, r := range asked {
 			k.Answered(now, arbiter.Answer{ID: r.ID, From: r.To, To: "n1", Claim: "VI_1", Yes: true, Bind: r.Bind})
 		}

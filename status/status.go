@@ -353,3 +353,11 @@ type Fenced struct {
 	RemainingMS int64          `json:"remaining_ms"` // of clear_after; -1: only an operator can clear it
 	WaitsFor    string         `json:"waits_for"`    // in words
 }
+
+// Age returns how many milliseconds an instant lies before now; -1: it is zero.
+func Age(now, at time.Time) int64 {
+	if at.IsZero() {
+		return -1
+	}
+	return now.Sub(at).Milliseconds()
+}

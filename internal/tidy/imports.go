@@ -54,13 +54,14 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"holding", ""},
 	{"witness", "arbiter internal/format internal/succession"},
 	{"internal/bucket", "arbiter internal/format internal/succession"},
-	{"permission", "arbiter internal/bucket internal/succession witness"},
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"status", "arbiter fencing health internal/format internal/shellword"},
-	{"internal/core/diagnose", "arbiter fencing health internal/shellword lvs permission status vrrp"},
-	{"node", "arbiter fencing health internal/bucket internal/core/diagnose internal/format internal/shellword internal/succession permission status vrrp witness"},
+	{"internal/core/grant", "arbiter fencing status"},
+	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
+	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/shellword lvs permission status vrrp witness"},
+	{"node", "arbiter fencing health internal/bucket internal/core/diagnose internal/core/grant internal/format internal/shellword internal/succession permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.

@@ -11,13 +11,13 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/pace.go", "	k.keepQuiet()\n", ""},
 	}, "TestSimReloadShortensTheTimingAfterARestart"},
 	{"the tokens of a lost node are not skipped", sim.TokensGrow, []Edit{
-		{"permission/leave.go", "c := k.claims[name]; name != taken {", "c := k.claims[name]; false {"},
+		{"permission/leave.go", "c := a.k.claims[name]; name != taken {", "c := a.k.claims[name]; false {"},
 	}, "TestSimLostNodeHasUsedTokensThatNobodyKnows"},
 	{"an old fencing ends an adopted holding", sim.KeepsHealthy, []Edit{
 		{"node/fencings.go", "l.n.kept.Kept[r.Claim]; held {", "l.n.kept.Kept[r.Claim]; held && false {"},
 	}, "TestSimReplacedWithAFencingInTheLedger"},
 	{"a node at another witness is named only once", sim.Live, []Edit{
-		{"permission/trust.go", "c.told = \"\" // that", "_ = c // that"},
+		{"permission/trust.go", "c.lease.told = \"\" // that", "_ = c // that"},
 	}, "TestSimWitnessIsReplacedTwice"},
 	{"a round overlooks what its own event has changed", sim.Attends, []Edit{
 		{"node/rest.go", "	if !a.round {\n		return\n	}\n	before :=", "	if true {\n		return\n	}\n	before :="},

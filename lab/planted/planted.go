@@ -67,7 +67,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 		{"witness/lease.go", "token := max(rec.Record.Token, w.floor) + 1", "token := rec.Record.Token + 1"},
 	}, ""},
 	{"a promise is given to one who goes by another list", sim.ByTheList, []Edit{
-		{"permission/round.go", "case k.roll.Refuses(r) != \"\":", "case false:"},
+		{"permission/vote.go", "case k.roll.Refuses(r) != \"\":", "case false:"},
 	}, ""},
 	{"the witness is written to whatever the list of members is there", sim.ByTheList, []Edit{
 		{"witness/lease.go", "		s.IfMembers = &version\n", "		_ = version\n"},
@@ -82,13 +82,13 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/bound.go", "if run > b.Earlier {", "if run > 0 {"},
 	}, "TestSimStartedTwiceWithinAPromise"},
 	{"a new disk counts as one that has promised nothing", sim.OneHolder, []Edit{
-		{"permission/keeper.go", "max(p.lostFor, LostBind), false", "p.lostFor, false"},
+		{"permission/binding.go", "max(p.lostFor, LostBind), false", "p.lostFor, false"},
 	}, "TestSimNewDiskBesideASlowHolder"},
 	{"a member that is removed while it is off is not told", sim.OneHolder, []Edit{
 		{"permission/roll.go", "r.draft.Dropped = r.drop(m)", "r.draft.Dropped = nil"},
 	}, "TestSimRemovedWhileOff"},
 	{"a new member takes at once", sim.OneHolder, []Edit{
-		{"permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):", "case false:"},
+		{"permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !ms.counts(now):", "case false:"},
 		{"arbiter/decide.go", `wary := in.Unmet != "" && !in.Vouched;`, "wary := false;"}, // asking the link takes time, which hides the bug
 	}, "TestSimNewMemberWaitsForWhoDoesNotKnowIt"},
 	{"what was recorded in the mesh counts", sim.KeepsHealthy, []Edit{
@@ -99,7 +99,7 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/limits.go", "return witness.WaitFor(c.tokens.limit(), 0)", "return witness.WaitFor(c.tokens.limits[c.k.set.Name], 0)"},
 	}, "TestSimServicesOfTheFormerHolder"},
 	{"nobody waits for the services of a node that was removed", sim.OneGuard, []Edit{
-		{"permission/claim.go", "return !c.k.roll.Departed(now, limit)", "return true"},
+		{"permission/former.go", "return !c.k.roll.Departed(now, limit)", "return true"},
 	}, "TestSimServicesOfTheFormerHolder"},
 	{"the permission is not renewed during a slow stop", sim.KeepsHealthy, []Edit{
 		{"node/grace.go", "if c.is(Leaving) && g.cut.IsZero() {", "if false {"},
@@ -132,13 +132,13 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/things.go", "if by == arbiter.ByNothing || by == arbiter.ByWord {", "if by != arbiter.ByLease {"},
 	}, "node.TestScripts"},
 	{"a restart forgets who may use the former witness", sim.OneHolder, []Edit{
-		{"permission/trust.go", " || slices.Contains(k.roll.draft.Unmoved, name) {", " {"},
+		{"permission/trust.go", " || slices.Contains(l.k.roll.draft.Unmoved, name) {", " {"},
 	}, "TestSimFormerWitnessOutlastsARestart"},
 	{"a node that has heard nobody takes what another host answers for", sim.OneHolder, []Edit{
 		{"arbiter/decide.go", "case wary && in.Unclaimed == No:", "case wary && false:"},
 	}, "TestSimTheLinkShowsTheHolder"},
 	{"a voter promises to a holder with an old token", sim.TokensGrow, []Edit{
-		{"permission/round.go", "case k.Voting() && r.Token < c.tokens.held:", "case false:"},
+		{"permission/vote.go", "case k.Voting() && r.Token < c.tokens.held:", "case false:"},
 	}, "TestSimPausedHostGetsNoPromises"},
 	{"a shut gate is opened without a ticket", sim.OneHolder, []Edit{
 		{"fencing/gate/gate_linux.go", "append(known, ticket...)", "known"},
@@ -156,8 +156,8 @@ var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/bucket.go", "case roll.kept.Bucket != b.pairing():", "case false:"},
 	}, "TestSimBucketVotesOnlyAfterBothHaveSeenIt"},
 	{"a claim rests although its permission has changed", sim.Attends, []Edit{
-		{"node/rest.go", "return until.Equal(c.verdict.Until)", "return !until.IsZero()"},
-		{"node/rest.go", "if by == arbiter.ByLease && until.After(c.verdict.Until)", "if by != arbiter.ByLease && until.After(c.verdict.Until)"},
+		{"node/rest.go", "return c.permission.Grant(now).Until.Equal(c.verdict.Until)", "return !c.permission.Grant(now).Until.IsZero()"},
+		{"node/rest.go", "; g.Lasting && g.Until.After(c.verdict.Until)", "; !g.Lasting && g.Until.After(c.verdict.Until)"},
 	}, ""},
 })
 

@@ -1,11 +1,17 @@
 package diagnose
 
 import (
+	"cmp"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/witness"
 )
 
 // blockedWitness finds that the witness's store is unreachable although the mesh hears the witness. The other members would take
@@ -73,4 +79,21 @@ func (n *Node) warmUp() (all problems) {
 		all.add(warmingUp, subject{})
 	}
 	return all
+}
+
+// Sources notes what is wrong with the witness or the bucket.
+func (n *Node) Sources(k *permission.Keeper, now time.Time) {
+	n.Witness = Witness{Silent: k.Silent(now), WarmingUp: now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
+	w, _ := k.Witness(now)
+	if held, is := errors.AsType[*witness.FormerHolderError](w.Err); is {
+		n.Witness.FormerHolder = held.Node
+	}
+	if k.Bucket == nil {
+		return
+	}
+	n.Bucket = &Bucket{Slow: k.Bucket.Slow()}
+	if err := k.Bucket.Trouble(); err != nil {
+		known, _ := errors.AsType[bucket.Trouble](err)
+		n.Bucket.Why, n.Bucket.Next = err.Error(), cmp.Or(known.Next, "solovip witness setup, which tests the store")
+	}
 }

@@ -1,0 +1,124 @@
+package grant
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/status"
+)
+
+// Source is one way in which a node gets permission. It has to exclude every other node for as long as a Grant of it lasts.
+type Source interface {
+	Runner
+	// Begin returns the source's part of a claim.
+	Begin(claim string) Permit
+	// State says how the source stands.
+	State(now time.Time) State
+	// Show fills in the source's part of the status.
+	Show(now time.Time, s *status.Snapshot)
+}
+
+// Runner is the work of a source that concerns no single claim.
+type Runner interface {
+	// Update draws conclusions from the last event, before the claims are looked at.
+	Update(now time.Time)
+	// Send sends what is due, after that.
+	Send(now time.Time)
+	// Due returns when both have to be called again; zero: only after an event.
+	Due(now time.Time) time.Time
+}
+
+// State is how a source stands that is no member of the mesh. Other sources have the zero State.
+type State struct {
+	Name  string       // as operators know it
+	Store uint64       // as arbiter.Report.Store
+	Out   bool         // it has failed
+	Event status.Event // what the history notes when Out changes; zero: nothing is known yet
+}
+
+// Permit is a source's part of one claim.
+type Permit interface {
+	Taker
+	Holder
+	Teller
+}
+
+// Taker gets the permission for a claim that is not held.
+type Taker interface {
+	// Foresee prepares a take while another node still holds. It returns when to call it again; zero: there is no hurry.
+	Foresee(now time.Time) time.Time
+	// Obtain asks for permission. With enough no further source is to be asked now.
+	Obtain(now time.Time, w Wish) (enough bool)
+	// Take returns the token of a holding by this source. next is above all tokens that this node knows. Without granted the next
+	// source is asked. With it, the token 0 means: not yet.
+	Take(now time.Time, w Wish, next arbiter.Token) (token arbiter.Token, granted bool)
+	// Drop cancels what Obtain has begun.
+	Drop()
+}
+
+// Holder keeps the permission for a claim that is held.
+type Holder interface {
+	// Renew extends the permission. Each source gets the result of the one before.
+	Renew(now time.Time, h Holding) Holding
+	// RenewAt returns when Renew is due for a permission that lasts until then; zero: this source does not care.
+	RenewAt(now, until time.Time) time.Time
+	// GiveBack ends the permission in favour of the node to; empty: of any node.
+	GiveBack(now time.Time, to string)
+	// Unfinished says what the source still has to hear of this node.
+	Unfinished(now time.Time) Unfinished
+}
+
+// Teller says what a source knows of a claim. Its methods change nothing.
+type Teller interface {
+	// Grant returns this node's permission. It may have expired.
+	Grant(now time.Time) Grant
+	// Record returns what the source shows of the claim's holder.
+	Record(now time.Time) Record
+	// Doubtful reports whether a take that was sent may still take effect.
+	Doubtful() bool
+	// Evidence says the same in words. by is what the claim is held by.
+	Evidence(now time.Time, by arbiter.By) []fencing.Evidence
+}
+
+// Wish is how much a node wants a claim that it does not hold.
+type Wish struct {
+	Priority uint8
+	Before   int  // how many other nodes would take it, too, and go first
+	Offered  bool // the last holder has let go in favour of this node, so nobody else asks
+	Stopping bool // another node is still stopping the claim's guarded services
+}
+
+// Holding is a claim whose permission is being renewed.
+type Holding struct {
+	Token    arbiter.Token // with which it is held
+	Priority uint8
+	Granted  arbiter.Token // a source has granted it with this token, which may be higher
+	Enough   bool          // a source renews it, so no votes are needed
+}
+
+// Grant is a permission. The zero Grant is none.
+type Grant struct {
+	Until time.Time
+	By    arbiter.By
+	Token arbiter.Token // if the source has chosen it
+	// Lasting says that the source renews it without being asked, until it is given back.
+	Lasting bool
+}
+
+// Record is what a source shows of a claim's holder. The zero Record is nothing.
+type Record struct {
+	Lease   arbiter.Lease // for the decision
+	Free    time.Time     // when the claim becomes free if nothing changes; zero: nothing has to expire first
+	Holder  string        // another node that holds the claim
+	Renewed time.Time     // when it last renewed
+	Source  string        // as State.Name
+	Lingers bool          // the record stays when the holding has ended
+}
+
+// Unfinished is what a source still has to hear of a node.
+type Unfinished struct {
+	Holding bool // it answers, but does not show this node as the holder
+	Release bool // it has not confirmed the release, and that is worth waiting for
+	Stop    bool // a node that is stopping has to stay for it
+}
