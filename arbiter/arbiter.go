@@ -86,7 +86,10 @@ type Report struct {
 	Clock    int64            `json:"clock,omitempty"`    // when the report was made, in milliseconds on the member's own clock
 	Problems []health.Problem `json:"problems,omitempty"` // the worst ones of this member
 	Alerted  Alert            `json:"alerted,omitzero"`   // what it has told people about the present incident
-	MeshKey  string           `json:"mesh_key,omitempty"` // the fingerprint of the mesh keys that it uses. The mesh sets it
+	// Blocked says why it could not take over from a holder that is lost now, although it is not barred; empty: it could, or does not say.
+	Blocked     string     `json:"blocked,omitempty"`
+	BlockedCode ReasonCode `json:"blocked_code,omitempty"`
+	MeshKey     string     `json:"mesh_key,omitempty"` // the fingerprint of the mesh keys that it uses. The mesh sets it
 }
 
 // Alert is what a member has told people about an incident. The zero Alert is nothing.

@@ -1,6 +1,7 @@
 package arbiter
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -82,19 +83,20 @@ type Peer struct {
 
 // Input is all evidence about one claim at one instant.
 type Input struct {
-	Now      time.Time
-	Mode     Mode
-	Holding  bool   // the claim's addresses are on this node
-	Want     Want   // ignored while holding
-	Barred   string // why this node may not hold the claim, whatever the others say; empty: it may
-	Token    Token  // with which the claim is held, if it is
-	Priority uint8
-	Address  string
-	Until    time.Time // end of this node's permission to hold the claim; zero: it never had any
-	By       By        // what gives that permission
-	Lease    Lease     // ModeLease only
-	Bound    Bond      // to whom this node has promised the claim
-	Peers    []Peer    // the other nodes, sorted by name
+	Now        time.Time
+	Mode       Mode
+	Holding    bool       // the claim's addresses are on this node
+	Want       Want       // ignored while holding
+	Barred     string     // why this node may not hold the claim, whatever the others say; empty: it may
+	BarredCode ReasonCode // classifies Barred
+	Token      Token      // with which the claim is held, if it is
+	Priority   uint8
+	Address    string
+	Until      time.Time // end of this node's permission to hold the claim; zero: it never had any
+	By         By        // what gives that permission
+	Lease      Lease     // ModeLease only
+	Bound      Bond      // to whom this node has promised the claim
+	Peers      []Peer    // the other nodes, sorted by name
 	// Vouched says that, by an operator's word, every member that is not heard is off.
 	Vouched bool
 	// Dared says that an advert of a higher priority than this node's was heard just now. ModeVeto only.
@@ -138,10 +140,11 @@ const (
 // Verdict is the decision about one claim.
 type Verdict struct {
 	Do     Do
-	Until  time.Time // Hold: end of the permission; zero: none is needed
-	Peer   string    // Handover: whom to ask; Shoot: whom to switch off; Refuse: the holder, if one is known
-	Why    string    // the rule and the evidence, in words
-	Manual bool      // Refuse: Why names a command for an operator
+	Until  time.Time  // Hold: end of the permission; zero: none is needed
+	Peer   string     // Handover: whom to ask; Shoot: whom to switch off; Refuse: the holder, if one is known
+	Code   ReasonCode // what blocks the node; empty with Hold
+	Why    string     // the rule and the evidence, in words
+	Manual bool       // Refuse: Why names a command for an operator
 }
 
 // Reason returns Why with its code.
@@ -149,26 +152,26 @@ func (v Verdict) Reason() Reason {
 	if v.Manual {
 		return Because(ReasonManual, v.Why)
 	}
-	return Because(ReasonOther, v.Why)
+	return Because(cmp.Or(v.Code, ReasonOther), v.Why)
 }
 
 // Decide returns whether the node may hold the claim. The result depends only on in.
 func Decide(in Input) Verdict {
 	if in.Barred != "" {
-		return Verdict{Why: in.Barred}
+		return Verdict{Code: cmp.Or(in.BarredCode, ReasonOther), Why: in.Barred}
 	}
 	switch in.Mode {
 	case ModeNone:
-		return Verdict{Why: "the mode is not known yet"}
+		return Verdict{Code: ReasonOther, Why: "the mode is not known yet"}
 	case ModeVRRP:
 		switch {
 		case in.Holding:
 		case in.Want == WantNone:
-			return Verdict{Why: "another node is master, or its adverts are still awaited"}
+			return Verdict{Code: ReasonHeld, Why: "another node is master, or its adverts are still awaited"}
 		case in.Unheard && in.ARP == Yes:
-			return Verdict{Why: in.ARPFrom + ": it may be a master whose adverts do not arrive yet, and nopreempt leaves the address to it"}
+			return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": it may be a master whose adverts do not arrive yet, and nopreempt leaves the address to it"}
 		case in.Unheard && in.ARP == Unknown:
-			return Verdict{Do: Consult, Why: "waiting for ARP answers for the address"}
+			return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address"}
 		}
 		return Verdict{Do: Hold, Why: "plain VRRP: no permission is needed"}
 	case ModeVeto:
@@ -176,34 +179,34 @@ func Decide(in Input) Verdict {
 	case ModeQuorum, ModeLease:
 		return decidePermission(in)
 	}
-	return Verdict{Why: fmt.Sprintf("%v is not a mode", in.Mode)}
+	return Verdict{Code: ReasonOther, Why: fmt.Sprintf("%v is not a mode", in.Mode)}
 }
 
 // decideVeto decides without permission, but takes nothing while any path shows a live holder.
 func decideVeto(in Input) Verdict {
 	if in.Holding {
 		if p, ok := outranked(in); ok {
-			return Verdict{Why: fmt.Sprintf("%s holds it too and outranks this node: %s", p.Name, p.rank())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it too and outranks this node: %s", p.Name, p.rank())}
 		}
 		if in.Dared && in.ARP == Yes {
-			return Verdict{Why: "a master of higher priority is heard, and " + in.ARPFrom}
+			return Verdict{Code: ReasonStation, Why: "a master of higher priority is heard, and " + in.ARPFrom}
 		}
 		return Verdict{Do: Hold, Why: "no live holder outranks this node"}
 	}
 	if in.Want == WantNone {
-		return Verdict{Why: "another node is master, or its adverts are still awaited"}
+		return Verdict{Code: ReasonHeld, Why: "another node is master, or its adverts are still awaited"}
 	}
 	if p, ok := holder(in); ok {
 		if in.Want == WantPreempt && in.Priority > p.Priority {
-			return Verdict{Do: Handover, Peer: p.Name, Why: fmt.Sprintf("%s holds it with the lower priority %d", p.Name, p.Priority)}
+			return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds it with the lower priority %d", p.Name, p.Priority)}
 		}
-		return Verdict{Peer: p.Name, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
+		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
 	}
 	var silent, gone []string
 	for _, p := range in.Peers {
 		switch {
 		case p.Takes && p.Outranks(p.Token, in.Priority, in.Address):
-			return Verdict{Peer: p.Name, Why: p.Name + " is about to take it too, and comes first"}
+			return Verdict{Peer: p.Name, Code: ReasonHeld, Why: p.Name + " is about to take it too, and comes first"}
 		case p.Holds == No:
 		case p.Alive == No:
 			gone = append(gone, p.Name)
@@ -213,7 +216,7 @@ func decideVeto(in Input) Verdict {
 	}
 	switch {
 	case len(silent) > 0:
-		return Verdict{Do: Consult, Why: "no answer yet from " + strings.Join(silent, ", ")}
+		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "no answer yet from " + strings.Join(silent, ", ")}
 	}
 	if len(gone) > 0 && in.Vouched && in.ARP != Yes {
 		return Verdict{Do: Hold, Why: ByWord.String()}
@@ -223,18 +226,18 @@ func decideVeto(in Input) Verdict {
 	}
 	switch {
 	case in.ARP == Yes:
-		return Verdict{Why: in.ARPFrom + ": another device has it, or a peer that no other path reaches"}
+		return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": another device has it, or a peer that no other path reaches"}
 	case len(gone) > 0 && in.Want == WantPreempt:
-		return Verdict{Why: "adverts of a live master are heard, but no path of the mesh reaches " + strings.Join(gone, ", ")}
+		return Verdict{Code: ReasonIsolated, Why: "adverts of a live master are heard, but no path of the mesh reaches " + strings.Join(gone, ", ")}
 	case len(gone) > 0 && in.Isolation == IsolationHold:
-		return Verdict{Why: "no path reaches " + strings.Join(gone, ", ") + ", and on_isolation is hold"}
+		return Verdict{Code: ReasonIsolated, Why: "no path reaches " + strings.Join(gone, ", ") + ", and on_isolation is hold"}
 	case len(gone) > 0 && in.Reference == No:
-		return Verdict{Why: "no path reaches " + strings.Join(gone, ", ") + ", and the reference address does not answer either: this node itself is cut off"}
+		return Verdict{Code: ReasonReference, Why: "no path reaches " + strings.Join(gone, ", ") + ", and the reference address does not answer either: this node itself is cut off"}
 	case len(gone) > 0 && in.Reference == Unknown:
-		return Verdict{Do: Consult, Why: "no answer yet from the reference address"}
+		return Verdict{Do: Consult, Code: ReasonReference, Why: "no answer yet from the reference address"}
 	case in.ARP == Unknown && in.Want != WantOffered:
 		// For an offered claim there is no need to wait: the previous holder says that its addresses are off.
-		return Verdict{Do: Consult, Why: "waiting for ARP answers for the address"}
+		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address"}
 	case len(gone) > 0:
 		return Verdict{Do: Hold, Why: isolated(in, gone)}
 	}
@@ -246,46 +249,46 @@ func decidePermission(in Input) Verdict {
 	permitted := in.Until.After(in.Now)
 	if in.Holding {
 		if p, ok := outranked(in); ok && p.Token > in.Token {
-			return Verdict{Why: fmt.Sprintf("%s holds it with the higher token %d (%s)", p.Name, p.Token, p.source())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it with the higher token %d (%s)", p.Name, p.Token, p.source())}
 		} else if ok && p.Token == in.Token && in.By == ByWord {
 			// Each permission has its own token, but an operator's word is given without asking the others.
-			return Verdict{Why: fmt.Sprintf("%s holds it too, and this node only by an operator's word (%s)", p.Name, p.source())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it too, and this node only by an operator's word (%s)", p.Name, p.source())}
 		}
 		if in.Mode == ModeLease && in.Lease.Theirs > in.Token {
-			return Verdict{Why: fmt.Sprintf("the witness shows that %s has taken it with the higher token %d", in.Lease.Holder, in.Lease.Theirs)}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("the witness shows that %s has taken it with the higher token %d", in.Lease.Holder, in.Lease.Theirs)}
 		}
 		if !permitted {
-			return Verdict{Why: "the permission has ended"}
+			return Verdict{Code: ReasonPermission, Why: "the permission has ended"}
 		}
 		if in.Outside != "" && in.ARP == Yes && in.By != ByWord {
-			return Verdict{Why: in.outside(), Manual: true}
+			return Verdict{Code: ReasonManual, Why: in.outside(), Manual: true}
 		}
 		return Verdict{Do: Hold, Until: in.Until, Why: in.By.String()}
 	}
 	p, held := holder(in)
 	switch {
 	case in.Want == WantNone:
-		return Verdict{Why: "another node is master, or its adverts are still awaited"}
+		return Verdict{Code: ReasonHeld, Why: "another node is master, or its adverts are still awaited"}
 	case held && in.Want == WantPreempt && in.Priority > p.Priority:
 		// This also goes for a node that holds the claim by this node's promise: when it lets go, the promise ends.
-		return Verdict{Do: Handover, Peer: p.Name, Why: fmt.Sprintf("%s holds it with the lower priority %d", p.Name, p.Priority)}
+		return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds it with the lower priority %d", p.Name, p.Priority)}
 	case in.Bound != Bond{} && (!in.Vouched || in.hears(in.Bound.Node)): // an operator's word says nothing about a node that is heard
-		return Verdict{Peer: in.Bound.Node, Why: in.Bound.String()}
+		return Verdict{Peer: in.Bound.Node, Code: ReasonHeld, Why: in.Bound.String()}
 	case held:
-		return Verdict{Peer: p.Name, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
+		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
 	case in.Outside == "", in.Vouched:
 	case in.ARP == Yes:
-		return Verdict{Why: in.outside(), Manual: true}
+		return Verdict{Code: ReasonManual, Why: in.outside(), Manual: true}
 	case in.ARP == Unknown:
-		return Verdict{Do: Consult, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold it"}
+		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold it"}
 	}
 	switch wary := in.Unmet != "" && !in.Vouched; {
 	case !permitted && in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:
-		return Verdict{Peer: in.Lease.Holder, Why: waiting(in)}
+		return Verdict{Peer: in.Lease.Holder, Code: ReasonHeld, Why: waiting(in)}
 	case wary && in.Unclaimed == No:
-		return Verdict{Manual: true, Why: fmt.Sprintf("%s, and %s was not heard since this node started: restore the connection; if that station is no member, remove the address from it", in.ARPFrom, in.Unmet)}
+		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s was not heard since this node started: restore the connection; if that station is no member, remove the address from it", in.ARPFrom, in.Unmet)}
 	case wary && in.Unclaimed == Unknown && permitted:
-		v := Verdict{Do: Consult, Why: "waiting for ARP answers for the address: " + in.Unmet + " was not heard since this node started"}
+		v := Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Unmet + " was not heard since this node started"}
 		if in.By != ByLease {
 			v.Do = Obtain // otherwise the promises would be given back
 		}
@@ -293,9 +296,9 @@ func decidePermission(in Input) Verdict {
 	case permitted:
 		return Verdict{Do: Hold, Until: in.Until, Why: in.By.String()}
 	case in.Mode == ModeLease && in.Lease.State == LeaseSilent:
-		return Verdict{Do: Obtain, Why: "the witness is silent: asking all other nodes for a promise"}
+		return Verdict{Do: Obtain, Code: ReasonPermission, Why: "the witness is silent: asking all other nodes for a promise"}
 	}
-	return Verdict{Do: Obtain, Why: "asking for permission"}
+	return Verdict{Do: Obtain, Code: ReasonPermission, Why: "asking for permission"}
 }
 
 // outside says why a member that takes no part in this cluster seems to hold the claim.

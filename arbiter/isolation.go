@@ -19,13 +19,13 @@ func decideShot(in Input, gone []string) (v Verdict, ok bool) {
 	case len(gone) == 0 || in.Isolation != IsolationFence || in.Want == WantPreempt || in.Off == Yes:
 		return Verdict{}, true
 	case in.Reference == No:
-		return Verdict{Why: "no path reaches " + strings.Join(gone, ", ") + ", and the reference address does not answer either: this node itself is cut off, and shoots nobody"}, false
+		return Verdict{Code: ReasonReference, Why: "no path reaches " + strings.Join(gone, ", ") + ", and the reference address does not answer either: this node itself is cut off, and shoots nobody"}, false
 	case in.Reference == Unknown:
-		return Verdict{Do: Consult, Why: "no answer yet from the reference address"}, false
+		return Verdict{Do: Consult, Code: ReasonReference, Why: "no answer yet from the reference address"}, false
 	case in.Off == No:
-		return Verdict{Why: "no path reaches " + strings.Join(gone, ", ") + ", and no fence agent has verified that it is switched off"}, false
+		return Verdict{Code: ReasonIsolated, Why: "no path reaches " + strings.Join(gone, ", ") + ", and no fence agent has verified that it is switched off"}, false
 	}
-	return Verdict{Do: Shoot, Peer: gone[0], Why: "no path reaches " + strings.Join(gone, ", ") + ": waiting for a fence agent to verify that it is switched off"}, false
+	return Verdict{Do: Shoot, Peer: gone[0], Code: ReasonIsolated, Why: "no path reaches " + strings.Join(gone, ", ") + ": waiting for a fence agent to verify that it is switched off"}, false
 }
 
 // isolated explains why a claim is taken although peers are not heard.

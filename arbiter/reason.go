@@ -26,6 +26,15 @@ const (
 	ReasonFollower   ReasonCode = "follower"   // another program chooses a leader, and has not chosen this node
 	ReasonLinkDown   ReasonCode = "link-down"  // the interface in Subject is down
 	ReasonInterface  ReasonCode = "interface"  // the instance's own interface, in Subject, is missing or lacks an address
+
+	// These are only in verdicts and forecasts.
+
+	ReasonHeld       ReasonCode = "held"       // another node holds the claim, is promised it, or sends adverts
+	ReasonPermission ReasonCode = "permission" // no source gives permission
+	ReasonStation    ReasonCode = "station"    // another station answers for an address
+	ReasonUnanswered ReasonCode = "unanswered" // a peer or the link has not answered yet
+	ReasonIsolated   ReasonCode = "isolated"   // a peer is not reached, and on_isolation does not allow a take
+	ReasonReference  ReasonCode = "reference"  // the reference address does not answer
 )
 
 // Because returns a Reason without a subject, or the zero Reason if text is empty.

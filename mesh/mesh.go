@@ -210,6 +210,7 @@ func (c *Config) complete() error {
 func (m *Mesh) Publish(r arbiter.Report) error {
 	r.Node = m.cfg.Name
 	next := &passedOn{Report: r}
+	next.Blocked = cutText(r.Blocked, maxWhy)
 	m.mu.Lock()
 	last, given := m.own, m.given
 	m.mu.Unlock()

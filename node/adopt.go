@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,6 +59,11 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 		all[c.cfg.Name] = k
 	}
 	return all, nil
+}
+
+// HandedOver returns the claims that an operator has given to another node, so that this node does not preempt their holder.
+func (n *Node) HandedOver() []string {
+	return slices.DeleteFunc(n.claimNames(), func(name string) bool { return !n.claims[name].given.ordered })
 }
 
 // grants returns the leases of the claims that were kept.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/internal/bucket"
@@ -31,17 +30,4 @@ func applyBucket(now time.Time, b *permission.Bucket, ev Event) {
 	} else if tried, is := ev.(BucketTried); is && b != nil {
 		b.Tried(tried.Err, tried.Lies)
 	}
-}
-
-// ifBucketLost says what would happen if the bucket failed now.
-func ifBucketLost(s sight) string {
-	switch alone := len(s.n.peers.unheard(s.now, s.n.keeper.Fresh())) > 0; {
-	case s.is(Held) && s.permission.Vouched(s.now):
-		return onWord
-	case !alone:
-		return "nothing changes while both nodes hear each other; nobody holds the claim if one of them fails"
-	case s.is(Held):
-		return fmt.Sprintf("this node lets go within %v: the other node is not heard and cannot promise", bucket.Hold)
-	}
-	return "nobody could take the claim: the other node is not heard and cannot promise"
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
@@ -64,6 +65,8 @@ type Restored struct {
 	Former map[string]Former
 	// Kept has the claims that the previous run left in place for this one to adopt. See adopt.go.
 	Kept map[string]Kept
+	// HandedOver has the claims that the previous run was not to take back. See [Node.HandedOver].
+	HandedOver []string
 	// Fenced has the fencings that were not cleared, one for each claim. Began is zero if the host was booted since.
 	Fenced []fencing.Record
 	// Holders has, for each claim, the last event about its holder that the previous runs have noted.
@@ -145,8 +148,7 @@ func FreeLifetime(advert time.Duration, downAdverts int) time.Duration {
 }
 
 const (
-	// reportEvery is how often a node reports its state to the mesh, even if nothing has changed.
-	reportEvery = 200 * time.Millisecond
+	reportEvery = grant.ReportEvery
 	// askFor is how long to wait for the first answer of a peer that has never been heard.
 	askFor = 1500 * time.Millisecond
 	// askEvery is how often an unanswered question is repeated. takeEvery is the same while only the answers delay a

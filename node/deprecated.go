@@ -1,7 +1,12 @@
 package node
 
 import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/witness"
 )
 
 // Snapshot is the former name of [status.Snapshot].
@@ -57,3 +62,12 @@ const (
 	Degraded Safety = "degraded" // two holders are impossible, but something is wrong
 	Unsafe   Safety = "unsafe"   // two holders are possible
 )
+
+// TakeOver returns how long after the holder has lost power another node is expected to have the claim. advert is the
+// advertisement interval, down the master-down interval of the node that takes over.
+func TakeOver(mode arbiter.Mode, t witness.Timing, advert, down time.Duration) Window {
+	return Window(grant.TakeOver(mode, t, advert, down))
+}
+
+// ByBucket returns the window of mode quorum for a pair with a bucket.
+func (w Window) ByBucket() Window { return Window(grant.Window(w).ByBucket()) }

@@ -47,17 +47,19 @@ func (s sight) peers() []arbiter.Peer {
 
 // complete returns all evidence, given the part about the peers.
 func (s sight) complete(peers []arbiter.Peer) arbiter.Input {
+	barred := s.barred()
 	in := arbiter.Input{
-		Now:       s.now,
-		Mode:      s.n.cfg.Mode,
-		Holding:   s.is(Adding, Held),
-		Barred:    s.barred().Text,
-		Token:     s.token,
-		Priority:  s.priority(),
-		Address:   s.address,
-		Isolation: s.n.cfg.Isolation,
-		Reference: arbiter.Yes,
-		Peers:     peers,
+		Now:        s.now,
+		Mode:       s.n.cfg.Mode,
+		Holding:    s.is(Adding, Held),
+		Barred:     barred.Text,
+		BarredCode: barred.Code,
+		Token:      s.token,
+		Priority:   s.priority(),
+		Address:    s.address,
+		Isolation:  s.n.cfg.Isolation,
+		Reference:  arbiter.Yes,
+		Peers:      peers,
 	}
 	if s.n.cfg.Reference {
 		in.Reference = s.n.reference.answer(s.now, s.n.keeper.Fresh())
@@ -286,18 +288,37 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	return lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name
 }
 
-// successor returns the best candidate among the peers: of those that are heard and ready for the claim, the one with
-// the highest priority; empty: there is none.
-func (s sight) successor() string {
-	best, name := arbiter.ClaimReport{}, ""
-	for _, p := range s.n.peers.nodes {
-		peer := s.n.peers.by[p]
-		cr, ok := peer.report.Claim(s.cfg.Name)
-		if !ok || cr.Barred != "" || !peer.heard(s.now, s.n.keeper.Fresh()) || cr.State != vrrp.StateBackup.String() {
-			continue
+// hindrance says why a node would not take the claim even if it were handed over; zero: it would.
+func (s sight) hindrance(name string) arbiter.Reason {
+	p, text := s.n.peers.by[name], ""
+	if name == s.n.cfg.Name {
+		if why := s.barred(); why.Code != "" || s.agreed(vrrp.StateBackup) {
+			return why
 		}
-		if name == "" || cr.Priority > best.Priority {
-			best, name = cr, p
+		return arbiter.Because(arbiter.ReasonOther, "it is "+s.state().String())
+	}
+	switch r, known := p.report.Claim(s.cfg.Name); {
+	case p.report.Leaving:
+		text = "solovip was stopped there"
+	case !p.heard(s.now, s.n.keeper.Fresh()):
+		text = "it is not heard"
+	case !known:
+		text = "its configuration does not have the claim"
+	case r.Barred != "":
+		return r.Reason()
+	case r.State != vrrp.StateBackup.String():
+		text = "it is " + r.State
+	}
+	return arbiter.Because(arbiter.ReasonOther, text)
+}
+
+// successor returns the best candidate among the peers: of those that have no hindrance, the one with the highest priority; empty: there
+// is none.
+func (s sight) successor() (name string) {
+	var best uint8
+	for _, p := range s.n.peers.nodes {
+		if r, _ := s.n.peers.by[p].report.Claim(s.cfg.Name); s.hindrance(p).Code == "" && (name == "" || r.Priority > best) {
+			best, name = r.Priority, p
 		}
 	}
 	return name
@@ -331,8 +352,7 @@ func (s sight) wish() permission.Wish {
 			continue
 		}
 		w.Stopping = w.Stopping || cr.Guards
-		able := cr.Barred == "" && cr.State == vrrp.StateBackup.String()
-		if able && permission.ComesFirst(arbiter.Request{From: name, Priority: cr.Priority}, w.Priority, s.n.cfg.Name) {
+		if s.hindrance(name).Code == "" && permission.ComesFirst(arbiter.Request{From: name, Priority: cr.Priority}, w.Priority, s.n.cfg.Name) {
 			w.Before++
 		}
 	}

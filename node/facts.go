@@ -159,11 +159,8 @@ func rescuable(s sight) bool {
 func noSpare(s sight, holder string) arbiter.Reason {
 	why := arbiter.Because(arbiter.ReasonOther, "there is no other node")
 	if holder != s.n.cfg.Name {
-		if why = s.barred(); why.Code == "" && s.is(Idle) && !s.agreed(vrrp.StateBackup) {
-			why = arbiter.Because(arbiter.ReasonOther, "its state is "+s.state().String())
-		}
-		if why.Code == "" {
-			return why
+		if why = s.hindrance(s.n.cfg.Name); why.Code == "" || !s.is(Idle) && s.barred().Code == "" {
+			return arbiter.Reason{}
 		}
 		why.Text = about(s.n.cfg.Name, why.Text)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -56,8 +57,9 @@ func (i *idle) settle(now time.Time, c *claim) {
 		if c.early(now, c.failed.respect.until) {
 			return
 		}
-		c.again(now.Add(askEvery))
-		c.askHandover(now)
+		if c.again(now.Add(askEvery)); c.n.outOfReach(now) == "" { // else the holder would let go in vain
+			c.askHandover(now)
+		}
 	case arbiter.Hold:
 		i.take(now, c, wish)
 	}
@@ -112,9 +114,9 @@ func (i *idle) explain(now time.Time, c *claim) {
 		if i.news(now, "nobody") {
 			c.n.tell(Warning, c.cfg.Name, "no holder is known, and nobody can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs().Text)
 		}
-	case c.verdict.Do == arbiter.Handover && now.Before(c.failed.respect.until):
+	case c.verdict.Do == arbiter.Handover && (now.Before(c.failed.respect.until) || c.n.outOfReach(now) != ""):
 		if i.news(now, "respect") {
-			c.n.tell(Info, c.cfg.Name, "leaving the claim to its holder for now, although this node has the higher priority", c.failed.why.Text)
+			c.n.tell(Info, c.cfg.Name, "leaving the claim to its holder for now, although this node has the higher priority", cmp.Or(c.n.outOfReach(now), c.failed.why.Text))
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, "asking for a handover")

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/permission"
@@ -96,6 +95,9 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	}
 	n.replaceClaims(now)
 	n.keeper.Send(now)
+	if n.cfg.Reference && !n.started.IsZero() && n.reference.due(now) {
+		n.emit(AskReference{})
+	}
 	n.reports.settle(now)
 	n.finishStop(now)
 	n.watchdog.settle(now)
@@ -144,10 +146,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 			p.power.done(ev.Off)
 		}
 	case ReferenceDone:
-		n.reference = reference{arbiter.No, now}
-		if ev.Answers {
-			n.reference.answers = arbiter.Yes
-		}
+		n.reference.done(now, ev.Answers)
 	case WitnessDone:
 		n.keeper.WitnessDone(now, ev.ID, ev.Outcome, ev.Err, ev.Refused)
 	case WitnessSeen:
@@ -244,7 +243,7 @@ func (n *Node) start(now time.Time) {
 		n.tell(Warning, "", "this node takes nothing", why)
 	}
 	for _, c := range n.inOrder() {
-		c.since = now
+		c.since, c.given.ordered = now, slices.Contains(n.kept.HandedOver, c.cfg.Name)
 		n.emit(Begin{Claim: c.cfg.Name})
 	}
 	n.fencings.recall(now)

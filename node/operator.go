@@ -13,7 +13,6 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/shellword"
-	"github.com/solovip/solovip/vrrp"
 )
 
 // order carries out an operator's command. Its methods return what happens now, or why the command is refused. They
@@ -103,21 +102,14 @@ func (o order) noClaim(name string) error {
 
 // cannotTake says why another node cannot take the claim; zero: it can.
 func (s sight) cannotTake(name string) arbiter.Reason {
-	p, code, text := s.n.peers.by[name], arbiter.ReasonOther, ""
 	if !s.n.peers.isNode(name) {
-		return arbiter.Because(code, fmt.Sprintf("there is no node %q in the cluster; the nodes are: %s", name, strings.Join(s.n.peers.nodes, ", ")))
+		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("there is no node %q in the cluster; the nodes are: %s", name, strings.Join(s.n.peers.nodes, ", ")))
 	}
-	switch cr, ok := p.report.Claim(s.cfg.Name); {
-	case !p.heard(s.now, s.n.keeper.Fresh()):
-		text = name + " is not heard: see `solovip status`"
-	case !ok:
-		text = fmt.Sprintf("%s does not know the claim %s: do the configurations differ?", name, s.cfg.Name)
-	case cr.Barred != "":
-		code, text = cr.Reason().Code, fmt.Sprintf("%s would not take %s: %s", name, s.cfg.Name, cr.Barred)
-	case cr.State != vrrp.StateBackup.String():
-		text = fmt.Sprintf("%s is not ready for %s: its state is %s", name, s.cfg.Name, cr.State)
+	why := s.hindrance(name)
+	if why.Code != "" {
+		why.Text = fmt.Sprintf("%s would not take %s: %s", name, s.cfg.Name, why.Text)
 	}
-	return arbiter.Because(code, text)
+	return why
 }
 
 // notOff is what to do when another station has the addresses, although the operator says that all others are off.

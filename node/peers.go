@@ -245,37 +245,24 @@ func (n *Node) callBack(now time.Time) {
 
 // outOfReach says why nobody could give this node permission now; empty: somebody could.
 func (n *Node) outOfReach(now time.Time) string {
-	return n.keeper.OutOfReach(now, func(name string) string {
-		p := n.peers.by[name]
-		switch {
-		case p.alive == arbiter.No, !p.witness && (p.seen.IsZero() || now.Sub(p.seen) > n.keeper.Fresh()):
-			return name
-		case p.report.Disk != "":
-			return name + " (it cannot store its state)"
-		}
-		return ""
-	})
+	return n.keeper.OutOfReach(now, func(name string) string { return n.cannotVote(now, name, n.cfg.Name, nil) })
 }
 
-// reference is an address that has to answer before an isolated node takes a claim.
-type reference struct {
-	answers arbiter.Tri
-	at      time.Time // when it was asked or has answered
-}
-
-// ask reports whether the reference address has to be asked again. If so, the last answer no longer counts.
-func (r *reference) ask(now time.Time, fresh time.Duration) bool {
-	if now.Sub(r.at) <= fresh/2 {
-		return false
+// cannotVote returns the name of a member that could not promise anything to the node asker after a loss, with the reason if it is
+// reachable; empty: it could.
+func (n *Node) cannotVote(now time.Time, member, asker string, lost []string) string {
+	p, disk := n.peers.by[asker], n.disk
+	if member != n.cfg.Name {
+		p = n.peers.by[member]
+		disk = p.report.Disk
 	}
-	*r = reference{arbiter.Unknown, now}
-	return true
-}
-
-// answer returns the last answer of the reference address while that is fresh, else Unknown.
-func (r *reference) answer(now time.Time, fresh time.Duration) arbiter.Tri {
-	if now.Sub(r.at) > fresh {
-		return arbiter.Unknown
+	cutOff := p != nil && (p.alive == arbiter.No || !p.witness && (p.seen.IsZero() || now.Sub(p.seen) > n.keeper.Fresh()) ||
+		slices.Contains(lost, p.path.Via) && p.path.Via != "" && now.Sub(p.direct) > n.keeper.Fresh())
+	switch {
+	case cutOff, slices.Contains(lost, member):
+		return member
+	case disk != "":
+		return member + " (it cannot store its state)"
 	}
-	return r.answers
+	return ""
 }

@@ -89,6 +89,8 @@ func (r *reports) publish(now time.Time) {
 	r.at = now
 	next := r.report(now)
 	if !next.Same(r.last) || !now.Before(r.next) {
+		why := r.n.blocked(now)
+		next.Blocked, next.BlockedCode = why.Text, why.Code
 		r.last = next
 		r.seq++
 		next.Seq = r.seq

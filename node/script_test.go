@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/golden"
 	"github.com/solovip/solovip/permission"
@@ -548,6 +549,7 @@ func (s *scriptRun) peer(p *peerSim, words []string) error {
 
 // setup is everything that is needed to create a node.
 type setup struct {
+	source grant.Source // besides those of the mode
 	Config
 	Restored
 	fresh bool         // its disk is new

@@ -78,14 +78,10 @@ func (v view) claim(c *claim) status.Claim {
 		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: status.Age(v.now, shownSince(c)),
 		Token: c.permission.Known(), Priority: c.priority(), Why: at.why(), RemainingMS: -1,
 		Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: at.needs().Text,
-		WitnessLost: at.ifWitnessLost(), PeersLost: ifPeersLost(at),
 	}
 	s.Holder, s.HolderBy = at.holder()
 	s.HolderMS = v.heldFor(c, s.Holder)
-	if len(v.n.peers.by) > 0 {
-		o := lookAhead(at)
-		s.Next, s.IfLost, s.LettingGo = o.next, o.losses(), o.giver
-	}
+	at.forecast().show(&s)
 	if c.is(Held) {
 		s.Token = c.token
 		s.Permission = c.verdict.Why
@@ -193,4 +189,14 @@ func (n *Node) Counters() map[string]vrrp.Counters {
 		}
 	}
 	return all
+}
+
+// unlisted reports whether the members have agreed on a list without this node.
+func (v view) unlisted() bool {
+	if !v.n.keeper.Needed() {
+		return false
+	}
+	members, _ := v.n.keeper.Members()
+	_, listed := members.Member(v.n.cfg.Name)
+	return members.Epoch > 0 && !listed
 }

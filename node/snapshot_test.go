@@ -50,8 +50,8 @@ func TestSnapshots(t *testing.T) {
 		{"veto, holder", "node mode=veto peers=n2 guarded\n" + holderScene},
 		{"veto, backup", "node mode=veto peers=n2 guarded\n" + backupScene},
 		{"quorum, holder", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + holderScene},
-		{"quorum, backup", "node mode=quorum peers=n2 witnesses=w1\n" + backupScene},
-		{"lease, holder", "node mode=lease peers=n2 guarded group=G\npeer n2 alive\n" + holderScene},
+		{"quorum, backup", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene},
+		{"lease, holder", "node mode=lease peers=n2 guarded group=G\npeer n2 alive\nlease n2 on\n" + holderScene},
 		{"lease, backup", "node mode=lease peers=n2 guarded\n" + leasedScene},
 		{"lease, holder while the witness is silent", "node mode=lease peers=n2 guarded\n" + holderScene + "\nwitness down\nrun 5s"},
 	} {
@@ -86,53 +86,64 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"lease, holder, a peer not heard", "node mode=lease peers=n2,n3\n" + holderScene,
-			"this node lets go within 2.84s: n3 is not heard and cannot promise",
+			"this node lets go within 2.84s: the witness is silent, and n3 cannot promise",
 			"this node keeps the claim by its lease",
 		},
 		{
 			"lease, backup", "node mode=lease peers=n2\n" + leasedScene,
-			"nobody takes over from a holder that dies until the witness is back; a handover in order still works",
-			"this node takes the claim once the holder has not renewed its lease for 3s, and not before",
+			"n2 keeps the claim by promises of all other nodes, for as long as they all answer, but nobody could take over from it",
+			"this node takes the claim after 2.29s to 3s, unless the holder still has permission",
+		},
+		{
+			"lease, backup, fenced", "node mode=lease peers=n2\n" + leasedScene + "\nfence VI_1\nrun 1s",
+			"n2 keeps the claim by promises of all other nodes, for as long as they all answer, but nobody could take over from it",
+			"this node takes nothing: this node is fenced (operator), and waits for an operator's `solovip fence clear`",
 		},
 		{
 			"lease, holder by promises", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 5s",
 			"this node keeps the claim by promises of all other nodes, for as long as they all answer",
-			"this node lets go within 2.84s: the witness is silent too",
+			"this node lets go within 2.84s: the witness is silent, and n2 cannot promise",
 		},
 		{
 			"lease, backup, witness silent", "node mode=lease peers=n2\n" + leasedScene + "\nwitness down\nrun 5s",
-			"nobody takes over from a holder that dies until the witness is back; a handover in order still works",
-			"nothing is taken: the witness is silent too",
+			"n2 keeps the claim, but nobody could take over from it",
+			"this node takes nothing: the witness is silent, and n2 cannot promise",
 		},
 		{
 			"lease, holder, the other one has stopped in order", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 3s\npeer n2 left\nrun 5s",
-			"this node keeps the claim by promises of all other nodes, for as long as they all answer",
-			"nothing would change: every other node has stopped, and left a promise behind",
+			"this node keeps the claim by promises of all other nodes: n2 has stopped, and left its promise behind",
+			"this node keeps the claim by promises of all other nodes: n2 has stopped, and left its promise behind",
 		},
 		{
 			"lease, holder by an operator's word", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\npeer n2 silent\nrun 10s\ntake VI_1 n2\nrun 2s",
-			"this node keeps the claim, on an operator's word that the members that are not heard are off",
-			"this node keeps the claim, on an operator's word that the members that are not heard are off",
+			"this node keeps the claim on an operator's word that the members that are not heard are off",
+			"this node keeps the claim on an operator's word that the members that are not heard are off",
 		},
 		{
-			"quorum, holder", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene,
-			"nothing would change: the nodes are a majority without it",
-			"this node lets go within 2.84s unless a majority of voters answers",
+			"quorum, holder", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + holderScene,
+			"this node keeps the claim by promises of a majority of voters",
+			"this node keeps the claim by promises of a majority of voters",
+		},
+		{
+			"quorum, holder, the witness was never heard", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene,
+			"this node keeps the claim by promises of a majority of voters",
+			"this node lets go within 2.84s: n2, w1 cannot promise",
 		},
 		{
 			"quorum, holder by an operator's word", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene + "\npeer n2 silent\nrun 10s\ntake VI_1 n2 w1\nrun 2s",
-			"this node keeps the claim, on an operator's word that the members that are not heard are off",
-			"this node keeps the claim, on an operator's word that the members that are not heard are off",
+			"this node keeps the claim on an operator's word that the members that are not heard are off",
+			"this node keeps the claim on an operator's word that the members that are not heard are off",
 		},
 		{
 			"quorum, backup", "node mode=quorum peers=n2 witnesses=w1\nstart",
-			"nobody could take the claim: without it no majority of voters answers",
-			"this node takes the claim only with promises of a majority of voters",
+			"nobody holds the claim now",
+			"this node takes nothing: n2, w1 cannot promise",
 		},
 		{
 			"lease, removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
-			"nobody takes over from a holder that dies until the witness is back; a handover in order still works",
-			"this node takes nothing: the list of members, as it is, keeps it out",
+			"this node is not a member, and cannot tell: ask a member",
+			"this node takes nothing: this node is not a member of the cluster (epoch 2: node n2 10.0.0.12); run `solovip member add n1 10.0.0.11` on a node that is, " +
+				"or stop solovip here; if all of them are off for good, run `solovip member reset` here",
 		},
 		{
 			"veto, holder", "node mode=veto peers=n2\n" + holderScene,
@@ -142,12 +153,27 @@ func TestWhatIf(t *testing.T) {
 		{
 			"veto, backup, hold", "node mode=veto peers=n2\nstart",
 			"no witness is configured: nothing would change",
-			"this node does not take the claim (on_isolation hold)",
+			"this node takes nothing: no path reaches n2, and on_isolation is hold",
 		},
 		{
 			"veto, backup, claim", "node mode=veto peers=n2 isolation=claim\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes the claim after 3.414s (on_isolation claim); two holders if the peer lives",
+			"this node takes the claim after 2.414s to 3.414s, even if the peer lives and holds it: two holders",
+		},
+		{
+			"veto, backup, fence", "node mode=veto peers=n2 isolation=fence\n" + backupScene,
+			"no witness is configured: nothing would change",
+			"this node has an agent switch the holder off, and takes the claim when that is shown (on_isolation fence)",
+		},
+		{
+			"veto, backup, the reference answers", "node mode=veto peers=n2 isolation=claim reference\n" + backupScene,
+			"no witness is configured: nothing would change",
+			"this node takes the claim after 2.414s to 3.414s, even if the peer lives and holds it: two holders",
+		},
+		{
+			"veto, backup, the reference has died", "node mode=veto peers=n2 isolation=claim reference\n" + backupScene + "\nfail reference gone\nrun 6s",
+			"no witness is configured: nothing would change",
+			"this node takes nothing: no path reaches n2, and the reference address does not answer either: this node itself is cut off",
 		},
 		{
 			"vrrp, holder", "node\nstart\nrun 5s",
@@ -157,7 +183,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"vrrp, backup", "node\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes the claim after 3.414s, even if the peer lives and holds it: two holders",
+			"this node takes the claim after 2.414s to 3.414s, even if the peer lives and holds it: two holders",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -249,7 +275,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other one does not know the name", "node mode=lease peers=n2\nstart\npeer n2\nrun 5s\npeer n2 restarted claim=VI_new layout=another\nrun 1s",
-			"VI_1: nobody would take it over from n1, because n2 does not know the claim VI_1: do the configurations differ?",
+			"VI_1: nobody would take it over from n1, because n2 would not take VI_1: its configuration does not have the claim",
 		},
 		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s", "VI_1: nobody would take it over from n1, because n2 would not take VI_1: ill"},
 		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nrun 10s", "never two holders; the witness answers and every node is heard"},

@@ -9,6 +9,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
@@ -112,7 +113,7 @@ func (s sight) needs() arbiter.Reason {
 	if from, _ := s.advertises(s.now); from != "" {
 		text = "adverts of " + from + " are heard: if it runs, see `solovip member list` there, and let this node in again with `solovip member add` if it is missing; " + text
 	}
-	if s.n.keeper.Voting() && len(silent) == len(s.n.peers.by) {
+	if len(s.n.keeper.States(s.now)) == 0 && len(silent) == len(s.n.peers.by) { // no store could tell it
 		text += "; if others run, and this node was off for a while, see with `solovip member list` there whether it is still a member"
 	}
 	if fenced != nil {
@@ -158,10 +159,8 @@ func (s sight) change() arbiter.Reason {
 	case arbiter.Hold:
 		return arbiter.Because(arbiter.ReasonOther, "nothing: it is being taken")
 	case arbiter.Obtain:
-		if s.n.keeper.Bucket != nil {
-			return arbiter.Because(arbiter.ReasonOther, "the bucket or the other node has to give permission")
-		}
-		return arbiter.Because(arbiter.ReasonOther, "the witness or enough nodes have to give permission")
+		third := append(s.n.keeper.States(s.now), grant.State{Name: "witness"})[0]
+		return arbiter.Because(arbiter.ReasonOther, "the "+third.Name+" or enough nodes have to give permission")
 	case arbiter.Handover:
 		return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, and is being asked")
 	case arbiter.Consult:
@@ -176,120 +175,8 @@ func (s sight) change() arbiter.Reason {
 			return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, or to be gone for as long as its permission lasts")
 		}
 	}
-	if in := s.evidence(); in.Outside != "" && in.ARP == arbiter.Yes || in.Unclaimed == arbiter.No && s.verdict.Manual {
+	if s.verdict.Manual {
 		return s.verdict.Reason()
 	}
 	return arbiter.Because(arbiter.ReasonOther, "the holder's adverts have to be missing for "+s.patience().String()+", or it has to hand over ("+s.verdict.Why+")")
-}
-
-// onWord says what happens to a claim that this node has taken on an operator's word.
-const onWord = "this node keeps the claim, on an operator's word that the members that are not heard are off"
-
-// ifWitnessLost says what would happen if the witness failed now.
-func (s sight) ifWitnessLost() string {
-	if s.n.keeper.Bucket != nil {
-		return ifBucketLost(s)
-	}
-	missing, heard := "", 0
-	for _, name := range s.n.peers.nodes {
-		switch {
-		case s.n.peers.by[name].heard(s.now, s.n.keeper.Fresh()):
-			heard++
-		case !s.n.keeper.PromiseLeft(s.now, name):
-			missing = name
-		}
-	}
-	held := s.is(Held)
-	voting := s.n.keeper.Voting() && len(s.n.peers.witnesses) > 0
-	switch majority := (len(s.n.peers.by)+1)/2 + 1; {
-	case voting && heard+1 >= majority:
-		return "nothing would change: the nodes are a majority without it"
-	case held && s.permission.Vouched(s.now):
-		return onWord
-	case voting && held:
-		return fmt.Sprintf("this node lets go within %v: without it no majority of voters answers", s.n.cfg.Timing.Hold)
-	case voting:
-		return "nobody could take the claim: without it no majority of voters answers"
-	case !s.n.keeper.Leasing():
-		return "no witness is configured: nothing would change"
-	case held && missing == "":
-		return "this node keeps the claim by promises of all other nodes, for as long as they all answer"
-	case held:
-		return fmt.Sprintf("this node lets go within %v: %s is not heard and cannot promise", s.n.cfg.Timing.Hold, missing)
-	}
-	return "nobody takes over from a holder that dies until the witness is back; a handover in order still works"
-}
-
-// keptOut says why this node would take the claim from nobody, whatever fails; empty: it might.
-func keptOut(s sight) string {
-	if s.n.keeper.Excluded() != "" {
-		return "the list of members, as it is, keeps it out"
-	}
-	if s.n.kept.Standby {
-		return "it is in standby"
-	}
-	if s.n.disk != "" {
-		return "its state cannot be stored"
-	}
-	for _, in := range s.instances {
-		if in.fault.Code != "" {
-			return in.fault.Text
-		}
-	}
-	return ""
-}
-
-// ifPeersLost says what would happen if no peer were heard any more.
-func ifPeersLost(s sight) string {
-	held := s.is(Held)
-	if why := keptOut(s); why != "" && !held {
-		return "this node takes nothing: " + why
-	}
-	switch s.n.cfg.Mode {
-	case arbiter.ModeNone:
-		return ""
-	case arbiter.ModeVRRP:
-		if held {
-			return "this node keeps the claim; a peer that is only cut off takes it too: two holders"
-		}
-		return fmt.Sprintf("this node takes the claim after %v, even if the peer lives and holds it: two holders", s.patience())
-	case arbiter.ModeVeto:
-		switch {
-		case held:
-			return "this node keeps the claim; on_isolation of the peer decides whether there are two holders"
-		case s.n.cfg.Isolation == arbiter.IsolationFence:
-			return "this node has an agent switch the peer off, and takes the claim when that is shown (on_isolation fence)"
-		case s.n.cfg.Isolation == arbiter.IsolationClaim:
-			return fmt.Sprintf("this node takes the claim after %v (on_isolation claim); two holders if the peer lives", s.patience())
-		}
-		return "this node does not take the claim (on_isolation hold)"
-	case arbiter.ModeQuorum:
-		if held && s.permission.Vouched(s.now) {
-			return onWord
-		}
-		switch votes := s.n.keeper.BucketVotes(); {
-		case votes && held:
-			return "this node keeps the claim by the vote of the bucket"
-		case votes:
-			return "this node takes the claim by the vote of the bucket, unless the holder renews there"
-		case held:
-			return fmt.Sprintf("this node lets go within %v unless a majority of voters answers", s.n.cfg.Timing.Hold)
-		}
-		return "this node takes the claim only with promises of a majority of voters"
-	case arbiter.ModeLease:
-		switch {
-		case held && s.permission.Vouched(s.now):
-			return onWord
-		case held && !slices.ContainsFunc(s.n.peers.nodes, func(name string) bool { return !s.n.keeper.PromiseLeft(s.now, name) }):
-			return "nothing would change: every other node has stopped, and left a promise behind"
-		case s.n.keeper.Silent(s.now) && held:
-			return fmt.Sprintf("this node lets go within %v: the witness is silent too", s.n.cfg.Timing.Hold)
-		case s.n.keeper.Silent(s.now):
-			return "nothing is taken: the witness is silent too"
-		case held:
-			return "this node keeps the claim by its lease"
-		}
-		return fmt.Sprintf("this node takes the claim once the holder has not renewed its lease for %v, and not before", s.n.cfg.Timing.Wait)
-	}
-	return ""
 }

@@ -82,7 +82,7 @@ func newWorld(cfg setup) (*world, error) {
 	}
 	w.rules.init(cfg)
 	var err error
-	if w.node, err = New(cfg.Config, cfg.Restored); err != nil {
+	if w.node, err = newNode(cfg.Config, cfg.Restored, cfg.source); err != nil {
 		return nil, err
 	}
 	for i, name := range slices.Concat(w.node.peers.nodes, w.node.peers.witnesses) {

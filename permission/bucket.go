@@ -3,8 +3,10 @@ package permission
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/status"
@@ -48,6 +50,13 @@ func (b bucketSource) Begin(claim string) grant.Permit {
 	c := b.k.claims[claim]
 	c.seat = &seat{b: b.Bucket, c: c}
 	return c.seat
+}
+
+func (b bucketSource) Could(_ time.Time, o grant.Outlook) grant.Chance {
+	if slices.Contains(o.Lost, theBucket) || b.Trouble() != nil {
+		return grant.Chance{Text: "the bucket cannot vote"}
+	}
+	return grant.Chance{By: arbiter.ByBucket, Text: "by the vote of the bucket", After: grant.TakeOver(b.k.set.Mode, b.k.set.Timing, o.Advert, o.Down).ByBucket()}
 }
 
 func (b bucketSource) State(time.Time) grant.State {

@@ -238,27 +238,27 @@ func (c *Claim) Owed(now time.Time) bool {
 	return slices.ContainsFunc(c.permits, func(p grant.Permit) bool { return p.Unfinished(now).Stop })
 }
 
-// OutOfReach says which members keep this node from getting permission now; empty: it can get permission. lacks returns
-// the name of a member that cannot promise, with the reason if it is reachable; empty: it can.
-func (k *Keeper) OutOfReach(now time.Time, lacks func(name string) string) string {
-	if !k.Needed() || k.lease != nil && !k.Silent(now) || k.BucketVotes() {
-		return ""
+// Could returns the chance at the first source that would give permission after a loss, or else why none would.
+func (k *Keeper) Could(now time.Time, o grant.Outlook) grant.Chance {
+	if !k.Needed() {
+		return grant.Chance{After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)}
 	}
-	names, needed := k.voters()
-	var silent []string
-	for _, name := range names {
-		if name = lacks(name); name != "" {
-			silent = append(silent, name)
-			needed++
+	var why []string
+	for _, s := range k.sources {
+		switch c := s.Could(now, o); {
+		case c.By != arbiter.ByNothing:
+			return c
+		case c.Text != "":
+			why = append(why, c.Text)
 		}
 	}
-	switch {
-	case needed <= len(names):
-		return ""
-	case k.lease != nil:
-		return fmt.Sprintf("the witness is silent, and %s cannot promise", strings.Join(silent, ", "))
-	case k.Bucket != nil:
-		return fmt.Sprintf("the bucket cannot vote, and %s cannot promise", strings.Join(silent, ", "))
+	return grant.Chance{Text: strings.Join(why, ", and ")}
+}
+
+// OutOfReach says what keeps this node from getting permission now; empty: nothing. lacks is as in a grant.Outlook.
+func (k *Keeper) OutOfReach(now time.Time, lacks func(name string) string) string {
+	if c := k.Could(now, grant.Outlook{Node: k.set.Name, Lacks: lacks}); c.By == arbiter.ByNothing {
+		return c.Text
 	}
-	return "unreachable: " + strings.Join(silent, ", ")
+	return ""
 }

@@ -47,3 +47,13 @@ func (c *Claim) Asked() (at time.Time, missing string) {
 //
 // Deprecated: Use [Keeper.Bar].
 func (k *Keeper) Bars(now time.Time, held bool) string { return k.Bar(now, held).Text }
+
+// Leasing reports whether a witness gives leases.
+//
+// Deprecated: Use [Keeper.States].
+func (k *Keeper) Leasing() bool { return k.lease != nil }
+
+// BucketVotes reports whether a bucket can take the place of the other node's promise now.
+//
+// Deprecated: Use [Keeper.Could].
+func (k *Keeper) BucketVotes() bool { return k.Bucket != nil && k.Bucket.Trouble() == nil }

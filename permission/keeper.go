@@ -201,9 +201,6 @@ func (k *Keeper) Counts(wait time.Duration) time.Duration {
 // Voting reports whether a majority of the members decides, and no witness does.
 func (k *Keeper) Voting() bool { return k.set.Mode == arbiter.ModeQuorum }
 
-// Leasing reports whether a witness gives leases.
-func (k *Keeper) Leasing() bool { return k.lease != nil }
-
 // Start begins to give promises and to ask for them.
 func (k *Keeper) Start(now time.Time) {
 	k.started = now
@@ -366,7 +363,7 @@ func (k *Keeper) Deadline(now time.Time) (due time.Time) {
 	return due
 }
 
-// States returns how the sources stand that are no members of the mesh.
+// States returns how the sources stand that have a store of their own.
 func (k *Keeper) States(now time.Time) (all []grant.State) {
 	for _, s := range k.sources {
 		if state := s.State(now); state.Name != "" {
@@ -438,6 +435,3 @@ func (k *Keeper) voters() (names []string, needed int) {
 	names = slices.Concat(k.nodes, k.witnesses)
 	return names, (len(names) + 1) / 2
 }
-
-// BucketVotes reports whether a bucket can take the place of the other node's promise now.
-func (k *Keeper) BucketVotes() bool { return k.Bucket != nil && k.Bucket.Trouble() == nil }

@@ -2,6 +2,7 @@ package permission
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -44,8 +45,23 @@ func (l *leases) silent(now time.Time) bool {
 	return at.IsZero() || err != nil && now.Sub(at) > l.k.set.Timing.Renew
 }
 
+func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
+	k := l.k
+	left := slices.DeleteFunc(slices.Clone(k.witnesses), func(name string) bool { return slices.Contains(o.Lost, name) })
+	beat, _ := l.Beat(o.Node)
+	switch {
+	case l.silent(now), slices.Contains(o.Lost, theWitness), len(k.witnesses) > 0 && 2*len(left) <= len(k.witnesses):
+		return grant.Chance{Text: "the witness is silent"}
+	case o.Node != k.set.Name && now.Sub(beat) > l.LongestWait():
+		return grant.Chance{Text: o.Node + " does not reach the witness"}
+	case o.Lost != nil && !o.Holds && l.elsewhere() != "":
+		return grant.Chance{Text: l.elsewhere() + " uses another witness"}
+	}
+	return grant.Chance{By: arbiter.ByLease, Text: "by its lease", After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)}
+}
+
 func (l *leases) State(now time.Time) grant.State {
-	s := grant.State{Name: theWitness, Store: l.Stranger(), Out: l.silent(now)}
+	s := grant.State{Name: theWitness, Member: len(l.k.witnesses) > 0, Store: l.Stranger(), Out: l.silent(now)}
 	if s.Store == 0 {
 		s.Store = l.Trusted()
 	}

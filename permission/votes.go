@@ -1,6 +1,7 @@
 package permission
 
 import (
+	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -35,6 +36,30 @@ func (v *voting) Begin(claim string) grant.Permit {
 	names, needed := v.k.voters()
 	c.votes = &votes{c: c, ballot: NewBallot(v.k.set.Timing, names, needed)}
 	return c.votes
+}
+
+func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
+	k := v.k
+	names, needed := k.voters()
+	var missing []string
+	for _, name := range names {
+		if name == o.Node {
+			name = k.set.Name // the question is about another node, and this one has a vote
+		}
+		if why := o.Lacks(name); why != "" && (!o.Holds || !k.PromiseLeft(now, name)) {
+			missing = append(missing, why)
+		}
+	}
+	c := grant.Chance{By: arbiter.ByPromises, Text: "by promises of a majority of voters", After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)}
+	switch {
+	case len(names)-len(missing) < needed:
+		return grant.Chance{Text: strings.Join(missing, ", ") + " cannot promise"}
+	case o.Holds && k.absent(now) != "":
+		c.Text = "by promises of all other nodes: " + k.absent(now) + " has stopped, and left its promise behind"
+	case needed == len(names):
+		c.Text = "by promises of all other nodes, for as long as they all answer"
+	}
+	return c
 }
 
 // votes is its part of one claim.

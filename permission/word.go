@@ -27,6 +27,13 @@ func (f *forcing) Begin(claim string) grant.Permit {
 	return c.word
 }
 
+func (f *forcing) Could(now time.Time, o grant.Outlook) grant.Chance {
+	if c := f.k.claims[o.Claim]; c == nil || o.Node != f.k.set.Name || c.word.Grant(now).By == arbiter.ByNothing {
+		return grant.Chance{}
+	}
+	return grant.Chance{By: arbiter.ByWord, Text: "on an operator's word that the members that are not heard are off"}
+}
+
 // word is its part of one claim.
 type word struct {
 	grant.Passive

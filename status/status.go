@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -261,12 +262,19 @@ type Candidate struct {
 	Priority uint8  `json:"priority"`
 	Barred   string `json:"barred,omitempty"`   // why it would not take the claim; empty: it would
 	Follower bool   `json:"follower,omitempty"` // it is barred only because it is not the leader that another program has chosen
+	// Blocked says why it could not take over from a holder that is lost now, although a handover would work; empty: it could.
+	Blocked     string             `json:"blocked,omitempty"`
+	BlockedCode arbiter.ReasonCode `json:"blocked_code,omitempty"`
 }
+
+// Refusal says why the node would not take over from a holder that is lost now; empty: it would.
+func (c Candidate) Refusal() string { return cmp.Or(c.Barred, c.Blocked) }
 
 // Loss says what would follow from the loss of a member.
 type Loss struct {
 	Member  string `json:"member"`
-	Follows string `json:"follows"` // in words
+	Follows string `json:"follows"`          // in words
+	Holder  string `json:"holder,omitempty"` // who would hold the claim then; empty: nobody, or this node cannot tell
 }
 
 // Services is the state of a claim's guarded services.

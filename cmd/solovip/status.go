@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -19,7 +18,6 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -69,10 +67,17 @@ func answersProbe(c *cli.Context) error {
 		return err
 	}
 	s, err := snapshot(c)
-	if why := provision.Ineligible(s); err == nil && c.Bool("ready") && why != "" {
-		return errors.New("this node could not take " + why)
+	if err != nil || !c.Bool("ready") {
+		return err
 	}
-	return err
+	for _, claim := range s.Claims {
+		for _, next := range claim.Next {
+			if next.Name == s.Node && next.Refusal() != "" && !next.Follower {
+				return fmt.Errorf("this node could not take %s over: %s", claim.Name, next.Refusal())
+			}
+		}
+	}
+	return nil
 }
 
 // view defines how a snapshot is shown.

@@ -189,12 +189,12 @@ func (c card) judged(problems []health.Problem, claim, holder string) card {
 // next returns who would take the claim from its holder.
 func next(all []status.Candidate) string {
 	for _, c := range all {
-		if c.Barred == "" {
+		if c.Refusal() == "" {
 			return fmt.Sprintf("%s, priority %d", c.Name, c.Priority)
 		}
 	}
 	if len(all) > 0 {
-		return "nobody; " + all[0].Name + ": " + all[0].Barred
+		return "nobody; " + all[0].Name + ": " + all[0].Refusal()
 	}
 	return ""
 }

@@ -13,6 +13,9 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 	{"the tokens of a lost node are not skipped", sim.TokensGrow, []Edit{
 		{"permission/leave.go", "c := a.k.claims[name]; name != taken {", "c := a.k.claims[name]; false {"},
 	}, "TestSimLostNodeHasUsedTokensThatNobodyKnows"},
+	{"a node asks for a handover that it cannot use", sim.KeepsHealthy, []Edit{
+		{"node/idle.go", `c.n.outOfReach(now) == "" { // else`, "true { // else"},
+	}, "TestSimNoHandoverInVain"},
 	{"an old fencing ends an adopted holding", sim.KeepsHealthy, []Edit{
 		{"node/fencings.go", "l.n.kept.Kept[r.Claim]; held {", "l.n.kept.Kept[r.Claim]; held && false {"},
 	}, "TestSimReplacedWithAFencingInTheLedger"},

@@ -1,6 +1,9 @@
 package sim
 
-import "github.com/solovip/solovip/node"
+import (
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/status"
+)
 
 // These are faults that random stories draw, for the written ones.
 
@@ -25,3 +28,29 @@ func (h *Host) StopSlowly() { h.trouble.guardSlow = true }
 
 // Serves reports whether the service of the first claim runs.
 func (h *Host) Serves() bool { return h.runsGuard(0) }
+
+// Status returns the node's status; false: the daemon does not run.
+func (h *Host) Status() (status.Snapshot, bool) {
+	if h.daemon == nil {
+		return status.Snapshot{}, false
+	}
+	return h.daemon.node.Snapshot(h.boot()), true
+}
+
+// Lose cuts the power of a node, or of the host that has the witness or the bucket.
+func (w *World) Lose(name string) {
+	if h := w.Host(name); h != nil {
+		h.Crash()
+		return
+	}
+	if w.Store.Switch(false); w.voter != nil {
+		w.voter.stop()
+	}
+}
+
+// HandOver has the operator hand the first claim over.
+func (h *Host) HandOver() {
+	h.world.words++
+	h.daemon.handing[0], h.world.yields = true, true
+	h.daemon.step(node.Handover{ID: h.world.words, Claim: h.claimName(0)})
+}

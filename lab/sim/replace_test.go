@@ -43,3 +43,15 @@ func TestSimKilledWorkerIsReleasedAtOnce(t *testing.T) {
 		s.await(800*time.Millisecond, "n2") // its service may take 500 ms of this to die
 	})
 }
+
+// A node that an operator has made give the claim away does not take it back when its program is replaced.
+func TestSimHandoverOutlastsAReplacedProgram(t *testing.T) {
+	each(t, allModes, func(s stage) {
+		s.Run(10 * time.Second)
+		s.Host("n1").HandOver()
+		s.await(5*time.Second, "n2")
+		s.steady(10*time.Second, "n2")
+		s.Host("n1").Replace(300 * time.Millisecond)
+		s.steady(20*time.Second, "n2")
+	})
+}

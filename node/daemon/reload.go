@@ -80,7 +80,9 @@ func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	if err != nil {
 		return err
 	}
-	if err := d.recovery.Leave(now, kept, d.trackers.Leave()); err != nil {
+	left := d.trackers.Leave()
+	left.HandedOver = d.node.HandedOver()
+	if err := d.recovery.Leave(now, kept, left); err != nil {
 		return err
 	}
 	d.notifier.Leave(claims, next)

@@ -318,7 +318,7 @@ func (j joiner) awaitReady(ctx context.Context) (status.Snapshot, error) {
 	defer cancel()
 	for reason, since := "", time.Now(); ; {
 		s, err := j.opt.Status(ctx)
-		if now := Ineligible(s); now != reason {
+		if now := barredFrom(s); now != reason {
 			reason, since = now, time.Now()
 		}
 		uptime := readyAfter
@@ -344,7 +344,7 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 		others = slices.DeleteFunc(others, func(name string) bool { return MemberNamed(now, name).Address == "" })
 	}
 	text := j.self.Name + " is ready to take over. `solovip status` shows who holds what."
-	if why := Ineligible(now); why != "" {
+	if why := barredFrom(now); why != "" {
 		text = j.self.Name + " cannot take " + why + ". `solovip status` says what to do."
 	} else if b := now.Bucket; b != nil && !b.Votes {
 		text = j.self.Name + " could not take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
@@ -381,8 +381,8 @@ func isolated(s status.Snapshot) bool {
 	return !slices.ContainsFunc(s.Peers, func(p status.Peer) bool { return p.Heard })
 }
 
-// Ineligible names a claim that the node would not take over, with the reason, as "CLAIM over: REASON"; empty: none.
-func Ineligible(s status.Snapshot) string {
+// barredFrom names a claim that the node would not even take by a handover, with the reason, as "CLAIM over: REASON"; empty: none.
+func barredFrom(s status.Snapshot) string {
 	for _, c := range s.Claims {
 		for _, next := range c.Next {
 			if next.Name == s.Node && next.Barred != "" && !next.Follower {

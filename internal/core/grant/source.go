@@ -13,6 +13,8 @@ type Source interface {
 	Runner
 	// Begin returns the source's part of a claim.
 	Begin(claim string) Permit
+	// Could says whether the source would give permission after a loss. It changes nothing.
+	Could(now time.Time, o Outlook) Chance
 	// State says how the source stands.
 	State(now time.Time) State
 	// Show fills in the source's part of the status.
@@ -29,12 +31,13 @@ type Runner interface {
 	Due(now time.Time) time.Time
 }
 
-// State is how a source stands that is no member of the mesh. Other sources have the zero State.
+// State is how a source stands that has a store of its own. Other sources have the zero State.
 type State struct {
-	Name  string       // as operators know it
-	Store uint64       // as arbiter.Report.Store
-	Out   bool         // it has failed
-	Event status.Event // what the history notes when Out changes; zero: nothing is known yet
+	Name   string       // as operators know it
+	Member bool         // it runs on a member of the mesh, and is lost with it
+	Store  uint64       // as arbiter.Report.Store
+	Out    bool         // it has failed
+	Event  status.Event // what the history notes when Out changes; zero: nothing is known yet
 }
 
 // Permit is a source's part of one claim.

@@ -1,8 +1,11 @@
 package runstate
 
 import (
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -11,8 +14,22 @@ import (
 // Left is what a run has left in place.
 type Left = restart.Left
 
+// handedOver is the file for Left.HandedOver.
+type handedOver struct {
+	Claims []string `json:"claims"`
+}
+
+func (r *State) handedOverFile() string {
+	return filepath.Join(filepath.Dir(r.path), "handed-over.json")
+}
+
 // Leave records that a successor may adopt what is held, and with which tokens.
 func (r *State) Leave(now time.Time, s *settings.Settings, kept map[string]node.Kept, left *Left) error {
+	if len(left.HandedOver) > 0 {
+		if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver}, 0o600); err != nil {
+			return err
+		}
+	}
 	left.Hand(now, s, kept, r.Data.Claims)
 	r.Data.Left = left
 	err := r.Write()
@@ -24,10 +41,14 @@ func (r *State) Leave(now time.Time, s *settings.Settings, kept map[string]node.
 
 // Take returns what the previous run left in place, and deletes that note so that no later run adopts it again.
 func (r *State) Take() (*Left, error) {
+	var given handedOver
+	if durable.ReadJSON(r.handedOverFile(), &given) == nil { // without the file the priorities decide, as after a restart
+		_ = os.Remove(r.handedOverFile())
+	}
 	left := r.Data.Left
 	if left == nil {
 		return nil, nil
 	}
-	r.Data.Left = nil
+	r.Data.Left, left.HandedOver = nil, given.Claims
 	return left, r.Write()
 }

@@ -47,6 +47,9 @@ type Plan struct {
 func Decide(f Found) Plan {
 	p := Plan{Restored: f.Stored}
 	p.Restored.Kept, p.Restored.Former = map[string]node.Kept{}, map[string]node.Former{}
+	if f.Left != nil {
+		p.Restored.HandedOver = f.Left.HandedOver
+	}
 	for _, name := range slices.Sorted(maps.Keys(f.Listed)) {
 		c := f.Listed[name]
 		left, inPlace := f.inPlace(name)

@@ -28,6 +28,8 @@ type Left struct {
 	BFD       map[string]bool      `json:"bfd,omitempty"`       // the same for BFD sessions
 	Processes map[string]bool      `json:"processes,omitempty"` // and for tracked processes
 	Files     map[string]int       `json:"files,omitempty"`     // by path: the last number of each tracked file
+	// HandedOver is as in node.Restored. It has a file of its own, because release 0.2.0 refuses further fields.
+	HandedOver []string `json:"-"`
 }
 
 // LeftClaim is the permission for one claim. Times are counted from the boot.

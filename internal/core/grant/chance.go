@@ -1,7 +1,6 @@
-package node
+package grant
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -9,18 +8,38 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
+// Outlook asks whether a node could get permission for a claim after a loss.
+type Outlook struct {
+	Claim, Node string
+	Holds       bool     // the node has the claim, and is to keep it
+	Lost        []string // members, and sources by their names
+	// Lacks returns the name of a member that could not vote then, with the reason if it is reachable; empty: it could.
+	Lacks func(member string) string
+	// Advert is the advertisement interval, and Down the master-down interval.
+	Advert, Down time.Duration
+}
+
+// Chance answers an Outlook. The zero Chance is that of a source which has no part in the question.
+type Chance struct {
+	By    arbiter.By // ByNothing: it could not
+	Text  string     // how it would hold, as in "by its lease", or else why it could not
+	After Window     // how long after the loss of the holder it would have the claim
+}
+
 // Window is the time within which something is expected.
 type Window struct{ Soonest, Latest time.Duration }
 
-// String returns the window in milliseconds, as in "2.29s to 3s".
-func (w Window) String() string {
-	return fmt.Sprintf("%v to %v", w.Soonest.Round(time.Millisecond), w.Latest.Round(time.Millisecond))
+func (w Window) notBefore(other Window) Window {
+	return Window{max(w.Soonest, other.Soonest), max(w.Latest, other.Latest)}
 }
+
+// ReportEvery is how often a node reports its state to the mesh, even if nothing has changed.
+const ReportEvery = 200 * time.Millisecond
 
 // ByBucket returns the window of mode quorum for a pair with a bucket. The time of three of the store's answers comes on top.
 func (w Window) ByBucket() Window {
 	wait := bucket.SilentAfter + bucket.Wait
-	return Window{max(w.Soonest, wait-reportEvery), max(w.Latest, wait)}
+	return w.notBefore(Window{wait - ReportEvery, wait})
 }
 
 // TakeOver returns how long after the holder has lost power another node is expected to have the claim. advert is the
@@ -34,7 +53,7 @@ func TakeOver(mode arbiter.Mode, t witness.Timing, advert, down time.Duration) W
 	case arbiter.ModeLease:
 		return byPermission // once the lease has expired nobody waits for adverts
 	case arbiter.ModeQuorum:
-		return Window{max(byAdverts.Soonest, byPermission.Soonest), max(byAdverts.Latest, byPermission.Latest)}
+		return byAdverts.notBefore(byPermission)
 	case arbiter.ModeNone, arbiter.ModeVRRP, arbiter.ModeVeto:
 	}
 	return byAdverts

@@ -1,0 +1,270 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// A forecast has no rules of its own. It copies the evidence, takes out what is lost, lets all waits end, asks the sources whether they
+// could still give permission, and calls arbiter.Decide. Of another node it knows only what that node reports.
+
+// forecast is a claim as it is now, from which losses are played.
+type forecast struct {
+	sight
+	present arbiter.Input
+	holder  occupant
+	giver   string // without a holder: the node that has let go of the addresses, and waits for its guarded services to stop
+}
+
+func (s sight) forecast() forecast {
+	f := forecast{sight: s, present: s.evidence(), holder: tenant(s)}
+	if f.holder.name == "" {
+		f.giver = lettingGo(s)
+	}
+	return f
+}
+
+// lettingGo returns the node that keeps the claim only until its guarded services have stopped; empty: there is none.
+func lettingGo(s sight) string {
+	if s.is(Leaving) && s.cfg.Guarded {
+		return s.n.cfg.Name
+	}
+	for _, name := range s.n.peers.nodes {
+		p := s.n.peers.by[name]
+		if r, _ := p.report.Claim(s.cfg.Name); p.heard(s.now, s.n.keeper.Fresh()) && r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() {
+			return name
+		}
+	}
+	return ""
+}
+
+// outcome is what one node would decide after a loss.
+type outcome struct {
+	grant.Chance
+	blocked arbiter.Reason // why it would not hold the claim; zero: it would
+	shoots  bool           // it would first have a fence agent switch the lost node off
+}
+
+// after returns what a node would decide if those members and sources were lost. holds says that it has the claim now.
+func (f forecast) after(node string, holds bool, lost ...string) outcome {
+	n, in := f.n, f.present
+	if node != n.cfg.Name {
+		in = arbiter.Input{Now: f.now, Mode: in.Mode, Isolation: in.Isolation, Reference: arbiter.Yes}
+	} else if n.cfg.Reference {
+		in.Reference = n.reference.last
+	}
+	silent := append(n.peers.unheard(f.now, n.keeper.Fresh()), lost...)
+	o := outcome{Chance: n.keeper.Could(f.now, grant.Outlook{
+		Claim: f.cfg.Name, Node: node, Holds: holds, Lost: lost, Lacks: func(member string) string { return n.cannotVote(f.now, member, node, silent) },
+		Advert: f.instances[0].cfg.VRRP.AdvertInterval, Down: f.patience(),
+	})}
+	in.Holding, in.Want, in.By, in.Until = holds, arbiter.WantVacant, o.By, time.Time{}
+	if o.By != arbiter.ByNothing {
+		in.Until = f.now.Add(n.cfg.Timing.Hold)
+	}
+	in.Lease, in.Bound, in.ARP, in.Unclaimed, in.Off = arbiter.Lease{}, arbiter.Bond{}, arbiter.No, arbiter.Yes, arbiter.Unknown
+	in.Peers = nil
+	for _, p := range append(slices.Clip(f.present.Peers), arbiter.Peer{Name: n.cfg.Name, Alive: arbiter.Yes, Holds: arbiter.No}) {
+		if p.Holds == arbiter.Unknown || slices.Contains(lost, p.Name) {
+			in.Peers = append(in.Peers, arbiter.Peer{Name: p.Name, Alive: arbiter.No})
+		}
+	}
+	v := arbiter.Decide(in)
+	if o.shoots = v.Do == arbiter.Shoot; o.shoots {
+		in.Off = arbiter.Yes
+		v = arbiter.Decide(in)
+	}
+	switch {
+	case v.Code == arbiter.ReasonPermission:
+		o.blocked = arbiter.Because(v.Code, o.Text)
+	case v.Do != arbiter.Hold:
+		o.blocked = v.Reason()
+	case !holds && node != n.cfg.Name:
+		r := n.peers.by[node].report
+		o.blocked = arbiter.Because(r.BlockedCode, status.Named(r.Blocked, node))
+	}
+	return o
+}
+
+// blocked says why this node could not take over from a holder that is lost now, although it is not barred. That is the same for all claims.
+func (n *Node) blocked(now time.Time) arbiter.Reason {
+	if i := slices.IndexFunc(n.inOrder(), func(c *claim) bool { return c.is(Idle) && c.said.Barred == "" }); i >= 0 {
+		if f := n.inOrder()[i].at(now).forecast(); f.holder.name != "" {
+			return f.after(n.cfg.Name, false, f.holder.name).blocked
+		}
+	}
+	return arbiter.Reason{}
+}
+
+// candidates returns the nodes other than the holder in the order in which they would take the claim; those that would
+// not come last, with the reason.
+func (f forecast) candidates() (all []status.Candidate) {
+	for _, name := range append([]string{f.n.cfg.Name}, f.n.peers.nodes...) {
+		if name == f.holder.name || name == f.giver {
+			continue
+		}
+		why := f.hindrance(name)
+		c := status.Candidate{Name: name, Priority: f.priority(), Barred: why.Text, Follower: why.Code == arbiter.ReasonFollower}
+		if p := f.n.peers.by[name]; p != nil {
+			r, _ := p.report.Claim(f.cfg.Name)
+			c.Priority = r.Priority
+		}
+		if why.Code == "" {
+			why = f.after(name, false, cmp.Or(f.holder.name, f.giver)).blocked
+			c.Blocked, c.BlockedCode = why.Text, why.Code
+		}
+		all = append(all, c)
+	}
+	slices.SortStableFunc(all, func(a, b status.Candidate) int {
+		switch {
+		case (a.Refusal() == "") != (b.Refusal() == ""):
+			if a.Refusal() == "" {
+				return -1
+			}
+			return 1
+		case permission.ComesFirst(arbiter.Request{From: a.Name, Priority: a.Priority}, b.Priority, b.Name):
+			return -1
+		}
+		return 1
+	})
+	return all
+}
+
+// show fills in the part of the status that is about the future.
+func (f forecast) show(c *status.Claim) {
+	n := f.n
+	next, third := f.candidates(), slices.Clone(n.peers.witnesses)
+	for _, source := range n.keeper.States(f.now) {
+		if !source.Member {
+			third = append(third, source.Name)
+		}
+	}
+	switch {
+	case len(third) == 0:
+		c.WitnessLost = "no witness is configured: nothing would change"
+	case f.present.Holding:
+		c.WitnessLost = f.ofThisNode(third)
+	default:
+		_, c.WitnessLost = f.ofCluster(next, third...)
+	}
+	if c.PeersLost = f.ofThisNode(n.peers.nodes); len(n.peers.by) == 0 {
+		return
+	}
+	c.Next, c.LettingGo = next, f.giver
+	for _, name := range append(slices.Sorted(slices.Values(append([]string{n.cfg.Name}, n.peers.nodes...))), third...) {
+		l := status.Loss{Member: name}
+		l.Holder, l.Follows = f.ofCluster(next, name)
+		c.IfLost = append(c.IfLost, l)
+	}
+}
+
+// ofThisNode says what this node would do if those members and sources could not be reached any more.
+func (f forecast) ofThisNode(lost []string) string {
+	const self = "this node"
+	o, mode := f.after(f.n.cfg.Name, f.present.Holding, lost...), f.n.cfg.Mode
+	switch {
+	case !f.present.Holding && o.blocked.Code != "":
+		return self + " takes nothing: " + o.blocked.Text
+	case !f.present.Holding && !o.shoots && !mode.Permits():
+		return f.takes(self, o) + ", even if the peer lives and holds it: two holders"
+	case !f.present.Holding && mode.Permits():
+		return f.takes(self, o) + ", unless the holder still has permission"
+	case !f.present.Holding:
+		return f.takes(self, o)
+	case o.blocked.Code != "" || mode.Permits():
+		return f.keeps(self, o)
+	case mode.ByEvidence():
+		return f.keeps(self, o) + "; on_isolation of the peer decides whether there are two holders"
+	}
+	return f.keeps(self, o) + "; a peer that is only cut off takes it too: two holders"
+}
+
+// ofCluster returns who would hold the claim if those members and sources lost power now, and says so in words.
+func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, follows string) {
+	holder = cmp.Or(f.holder.name, f.giver)
+	switch {
+	case view{f.n, f.now}.unlisted():
+		return "", "this node is not a member, and cannot tell: ask a member"
+	case holder == "":
+		return "", "nobody holds the claim now"
+	case slices.Contains(lost, holder):
+		taker, o := f.taker(next, lost)
+		switch {
+		case taker != "":
+			return taker, f.takes(taker, o)
+		case o.blocked.Code == "" && f.n.reports.differs():
+			return "", "no other node is ready for this claim; one whose configuration has the addresses in another claim would take them"
+		}
+		return "", "nobody would hold the claim: " + cmp.Or(o.blocked.Text, "no other node is ready to take it")
+	case f.giver != "":
+		if i := slices.IndexFunc(next, func(c status.Candidate) bool { return c.Barred == "" && !slices.Contains(lost, c.Name) }); i >= 0 {
+			return next[i].Name, next[i].Name + " takes the claim when the guarded services have stopped on " + holder
+		}
+		return "", "no other node would be ready to take the claim from " + holder
+	}
+	var o outcome
+	if f.holder.by != byAdvert { // else it may run keepalived, which needs no permission
+		o = f.after(holder, true, lost...)
+	}
+	if o.blocked.Code != "" {
+		taker, _ := f.taker(next, lost)
+		return taker, f.keeps(holder, o)
+	}
+	if o.By == f.after(holder, true).By {
+		o.Text = "" // that does not change
+	}
+	if taker, _ := f.taker(next, append(slices.Clip(lost), holder)); taker == "" {
+		return holder, f.keeps(holder, o) + ", but nobody could take over from it"
+	}
+	return holder, f.keeps(holder, o)
+}
+
+// taker returns the first of the candidates that would take the claim after the loss. If none would, the outcome says what blocks the first.
+func (f forecast) taker(next []status.Candidate, lost []string) (name string, first outcome) {
+	for _, c := range next {
+		if c.Barred != "" || slices.Contains(lost, c.Name) {
+			continue
+		}
+		o := f.after(c.Name, false, lost...)
+		if o.blocked.Code == "" {
+			return c.Name, o
+		}
+		first.blocked = cmp.Or(first.blocked, o.blocked)
+	}
+	return "", first
+}
+
+// takes puts the outcome of a node that would take the claim into words.
+func (f forecast) takes(who string, o outcome) string {
+	if o.shoots {
+		return who + " has an agent switch the holder off, and takes the claim when that is shown (on_isolation fence)"
+	}
+	return fmt.Sprintf("%s takes the claim after %v", who, Window(o.After)) + servicesLater(f.sight)
+}
+
+// keeps does so for a node that holds it.
+func (f forecast) keeps(who string, o outcome) string {
+	switch {
+	case o.blocked.Code != "":
+		return fmt.Sprintf("%s lets go within %v: %s", who, f.n.cfg.Timing.Hold, o.blocked.Text)
+	case o.Text != "":
+		return who + " keeps the claim " + o.Text
+	}
+	return who + " keeps the claim"
+}
+
+// Window is the time within which something is expected.
+type Window grant.Window
+
+// String returns the window in milliseconds, as in "2.29s to 3s".
+func (w Window) String() string {
+	return fmt.Sprintf("%v to %v", w.Soonest.Round(time.Millisecond), w.Latest.Round(time.Millisecond))
+}
