@@ -212,7 +212,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		case !in.machine.Wants():
 		case in.preempts && s.given.ordered:
 			// An operator gave the claim away, so it is not preempted.
-		case in.preempts && leavesForLack(s) != "":
+		case in.preempts && s.leavesForLack() != "":
 		case in.preempts:
 			want = max(want, arbiter.WantPreempt)
 		default:
@@ -361,7 +361,7 @@ func (s sight) wish() permission.Wish {
 
 // holder returns who holds the claim, and the source of that knowledge; empty: nobody is known to.
 func (s sight) holder() (name, by string) {
-	if s.is(Held) || prepares(s.claim) {
+	if s.is(Held) || s.prepares() {
 		return s.n.cfg.Name, "this node"
 	}
 	for _, p := range s.evidence().Peers {
@@ -369,16 +369,16 @@ func (s sight) holder() (name, by string) {
 			return p.Name, fmt.Sprintf("mesh, %v, %v ago", p.Path, p.Age.Round(time.Millisecond))
 		}
 	}
-	if r := s.permission.Record(s.now); r.Holder != "" && s.now.Sub(r.Renewed) < s.n.cfg.Timing.Wait && !denies(s, r.Holder) {
+	if r := s.permission.Record(s.now); r.Holder != "" && s.now.Sub(r.Renewed) < s.n.cfg.Timing.Wait && !s.denies(r.Holder) {
 		return r.Holder, fmt.Sprintf("%s, renewed %v ago", r.Source, s.now.Sub(r.Renewed).Round(time.Millisecond))
 	}
 	if m := hearing(s.now, s.instances); m != nil {
 		name, _ := stationed(s, m.MasterAddr())
-		if p := s.n.peers.by[name]; denies(s, name) && p.seen.After(m.MasterHeard()) {
+		if p := s.n.peers.by[name]; s.denies(name) && p.seen.After(m.MasterHeard()) {
 			return "", "" // it has let go since its last advert, and its goodbye was lost
 		}
 		overdue := s.now.Sub(m.MasterHeard()) > m.MasterDownInterval()/2
-		if nodes := s.n.peers.nodes; overdue && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(name string) bool { return !denies(s, name) }) {
+		if nodes := s.n.peers.nodes; overdue && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(name string) bool { return !s.denies(name) }) {
 			return "", "" // the same, by a node whose adverts had another source than its address in the cluster block
 		}
 	}
@@ -386,7 +386,7 @@ func (s sight) holder() (name, by string) {
 }
 
 // denies reports whether another node is heard, and says that it does not hold the claim.
-func denies(s sight, name string) bool {
+func (s sight) denies(name string) bool {
 	p := s.n.peers.by[name]
 	return p != nil && s.peer(p).Holds == arbiter.No
 }

@@ -29,7 +29,7 @@ func (v view) judgement() status.Judgement {
 	for i, c := range v.n.inOrder() {
 		own.Claims = append(own.Claims, c.at(v.now).report())
 		if h := &facts.Holdings[i]; h.Holder != "" && v.n.keeper.Needed() { // in plain VRRP other nodes are not known
-			h.NoSpare = noSpare(c.at(v.now), h.Holder)
+			h.NoSpare = c.at(v.now).noSpare(h.Holder)
 		}
 	}
 	return diagnose.Cluster(facts, own)
@@ -54,7 +54,7 @@ func (v view) localFacts() *diagnose.Node {
 		})
 	}
 	for _, c := range n.inOrder() {
-		if is := claimFacts(c.at(v.now)); !is.Healthy() {
+		if is := c.at(v.now).claimFacts(); !is.Healthy() {
 			f.Claims = append(f.Claims, is)
 		}
 	}
@@ -72,7 +72,7 @@ func (v view) clusterFacts() *diagnose.Node {
 	differ := slices.ContainsFunc(f.Peers, func(p diagnose.Peer) bool { return p.Report.Layout != "" && p.Report.Layout != f.Layout })
 	f.Holdings = make([]diagnose.Holding, 0, len(v.n.claims))
 	for _, c := range v.n.inOrder() {
-		h := holdingFacts(c.at(v.now))
+		h := c.at(v.now).holdingFacts()
 		if differ {
 			h.Addresses, h.Services = c.cfg.addresses(), c.cfg.services()
 		}
@@ -91,8 +91,8 @@ func (v view) renews(p *peer) bool {
 	return known && since && !v.hears(p) && !p.report.Leaving && v.now.Sub(beat) < v.n.cfg.Timing.Wait
 }
 
-func claimFacts(s sight) diagnose.Claim {
-	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: serviceFacts(s)}
+func (s sight) claimFacts() diagnose.Claim {
+	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts()}
 	if len(c.Conflicts) > 0 {
 		c.Rival = outsider(s)
 	}
@@ -118,7 +118,7 @@ func claimFacts(s sight) diagnose.Claim {
 	return c
 }
 
-func holdingFacts(s sight) diagnose.Holding {
+func (s sight) holdingFacts() diagnose.Holding {
 	h := diagnose.Holding{
 		Name: s.cfg.Name, Guarded: s.cfg.Guarded || s.cfg.GuardedAlways, OtherName: s.elsewhereNamed(),
 		Forced: s.is(Held) && s.n.keeper.Needed() && s.permission.Vouched(s.now), AdvertsOnly: s.is(Idle) && s.keepalived() && !s.early(s.hollowFrom()),
@@ -131,7 +131,7 @@ func holdingFacts(s sight) diagnose.Holding {
 		m := in.machine
 		return m.State() == vrrp.StateBackup && s.now.Sub(later(m.MasterHeard(), m.Since())) > max(pathLostAfter, 2*m.MasterDownInterval()) && len(m.Refused()) == 0
 	}
-	if t := s.n.history.tenures[h.Name]; t != nil && t.gone.IsZero() && s.now.Sub(t.from) > pathLostAfter && slices.ContainsFunc(s.instances, lost) && !unprepared(s) {
+	if t := s.n.history.tenures[h.Name]; t != nil && t.gone.IsZero() && s.now.Sub(t.from) > pathLostAfter && slices.ContainsFunc(s.instances, lost) && !s.unprepared() {
 		h.AdvertsLost = t.holder
 	}
 	if h.Holder == "" {
@@ -152,11 +152,11 @@ func rescuable(s sight) bool {
 	why := s.unable().Code
 	station, _ := s.link.Stands(s.now)
 	banned := why == arbiter.ReasonFenced && s.n.fencings.open[s.cfg.Name].record.Result == fencing.Done
-	return (why == "" || banned) && station != arbiter.Yes && s.n.keeper.Stranger(s.now) == "" && runsOtherRelease(view{s.n, s.now}) == nil
+	return (why == "" || banned) && station != arbiter.Yes && s.n.keeper.Stranger(s.now) == "" && (view{s.n, s.now}).runsOtherRelease() == nil
 }
 
 // noSpare says why no node would take the claim over from its holder, or returns the zero Reason.
-func noSpare(s sight, holder string) arbiter.Reason {
+func (s sight) noSpare(holder string) arbiter.Reason {
 	why := arbiter.Because(arbiter.ReasonOther, "there is no other node")
 	if holder != s.n.cfg.Name {
 		if why = s.hindrance(s.n.cfg.Name); why.Code == "" || !s.is(Idle) && s.barred().Code == "" {

@@ -27,13 +27,13 @@ type forecast struct {
 func (s sight) forecast() forecast {
 	f := forecast{sight: s, present: s.evidence(), holder: tenant(s)}
 	if f.holder.name == "" {
-		f.giver = lettingGo(s)
+		f.giver = s.lettingGo()
 	}
 	return f
 }
 
 // lettingGo returns the node that keeps the claim only until its guarded services have stopped; empty: there is none.
-func lettingGo(s sight) string {
+func (s sight) lettingGo() string {
 	if s.is(Leaving) && s.cfg.Guarded {
 		return s.n.cfg.Name
 	}
@@ -247,7 +247,7 @@ func (f forecast) takes(who string, o outcome) string {
 	if o.shoots {
 		return who + " has an agent switch the holder off, and takes the claim when that is shown (on_isolation fence)"
 	}
-	return fmt.Sprintf("%s takes the claim after %v", who, Window(o.After)) + servicesLater(f.sight)
+	return fmt.Sprintf("%s takes the claim after %v", who, Window(o.After)) + f.sight.servicesLater()
 }
 
 // keeps does so for a node that holds it.

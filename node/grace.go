@@ -25,7 +25,7 @@ func (s *services) watchGrace(now time.Time) {
 	if s.held.state != guardsStopping || g.began.IsZero() || c.cfg.GuardKill == 0 && !retimed {
 		return
 	}
-	if g.cut.IsZero() && !undisputed(c.at(now)) {
+	if g.cut.IsZero() && !c.at(now).undisputed() {
 		g.cut = now.Add(c.cfg.GuardKill)
 	}
 	end := earliest{g.cut}
@@ -53,7 +53,7 @@ func (s *services) watchGrace(now time.Time) {
 }
 
 // undisputed reports whether this node could still hold the claim if it wanted to.
-func undisputed(s sight) bool {
+func (s sight) undisputed() bool {
 	in := s.evidence()
 	in.Holding, in.Barred = true, s.n.keeper.Bars(s.now, true)
 	outranked := !s.n.cfg.Mode.Consults() && hearing(s.now, s.instances) != nil

@@ -70,7 +70,7 @@ func (g *guards) steer(c *claim, now time.Time, to course) {
 		c.n.emit(to.start)
 	}
 	stop := func(kill bool) {
-		g.part = to.run && !always && !prepares(c) && comesEarly(c)
+		g.part = to.run && !always && !c.prepares() && c.comesEarly()
 		a := StopGuards{Claim: to.start.Claim, Always: always, Kill: kill, Permitted: !kill && (always || c.is(Adding, Held, Leaving)), After: g.part}
 		if g.state, g.grace.began = guardsStopping, (time.Time{}); a.Permitted {
 			g.grace.began = now
@@ -181,14 +181,14 @@ func (s *services) settleHeld(now time.Time) {
 	c := s.c
 	// Once started they keep running, even if the answers that allowed an early start are no longer fresh.
 	started, overlap := s.held.state != guardsOff, c.cfg.Overlap
-	former := serves(c) && (!started || overlap) && s.wait(now)
-	to := course{start: StartGuards{Claim: c.cfg.Name, Token: c.token, Until: c.verdict.Until, Before: prepares(c)}}
-	if to.run = serves(c) && (started || (!former || overlap) && !s.elsewhere(now)); !to.run {
+	former := c.serves() && (!started || overlap) && s.wait(now)
+	to := course{start: StartGuards{Claim: c.cfg.Name, Token: c.token, Until: c.verdict.Until, Before: c.prepares()}}
+	if to.run = c.serves() && (started || (!former || overlap) && !s.elsewhere(now)); !to.run {
 		s.held.why = "" // it says nothing about the next holding
 	} else if !former {
 		s.forgetFormer()
 	}
-	if prepares(c) {
+	if c.prepares() {
 		to.wait = !to.run || !s.succession.read(now)
 	} else {
 		to.wait = !to.run || !c.is(Held) || !s.succession.recorded(now)
@@ -268,8 +268,8 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 	if !ev.On {
 		s.stopped(now, g, what, ev.Err)
 	}
-	if ev.On && ev.Err != nil && serves(s.c) {
-		s.failed(now, g, text != "" && ev.Before && s.c.is(Held) && comesEarly(s.c))
+	if ev.On && ev.Err != nil && s.c.serves() {
+		s.failed(now, g, text != "" && ev.Before && s.c.is(Held) && s.c.comesEarly())
 	}
 }
 

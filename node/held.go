@@ -26,7 +26,7 @@ func shownSince(c *claim) time.Time {
 }
 
 // keeps reports whether the verdict lets this node go on holding the claim. If not, it lets go.
-func keeps(now time.Time, c *claim) bool {
+func (c *claim) keeps(now time.Time) bool {
 	switch {
 	case c.verdict.Do == arbiter.Hold:
 		return true
@@ -40,7 +40,7 @@ func keeps(now time.Time, c *claim) bool {
 }
 
 func (h *held) settle(now time.Time, c *claim) {
-	if !keeps(now, c) || handsOverForLack(now, c) {
+	if !c.keeps(now) || c.handsOverForLack(now) {
 		return
 	}
 	until := deadline(c)

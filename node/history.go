@@ -389,7 +389,7 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	if barred := c.at(now).barred().Text; barred != "" && about(h.n.cfg.Name, barred) != status.Named(t.why, h.n.cfg.Name) {
 		why += "; " + about(h.n.cfg.Name, barred)
 	}
-	unsure := missesNodes(h.n, now) || t.holder != "" && !t.let
+	unsure := h.n.missesNodes(now) || t.holder != "" && !t.let
 	if unsure {
 		t.toldAt = now
 	}

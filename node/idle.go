@@ -81,7 +81,7 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 	}
 	c.token, c.services.from = 0, now
 	if !slices.ContainsFunc(c.instances, func(in *instance) bool { return in.preempts }) {
-		prepare(now, c)
+		c.prepare(now)
 		return
 	}
 	if c.early(now, c.failed.respect.until) {
@@ -120,7 +120,7 @@ func (i *idle) explain(now time.Time, c *claim) {
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, "asking for a handover")
-	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.given.ordered && leavesForLack(c.at(now)) == ""):
+	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.given.ordered && c.at(now).leavesForLack() == ""):
 		i.tellOnce(now, c, key+" "+c.verdict.Peer, text)
 	}
 }

@@ -27,7 +27,7 @@ type lack struct {
 }
 
 // noteLack handles a Lacking.
-func noteLack(now time.Time, n *Node, ev Lacking) {
+func (n *Node) noteLack(now time.Time, ev Lacking) {
 	switch c := n.claims[ev.Claim]; {
 	case c == nil:
 	case ev.What == "":
@@ -49,10 +49,10 @@ func LackOf(n *Node, claim string) Lacking {
 }
 
 // lacks reports whether this host cannot serve all of the claim.
-func lacks(c *claim) bool { return c.failed.lack.what != "" }
+func (c *claim) lacks() bool { return c.failed.lack.what != "" }
 
 // lowered reports whether a tracker lowers the priority of one of the claim's instances.
-func lowered(c *claim) bool {
+func (c *claim) lowered() bool {
 	return slices.ContainsFunc(c.instances, func(in *instance) bool {
 		return slices.ContainsFunc(in.cfg.Tracks, func(t Track) bool {
 			value, known := c.n.tracked[t.Tracker]
@@ -63,7 +63,7 @@ func lowered(c *claim) bool {
 
 // fitter returns the node of the highest priority among those that are ready for the claim, lack nothing of it and pass their checks;
 // empty: there is none. A node is not among them if its release does not say what it lacks, or its file has other addresses.
-func fitter(s sight) (name string) {
+func (s sight) fitter() (name string) {
 	var best arbiter.ClaimReport
 	for _, other := range s.n.peers.nodes {
 		theirs := s.n.peers.by[other].report
@@ -77,12 +77,12 @@ func fitter(s sight) (name string) {
 }
 
 // handsOverForLack lets go of a held claim if something of it has been missing for lackGrace, and another node could serve all.
-func handsOverForLack(now time.Time, c *claim) bool {
+func (c *claim) handsOverForLack(now time.Time) bool {
 	l := &c.failed.lack
-	if !lacks(c) || c.early(now, later(l.since, c.since).Add(lackGrace)) || !c.services.pause.until.IsZero() {
+	if !c.lacks() || c.early(now, later(l.since, c.since).Add(lackGrace)) || !c.services.pause.until.IsZero() {
 		return false
 	}
-	to := fitter(c.at(now))
+	to := c.at(now).fitter()
 	if to == "" || c.permission.Doubtful() || c.permission.Behind(now) {
 		return false // a part of the claim is better than none
 	}
@@ -93,8 +93,8 @@ func handsOverForLack(now time.Time, c *claim) bool {
 
 // leavesForLack returns the holder that this node does not preempt because of what it lacks itself; empty: there is none. It does
 // preempt a holder whose checks fail, and one that lacks something too, unless the claim was handed over from here.
-func leavesForLack(s sight) (holder string) {
-	if !lacks(s.claim) {
+func (s sight) leavesForLack() (holder string) {
+	if !s.lacks() {
 		return ""
 	}
 	for _, name := range s.n.peers.nodes {

@@ -136,7 +136,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 	case Speaks, Link, Tracked:
 		n.applyTracked(now, ev)
 	case Lacking:
-		noteLack(now, n, ev)
+		n.noteLack(now, ev)
 	case PeerReport, PeerOther, PeerRelease, PeerAlive, PeerAsked, PeerAnswered:
 		n.applyMesh(now, ev)
 	case PeerShot:

@@ -52,9 +52,9 @@ func (n *Node) obey(now time.Time, ev Event) {
 		r.Text, r.Err = o.pause(ev)
 	case ClearGuard:
 		r.ID = ev.ID
-		r.Text, r.Err = clearGuard(o, ev.Name)
+		r.Text, r.Err = o.clearGuard(ev.Name)
 	case ExcludeOthers:
-		if r.ID, r.Err = ev.ID, excludeOthers(o, ev); r.Err == nil {
+		if r.ID, r.Err = ev.ID, o.excludeOthers(ev); r.Err == nil {
 			return // the response has to wait
 		}
 	default: // not a command
@@ -134,7 +134,7 @@ func (o order) served(c *claim) error {
 // trust accepts an operator's word that the members that are not heard hold nothing. A master's adverts refute it, and
 // so does a station that answers for an address, unless a member that is heard holds the claim.
 func (o order) trust() (text string, err error) {
-	if err := runsOtherRelease(view(o)); err != nil {
+	if err := view(o).runsOtherRelease(); err != nil {
 		return "", err
 	}
 	for _, c := range o.n.inOrder() {
@@ -162,14 +162,14 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Claim)
-	case servicesWait(c.at(o.now)):
-		return endWait(c.at(o.now), ev.Off)
+	case c.at(o.now).servicesWait():
+		return c.at(o.now).endWait(ev.Off)
 	case !c.is(Idle):
 		return "", fmt.Errorf("this node has %s already (%v)", ev.Claim, c.phase.is())
 	case !n.cfg.Mode.Consults():
 		return "", errors.New("in mode vrrp nobody needs permission: the claim is taken when no master is heard")
 	}
-	if err := runsOtherRelease(view(o)); err != nil && !ev.Forged {
+	if err := view(o).runsOtherRelease(); err != nil && !ev.Forged {
 		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
 	}
 	holder, by := c.at(o.now).holder()
@@ -206,7 +206,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	}
 	n.keeper.Vouch(o.now, ev.Claim)
 	c.services.off = slices.DeleteFunc(off, func(name string) bool { return !slices.Contains(n.peers.nodes, name) })
-	noteWord(c.at(o.now), why)
+	c.at(o.now).noteWord(why)
 	n.tell(Warning, ev.Claim, "taking it without permission", why)
 	return fmt.Sprintf("taking %s: %s; the ordinary rules return by themselves", ev.Claim, why), nil
 }
@@ -269,7 +269,7 @@ func (o order) mayReset(off []string) error {
 	if !o.n.keeper.Needed() {
 		return nil // others may hold already in a mode without permission, too
 	}
-	if err := runsOtherRelease(view(o)); err != nil {
+	if err := view(o).runsOtherRelease(); err != nil {
 		return err
 	}
 	for _, c := range o.n.inOrder() {

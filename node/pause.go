@@ -51,7 +51,7 @@ func (p *pause) values(present trackers, cfg InstanceConfig) trackers {
 }
 
 // guardedBy returns the claim with this name, or else the one that has such a guarded service or guard; nil: there is none.
-func guardedBy(n *Node, name string) *claim {
+func (n *Node) guardedBy(name string) *claim {
 	c := n.claims[name]
 	for _, other := range n.inOrder() {
 		if c == nil && (slices.Contains(other.cfg.Services, name) || slices.Contains(other.cfg.Services, name+".service") || slices.Contains(other.cfg.Guards, name)) {
@@ -63,7 +63,7 @@ func guardedBy(n *Node, name string) *claim {
 
 // pause pauses guarded services, or ends that.
 func (o order) pause(ev PauseGuards) (text string, err error) {
-	c := guardedBy(o.n, ev.Name)
+	c := o.n.guardedBy(ev.Name)
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Name)

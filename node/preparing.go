@@ -14,8 +14,8 @@ type preparing struct{}
 func (*preparing) is() Phase { return Adding }
 
 // prepare begins to put the claim in place, now that its token is stored.
-func prepare(now time.Time, c *claim) {
-	if !comesEarly(c) {
+func (c *claim) prepare(now time.Time) {
+	if !c.comesEarly() {
 		c.add(now)
 		return
 	}
@@ -25,7 +25,7 @@ func prepare(now time.Time, c *claim) {
 
 func (*preparing) settle(now time.Time, c *claim) {
 	switch {
-	case !keeps(now, c):
+	case !c.keeps(now):
 		return
 	case !c.n.cfg.Mode.Consults() && c.want == arbiter.WantNone:
 		c.letGo(now, farewell{why: "another node has become master meanwhile"}, "")
@@ -41,20 +41,20 @@ func (*preparing) settle(now time.Time, c *claim) {
 }
 
 // prepares reports whether the claim's address waits for guards.
-func prepares(c *claim) bool {
+func (c *claim) prepares() bool {
 	_, is := c.phase.(*preparing)
 	return is
 }
 
 // unprepared reports whether the holder's address waits for guards, here or on another node. It sends no adverts meanwhile.
-func unprepared(s sight) bool {
-	return prepares(s.claim) || peerThat(s, func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
+func (s sight) unprepared() bool {
+	return s.prepares() || s.peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
 }
 
 // stillPrepares reports whether another node has the claim, and says that its address waits for guards.
-func stillPrepares(c *claim, node string) bool {
+func (c *claim) stillPrepares(node string) bool {
 	p := c.n.peers.by[node]
-	if p == nil || !comesEarly(c) {
+	if p == nil || !c.comesEarly() {
 		return false
 	}
 	r, _ := p.report.Claim(c.cfg.Name)
@@ -62,9 +62,9 @@ func stillPrepares(c *claim, node string) bool {
 }
 
 // comesEarly reports whether some guards of the claim start before its address.
-func comesEarly(c *claim) bool { return c.cfg.Stateful.Early && Lagging(c.n) == "" }
+func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early && Lagging(c.n) == "" }
 
 // serves reports whether this node has the claim, and its guarded services should run.
-func serves(c *claim) bool {
-	return c.is(Held) || prepares(c) || c.is(Adding) && c.services.held.state != guardsOff
+func (c *claim) serves() bool {
+	return c.is(Held) || c.prepares() || c.is(Adding) && c.services.held.state != guardsOff
 }

@@ -56,7 +56,7 @@ func (r *rejoin) settle(now time.Time, l *line) {
 	if r.upTo != last.At {
 		*r = rejoin{upTo: last.At}
 	}
-	holder := peerThat(c.at(now), func(c arbiter.ClaimReport) bool { return c.Holds && c.Guards })
+	holder := c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.Guards })
 	busy := !c.is(Idle) || c.services.held.state != guardsOff || c.n.stopping || c.n.fencings.open[c.cfg.Name] != nil
 	if holder != last.Node || busy || c.early(now, c.services.pause.until) || c.early(now, r.next) {
 		return
@@ -85,8 +85,8 @@ func (r *rejoin) done(now time.Time, l *line, err error) {
 }
 
 // lineOf returns the line of the claim that an operator means.
-func lineOf(o order, name string) (*line, error) {
-	switch c := guardedBy(o.n, name); {
+func (o order) lineOf(name string) (*line, error) {
+	switch c := o.n.guardedBy(name); {
 	case c == nil:
 		return nil, o.noClaim(name)
 	case c.cfg.Stateful.Guard == "":
@@ -97,8 +97,8 @@ func lineOf(o order, name string) (*line, error) {
 }
 
 // clearGuard lets this node run the service, whatever the record says. It vouches for silent nodes only if they are what it waits for now.
-func clearGuard(o order, name string) (text string, err error) {
-	l, err := lineOf(o, name)
+func (o order) clearGuard(name string) (text string, err error) {
+	l, err := o.lineOf(name)
 	if err != nil {
 		return "", err
 	}
@@ -108,7 +108,7 @@ func clearGuard(o order, name string) (text string, err error) {
 		c.n.keeper.Runs.Clear(l.guard(), l.last().At)
 		c.services.roles.served = true
 		text = fmt.Sprintf("this node no longer stays out of %s: it may take over with the data that it has", c.cfg.Name)
-	case serves(c) && unread:
+	case c.serves() && unread:
 		l.vouched = true
 		text = fmt.Sprintf("starting %s here, although %s. The other nodes stay out until they are cleared", l.guard(), why)
 	case c.cfg.Stateful.Roles && l.last().Node == "":
@@ -122,8 +122,8 @@ func clearGuard(o order, name string) (text string, err error) {
 }
 
 // excludeOthers writes a record that puts all other nodes out. The line responds when that counts.
-func excludeOthers(o order, ev ExcludeOthers) error {
-	l, err := lineOf(o, ev.Name)
+func (o order) excludeOthers(ev ExcludeOthers) error {
+	l, err := o.lineOf(ev.Name)
 	switch {
 	case err != nil:
 		return err

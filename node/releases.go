@@ -46,7 +46,7 @@ func (v view) mismatch(p *peer) status.Mismatch {
 }
 
 // runsOtherRelease returns an error if a node of such a release runs. It is not off then, whatever an operator says.
-func runsOtherRelease(v view) error {
+func (v view) runsOtherRelease() error {
 	for _, name := range v.n.peers.nodes {
 		if m := v.mismatch(v.n.peers.by[name]); m != status.NoMismatch {
 			p := m.Problem(name)

@@ -164,8 +164,8 @@ func (s sight) report() arbiter.ClaimReport {
 	r := arbiter.ClaimReport{
 		Claim: s.cfg.Name, State: s.state().String(), Holds: s.holds(), Guards: s.services.held.state != guardsOff,
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
-		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: condition(s),
-		Lacks: lacks(s.claim), Lowered: lowered(s.claim),
+		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
+		Lacks: s.lacks(), Lowered: s.lowered(),
 	}
 	if s.is(Held) {
 		r.Since = shownSince(s.claim).UnixMilli()

@@ -40,7 +40,7 @@ func (r *roles) settle(now time.Time) {
 	if r.c.services.held.state != guardsOff {
 		r.seen, r.served = arbiter.RoleUnknown, true
 	}
-	if peerThat(r.c.at(now), func(c arbiter.ClaimReport) bool { return c.Guards }) != "" && r.c.services.succession.last().Node != "" {
+	if r.c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Guards }) != "" && r.c.services.succession.last().Node != "" {
 		r.served = true
 	}
 }
@@ -56,7 +56,7 @@ func (r *roles) spares(s sight) bool {
 	case line.keepsOut():
 		return false
 	}
-	return serves(s.claim) || !r.served && s.early(r.first.Add(headStart+2*s.n.cfg.Timing.Wait))
+	return s.serves() || !r.served && s.early(r.first.Add(headStart+2*s.n.cfg.Timing.Wait))
 }
 
 // reported returns the role for the other nodes. A primary that is about to be demoted is not one to wait for.
@@ -73,7 +73,7 @@ func (r *roles) bars(s sight) arbiter.Reason {
 	if !s.cfg.Stateful.Roles || s.services.held.state != guardsOff {
 		return arbiter.Reason{}
 	}
-	other := peerThat(s, func(c arbiter.ClaimReport) bool { return c.Role == arbiter.RolePrimary })
+	other := s.peerThat(func(c arbiter.ClaimReport) bool { return c.Role == arbiter.RolePrimary })
 	switch primary := r.seen == arbiter.RolePrimary; {
 	case other != "" && primary && s.is(Idle):
 		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("%s is a primary here and on %s: stop the one with the older data", guard, other))
@@ -113,7 +113,7 @@ func (r *roles) firstRun(s sight) arbiter.Reason {
 }
 
 // peerThat returns a node that is heard, and whose report on the claim is so; empty: there is none.
-func peerThat(s sight, so func(arbiter.ClaimReport) bool) string {
+func (s sight) peerThat(so func(arbiter.ClaimReport) bool) string {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
 		if c, ok := p.report.Claim(s.cfg.Name); ok && so(c) && p.heard(s.now, s.n.keeper.Fresh()) {

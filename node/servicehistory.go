@@ -21,7 +21,7 @@ type service struct {
 }
 
 // condition returns whether the claim's guarded services run on this node as its holder.
-func condition(s sight) arbiter.Condition {
+func (s sight) condition() arbiter.Condition {
 	only, always := &s.services.held, &s.services.always
 	switch {
 	case !s.is(Held) || !s.cfg.Guarded && !s.cfg.GuardedAlways:
@@ -35,9 +35,9 @@ func condition(s sight) arbiter.Condition {
 }
 
 // conditionOn returns the same for any holder, and why its services fail.
-func conditionOn(s sight, holder string) (is arbiter.Condition, why string) {
+func (s sight) conditionOn(holder string) (is arbiter.Condition, why string) {
 	if holder == s.n.cfg.Name {
-		return condition(s), cmp.Or(s.services.held.why, s.services.always.why)
+		return s.condition(), cmp.Or(s.services.held.why, s.services.always.why)
 	}
 	p := s.n.peers.by[holder]
 	if p == nil {
@@ -57,7 +57,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 		return
 	}
 	if !t.gone.IsZero() {
-		v.ends(t.gone, !t.let || missesNodes(h.n, now))
+		v.ends(t.gone, !t.let || h.n.missesNodes(now))
 		return
 	}
 	switch p := h.n.peers.by[t.holder]; {
@@ -70,7 +70,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 		return
 	}
 	e := status.Event{Claim: c.cfg.Name, Member: t.holder, GapMS: -1}
-	switch is, why := conditionOn(c.at(now), t.holder); {
+	switch is, why := c.at(now).conditionOn(t.holder); {
 	case is == arbiter.Failing && v.failed != t.holder:
 		v.ends(now, false)
 		v.failed, v.why, e.What, e.Why = t.holder, why, status.ServiceFailed, why
@@ -93,7 +93,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 }
 
 // missesNodes reports whether another node is not heard that has not said goodbye. It may hold anything.
-func missesNodes(n *Node, now time.Time) bool {
+func (n *Node) missesNodes(now time.Time) bool {
 	return slices.ContainsFunc(n.peers.nodes, func(name string) bool {
 		p := n.peers.by[name]
 		return !p.heard(now, n.keeper.Fresh()) && !p.report.Leaving

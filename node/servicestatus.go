@@ -12,7 +12,7 @@ import (
 )
 
 // servicesOf returns the state of the claim's guarded services for the status.
-func servicesOf(s sight) status.Services {
+func (s sight) servicesOf() status.Services {
 	var is status.Services
 	if only := &s.services.held; s.cfg.Guarded {
 		is.Guards, is.Strays = only.state.String(), only.strays
@@ -21,7 +21,7 @@ func servicesOf(s sight) status.Services {
 			is.Guards, is.Unseen = status.GuardsUnseen+": "+unseenWhy(only.unseen), true
 		case s.is(Held) && only.state == guardsOff && s.services.told != "":
 			is.Guards += ": " + s.services.told
-		case servicesWait(s):
+		case s.servicesWait():
 			left := s.services.from.Sub(s.now)
 			is.StartsInMS = left.Milliseconds()
 			is.Guards += fmt.Sprintf(": those of the former holder may still run; they start here in %v at the latest", left.Round(100*time.Millisecond))
@@ -29,7 +29,7 @@ func servicesOf(s sight) status.Services {
 	}
 	if line := &s.services.succession; line.guard() != "" {
 		is.LastRan, is.StaysOut = line.last().Node, line.keepsOut()
-		is.Undecided = successionFacts(s).Problem == diagnose.ServiceUnsure
+		is.Undecided = s.successionFacts().Problem == diagnose.ServiceUnsure
 	}
 	if is.Role = string(s.services.roles.seen); s.cfg.Stateful.Roles && s.services.held.state == guardsOn {
 		is.Role = string(arbiter.RolePrimary)
@@ -49,7 +49,7 @@ func unseenWhy(guards string) string {
 }
 
 // servicesLater says how much later than the address the services would start here if their holder lost power; empty: they would not.
-func servicesLater(s sight) string {
+func (s sight) servicesLater() string {
 	if !s.cfg.Guarded || s.cfg.Overlap || !s.n.keeper.Needed() {
 		return ""
 	}
@@ -65,13 +65,13 @@ func called(c ClaimConfig) string {
 }
 
 // serviceFacts returns what is wrong with the guarded services.
-func serviceFacts(s sight) diagnose.Services {
+func (s sight) serviceFacts() diagnose.Services {
 	only, always := &s.services.held, &s.services.always
 	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
 		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
-	down := s.cfg.Guarded && serves(s.claim) && only.state != guardsOn
-	if f := successionFacts(s); f.Problem != (diagnose.Row{}) && !s.early(s.services.pause.until) {
+	down := s.cfg.Guarded && s.serves() && only.state != guardsOn
+	if f := s.successionFacts(); f.Problem != (diagnose.Row{}) && !s.early(s.services.pause.until) {
 		return f
 	}
 	fails := s.cfg.GuardedAlways && (always.state == guardsFailed || always.state == guardsStuck)
@@ -83,9 +83,9 @@ func serviceFacts(s sight) diagnose.Services {
 		return is(diagnose.ServicePaused, "", "")
 	case down && (only.state == guardsStarting || only.state == guardsPrepared) && only.why == "":
 		return is(diagnose.ServiceStarting, called(s.cfg), "")
-	case servicesWait(s):
-		f := is(diagnose.ServiceWaiting, called(s.cfg), cmp.Or(s.services.told, startsWhen(s)))
-		if f.Unheard = unheardInDoubt(s); s.services.told != "" {
+	case s.servicesWait():
+		f := is(diagnose.ServiceWaiting, called(s.cfg), cmp.Or(s.services.told, s.startsWhen()))
+		if f.Unheard = s.unheardInDoubt(); s.services.told != "" {
 			f.Problem = diagnose.ServiceDown
 		}
 		return f
@@ -112,11 +112,11 @@ func serviceFacts(s sight) diagnose.Services {
 }
 
 // successionFacts returns why the record of who last ran the service keeps this node from running it.
-func successionFacts(s sight) diagnose.Services {
+func (s sight) successionFacts() diagnose.Services {
 	line := &s.services.succession
 	f := diagnose.Services{Names: line.guard(), IDs: s.cfg.Services}
 	switch why, unread := line.waits(s); {
-	case line.keepsOut() && peerThat(s, func(c arbiter.ClaimReport) bool { return c.Barred == "" || c.Holds }) == "":
+	case line.keepsOut() && s.peerThat(func(c arbiter.ClaimReport) bool { return c.Barred == "" || c.Holds }) == "":
 		f.Problem, f.Detail = diagnose.ServiceOrphaned, line.whyOut()
 	case line.keepsOut() && line.rejoin.why != "":
 		f.Problem, f.Detail = diagnose.ServiceRejoinFails, line.rejoin.why
@@ -124,7 +124,7 @@ func successionFacts(s sight) diagnose.Services {
 		f.Problem, f.Detail = diagnose.ServiceRejoins, line.whyOut()
 	case line.keepsOut():
 		f.Problem, f.Detail = diagnose.ServiceStaysOut, line.whyOut()
-	case why == "" || !serves(s.claim) || servicesWait(s):
+	case why == "" || !s.serves() || s.servicesWait():
 	case unread && !s.early(s.since.Add(slowAfter)):
 		f.Problem, f.Detail = diagnose.ServiceUnsure, why
 	case unread:

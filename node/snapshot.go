@@ -90,7 +90,7 @@ func (v view) claim(c *claim) status.Claim {
 		}
 	}
 	s.Conflicts = c.link.status(v.now)
-	s.Services = servicesOf(at)
+	s.Services = at.servicesOf()
 	for _, in := range c.instances {
 		s.Instances = append(s.Instances, status.Instance{
 			Name: in.name(), State: in.machine.State().String(), VRID: uint8(in.cfg.VRRP.VRID),

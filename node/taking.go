@@ -29,7 +29,7 @@ func (s *storing) settle(now time.Time, c *claim) {
 	case c.n.cfg.Mode.ByEvidence() && !s.alone(now, c):
 	default:
 		c.n.keeper.Learn(c.cfg.Name, c.token)
-		prepare(now, c)
+		c.prepare(now)
 	}
 }
 

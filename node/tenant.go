@@ -46,7 +46,7 @@ func tenant(s sight) (seen occupant) {
 	if p := underOtherName(s); p != nil {
 		return occupant{p.name, s.permission.Known(), p.seen, byItself}
 	}
-	if holder := s.permission.Record(s.now).Holder; holder != "" && !denies(s, holder) {
+	if holder := s.permission.Record(s.now).Holder; holder != "" && !s.denies(holder) {
 		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
 			return occupant{holder, s.permission.Known(), at, byRecord}
 		}
@@ -55,8 +55,8 @@ func tenant(s sight) (seen occupant) {
 	if m == nil {
 		return occupant{}
 	}
-	holder, known := advertiser(s, m)
-	if holder == s.n.cfg.Name || denies(s, holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
+	holder, known := s.advertiser(m)
+	if holder == s.n.cfg.Name || s.denies(holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
 		return occupant{} // an old advert, or a forged one
 	}
 	return occupant{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
@@ -69,7 +69,7 @@ func (t *tenure) believes(c *claim, seen occupant) bool {
 	case seen.name == t.holder && t.gone.IsZero():
 		return true
 	case seen.by == byItself:
-		return t.gone.IsZero() || !stillPrepares(c, seen.name)
+		return t.gone.IsZero() || !c.stillPrepares(seen.name)
 	case seen.sign.Before(t.sign), seen.name == t.holder && t.let && !seen.sign.After(t.noted):
 		return false
 	case seen.by == byAdvert:
@@ -98,7 +98,7 @@ func underOtherName(s sight) *peer {
 
 // advertiser returns who sends the adverts that a machine hears. Those of IPv6 come from a link-local address, which nobody knows by heart.
 // So the other instances of the claim are asked, and then the only node is meant that does not run solovip yet.
-func advertiser(s sight, m *vrrp.Machine) (name string, known bool) {
+func (s sight) advertiser(m *vrrp.Machine) (name string, known bool) {
 	if name, known = stationed(s, m.MasterAddr()); known || !m.MasterAddr().IsLinkLocalUnicast() {
 		return name, known
 	}

@@ -77,12 +77,12 @@ func (s sight) guardsMayStart() bool {
 	if r.token != 0 && r.token+1 == s.token && s.permission.FormerReleased(s.now, limit, recent) {
 		return true
 	}
-	return s.permission.AllAnswer(s.now, limit) && len(inDoubt(s.claim)) == 0
+	return s.permission.AllAnswer(s.now, limit) && len(s.inDoubt()) == 0
 }
 
 // inDoubt returns the other nodes whose services have not been shown to be off since the wait began: by their own word, or because
 // the host is off. What they said earlier may be out of date.
-func inDoubt(c *claim) []string {
+func (c *claim) inDoubt() []string {
 	since := c.services.waiting
 	return slices.DeleteFunc(slices.Clone(c.n.peers.nodes), func(name string) bool {
 		p, a := c.n.peers.by[name], c.asking.answers[name]
@@ -105,7 +105,7 @@ func (s *services) wait(now time.Time) bool {
 		return false
 	}
 	c.askHolders(now)
-	for _, name := range inDoubt(c) {
+	for _, name := range c.inDoubt() {
 		if p := n.peers.by[name]; n.cfg.Agents && !p.heard(now, n.keeper.Fresh()) && !p.power.runs && now.Sub(p.power.asked) >= retryEvery {
 			p.power.asked, p.power.runs = now, true
 			n.emit(AskPower{Peer: name})
@@ -113,7 +113,7 @@ func (s *services) wait(now time.Time) bool {
 	}
 	if !s.logged && !c.cfg.Overlap && now.Sub(s.waiting) >= slowAfter {
 		s.logged = true
-		n.tell(Info, c.cfg.Name, "the guarded services wait", "they start "+startsWhen(c.at(now)))
+		n.tell(Info, c.cfg.Name, "the guarded services wait", "they start "+c.at(now).startsWhen())
 	}
 	c.early(now, s.from)
 	c.early(now, c.asking.at.Add(askEvery))
@@ -121,14 +121,14 @@ func (s *services) wait(now time.Time) bool {
 }
 
 // servicesWait reports whether the claim is held here, and its services wait for those of an earlier holder.
-func servicesWait(s sight) bool {
-	return s.cfg.Guarded && serves(s.claim) && s.services.held.state == guardsOff && !s.guardsMayStart()
+func (s sight) servicesWait() bool {
+	return s.cfg.Guarded && s.serves() && s.services.held.state == guardsOff && !s.guardsMayStart()
 }
 
 // startsWhen says when the wait ends, and for whom it is.
-func startsWhen(s sight) string {
+func (s sight) startsWhen() string {
 	who := "a former member"
-	if names := inDoubt(s.claim); len(names) > 0 {
+	if names := s.inDoubt(); len(names) > 0 {
 		who = strings.Join(names, " or ")
 	}
 	left := (s.services.from.Sub(s.now) + time.Second - 1).Truncate(time.Second)
@@ -136,15 +136,15 @@ func startsWhen(s sight) string {
 }
 
 // unheardInDoubt returns the nodes for which an operator's word would end the wait.
-func unheardInDoubt(s sight) []string {
-	return slices.DeleteFunc(inDoubt(s.claim), func(name string) bool { return s.n.peers.by[name].heard(s.now, s.n.keeper.Fresh()) })
+func (s sight) unheardInDoubt() []string {
+	return slices.DeleteFunc(s.inDoubt(), func(name string) bool { return s.n.peers.by[name].heard(s.now, s.n.keeper.Fresh()) })
 }
 
 // endWait accepts an operator's word that the nodes are off whose services this holder waits for.
-func endWait(s sight, off []string) (text string, err error) {
-	silent := unheardInDoubt(s)
-	if len(silent) == 0 || len(silent) < len(inDoubt(s.claim)) {
-		return "", fmt.Errorf("this node has %s already, and not all that it waits for are silent; its guarded services start %s", s.cfg.Name, startsWhen(s))
+func (s sight) endWait(off []string) (text string, err error) {
+	silent := s.unheardInDoubt()
+	if len(silent) == 0 || len(silent) < len(s.inDoubt()) {
+		return "", fmt.Errorf("this node has %s already, and not all that it waits for are silent; its guarded services start %s", s.cfg.Name, s.startsWhen())
 	}
 	for _, name := range silent {
 		if !slices.Contains(off, name) {
@@ -153,13 +153,13 @@ func endWait(s sight, off []string) (text string, err error) {
 	}
 	s.services.off = append(s.services.off, silent...)
 	why := "an operator says that these are off: " + strings.Join(silent, ", ")
-	noteWord(s, why)
+	s.noteWord(why)
 	s.n.tell(Warning, s.cfg.Name, "not waiting for the guarded services of the former holder", why)
 	return fmt.Sprintf("starting the guarded services of %s: %s", s.cfg.Name, why), nil
 }
 
 // noteWord writes an operator's word into the ledger.
-func noteWord(s sight, why string) {
+func (s sight) noteWord(why string) {
 	r := s.n.fencings.record(s.now, s.cfg.Name, fencing.Word, why)
 	r.Token, r.Evidence = s.permission.Known(), s.inWords()
 	r.Finish(s.now)

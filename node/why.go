@@ -75,7 +75,7 @@ func (s sight) why() string {
 // keepsAway says that this node does not take the claim back, because an operator has given it away or the host lacks a part of it;
 // empty: it would.
 func keepsAway(s sight) string {
-	if holder := leavesForLack(s); holder != "" {
+	if holder := s.leavesForLack(); holder != "" {
 		return fmt.Sprintf("%s would be missing here, so %s keeps it", s.failed.lack.what, holder)
 	}
 	holder := tenant(s).name

@@ -158,8 +158,8 @@ func TestLeftBehind(t *testing.T) {
 	}
 }
 
-// TestIneligible: "it could" after a join makes people convert the other balancer, which then has no spare.
-func TestIneligible(t *testing.T) {
+// TestBarredFrom: "it could" after a join makes people convert the other balancer, which then has no spare.
+func TestBarredFrom(t *testing.T) {
 	next := func(name, why string) status.Claim {
 		return status.Claim{Name: "VI_1", Next: []status.Candidate{{Name: name, Barred: why}}}
 	}
@@ -171,7 +171,7 @@ func TestIneligible(t *testing.T) {
 		{next("lb02", "eth0 is down"), ""},
 		{next("lb01", "eth0 is down"), "VI_1 over: eth0 is down"},
 	} {
-		if got := Ineligible(status.Snapshot{Node: "lb01", Claims: []status.Claim{c.claim}}); got != c.want {
+		if got := barredFrom(status.Snapshot{Node: "lb01", Claims: []status.Claim{c.claim}}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.claim.Next, got, c.want)
 		}
 	}
