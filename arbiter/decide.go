@@ -142,7 +142,7 @@ type Verdict struct {
 	Do     Do
 	Until  time.Time  // Hold: end of the permission; zero: none is needed
 	Peer   string     // Handover: whom to ask; Shoot: whom to switch off; Refuse: the holder, if one is known
-	Code   ReasonCode // what blocks the node; empty with Hold
+	Code   ReasonCode // from Explain: what blocks the node; empty with Hold
 	Why    string     // the rule and the evidence, in words
 	Manual bool       // Refuse: Why names a command for an operator
 }
@@ -155,8 +155,15 @@ func (v Verdict) Reason() Reason {
 	return Because(cmp.Or(v.Code, ReasonOther), v.Why)
 }
 
-// Decide returns whether the node may hold the claim. The result depends only on in.
+// Decide is Explain without the Code. Programs compare its result with verdicts that have none.
 func Decide(in Input) Verdict {
+	v := Explain(in)
+	v.Code = ""
+	return v
+}
+
+// Explain returns whether the node may hold the claim, and what blocks it. The result depends only on in.
+func Explain(in Input) Verdict {
 	if in.Barred != "" {
 		return Verdict{Code: cmp.Or(in.BarredCode, ReasonOther), Why: in.Barred}
 	}

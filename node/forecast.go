@@ -14,7 +14,7 @@ import (
 )
 
 // A forecast has no rules of its own. It copies the evidence, takes out what is lost, lets all waits end, asks the sources whether they
-// could still give permission, and calls arbiter.Decide. Of another node it knows only what that node reports.
+// could still give permission, and has the arbiter decide. Of another node it knows only what that node reports.
 
 // forecast is a claim as it is now, from which losses are played.
 type forecast struct {
@@ -77,10 +77,10 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 			in.Peers = append(in.Peers, arbiter.Peer{Name: p.Name, Alive: arbiter.No})
 		}
 	}
-	v := arbiter.Decide(in)
+	v := arbiter.Explain(in)
 	if o.shoots = v.Do == arbiter.Shoot; o.shoots {
 		in.Off = arbiter.Yes
-		v = arbiter.Decide(in)
+		v = arbiter.Explain(in)
 	}
 	switch {
 	case v.Code == arbiter.ReasonPermission:

@@ -114,6 +114,8 @@ func TestProbes(t *testing.T) {
 	able, unable := lease(health.Problem{Level: health.Down, Member: "lb02", Text: "a fault"}), lease()
 	s := *unable.Load()
 	s.Claims[0].Next = []status.Candidate{{Name: "lb01", Barred: "eth0 is down"}}
+	blocked := lease()
+	blocked.Load().Claims[0].Next = []status.Candidate{{Name: "lb01", Blocked: "the witness is silent"}}
 	for _, c := range []struct {
 		snap *atomic.Pointer[status.Snapshot]
 		flag string
@@ -123,6 +125,7 @@ func TestProbes(t *testing.T) {
 		{able, "--alive", 0, ""},
 		{able, "--ready", 0, ""},
 		{unable, "--alive", 0, ""},
+		{blocked, "--ready", 1, "solovip: this node could not take VI_1 over: the witness is silent\n"},
 		{unable, "--ready", 1, "solovip: this node could not take VI_1 over: eth0 is down\n"},
 	} {
 		dir, stop := serve(t, c.snap)

@@ -55,7 +55,7 @@ func TestExplain(t *testing.T) {
 			{"name": "lb03", "priority": 150, "barred": "this node is in standby: ` + "`solovip standby off`" + ` ends that"}],
 		"if_lost": [
 			{"member": "lb01", "follows": "lb02 takes the claim after 2.29s to 3s"}, {"member": "lb02", "follows": "lb01 keeps the claim"},
-			{"member": "w1", "follows": "this node keeps the claim by promises of all other nodes, for as long as they all answer"}]}`
+			{"member": "w1", "follows": "lb01 keeps the claim by promises of all other nodes, for as long as they all answer, but nobody could take over from it"}]}`
 	var c status.Claim
 	if err := json.Unmarshal([]byte(claim), &c); err != nil {
 		t.Fatal(err)

@@ -192,7 +192,6 @@ func (l *link) listen() {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1)
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 32<<20)
 		_ = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Usec: 20000})
-		toBoot := time.Until(boottime.Now())
 		frame, oob := make([]byte, 2048), make([]byte, 128)
 		for {
 			n, on, _, _, err := unix.Recvmsg(fd, frame, oob, 0)
@@ -215,6 +214,8 @@ func (l *link) listen() {
 			}
 			sec := int64(binary.NativeEndian.Uint64(cm[0].Data))
 			nsec := int64(binary.NativeEndian.Uint64(cm[0].Data[8:]))
+			// The kernel stamps by the wall clock, which may be set at any time. A pause between the two clocks spoils a reading.
+			toBoot := max(time.Until(boottime.Now()), time.Until(boottime.Now()))
 			l.mu.Lock()
 			l.heard[kind] = append(l.heard[kind], time.Unix(sec, nsec).Add(toBoot))
 			l.mu.Unlock()

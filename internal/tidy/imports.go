@@ -58,7 +58,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"status", "arbiter fencing health internal/format internal/shellword"},
-	{"internal/core/grant", "arbiter fencing status"},
+	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/shellword lvs permission status vrrp witness"},
 	{"node", "arbiter fencing health internal/bucket internal/core/diagnose internal/core/grant internal/format internal/shellword internal/succession permission status vrrp witness"},

@@ -227,3 +227,24 @@ func TestNewerStateIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// The next program learns of a handover once. Release 0.2.0 has to be able to read the run state all the same.
+func TestHandoverIsLeftInAFileOfItsOwn(t *testing.T) {
+	dir, given := t.TempDir(), []string{"VI_1"}
+	r := opened(t, dir)
+	if err := r.Leave(boottime.Now(), &settings.Settings{}, nil, &Left{HandedOver: given}); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(r.path); err != nil || strings.Contains(string(text), "VI_1") {
+		t.Errorf("the run state has: %s, %v", text, err)
+	}
+	for _, want := range [][]string{given, nil} {
+		r = opened(t, dir)
+		if left, err := r.Take(); err != nil || left == nil || !slices.Equal(left.HandedOver, want) {
+			t.Fatalf("left: %+v, %v; want %q handed over", left, err, want)
+		}
+		if err := r.Leave(boottime.Now(), &settings.Settings{}, nil, &Left{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
