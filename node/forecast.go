@@ -247,7 +247,7 @@ func (f forecast) takes(who string, o outcome) string {
 	if o.shoots {
 		return who + " has an agent switch the holder off, and takes the claim when that is shown (on_isolation fence)"
 	}
-	return fmt.Sprintf("%s takes the claim after %v", who, Window(o.After)) + f.sight.servicesLater()
+	return fmt.Sprintf("%s takes the claim after %v", who, Window(o.After)) + f.servicesLater()
 }
 
 // keeps does so for a node that holds it.

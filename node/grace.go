@@ -34,7 +34,7 @@ func (s *services) watchGrace(now time.Time) {
 		if c.is(Leaving) && g.cut.IsZero() {
 			c.permission.Renew(now, c.token, c.priority())
 		}
-		until, _ := c.permission.Until(now)
+		until := c.permission.Grant(now).Until
 		end.add(later(until, g.began))
 		c.again(c.permission.RenewAt(now, until))
 	case g.cut.IsZero():
@@ -55,7 +55,7 @@ func (s *services) watchGrace(now time.Time) {
 // undisputed reports whether this node could still hold the claim if it wanted to.
 func (s sight) undisputed() bool {
 	in := s.evidence()
-	in.Holding, in.Barred = true, s.n.keeper.Bars(s.now, true)
+	in.Holding, in.Barred = true, s.n.keeper.Bar(s.now, true).Text
 	outranked := !s.n.cfg.Mode.Consults() && hearing(s.now, s.instances) != nil
 	return arbiter.Decide(in).Do == arbiter.Hold && !outranked && s.n.fencings.open[s.cfg.Name] == nil
 }

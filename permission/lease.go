@@ -197,7 +197,7 @@ func (l *lease) Unfinished(now time.Time) grant.Unfinished {
 	_, until, ok := l.at.Permission(l.c.name)
 	answers, releasing := !l.at.silent(now), l.at.Releasing(l.c.name)
 	return grant.Unfinished{
-		Holding: answers && !(ok && until.After(now)),
+		Holding: answers && (!ok || !until.After(now)),
 		Release: answers && releasing && now.Before(until),
 		Stop:    now.Before(l.c.k.stopBy) && (releasing || l.Doubtful()),
 	}

@@ -40,7 +40,7 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 	for _, n := range c.Next {
 		switch {
 		case n.Blocked != "":
-			p.line("", fmt.Sprintf("%s takes it only by a handover: %s.", n.Name, status.Named(n.Blocked, n.Name)))
+			p.line("", fmt.Sprintf("%s takes it only by a handover. It would not take over if the holder were lost: %s.", n.Name, status.Named(n.Blocked, n.Name)))
 		case n.Barred != "":
 			p.line("", fmt.Sprintf("%s does not take it: %s.", n.Name, status.Named(n.Barred, n.Name)))
 		case takes:

@@ -35,7 +35,11 @@ var variantRuns = []string{
 }
 
 func TestSolovip(t *testing.T) {
-	playRuns(t, func(run string) bool { return slices.Contains(racedRuns, run) || !raced && slices.Contains(mainRuns, run) })
+	runs := mainRuns
+	if raced {
+		runs = racedRuns
+	}
+	playRuns(t, func(run string) bool { return slices.Contains(runs, run) })
 }
 
 func TestSolovipMore(t *testing.T) {
