@@ -266,6 +266,9 @@ func checkReport(r arbiter.Report) error {
 	if r.Incarnation > maxNumber || r.Epoch > maxNumber {
 		return fmt.Errorf("report of %s has incarnation %d and epoch %d; at most %d", r.Node, r.Incarnation, r.Epoch, uint64(maxNumber))
 	}
+	if len(r.Blocked) > maxWhy {
+		return fmt.Errorf("report of %s: reason of %d bytes; at most %d", r.Node, len(r.Blocked), maxWhy)
+	}
 	if len(r.Claims) > maxClaims {
 		return fmt.Errorf("report of %s has %d claims; at most %d", r.Node, len(r.Claims), maxClaims)
 	}

@@ -92,7 +92,7 @@ func (c *claim) adopt(now time.Time, k Kept) {
 		h.adopted = e.At
 	}
 	c.enter(now, h)
-	c.token = k.Token
+	c.token, c.given.ordered = k.Token, false // an earlier release may have taken it back, and left the note of the handover
 	c.permission.Adopt(k.Token, k.Promised, k.Lasts)
 	if c.cfg.Guarded {
 		c.services.held.state = guardsOn

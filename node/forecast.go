@@ -61,10 +61,14 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	} else if n.cfg.Reference {
 		in.Reference = n.reference.last
 	}
+	var advert time.Duration
+	for _, one := range f.instances {
+		advert = cmp.Or(advert, one.cfg.VRRP.AdvertInterval)
+	}
 	silent := append(n.peers.unheard(f.now, n.keeper.Fresh()), lost...)
 	o := outcome{Chance: n.keeper.Could(f.now, grant.Outlook{
 		Claim: f.cfg.Name, Node: node, Holds: holds, Lost: lost, Lacks: func(member string) string { return n.cannotVote(f.now, member, node, silent) },
-		Advert: f.instances[0].cfg.VRRP.AdvertInterval, Down: f.patience(),
+		Advert: advert, Down: f.patience(),
 	})}
 	in.Holding, in.Want, in.By, in.Until = holds, arbiter.WantVacant, o.By, time.Time{}
 	if o.By != arbiter.ByNothing {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
@@ -71,8 +73,10 @@ func answersProbe(c *cli.Context) error {
 		return err
 	}
 	for _, claim := range s.Claims {
+		// Kubernetes replaces all pods that are not ready at once. While a third node is away, the holder needs this one's vote.
+		away := slices.ContainsFunc(s.Peers, func(p status.Peer) bool { return !p.Witness && !p.Heard && p.Name != claim.Holder })
 		for _, next := range claim.Next {
-			if next.Name == s.Node && next.Refusal() != "" && !next.Follower {
+			if next.Name == s.Node && next.Refusal() != "" && !next.Follower && (!away || next.BlockedCode != arbiter.ReasonPermission) {
 				return fmt.Errorf("this node could not take %s over: %s", claim.Name, next.Refusal())
 			}
 		}

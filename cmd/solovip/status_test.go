@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
@@ -115,7 +116,10 @@ func TestProbes(t *testing.T) {
 	s := *unable.Load()
 	s.Claims[0].Next = []status.Candidate{{Name: "lb01", Barred: "eth0 is down"}}
 	blocked := lease()
-	blocked.Load().Claims[0].Next = []status.Candidate{{Name: "lb01", Blocked: "the witness is silent"}}
+	blocked.Load().Claims[0].Next = []status.Candidate{{Name: "lb01", Blocked: "the witness is silent", BlockedCode: arbiter.ReasonPermission}}
+	blocked.Load().Peers = nil
+	needed := lease()
+	needed.Load().Claims[0].Next, needed.Load().Peers = blocked.Load().Claims[0].Next, []status.Peer{{Name: "lb03"}}
 	for _, c := range []struct {
 		snap *atomic.Pointer[status.Snapshot]
 		flag string
@@ -125,6 +129,7 @@ func TestProbes(t *testing.T) {
 		{able, "--alive", 0, ""},
 		{able, "--ready", 0, ""},
 		{unable, "--alive", 0, ""},
+		{needed, "--ready", 0, ""},
 		{blocked, "--ready", 1, "solovip: this node could not take VI_1 over: the witness is silent\n"},
 		{unable, "--ready", 1, "solovip: this node could not take VI_1 over: eth0 is down\n"},
 	} {

@@ -81,7 +81,7 @@ spec:
             exec: {command: [/usr/bin/solovip, status, --alive]}
             initialDelaySeconds: 10
             timeoutSeconds: 5
-          # Fails if the node here could not take the address over. It is not about the other hosts: Kubernetes replaces all
+          # Fails if the node here could not take the address over. It does not fail because another pod is away: Kubernetes replaces all
           # pods that are not ready at once.
           readinessProbe:
             exec: {command: [/usr/bin/solovip, status, --ready]}

@@ -25,10 +25,8 @@ func (r *State) handedOverFile() string {
 
 // Leave records that a successor may adopt what is held, and with which tokens.
 func (r *State) Leave(now time.Time, s *settings.Settings, kept map[string]node.Kept, left *Left) error {
-	if len(left.HandedOver) > 0 {
-		if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver}, 0o600); err != nil {
-			return err
-		}
+	if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver}, 0o600); err != nil && len(left.HandedOver) > 0 {
+		return err
 	}
 	left.Hand(now, s, kept, r.Data.Claims)
 	r.Data.Left = left
