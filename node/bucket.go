@@ -1,10 +1,7 @@
 package node
 
 import (
-	"time"
-
 	"github.com/solovip/solovip/internal/bucket"
-	"github.com/solovip/solovip/permission"
 )
 
 type (
@@ -22,12 +19,3 @@ type (
 func (AskBucket) action()  {}
 func (BucketDone) event()  {}
 func (BucketTried) event() {}
-
-// applyBucket hands an event to the bucket, if there is one.
-func applyBucket(now time.Time, b *permission.Bucket, ev Event) {
-	if done, is := ev.(BucketDone); is && b != nil {
-		b.Done(now, done.Result)
-	} else if tried, is := ev.(BucketTried); is && b != nil {
-		b.Tried(tried.Err, tried.Lies)
-	}
-}

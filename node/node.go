@@ -151,8 +151,10 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.keeper.WitnessDone(now, ev.ID, ev.Outcome, ev.Err, ev.Refused)
 	case WitnessSeen:
 		n.keeper.WitnessSeen(now, ev.Observation)
-	case BucketDone, BucketTried:
-		applyBucket(now, n.keeper.Bucket, ev)
+	case BucketDone:
+		n.keeper.Bucket.Done(now, ev.Result)
+	case BucketTried:
+		n.keeper.Bucket.Tried(ev.Err, ev.Lies)
 	case GateMeasured:
 		n.keeper.Measured(ev.Late)
 	case Busy:

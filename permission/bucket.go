@@ -21,7 +21,7 @@ type AskBucket struct{ Operation bucket.Operation }
 
 func (AskBucket) action() {}
 
-// Bucket is this node's use of the bucket. A Keeper without one has a nil Bucket.
+// Bucket is this node's use of the bucket. A Keeper without one has a nil Bucket, which ignores results.
 type Bucket struct {
 	k     *Keeper
 	name  string // tells this object from others
@@ -209,7 +209,11 @@ func (b *Bucket) Slow() bool { return b.slow >= 2 }
 func (b *Bucket) Answered() time.Time { return b.answered }
 
 // Tried handles the result of the race. With an error the store has not passed; lies says that it has ignored a condition.
-func (b *Bucket) Tried(err error, lies bool) { b.trial = trial{err == nil, err, lies} }
+func (b *Bucket) Tried(err error, lies bool) {
+	if b != nil {
+		b.trial = trial{err == nil, err, lies}
+	}
+}
 
 // need returns what this node wants of the bucket now.
 func (b *Bucket) need(now time.Time) (need bucket.Need) {
@@ -274,6 +278,9 @@ func (b bucketSource) Due(now time.Time) time.Time {
 
 // Done handles the result of an AskBucket.
 func (b *Bucket) Done(now time.Time, r bucket.Result) {
+	if b == nil {
+		return
+	}
 	before := b.object()
 	out, expected := b.pacer.Done(now, r)
 	if !expected {
