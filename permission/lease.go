@@ -50,6 +50,8 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	left := slices.DeleteFunc(slices.Clone(k.witnesses), func(name string) bool { return slices.Contains(o.Lost, name) })
 	beat, _ := l.Beat(o.Node)
 	switch {
+	case l.silent(now) && o.Node != k.set.Name:
+		return grant.Chance{Text: "the witness is silent as far as " + k.set.Name + " can tell"}
 	case l.silent(now), slices.Contains(o.Lost, theWitness), len(k.witnesses) > 0 && 2*len(left) <= len(k.witnesses):
 		return grant.Chance{Text: "the witness is silent"}
 	case o.Node != k.set.Name && now.Sub(beat) > l.LongestWait():

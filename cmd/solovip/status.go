@@ -74,7 +74,7 @@ func answersProbe(c *cli.Context) error {
 	}
 	for _, claim := range s.Claims {
 		// Kubernetes replaces all pods that are not ready at once. While a third node is away, the holder needs this one's vote.
-		away := slices.ContainsFunc(s.Peers, func(p status.Peer) bool { return !p.Witness && !p.Heard && p.Name != claim.Holder })
+		away := claim.Holder != "" && slices.ContainsFunc(s.Peers, func(p status.Peer) bool { return !p.Witness && !p.Heard && p.Name != claim.Holder })
 		for _, next := range claim.Next {
 			if next.Name == s.Node && next.Refusal() != "" && !next.Follower && (!away || next.BlockedCode != arbiter.ReasonPermission) {
 				return fmt.Errorf("this node could not take %s over: %s", claim.Name, next.Refusal())

@@ -120,6 +120,8 @@ func TestProbes(t *testing.T) {
 	blocked.Load().Peers = nil
 	needed := lease()
 	needed.Load().Claims[0].Next, needed.Load().Peers = blocked.Load().Claims[0].Next, []status.Peer{{Name: "lb03"}}
+	orphaned := lease()
+	orphaned.Load().Claims[0].Holder, orphaned.Load().Claims[0].Next, orphaned.Load().Peers = "", blocked.Load().Claims[0].Next, needed.Load().Peers
 	for _, c := range []struct {
 		snap *atomic.Pointer[status.Snapshot]
 		flag string
@@ -130,6 +132,7 @@ func TestProbes(t *testing.T) {
 		{able, "--ready", 0, ""},
 		{unable, "--alive", 0, ""},
 		{needed, "--ready", 0, ""},
+		{orphaned, "--ready", 1, "solovip: this node could not take VI_1 over: the witness is silent\n"},
 		{blocked, "--ready", 1, "solovip: this node could not take VI_1 over: the witness is silent\n"},
 		{unable, "--ready", 1, "solovip: this node could not take VI_1 over: eth0 is down\n"},
 	} {

@@ -39,10 +39,10 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 	takes := false
 	for _, n := range c.Next {
 		switch {
-		case n.Blocked != "":
+		case n.Blocked != "" && c.Holder != "":
 			p.line("", fmt.Sprintf("%s takes it only by a handover. It would not take over if the holder were lost: %s.", n.Name, status.Named(n.Blocked, n.Name)))
-		case n.Barred != "":
-			p.line("", fmt.Sprintf("%s does not take it: %s.", n.Name, status.Named(n.Barred, n.Name)))
+		case n.Refusal() != "":
+			p.line("", fmt.Sprintf("%s does not take it: %s.", n.Name, status.Named(n.Refusal(), n.Name)))
 		case takes:
 			p.line("", fmt.Sprintf("%s comes after that, with priority %d.", n.Name, n.Priority))
 		default:
