@@ -116,10 +116,10 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status/history", "fencing fencing/ledger internal/format internal/linelog status"},
 
 	// The executor, which the daemon and the simulators share.
-	{"internal/executor/", "arbiter holding holding/placer internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart
+	{"internal/executor/", "arbiter holding holding/placer internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
 
 	// Tools for tests and the lab.
-	{"internal/testing/", "config internal/executor/ internal/wait node node/settings"}, // settings, former releases, a small store
+	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness"}, // settings, former releases, small stores
 	{"internal/deadfs", "internal/testing/"},
 
 	// The parts of the daemons. None knows the loop.
@@ -129,7 +129,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
-	{"internal/command/", "arbiter config config/syntax config/upgrade config/virtual control control/metrics control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/adapter/ internal/boottime internal/bucket internal/daemon/ internal/durable internal/fifo internal/format internal/host/ internal/journal internal/latest internal/mail internal/outlet internal/repeats internal/smallpages internal/wait mesh node/guardian node/launch node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"}, // what commands do besides running a node
+	{"internal/command/", "arbiter config config/syntax config/upgrade config/virtual control control/metrics control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/adapter/ internal/boottime internal/bucket internal/daemon/ internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/journal internal/latest internal/mail internal/outlet internal/repeats internal/smallpages internal/wait mesh node node/guardian node/launch node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"}, // what commands do besides running a node
 	{"node/daemon", "config control internal/boottime internal/command/ internal/daemon/ internal/executor/ internal/lanes internal/latest internal/own internal/shellword internal/wait node node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
@@ -141,8 +141,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/split", ""},
 	{"lab/netns", "health internal/boottime internal/testing/ lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter config fencing holding holding/placer internal/bucket internal/executor/ internal/format mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
-	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ lab/sim node node/settings permission vrrp witness"},                                       // as the simulator
+	{"lab/sim", "arbiter config fencing holding holding/placer internal/bucket internal/executor/ internal/format internal/testing/ mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
+	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node node/settings permission vrrp witness"},                                       // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},

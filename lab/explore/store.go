@@ -1,11 +1,10 @@
 package explore
 
 import (
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/tinyetcd"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
 )
@@ -14,18 +13,11 @@ import (
 type store struct {
 	world *World
 	off   bool
-	data  witness.Observation
+	data  tinyetcd.Records
 	watch [nodes]bool // which nodes are told of changes
 }
 
-func newStore(w *World) *store { return &store{world: w, data: emptyData(1)} }
-
-func emptyData(id uint64) witness.Observation {
-	return witness.Observation{
-		ClusterID: id, Revision: 1, Term: 2, Complete: true,
-		Nodes: map[string]witness.Versioned[witness.NodeRecord]{}, Claims: map[string]witness.Versioned[witness.ClaimRecord]{},
-	}
-}
+func newStore(w *World) *store { return &store{world: w, data: tinyetcd.Empty(1)} }
 
 func (s *store) due() time.Time { return never }
 
@@ -38,7 +30,7 @@ func (s *store) poll() {
 			s.watch[i] = false
 		} else if !s.watch[i] && s.reaches(i) {
 			s.watch[i] = true
-			s.tell(i, s.data)
+			s.tell(i, s.data.Observation)
 		}
 	}
 }
@@ -60,7 +52,7 @@ func (s *store) take(t turn) {
 	s.watch = [nodes]bool{}
 	switch t.kind { //nolint:exhaustive // all others end it
 	case wipe:
-		s.data = emptyData(1)
+		s.data = tinyetcd.Empty(1)
 		s.world.check.Forgot()
 	case start:
 		s.off = false
@@ -76,42 +68,16 @@ func (s *store) receive(m message) {
 	if !ok || s.off {
 		return
 	}
-	done := s.fits(op.Swap)
+	done := s.data.Fits(op.Swap)
 	if done && op.Swap.Writes() {
 		s.write(m.from, op.Swap)
 	}
-	s.world.send(message{from: w1, to: m.from, run: m.run, what: node.WitnessDone{ID: op.ID, Outcome: witness.Outcome{Done: done, Observation: s.data}}}, latency)
-}
-
-// fits reports whether the conditions of a swap are true.
-func (s *store) fits(swap witness.Swap) bool {
-	fits := swap.IfMembers == nil || *swap.IfMembers == s.data.Members.Version
-	for name, version := range swap.IfNodes {
-		fits = fits && s.data.Nodes[name].Version == version
-	}
-	for name, version := range swap.IfClaims {
-		fits = fits && s.data.Claims[name].Version == version
-	}
-	return fits
+	s.world.send(message{from: w1, to: m.from, run: m.run, what: node.WitnessDone{ID: op.ID, Outcome: witness.Outcome{Done: done, Observation: s.data.Observation}}}, latency)
 }
 
 func (s *store) write(by int, swap witness.Swap) {
-	d := &s.data
-	d.Revision++
-	// Answers that are on their way share the old maps.
-	d.Nodes, d.Claims = maps.Clone(d.Nodes), maps.Clone(d.Claims)
-	news := witness.Observation{ClusterID: d.ClusterID, Revision: d.Revision, Nodes: map[string]witness.Versioned[witness.NodeRecord]{}, Claims: map[string]witness.Versioned[witness.ClaimRecord]{}}
-	if swap.Members != nil {
-		d.Members = witness.Versioned[arbiter.Members]{Version: d.Revision, Record: *swap.Members}
-		news.Members = d.Members
-	}
-	for _, r := range swap.Nodes {
-		d.Nodes[r.Node] = witness.Versioned[witness.NodeRecord]{Version: d.Revision, Record: r}
-		news.Nodes[r.Node] = d.Nodes[r.Node]
-	}
+	news := s.data.Write(swap)
 	for _, r := range swap.Claims {
-		d.Claims[r.Claim] = witness.Versioned[witness.ClaimRecord]{Version: d.Revision, Record: r}
-		news.Claims[r.Claim] = d.Claims[r.Claim]
 		s.written(s.world.hosts[by], r)
 	}
 	for i := range s.watch {
@@ -139,6 +105,6 @@ func (s *store) owes(h *host) bool {
 	}
 	return slices.ContainsFunc(slices.Concat(s.world.flight, s.world.held), func(m message) bool {
 		op, ok := m.what.(request)
-		return ok && slices.ContainsFunc(op.Swap.Claims, takes) && s.fits(op.Swap)
+		return ok && slices.ContainsFunc(op.Swap.Claims, takes) && s.data.Fits(op.Swap)
 	})
 }

@@ -1,10 +1,11 @@
 package explore
 
 import (
-	"maps"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/executor/restart"
+	voting "github.com/solovip/solovip/internal/executor/voter"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 )
@@ -12,13 +13,10 @@ import (
 // voter is the mesh witness. It promises, and holds nothing.
 type voter struct {
 	world  *World
-	keeper *permission.Keeper // nil: it is off
-	next   time.Time          // when it reports again
-	seq    uint64
+	keeper *voting.Voter // nil: it is off
+	next   time.Time     // when it reports again
 	began  time.Time
-	disk   permission.Restored
-	bound  permission.Bound
-	done   []permission.Action // writes to the disk that the keeper has to hear of
+	disk   restart.Disk
 }
 
 // reportEvery is how often the voter reports.
@@ -32,18 +30,12 @@ func newVoter(w *World) *voter {
 
 func (v *voter) start() {
 	w := v.world
-	d := &v.disk
-	d.Before = d.Incarnation
-	d.Incarnation = max(d.Incarnation+1<<32, uint64(w.now.UnixNano()))
-	v.bound.Begin(d.Before == 0)
-	kept := *d
-	kept.Bind, kept.Lost, kept.Tokens = v.bound.Next(), v.bound.Lost, maps.Clone(d.Tokens)
+	kept := v.disk.Restored(v.disk.Start(uint64(w.now.UnixNano())))
 	var err error
-	v.keeper, err = permission.New(permission.Settings{Name: memberName(w1), Witness: true, Mode: w.mode, Members: w.members(), Timing: timing()}, kept, v.do)
-	if err != nil {
+	if v.keeper, err = voting.New(permission.Settings{Name: memberName(w1), Members: w.members(), Timing: timing()}, kept, v); err != nil {
 		panic("explore: " + err.Error())
 	}
-	v.began, v.next, v.done, v.seq = w.now, w.now, nil, 0
+	v.began, v.next = w.now, w.now
 	v.keeper.Start(v.now())
 }
 
@@ -59,18 +51,12 @@ func (v *voter) due() time.Time {
 // tick sends a report.
 func (v *voter) tick() {
 	v.next = v.next.Add(reportEvery)
-	v.bound.Pass(v.world.now.Sub(v.began))
-	v.keeper.Remember()
-	m, digest := v.keeper.Members()
-	v.seq++
-	r := arbiter.Report{
-		Node: memberName(w1), Incarnation: v.disk.Incarnation, Seq: v.seq, Mode: v.world.mode, Witness: true,
-		Epoch: m.Epoch, Members: digest, Founding: v.keeper.Founding(),
-	}
+	v.disk.Pass(v.world.now.Sub(v.began))
+	r := v.keeper.Report()
 	for to := range nodes {
 		v.tell(to, r)
 	}
-	v.settle()
+	v.keeper.Finish(v.now())
 }
 
 func (v *voter) tell(to int, what any) { v.world.send(message{from: w1, to: to, what: what}, latency) }
@@ -102,46 +88,16 @@ func (v *voter) receive(m message) {
 	case node.PeerAnswered:
 		v.keeper.Answered(v.now(), what.Answer)
 	}
-	v.settle()
+	v.keeper.Finish(v.now())
 }
 
-// settle completes the handling of an event.
-func (v *voter) settle() {
-	v.keeper.Settle(v.now())
-	for len(v.done) > 0 {
-		a := v.done[0]
-		v.done = v.done[1:]
-		switch a := a.(type) {
-		case permission.StoreToken:
-			v.keeper.Stored(v.now(), a, nil)
-		case permission.StoreMembers:
-			v.keeper.MembersStored(v.now(), a.Enrolled, nil)
-		default: // nothing else is written
-		}
-	}
-}
+func (v *voter) Ask(r arbiter.Request)    { v.tell(memberNumber(r.To), node.PeerAsked{Request: r}) }
+func (v *voter) Keep(a node.Action) error { v.disk.Keep(a); return nil }
+func (v *voter) Tell(permission.Tell)     {}
 
-// do carries out an action of the keeper. Writes to the disk take no time.
-func (v *voter) do(a permission.Action) {
-	switch a := a.(type) {
-	case permission.Ask:
-		a.Request.From = memberName(w1)
-		v.tell(memberNumber(a.Request.To), node.PeerAsked{Request: a.Request})
-	case permission.Reply:
-		v.world.refuses(a.Answer)
-		v.tell(memberNumber(a.Answer.To), node.PeerAnswered{Answer: a.Answer})
-	case permission.StoreToken:
-		if v.disk.Tokens == nil {
-			v.disk.Tokens = map[string]arbiter.Token{}
-		}
-		v.disk.Tokens[a.Claim] = max(v.disk.Tokens[a.Claim], a.Token)
-		v.bound.Promise(a.Bind)
-		v.done = append(v.done, a)
-	case permission.StoreMembers:
-		v.disk.Enrolled = a.Enrolled
-		v.done = append(v.done, a)
-	default: // only nodes emit the others
-	}
+func (v *voter) Answer(a arbiter.Answer) {
+	v.world.refuses(a)
+	v.tell(memberNumber(a.To), node.PeerAnswered{Answer: a})
 }
 
 func (v *voter) owes(*host) bool { return false }

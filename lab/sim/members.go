@@ -193,7 +193,7 @@ func (w *World) succeed(h, by *Host) {
 // promises or before the witness lost its data.
 func (h *Host) knowsMoreThanTheWitness() bool {
 	for i, c := range h.world.Shape.Claims {
-		if h.token(i) > h.world.Store.data.claims[c.Name].Record.Token {
+		if h.token(i) > h.world.Store.data.Claims[c.Name].Record.Token {
 			return true
 		}
 	}

@@ -66,7 +66,7 @@ func (h *Host) belongs() bool {
 // witnessServes reports whether the host reaches an etcd or a bucket that works without a fault.
 func (w *World) witnessServes(h *Host) bool {
 	s := w.Store
-	return (w.Shape.Mode == arbiter.ModeLease && h.disk.Witness == s.data.id || w.paired()) && s.Up && !s.ReadOnly && s.Slow == 0 && s.Loses == 0 &&
+	return (w.Shape.Mode == arbiter.ModeLease && h.disk.Witness == s.data.ClusterID || w.paired()) && s.Up && !s.ReadOnly && s.Slow == 0 && s.Loses == 0 &&
 		w.reaches(h.number, len(w.Hosts), Etcd)
 }
 
@@ -123,14 +123,14 @@ func (w *World) lost(h *Host, claim int, cause string) {
 	// The record of a node that has left counts for as long as that node's timing says. Its promise counts for as long
 	// as the holder's timing says.
 	if slices.ContainsFunc(w.Hosts, func(o *Host) bool {
-		r := w.Store.data.claims[h.claimName(claim)].Record
+		r := w.Store.data.Claims[h.claimName(claim)].Record
 		return o.disk.Left && r.Holder == o.Name && !r.Released && o.file.Timing.Wait > h.file.Timing.Wait
 	}) {
 		cause = "it waits for the record of one with a slower timing"
 	}
 	// The node before it handed over by its promise while it did not reach the witness, and then froze. Its record counts for
 	// longer than its promise.
-	r := w.Store.data.claims[h.claimName(claim)].Record
+	r := w.Store.data.Claims[h.claimName(claim)].Record
 	if r.Holder != "" && r.Holder != h.Name && !r.Released && w.Now-h.security[claim].taken <= w.most.Timing.Wait {
 		cause = "it waits for the record of the node before it"
 	}

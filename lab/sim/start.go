@@ -94,7 +94,7 @@ func (h *Host) beginAgain(life int) {
 // nodes have restored their list at the witness.
 func (h *Host) misled() bool {
 	w := h.world
-	return w.Shape.Mode == arbiter.ModeLease && !h.Rash && h.disk.blank() && w.Store.data.members.Version == 0 &&
+	return w.Shape.Mode == arbiter.ModeLease && !h.Rash && h.disk.blank() && w.Store.data.Members.Version == 0 &&
 		slices.ContainsFunc(w.Hosts, func(o *Host) bool { return w.planned(o) && !o.disk.blank() })
 }
 

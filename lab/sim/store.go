@@ -3,12 +3,11 @@ package sim
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/testing/tinyetcd"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
 )
@@ -28,32 +27,15 @@ type Store struct {
 	world *World
 	run   int // numbers the starts; connections and the messages on them do not survive a restart
 	data  records
-	view  *witness.Observation // of data; nil: it has to be made again
 }
 
 type records struct {
-	id       uint64
-	term     uint64 // counts the starts of an etcd with this disk
-	revision int64
-	members  witness.Versioned[arbiter.Members]
-	nodes    map[string]witness.Versioned[witness.NodeRecord]
-	claims   map[string]witness.Versioned[witness.ClaimRecord]
-	object   bucket.Object
+	tinyetcd.Records
+	object bucket.Object
 }
-
-// firstTerm is the term of an etcd that has started with an empty disk.
-const firstTerm = 2
 
 func newStore(w *World) *Store {
-	return &Store{holds: map[string]time.Duration{}, Up: true, world: w, data: emptyDisk(1)}
-}
-
-// emptyDisk returns the data of a new etcd with this cluster ID.
-func emptyDisk(id uint64) records {
-	return records{
-		id: id, term: firstTerm, revision: 1,
-		nodes: map[string]witness.Versioned[witness.NodeRecord]{}, claims: map[string]witness.Versioned[witness.ClaimRecord]{},
-	}
+	return &Store{holds: map[string]time.Duration{}, Up: true, world: w, data: records{Records: tinyetcd.Empty(1)}}
 }
 
 // Switch starts or stops the etcd. Its data stay.
@@ -63,8 +45,7 @@ func (s *Store) Switch(up bool) {
 	case s.Up && !up:
 		s.hangUp()
 	case up && !s.Up:
-		s.data.term++
-		s.view = nil
+		s.data.Term++
 	}
 	s.Up = up
 	s.world.look()
@@ -74,11 +55,11 @@ func (s *Store) Switch(up bool) {
 func (s *Store) Wipe() {
 	s.world.note("the witness is wiped")
 	// An etcd that is set up in the same way has the same ID, otherwise it has a new one.
-	s.put(emptyDisk(s.data.id + uint64(s.world.Rand.IntN(2))))
+	s.put(records{Records: tinyetcd.Empty(s.data.ClusterID + uint64(s.world.Rand.IntN(2)))})
 }
 
 // Replace puts an empty etcd of another cluster in the place of this one.
-func (s *Store) Replace() { s.put(emptyDisk(s.data.id + 1)) }
+func (s *Store) Replace() { s.put(records{Records: tinyetcd.Empty(s.data.ClusterID + 1)}) }
 
 // Backup copies the data. The returned function restores the copy.
 func (s *Store) Backup() func() {
@@ -87,21 +68,21 @@ func (s *Store) Backup() func() {
 		if s.world.Shape.Bucket && s.world.Now-made < youngestBackup {
 			return
 		}
-		s.world.note("the witness is restored from a backup, revision %d -> %d", s.data.revision, old.revision)
-		old.term++ // if the data directory was copied back
+		s.world.note("the witness is restored from a backup, revision %d -> %d", s.data.Revision, old.Revision)
+		old.Term++ // if the data directory was copied back
 		if s.world.chance(2) {
-			old.term = firstTerm // if it was a snapshot
+			old.Term = tinyetcd.FirstTerm // if it was a snapshot
 		}
-		if s.world.Now-made <= s.world.most.Timing.Wait && old.term == s.data.term {
-			old.term++ // nobody makes a backup, stops the etcd and restores it that quickly
+		if s.world.Now-made <= s.world.most.Timing.Wait && old.Term == s.data.Term {
+			old.Term++ // nobody makes a backup, stops the etcd and restores it that quickly
 		}
 		s.put(old)
 	}
 }
 
 func (s *Store) put(r records) {
-	for name, had := range s.data.claims {
-		if had.Record.Token > r.claims[name].Record.Token {
+	for name, had := range s.data.Claims {
+		if had.Record.Token > r.Claims[name].Record.Token {
 			s.world.Check.Unrecorded(name, had.Record.Token)
 		}
 	}
@@ -110,7 +91,7 @@ func (s *Store) put(r records) {
 			s.world.Check.Unrecorded(name, had.Token)
 		}
 	}
-	s.data, s.view = r, nil
+	s.data = r
 	s.world.Check.Forgot()
 	s.hangUp()
 	s.world.distrust()
@@ -119,7 +100,6 @@ func (s *Store) put(r records) {
 // hangUp ends all connections. Messages that are still on their way do not arrive.
 func (s *Store) hangUp() {
 	s.run++
-	s.view = nil
 	for _, h := range s.world.Hosts {
 		if h.daemon != nil {
 			h.daemon.breakWatch()
@@ -129,54 +109,30 @@ func (s *Store) hangUp() {
 
 // do carries out a swap.
 func (s *Store) do(by *daemon, swap witness.Swap) witness.Outcome {
-	done := swap.IfMembers == nil || *swap.IfMembers == s.data.members.Version
-	for name, version := range swap.IfNodes {
-		done = done && s.data.nodes[name].Version == version
-	}
-	for name, version := range swap.IfClaims {
-		done = done && s.data.claims[name].Version == version
-	}
+	done := s.data.Fits(swap)
 	// A new machine cannot tell a wiped witness from that of a new cluster, and knows no token of the holdings since the wipe: see
 	// "Lost disks" in docs/limits.md. Two holders are an error all the same.
-	if done && swap.Members != nil && s.data.members.Version == 0 && by.host.disk.Enrolled.Members.Epoch == 0 {
+	if done && swap.Members != nil && s.data.Members.Version == 0 && by.host.disk.Enrolled.Members.Epoch == 0 {
 		s.world.Check.Forgot()
 	}
 	// The list that the node followed when it sent the swap counts. It may have heard of a newer one since.
 	own := slices.IndexFunc(swap.Nodes, func(r witness.NodeRecord) bool { return r.Node == by.host.Name && r.Epoch != 0 })
-	if done && own >= 0 && swap.Members == nil && s.data.members.Version != 0 {
-		s.world.Check.Wrote(s.world.Now, by.host.Name, swap.Nodes[own].Epoch, s.data.members.Record.Epoch)
+	if done && own >= 0 && swap.Members == nil && s.data.Members.Version != 0 {
+		s.world.Check.Wrote(s.world.Now, by.host.Name, swap.Nodes[own].Epoch, s.data.Members.Record.Epoch)
 		s.world.report()
 	}
 	if done && swap.Writes() {
 		s.write(by.host, swap)
 	}
-	return witness.Outcome{Done: done, Observation: s.observe()}
+	return witness.Outcome{Done: done, Observation: s.data.Observation}
 }
 
 func (s *Store) write(by *Host, swap witness.Swap) {
-	s.view = nil
-	s.data.revision++
-	news := witness.Observation{ClusterID: s.data.id, Revision: s.data.revision}
+	news := s.data.Write(swap)
 	if swap.Members != nil {
-		s.data.members = witness.Versioned[arbiter.Members]{Version: s.data.revision, Record: *swap.Members}
-		news.Members = s.data.members
 		s.world.note("the witness has the members %v", swap.Members)
 	}
-	if len(swap.Nodes) > 0 {
-		s.data.nodes = maps.Clone(s.data.nodes) // observations that were handed out share the old map
-		news.Nodes = make(map[string]witness.Versioned[witness.NodeRecord], len(swap.Nodes))
-	}
-	if len(swap.Claims) > 0 {
-		s.data.claims = maps.Clone(s.data.claims)
-		news.Claims = make(map[string]witness.Versioned[witness.ClaimRecord], len(swap.Claims))
-	}
-	for _, r := range swap.Nodes {
-		v := witness.Versioned[witness.NodeRecord]{Version: s.data.revision, Record: r}
-		s.data.nodes[r.Node], news.Nodes[r.Node] = v, v
-	}
 	for _, r := range swap.Claims {
-		v := witness.Versioned[witness.ClaimRecord]{Version: s.data.revision, Record: r}
-		s.data.claims[r.Claim], news.Claims[r.Claim] = v, v
 		s.written(by, r)
 	}
 	for _, h := range s.world.Hosts {
@@ -201,17 +157,6 @@ func (s *Store) written(h *Host, r witness.ClaimRecord) {
 		w.Check.Released(w.Now, r.Claim, h.sighting(w.Shape.claim(r.Claim)))
 		w.report()
 	}
-}
-
-// observe returns all data. Nobody may change them.
-func (s *Store) observe() witness.Observation {
-	if s.view == nil {
-		s.view = &witness.Observation{
-			ClusterID: s.data.id, Revision: s.data.revision, Term: s.data.term, Complete: true,
-			Members: s.data.members, Nodes: s.data.nodes, Claims: s.data.claims,
-		}
-	}
-	return *s.view
 }
 
 var (
@@ -313,7 +258,7 @@ func (d *daemon) resync() {
 	w, i, etcd := d.host.world, d.host.number, len(d.host.world.Hosts)
 	if d.runs() && w.Store.Up && w.reachable(i) {
 		d.watch = watch{on: true, life: d.watch.life + 1, last: w.Now}
-		d.stream(w.Store.observe(), w.latency(i, etcd, Etcd))
+		d.stream(w.Store.data.Observation, w.latency(i, etcd, Etcd))
 		return
 	}
 	d.host.after(watchPause, d.resync)

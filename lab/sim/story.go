@@ -147,7 +147,7 @@ func (h *Host) newDisk() bool {
 
 // newDisk reports the same for the mesh witness.
 func (v *voter) newDisk() bool {
-	return v.world.Shape.Mode == arbiter.ModeQuorum && v.up && v.bound.Lost
+	return v.world.Shape.Mode == arbiter.ModeQuorum && v.up && v.disk.Lost
 }
 
 // Calm ends all faults and starts everything that is off.

@@ -57,7 +57,7 @@ func (d *daemon) underway(t take) bool {
 	case t.landed != 0:
 		return d.version < t.landed
 	}
-	return s.data.nodes[d.host.Name].Version == t.ownIf && d.version <= t.ownIf
+	return s.data.Nodes[d.host.Name].Version == t.ownIf && d.version <= t.ownIf
 }
 
 // promises has the checker judge a promise that the daemon gives.

@@ -1,10 +1,12 @@
 package sim
 
 import (
-	"maps"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/executor/restart"
+	voting "github.com/solovip/solovip/internal/executor/voter"
+	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 )
 
@@ -15,16 +17,11 @@ type voter struct {
 	up     bool
 	starts int
 	clock  clock
-	keeper *permission.Keeper
+	keeper *voting.Voter
 	mesh   membership
 	file   file
-	kept   permission.Restored // on its disk
-	bound  permission.Bound    // on its disk
-	began  time.Time           // when the present run began
-	report arbiter.Report
-
-	stored []func() // results of writes to the disk that the keeper has to hear of
-	goBy   *arbiter.Members
+	disk   restart.Disk
+	began  time.Time // when the present run began
 }
 
 func newVoter(w *World) *voter {
@@ -37,24 +34,14 @@ func (v *voter) start() {
 	}
 	w := v.world
 	v.starts++
-	v.kept.Before = v.kept.Incarnation
-	v.kept.Incarnation = max(v.kept.Incarnation+1<<32, uint64(wallStart+w.Now))
 	w.note("%s: the mesh witness starts", witnessName)
-	v.bound.Begin(v.kept.Before == 0)
-	v.began = v.now()
-	kept := v.kept
-	kept.Bind, kept.Lost = v.bound.Next(), v.bound.Lost
-	kept.Tokens = maps.Clone(kept.Tokens)
+	kept := v.disk.Restored(v.disk.Start(uint64(wallStart + w.Now))) //nolint:gosec // it is positive
 	var err error
-	v.keeper, err = permission.New(permission.Settings{
-		Name: witnessName, Witness: true, Mode: v.file.members.Mode, Members: v.file.members, Timing: v.file.Timing,
-	}, kept, v.do)
-	if err != nil {
+	if v.keeper, err = voting.New(permission.Settings{Name: witnessName, Members: v.file.members, Timing: v.file.Timing}, kept, v); err != nil {
 		panic("sim: " + err.Error())
 	}
-	v.up, v.stored, v.goBy = true, nil, nil
+	v.up, v.began = true, v.now()
 	v.mesh = newMembership(w, len(w.Hosts), nil, kept.Enrolled.Members, v.file.members)
-	v.report = arbiter.Report{Node: witnessName, Incarnation: kept.Incarnation, Mode: v.file.members.Mode, Witness: true}
 	v.keeper.Start(v.now())
 	v.tick(v.starts)
 	w.look()
@@ -67,27 +54,16 @@ func (v *voter) tick(start int) {
 	if !v.up || v.starts != start {
 		return
 	}
-	v.bound.Pass(v.now().Sub(v.began))
-	v.keeper.Remember()
-	members, digest := v.keeper.Members()
-	v.report.Epoch, v.report.Members, v.report.Founding = members.Epoch, digest, v.keeper.Founding()
-	v.report.Runs = v.keeper.Runs.List()
-	v.mesh.publish(v.report)
+	v.disk.Pass(v.now().Sub(v.began))
+	v.mesh.publish(v.keeper.Report())
 	v.settle()
 	v.world.After(relayEvery, func() { v.tick(start) })
 }
 
 // settle completes the handling of an event.
 func (v *voter) settle() {
-	v.keeper.Settle(v.now())
-	for len(v.stored) > 0 {
-		next := v.stored[0]
-		v.stored = v.stored[1:]
-		next()
-	}
-	if v.goBy != nil {
-		v.mesh.goBy(*v.goBy)
-		v.goBy = nil
+	if next := v.keeper.Finish(v.now()); next != nil {
+		v.mesh.goBy(*next)
 		v.world.look()
 	}
 }
@@ -108,7 +84,7 @@ func (v *voter) stop() {
 // forget makes the mesh witness lose its disk.
 func (v *voter) forget() {
 	v.world.note("%s: the mesh witness has lost its disk", witnessName)
-	v.kept, v.bound = permission.Restored{}, permission.Bound{}
+	v.disk = restart.Disk{}
 	v.world.Check.Forgot()
 }
 
@@ -139,30 +115,10 @@ func (v *voter) asks(r arbiter.Request) {
 	v.settle()
 }
 
-// do carries out an action of the keeper. Writes to the disk take no time.
-func (v *voter) do(a permission.Action) {
-	switch a := a.(type) {
-	case permission.Ask:
-		v.mesh.ask(a.Request)
-	case permission.Reply:
-		v.mesh.reply(a.Answer)
-	case permission.StoreToken:
-		if v.kept.Tokens == nil {
-			v.kept.Tokens = map[string]arbiter.Token{}
-		}
-		v.kept.Tokens[a.Claim] = max(v.kept.Tokens[a.Claim], a.Token)
-		v.bound.Promise(a.Bind)
-		v.stored = append(v.stored, func() { v.keeper.Stored(v.now(), a, nil) })
-	case permission.StoreMembers:
-		v.kept.Enrolled = a.Enrolled
-		v.stored = append(v.stored, func() { v.keeper.MembersStored(v.now(), a.Enrolled, nil) })
-	case permission.StoreRuns:
-		v.kept.Runs = a.Kept
-		v.stored = append(v.stored, func() { v.keeper.Runs.Stored(v.now(), a.Kept, nil) })
-	case permission.UseMembers:
-		v.goBy = &a.Members
-	case permission.Tell:
-		v.world.note("%s %s: %s (%s)", witnessName, a.Claim, a.Text, a.Why)
-	case permission.AskWitness, permission.StoreLeft, permission.StoreWitness: // only nodes emit these
-	}
+func (v *voter) Ask(r arbiter.Request)    { v.mesh.ask(r) }
+func (v *voter) Answer(a arbiter.Answer)  { v.mesh.reply(a) }
+func (v *voter) Keep(a node.Action) error { v.disk.Keep(a); return nil }
+
+func (v *voter) Tell(t permission.Tell) {
+	v.world.note("%s %s: %s (%s)", witnessName, t.Claim, t.Text, t.Why)
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/member"
+	voting "github.com/solovip/solovip/internal/executor/voter"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
@@ -30,19 +32,17 @@ const witnessUnit = "solovip-witness"
 // voter is the witness's part in the mesh of one cluster: it gives promises, votes on the list of members, and
 // reports that it is alive. Except for its atomic fields, only the goroutine of run uses it.
 type voter struct {
-	keeper *permission.Keeper
+	keeper *voting.Voter
 	mesh   *mesh.Mesh
 	roster *member.Roster
 	store  *member.Store
 	log    *slog.Logger
-	report arbiter.Report
+	build  string                 // the version of the program
 	disk   atomic.Pointer[string] // why the state cannot be stored, for the status; nil: it can
 	starts atomic.Bool            // it does not vote yet
 	agreed atomic.Bool            // the members have agreed on who belongs to the cluster
 
-	results []func(now time.Time) // results of stores that the keeper has to be told
-	goBy    *arbiter.Members      // a new list of members to switch to
-	tried   chan error            // results of testing whether the store can be written
+	tried chan error // results of testing whether the store can be written
 
 	changed func(arbiter.Members) // called with a new list of members, after the mesh has switched to it
 
@@ -61,13 +61,10 @@ type edited struct {
 
 func newVoter(self arbiter.Member, list arbiter.Members, timing witness.Timing, m *mesh.Mesh, kept *member.Store, version string, log *slog.Logger) (*voter, error) {
 	r := kept.Restored()
-	v := &voter{mesh: m, store: kept, log: log, tried: make(chan error), roster: member.NewRoster(m, self, r.Enrolled.Members, list, log)}
-	v.report = arbiter.Report{Node: self.Name, Incarnation: r.Incarnation, Mode: list.Mode, Witness: true, Format: format.Current, Version: version}
+	v := &voter{mesh: m, store: kept, log: log, build: version, tried: make(chan error), roster: member.NewRoster(m, self, r.Enrolled.Members, list, log)}
 	v.agreed.Store(r.Enrolled.Members.Epoch > 0) // at once: until then a removed node could renew its keys
 	var err error
-	v.keeper, err = permission.New(permission.Settings{Name: self.Name, Witness: true, Mode: list.Mode, Members: list, Timing: timing}, permission.Restored{
-		Enrolled: r.Enrolled, Tokens: r.Tokens, Incarnation: r.Incarnation, Before: r.Before, Lost: r.Lost, Bind: r.Bind, Runs: r.Runs,
-	}, v.do)
+	v.keeper, err = voting.New(permission.Settings{Name: self.Name, Members: list, Timing: timing}, r, v)
 	return v, err
 }
 
@@ -87,18 +84,7 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 		case ev := <-events:
 			v.take(ev)
 		case <-tick.C:
-			v.keeper.Remember()
-			v.report.Seq++
-			v.report.Alerted, v.report.Runs = v.alerts.Alerted(), v.keeper.Runs.List()
-			v.starts.Store(v.keeper.Abstains(boottime.Now()))
-			v.report.Problems = slices.Concat(v.abstention(), v.alerts.Problems(witnessUnit))
-			if ill := v.site.Load(); ill != nil {
-				v.report.Problems = health.Told(slices.Concat(*ill, v.report.Problems))
-			}
-			members, digest := v.keeper.Members()
-			v.report.Epoch, v.report.Members, v.report.Founding = members.Epoch, digest, v.keeper.Founding()
-			v.agreed.Store(members.Epoch > 0 || members.Mode == arbiter.ModeQuorum && !v.report.Founding)
-			if err := v.mesh.Publish(v.report); err != nil {
+			if err := v.mesh.Publish(v.report()); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -107,18 +93,27 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 		if e := v.edited.Swap(nil); e != nil {
 			v.follow(*e)
 		}
-		v.keeper.Settle(boottime.Now())
-		for len(v.results) > 0 {
-			next := v.results[0]
-			v.results = v.results[1:]
-			next(boottime.Now())
-		}
-		if v.goBy != nil {
-			v.roster.Use(ctx, work, *v.goBy)
-			v.changed(*v.goBy)
-			v.goBy = nil
+		if next := v.keeper.Finish(boottime.Now()); next != nil {
+			v.roster.Use(ctx, work, *next)
+			v.changed(*next)
 		}
 	}
+}
+
+// report returns the next report, and notes for the status what it says.
+func (v *voter) report() arbiter.Report {
+	r := v.keeper.Report()
+	members, _ := v.keeper.Members()
+	v.starts.Store(v.keeper.Abstains(boottime.Now()))
+	v.agreed.Store(members.Epoch > 0 || members.Mode == arbiter.ModeQuorum && !r.Founding)
+	r.Format, r.Version, r.Alerted, r.Problems = format.Current, v.build, v.alerts.Alerted(), slices.Concat(v.abstention(), v.alerts.Problems(witnessUnit))
+	if ill := v.site.Load(); ill != nil {
+		r.Problems = health.Told(slices.Concat(*ill, r.Problems))
+	}
+	if why := v.disk.Load(); why != nil {
+		r.Disk = *why
+	}
+	return r
 }
 
 // abstention returns the problem that this witness does not vote yet. Whoever restarts one host after the other has to wait for its end.
@@ -158,51 +153,31 @@ func (v *voter) take(ev mesh.Event) {
 	}
 }
 
-// do carries out an action of the keeper. A store is on disk when do returns.
-func (v *voter) do(a permission.Action) {
-	switch a := a.(type) {
-	case permission.Ask:
-		v.mesh.Ask(a.Request)
-	case permission.Reply:
-		v.mesh.Answer(a.Answer)
-	case permission.StoreToken:
-		err := v.store.SetToken(a)
-		v.results = append(v.results, func(now time.Time) { v.keeper.Stored(now, a, err) })
-		if err != nil {
-			v.storeTried(err)
-		}
-	case permission.StoreMembers:
-		err := v.store.Change(func(s *member.Stored) { s.Enrolled = a.Enrolled })
-		v.results = append(v.results, func(now time.Time) { v.keeper.MembersStored(now, a.Enrolled, err) })
-	case permission.StoreRuns:
-		err := v.store.Change(func(s *member.Stored) { s.Runs = a.Kept })
-		v.results = append(v.results, func(now time.Time) { v.keeper.Runs.Stored(now, a.Kept, err) })
-	case permission.UseMembers:
-		v.goBy = &a.Members
-	case permission.Tell:
-		level := slog.LevelInfo
-		if a.Warning {
-			level = slog.LevelWarn
-		}
-		v.log.Log(context.Background(), level, a.Text, "claim", a.Claim, "why", a.Why) //nolint:sloglint // the text is the keeper's
-	case permission.AskWitness, permission.StoreLeft, permission.StoreWitness: // only nodes use them
+func (v *voter) Ask(r arbiter.Request)   { v.mesh.Ask(r) }
+func (v *voter) Answer(a arbiter.Answer) { v.mesh.Answer(a) }
+
+func (v *voter) Keep(a node.Action) error {
+	err := v.store.Change(func(s *member.Stored) { s.Keep(a) })
+	if err != nil {
+		v.storeTried(err)
 	}
+	return err
 }
 
-// storeTried puts into the report whether promises can be stored, and logs each change of that.
-func (v *voter) storeTried(err error) {
-	before := v.report.Disk
-	v.report.Disk = ""
-	v.disk.Store(nil)
-	if err != nil {
-		why := err.Error()
-		v.report.Disk = why
-		v.disk.Store(&why)
+func (v *voter) Tell(t permission.Tell) {
+	level := slog.LevelInfo
+	if t.Warning {
+		level = slog.LevelWarn
 	}
+	v.log.Log(context.Background(), level, t.Text, "claim", t.Claim, "why", t.Why) //nolint:sloglint // the text is the keeper's
+}
+
+// storeTried notes whether promises can be stored, and logs each change of that.
+func (v *voter) storeTried(err error) {
 	switch {
-	case err != nil && before == "":
-		v.log.Error("the witness's state cannot be stored: it promises nothing until it can. Free the disk, or repair the state directory", "err", err)
-	case err == nil && before != "":
+	case err == nil && v.disk.Swap(nil) != nil:
 		v.log.Info("the witness's state can be stored again")
+	case err != nil && v.disk.Swap(new(err.Error())) == nil:
+		v.log.Error("the witness's state cannot be stored: it promises nothing until it can. Free the disk, or repair the state directory", "err", err)
 	}
 }
