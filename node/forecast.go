@@ -37,13 +37,7 @@ func (s sight) lettingGo() string {
 	if s.is(Leaving) && s.cfg.Guarded {
 		return s.n.cfg.Name
 	}
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		if r, _ := p.report.Claim(s.cfg.Name); p.heard(s.now, s.n.keeper.Fresh()) && r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() {
-			return name
-		}
-	}
-	return ""
+	return s.peerThat(func(r arbiter.ClaimReport) bool { return r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() })
 }
 
 // outcome is what one node would decide after a loss.
@@ -127,14 +121,9 @@ func (f forecast) candidates() (all []status.Candidate) {
 		}
 		all = append(all, c)
 	}
-	slices.SortStableFunc(all, func(a, b status.Candidate) int {
-		switch {
-		case (a.Refusal() == "") != (b.Refusal() == ""):
-			if a.Refusal() == "" {
-				return -1
-			}
-			return 1
-		case permission.ComesFirst(arbiter.Request{From: a.Name, Priority: a.Priority}, b.Priority, b.Name):
+	slices.SortFunc(all, func(a, b status.Candidate) int {
+		ready := a.Refusal() == ""
+		if alike := ready == (b.Refusal() == ""); !alike && ready || alike && permission.ComesFirst(arbiter.Request{From: a.Name, Priority: a.Priority}, b.Priority, b.Name) {
 			return -1
 		}
 		return 1

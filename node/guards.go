@@ -343,15 +343,7 @@ const again = "again when they have run for 30s"
 // elsewhere reports whether another node has the claim or would take it. In plain VRRP that is not known, and
 // assumed.
 func (s sight) elsewhere() bool {
-	if !s.n.cfg.Mode.Consults() {
-		return true
-	}
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		cr, ok := p.report.Claim(s.cfg.Name)
-		if ok && p.heard(s.now, s.n.keeper.Fresh()) && (cr.Holds || cr.Barred == "") {
-			return true
-		}
-	}
-	return false
+	return !s.n.cfg.Mode.Consults() || s.peerThat(willing) != ""
 }
+
+func willing(r arbiter.ClaimReport) bool { return r.Holds || r.Barred == "" }

@@ -97,12 +97,5 @@ func (s sight) leavesForLack() (holder string) {
 	if !s.lacks() {
 		return ""
 	}
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		r, _ := p.report.Claim(s.cfg.Name)
-		if p.heard(s.now, s.n.keeper.Fresh()) && r.Holds && !r.Lowered && (!r.Lacks || s.failed.lack.handed) {
-			return name
-		}
-	}
-	return ""
+	return s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds && !r.Lowered && (!r.Lacks || s.failed.lack.handed) })
 }

@@ -138,12 +138,7 @@ func (o order) trust() (text string, err error) {
 		return "", err
 	}
 	for _, c := range o.n.inOrder() {
-		heard := slices.ContainsFunc(o.n.peers.nodes, func(name string) bool {
-			p := o.n.peers.by[name]
-			r, ok := p.report.Claim(c.cfg.Name)
-			return ok && r.Holds && p.heard(o.now, o.n.keeper.Fresh())
-		})
-		if heard {
+		if c.at(o.now).peerThat(func(r arbiter.ClaimReport) bool { return r.Holds }) != "" {
 			continue
 		}
 		if err := o.served(c); err != nil {

@@ -116,7 +116,7 @@ func (s sight) successionFacts() diagnose.Services {
 	line := &s.services.succession
 	f := diagnose.Services{Names: line.guard(), IDs: s.cfg.Services}
 	switch why, unread := line.waits(s); {
-	case line.keepsOut() && s.peerThat(func(c arbiter.ClaimReport) bool { return c.Barred == "" || c.Holds }) == "":
+	case line.keepsOut() && s.peerThat(willing) == "":
 		f.Problem, f.Detail = diagnose.ServiceOrphaned, line.whyOut()
 	case line.keepsOut() && line.rejoin.why != "":
 		f.Problem, f.Detail = diagnose.ServiceRejoinFails, line.rejoin.why

@@ -106,12 +106,8 @@ func (v view) heldFor(c *claim, holder string) int64 {
 	if c.is(Held) {
 		return status.Age(v.now, shownSince(c))
 	}
-	p := v.n.peers.by[holder]
-	if p == nil {
-		return -1
-	}
-	for _, r := range p.report.Claims {
-		if r.Claim == c.cfg.Name {
+	if p := v.n.peers.by[holder]; p != nil {
+		if r, known := p.report.Claim(c.cfg.Name); known {
 			return status.Heard{Report: p.report, AgeMS: status.Age(v.now, p.seen)}.HoldsFor(r)
 		}
 	}

@@ -242,13 +242,11 @@ func (ms *membership) membersDue(now time.Time) time.Time {
 		return time.Time{}
 	}
 	due := ms.roll.Due(now)
-	if at := k.started.Add(foundAfter); k.lease != nil && ms.roll.kept.Members.Epoch == 0 && now.Before(at) && (due.IsZero() || at.Before(due)) {
-		due = at
+	if at := k.started.Add(foundAfter); k.lease != nil && ms.roll.kept.Members.Epoch == 0 && now.Before(at) {
+		due = earliest(due, at)
 	}
-	if !ms.roll.kept.Settled {
-		if at := ms.roll.since.Add(ms.roll.wait); now.Before(at) && (due.IsZero() || at.Before(due)) {
-			due = at
-		}
+	if at := ms.roll.since.Add(ms.roll.wait); !ms.roll.kept.Settled && now.Before(at) {
+		due = earliest(due, at)
 	}
 	return due
 }

@@ -33,8 +33,8 @@ func TestLayersHaveNoLeftovers(t *testing.T) {
 		t.Fatal(err)
 	}
 	uses := map[string]map[string]int{}
-	for _, dir := range tree.Dirs() {
-		uses[layerOf(dir)] = map[string]int{}
+	for _, s := range tree.Go {
+		uses[layerOf(s.Dir)] = map[string]int{}
 	}
 	for _, s := range tree.Go {
 		for pkg, line := range ours(tree, s) {

@@ -113,16 +113,6 @@ func isText(p string) bool {
 
 func (t *Tree) line(pos token.Pos) int { return t.fset.Position(pos).Line }
 
-// Dirs returns the folders that contain Go files, sorted.
-func (t *Tree) Dirs() []string {
-	var dirs []string
-	for _, s := range t.Go {
-		dirs = append(dirs, s.Dir)
-	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
-}
-
 // files returns all files, including Go files, as text.
 func (t *Tree) files() []*File {
 	all := slices.Clone(t.Text)

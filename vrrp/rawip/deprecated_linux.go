@@ -4,3 +4,8 @@ package rawip
 //
 // Deprecated: To learn whether the interface was replaced, use [Sender.Stands].
 func (c *Conn) InterfaceIndex() int { return c.index }
+
+// Buffered returns false.
+//
+// Deprecated: Next takes one packet at a time from the kernel.
+func (l *Listener) Buffered() bool { return false }

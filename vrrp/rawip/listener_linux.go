@@ -151,11 +151,6 @@ func (l *Listener) Next() (d Datagram, ok bool, err error) {
 	}
 }
 
-// Buffered returns false.
-//
-// Deprecated: Next takes one packet at a time from the kernel.
-func (l *Listener) Buffered() bool { return false }
-
 // parse4 returns an IPv4 packet, which begins with its header.
 func (l *Listener) parse4(b []byte) (d Datagram, ok bool) {
 	if len(b) < ipLen {
