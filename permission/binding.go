@@ -1,7 +1,7 @@
 package permission
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"time"
 )
@@ -104,10 +104,16 @@ func (b *binding) storeAhead(now time.Time) {
 	}
 	longer := bind > max(b.ahead.bind, b.bound)
 	b.ahead = ahead{bind, now.Add(aheadEvery)}
-	for _, name := range slices.Sorted(maps.Keys(k.claims)) {
-		if c := k.claims[name]; !c.busy && !c.leased(now) && (c.tokens.known > c.tokens.storing || longer && c.tokens.known > 0) {
+	var due []*Claim // mostly none, so they are sorted afterwards
+	for _, c := range k.claims {
+		if (c.tokens.known > c.tokens.storing || longer && c.tokens.known > 0) && !c.busy && !c.leased(now) {
+			due = append(due, c)
+		}
+	}
+	slices.SortFunc(due, func(a, b *Claim) int { return cmp.Compare(a.name, b.name) })
+	for i, c := range due {
+		if i == 0 || c.tokens.known > c.tokens.storing { // the disk has one bind for all claims
 			c.Store(c.tokens.known)
-			longer = false // the disk has one bind for all claims
 		}
 	}
 }

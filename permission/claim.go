@@ -65,16 +65,19 @@ func (k *Keeper) End(name string) {
 // Grant returns this node's permission. It may have expired.
 func (c *Claim) Grant(now time.Time) grant.Grant {
 	best := c.ordinary(now)
-	if forced := c.word.Grant(now); forced.Until.After(best.Until) {
-		return forced
+	if c.word.until.After(best.Until) && c.word.Grant(now).By == arbiter.ByWord {
+		return c.word.Grant(now)
 	}
 	return best
 }
 
 // ordinary returns the permission without an operator's word.
 func (c *Claim) ordinary(now time.Time) (best grant.Grant) {
-	for _, p := range slices.Backward(c.permits) {
-		if g := p.Grant(now); g.By != arbiter.ByWord && g.Until.After(best.Until) {
+	for _, p := range c.permits {
+		if p == grant.Permit(c.word) {
+			continue
+		}
+		if g := p.Grant(now); !g.Until.IsZero() && !g.Until.Before(best.Until) {
 			best = g
 		}
 	}
