@@ -117,7 +117,7 @@ type ClaimReport struct {
 	Addresses string `json:"addresses,omitempty"`
 	// Role is that of the claim's services with roles, while the node has not promoted them.
 	Role Role `json:"role,omitempty"`
-	// Services says whether its guarded services run, on its holder. It is for people only.
+	// Services says whether its guarded services run, on its holder. A precaution of another node ends if they fail.
 	Services Condition `json:"services,omitempty"`
 	// Lacks says that an address, route or rule of the claim is missing on the node, or would be if it took the claim.
 	Lacks bool `json:"lacks,omitempty"`

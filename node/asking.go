@@ -163,6 +163,9 @@ func (c *claim) offeredBy(now time.Time, p *peer, r arbiter.Request) {
 		c.offer = offer{at: now, from: p.name, token: r.Token, toThis: r.For != "", unsettled: r.Unsettled}
 		c.request.given = c.offer.toThis && now.Sub(c.request.at) < BrokenFor
 	}
+	if r.For != "" && r.For != c.n.cfg.Name && r.For != r.From {
+		c.vacancy.from = now.Add(offerFor) // the successor goes first
+	}
 	c.services.released(now, r)
 	c.permission.Released(now, r)
 }

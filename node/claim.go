@@ -47,11 +47,12 @@ type lifetime struct {
 	spoke   time.Time // when the last advert was sent
 }
 
-// moves are the planned ways of a claim from one node to another.
+// moves are the ways of a claim from one node to another.
 type moves struct {
 	request request
 	offer   offer
 	given   given
+	vacancy vacancy
 }
 
 // backoff is the reason why this node leaves a claim to others for a while.
@@ -201,6 +202,7 @@ func (c *claim) settle(now time.Time) {
 	known := sight{c, now, &c.turn.wake}
 	peers := known.peers()
 	c.remember(now, peers)
+	c.vacancy.watch(now, c, peers)
 	in := known.complete(peers)
 	c.verdict, c.want = arbiter.Decide(in), in.Want
 	c.rival.hear(now, in)

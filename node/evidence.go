@@ -213,6 +213,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		case in.preempts && s.given.ordered:
 			// An operator gave the claim away, so it is not preempted.
 		case in.preempts && s.leavesForLack() != "":
+		case in.preempts && s.backsOff(): // it only offers itself, and the holder decides when its own services have failed often enough
 		case in.preempts:
 			want = max(want, arbiter.WantPreempt)
 		default:
@@ -285,7 +286,7 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	if lapsed := s.permission.Lapsed(); !lapsed.IsZero() && !s.early(lapsed) && s.early(lapsed.Add(s.n.cfg.Timing.Wait)) {
 		return true // after that, VRRP's timers have run out, too
 	}
-	return lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name
+	return s.deserted() || lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name
 }
 
 // hindrance says why a node would not take the claim even if it were handed over; zero: it would.

@@ -176,9 +176,13 @@ func (l *fencings) settle(now time.Time, c *claim) {
 		return
 	}
 	s := fencing.Surroundings{Present: l.present(now, f.ban.Cause), Patience: l.patience(c)}
-	if s.Present == "" {
-		s.Holder, _ = c.at(now).holder()
-		if c.at(now).elsewhere() {
+	if c.hadHolder() {
+		s.Patience = regainAfter
+	}
+	if at := c.at(now); s.Present == "" {
+		s.Holder, _ = at.holder()
+		s.Unserved = s.Holder != "" && at.elsewhere() && !at.servedWell()
+		if at.elsewhere() || c.hadHolder() && l.n.missesNodes(now) { // its first report after the outage may be on its way
 			s.Ready = "another node"
 		}
 	}
@@ -186,11 +190,17 @@ func (l *fencings) settle(now time.Time, c *claim) {
 		l.clear(now, c.cfg.Name, "rule", over)
 		return
 	}
+	if holder, _ := c.at(now).holder(); s.Present != "" && holder == "" && !f.ban.Until.IsZero() {
+		c.again(c.permission.Retry(now))
+	}
 	c.early(now, f.ban.Due(s.Patience))
 }
 
-// patience is how long the other nodes have to take the claim before this node may: twice as long as a candidate
-// waits.
+// regainAfter is how long the other nodes have to take a claim before a fenced node may. They ask for permission as soon as they hear
+// that nobody holds it.
+const regainAfter = 500 * time.Millisecond
+
+// patience is longer than a take-over by VRRP's timer: twice as long as a candidate waits.
 func (l *fencings) patience(c *claim) time.Duration {
 	return 2 * max(l.n.cfg.Timing.Wait, c.patience())
 }

@@ -146,6 +146,7 @@ type services struct {
 
 	ill    backoff // this node has given the claim up because the services failed
 	illFor time.Duration
+	retry  time.Time // from then on that counts only against a node whose services work
 
 	pause      pause
 	roles      roles
@@ -160,6 +161,11 @@ func (s *services) settle(now time.Time) {
 	}
 	if _, why := s.c.at(now).servedElsewhere(); why != "" && s.c.is(Held) && s.held.state != guardsOff {
 		s.c.letGo(now, farewell{to: s.c.at(now).successor(), why: why}, "") // possible if the nodes did not hear each other before
+	}
+	if s.c.serves() && s.held.state == guardsFailed && s.held.failed > 0 && s.pause.until.IsZero() && s.c.at(now).unfit().Code == "" {
+		if s.failed(now, &s.held, false); s.held.failed == 0 { // another node has become ready since the failure
+			s.c.again(now)
+		}
 	}
 	if s.c.cfg.Guarded {
 		s.settleHeld(now)
@@ -306,7 +312,7 @@ func (s *services) giveUp(now time.Time, g *guards) {
 		s.illFor = illAtLeast // whether there is another node is not known
 	}
 	s.ill = backoff{arbiter.Because(arbiter.ReasonOther, g.why), now.Add(s.illFor)}
-	s.held.failed = 0
+	s.held.failed, s.retry = 0, now.Add(min(s.illFor/retrySooner, illAtLeast))
 }
 
 const (
@@ -316,22 +322,26 @@ const (
 	// failed here.
 	illAtLeast = 30 * time.Second
 	illAtMost  = time.Hour
+	// retrySooner is how many times sooner this node tries again if the services fail on the holder, too.
+	retrySooner = 16
 )
 
 // unfit says why this node should not have the claim because its guarded services do not run here. Zero: they run,
 // or no other node could have the claim; an address without its service is better than none.
 func (s sight) unfit() arbiter.Reason {
-	code, why := arbiter.ReasonOther, ""
+	code, why, better := arbiter.ReasonOther, "", s.elsewhere
 	switch a := &s.services.always; {
 	case s.early(s.services.ill.until):
-		why = s.services.ill.why.Text
+		if why = s.services.ill.why.Text; !s.early(s.services.retry) {
+			better = s.servedWell
+		}
 	case s.cfg.GuardTries == 0 || a.failed < s.cfg.GuardTries:
 	case a.state != guardsOn:
 		why = a.why
 	case s.early(a.on.Add(steadyAfter)):
-		code, why = arbiter.ReasonRecovering, a.why+"; "+again
+		code, why, better = arbiter.ReasonRecovering, a.why+"; "+again, s.servedWell
 	}
-	if why == "" || !s.elsewhere() {
+	if why == "" || !better() {
 		return arbiter.Reason{}
 	}
 	return arbiter.Because(code, "its guarded services failed on this node ("+why+")")
@@ -347,3 +357,14 @@ func (s sight) elsewhere() bool {
 }
 
 func willing(r arbiter.ClaimReport) bool { return r.Holds || r.Barred == "" }
+
+// servedWell is elsewhere without a holder that is letting go, or whose guarded services fail.
+func (s sight) servedWell() bool {
+	return !s.n.cfg.Mode.Consults() || s.peerThat(func(r arbiter.ClaimReport) bool { return r.Barred == "" && r.Services != arbiter.Failing }) != ""
+}
+
+// backsOff reports whether the guarded services have failed here lately.
+func (s sight) backsOff() bool {
+	a := &s.services.always
+	return s.n.cfg.Mode.Consults() && (s.early(s.services.ill.until) || s.cfg.GuardTries > 0 && a.failed >= s.cfg.GuardTries && !a.steady(s.now))
+}

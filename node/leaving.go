@@ -124,8 +124,9 @@ func (r *releasing) released(now time.Time, c *claim) {
 	c.permission.Has(now, c.cfg.things()) // what a next take would include
 	c.n.reports.publishNow(now)
 	c.applyFaults(now)
-	if !r.forced {
-		c.offerTo(r.farewell)
+	if c.offerTo(r.farewell); r.forced { // its last requests for promises may still be on their way
+		c.vacancy.dropped = c.token
+	} else {
 		c.drive(now, vrrp.StateMaster, vrrp.Yield{Why: r.why})
 	}
 	if r.to != "" {

@@ -75,7 +75,7 @@ func (*storing) abandon(now time.Time, c *claim, why string) {
 func (c *claim) add(now time.Time) {
 	c.enter(now, &adding{})
 	c.given.ordered, c.request.given = false, false
-	c.offer = offer{} // used up: it must not make this node take the claim back later
+	c.offer, c.vacancy = offer{}, vacancy{} // used up: they must not make this node take the claim back later
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
 	c.sharing = sharing{without: c.sharing.without} // the permission may have been asked for without them

@@ -234,9 +234,16 @@ func (b *Bucket) need(now time.Time) (need bucket.Need) {
 	return need
 }
 
+// object returns the object as it was last seen. A restored one proves no more than a deleted one.
 func (b *Bucket) object() bucket.Object {
 	o, _ := b.pacer.Object()
+	o.Record.Whole = o.Record.Whole && !b.restored(o.Record)
 	return o
+}
+
+// restored reports whether this node has seen a newer record.
+func (b *Bucket) restored(r bucket.Record) bool {
+	return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial
 }
 
 // Update stores the pairing, and tells the operator when the bucket loses its vote or has it again.
@@ -300,6 +307,7 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	case r.Object.Version != before.Version:
 		b.learn(now, r.Object, before)
 	}
+	b.k.Runs.count(b.object().Record.Serial)
 }
 
 // judge counts the failures. A swap that was refused has only lost a race if the next read shows another version.
@@ -331,6 +339,9 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	if o.Version == "" {
 		k.tell(true, "", "the object in the bucket was deleted: it is written anew", "")
 		return
+	}
+	if b.restored(r) {
+		k.tell(true, "", "the object in the bucket is older than one that this node has seen: it counts as deleted", "")
 	}
 	if r.Node == k.set.Name && r.Incarnation == k.disk.start {
 		return // its tokens may be of a take that this node goes on with

@@ -30,7 +30,8 @@ type Claim struct {
 	things  []string       // see Consists
 	covered string         // has, as the last round of promises that was won has named it, or the last write to the bucket
 	replies []reply        // answers that wait until the promise is on disk
-	turn    time.Time      // no source is asked before this time; zero: not decided yet
+	release release
+	turn    time.Time // no source is asked before this time; zero: not decided yet
 
 	// Some of the permits by name.
 	lease *lease // nil: this mode has no lease
@@ -111,6 +112,14 @@ func (c *Claim) Evidence(now time.Time) (all []fencing.Evidence) {
 func (c *Claim) Foresee(now time.Time) (again time.Time) {
 	for _, p := range c.permits {
 		again = earliest(again, p.Foresee(now))
+	}
+	return again
+}
+
+// Retry is for a claim that nobody holds, while this node waits for a source to work again. The result is as that of Foresee.
+func (c *Claim) Retry(now time.Time) (again time.Time) {
+	for _, p := range c.permits {
+		again = earliest(again, p.Retry(now))
 	}
 	return again
 }

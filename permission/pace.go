@@ -75,7 +75,7 @@ func (k *Keeper) follow(now time.Time) {
 			k.tell(false, "", "the witness is fast again", t.String()+" renew/hold/wait")
 		}
 	}
-	if !now.Before(k.ahead.next) {
+	if !now.Before(k.ahead.next) && k.stopBy.IsZero() {
 		k.storeAhead(now)
 	}
 }

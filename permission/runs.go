@@ -24,6 +24,7 @@ type Runs struct {
 	known, stored succession.Kept
 	list          succession.List // of stored
 	dirty         bool            // known has changed since the last StoreRuns
+	counted       bool            // its Serial has
 	storing       bool
 	retry         time.Time                  // after an error nothing is stored before
 	heard         map[string]succession.List // by member: the last report
@@ -79,14 +80,21 @@ func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succ
 	}
 }
 
+// count notes the serial of a record in the bucket. Nothing waits for the disk, which needs it only if there are records to lose.
+func (r *Runs) count(serial uint64) {
+	if serial > r.known.Serial {
+		r.known.Serial, r.counted = serial, len(r.known.Book) > 0
+	}
+}
+
 // settle stores what is new.
 func (r *Runs) settle(now time.Time) {
 	unheard := func(name string) bool { _, heard := r.heard[name]; return !heard }
 	if !r.known.Whole && len(r.known.Book) > 0 && !slices.ContainsFunc(r.k.nodes, unheard) {
 		r.known.Whole, r.dirty = true, true
 	}
-	if r.dirty && !r.storing && !now.Before(r.retry) {
-		r.dirty, r.storing = false, true
+	if (r.dirty || r.counted) && !r.storing && !now.Before(r.retry) {
+		r.dirty, r.counted, r.storing = false, false, true
 		r.k.emit(StoreRuns{r.known})
 	}
 }

@@ -60,6 +60,12 @@ func (s *seat) Foresee(now time.Time) time.Time {
 	return now.Add(wishEvery)
 }
 
+// Retry reads and writes as often as a take would. That also keeps the node's series of writes going.
+func (s *seat) Retry(now time.Time) time.Time {
+	s.b.wish.take = now
+	return now.Add(wishEvery)
+}
+
 // Obtain asks the bucket for a claim that this node does not hold, unless the other node promises it at once.
 func (s *seat) Obtain(now time.Time, _ grant.Wish) (enough bool) {
 	b := s.b
@@ -148,7 +154,7 @@ func (b *Bucket) record(now time.Time, stamp uint64, need bucket.Need) *bucket.R
 	theirs, _ := before.Runs.Book() // it was checked when it was decoded
 	runs, _ := theirs.With(k.Runs.stored.Book)
 	r := &bucket.Record{
-		Node: k.set.Name, Incarnation: k.disk.start, Stamp: stamp, Purpose: bucket.Probe, Epoch: k.roll.kept.Members.Epoch,
+		Node: k.set.Name, Incarnation: k.disk.start, Stamp: stamp, Purpose: bucket.Probe, Epoch: k.roll.kept.Members.Epoch, Serial: k.Runs.known.Serial + 1,
 		Claims: map[string]bucket.Claim{}, Runs: runs.List(), Whole: before.Whole || b.together(now) && !k.Runs.dirty && !k.Runs.storing,
 	}
 	for name, t := range k.tokens {

@@ -37,7 +37,11 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 		return
 	case arbiter.RequestReleased:
 		k.Learn(r.Claim, r.Token)
-		ReleasedFormer(k, r)
+		if c := k.claims[r.Claim]; c != nil {
+			c.Released(now, r)
+		} else {
+			ReleasedFormer(k, r)
+		}
 		a.Yes = true
 	case arbiter.RequestHolds, arbiter.RequestHandover:
 		a.Token, a.Why = k.tokensOf(r.Claim).known, "a witness holds nothing"
@@ -109,6 +113,8 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 		return k.roll.Refuses(r)
 	case c.Doubtful():
 		return "this node is taking it"
+	case r.From == c.release.from && r.ID < c.release.id && now.Sub(c.release.at) < overtakesFor:
+		return "its sender has released the claim since" // the promise would bind this member for nothing
 	case r.Token != r.Token.Bounded(c.Highest()):
 		return "the token is implausibly high"
 	case k.Voting() && r.Token < c.tokens.held: // the asker's host may have been paused
@@ -159,9 +165,22 @@ func (c *Claim) Lapsed() time.Time {
 	return c.k.promises.Until(c.name)
 }
 
+// release is the last message of a member that it has let go of a claim.
+type release struct {
+	from string
+	id   uint64
+	at   time.Time
+}
+
+// overtakesFor is by how much a release can overtake an earlier request: the mesh accepts no older packet.
+const overtakesFor = 2 * time.Second
+
 // Released handles a member's message that it has let go of the claim and has verified that.
 func (c *Claim) Released(now time.Time, r arbiter.Request) {
 	ReleasedFormer(c.k, r)
+	if r.From != c.release.from || r.ID > c.release.id {
+		c.release = release{r.From, r.ID, now}
+	}
 	if c.k.lease != nil {
 		c.k.lease.Hasten(now)
 	}

@@ -80,3 +80,27 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// A write that has arrived without an answer is the node's own. A read shows that, also if a second swap has failed on it.
+func TestOwnLateWriteContinuesTheChain(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		silence  time.Duration
+		conflict bool
+		goesOn   bool
+	}{{"read at once", 0, false, true}, {"after a conflict", 0, true, true}, {"too late to rule out a restored backup", 2 * bucket.Wait, false, false}} {
+		r := run{Pacer: bucket.Pacer{Node: "n1"}, now: time.Unix(100, 0)}
+		r.untilAlone()
+		r.ids++
+		write := bucket.Record{Node: "n1", Stamp: r.ids}
+		r.Send(r.now, r.ids, &write)
+		r.Done(r.now.Add(bucket.Timeout), bucket.Result{ID: r.ids, Err: errors.New("no answer")})
+		if r.now = r.now.Add(bucket.Timeout + c.silence); c.conflict {
+			r.next(bucket.Need{Take: true}) // it reads the old version
+		}
+		r.object = bucket.Object{Version: "late", Record: write}
+		if took := r.untilAlone(); took < bucket.Wait != c.goesOn {
+			t.Errorf("%s: the next take comes after %v", c.name, took)
+		}
+	}
+}

@@ -1,6 +1,9 @@
 package bucket
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The timing is the same for all clusters: the record of a slower node could be deleted, and then nobody would know how long to wait.
 const (
@@ -76,8 +79,16 @@ type Pacer struct {
 	failed int       // how many Operations in a row have ended with an error
 
 	// A chain is a series of this node's writes, each of which has replaced the one before.
-	chain time.Time // when its first write was answered; zero: the object is not the end of one
-	link  time.Time // when its last write was sent
+	chain   time.Time // when its first write was answered; zero: the object is not the end of one
+	link    time.Time // when its last write was sent
+	lost    []lost    // the writes without an answer that may have replaced the object
+	refused bool      // a swap of the object has had a conflict
+}
+
+// lost is a write whose answer has not come.
+type lost struct {
+	stamp uint64
+	sent  time.Time
 }
 
 // rumour is the stamp that the other node has last reported, and since when.
@@ -171,7 +182,7 @@ func (p *Pacer) quiet(need Need) time.Duration {
 
 // linked reports whether a write that is answered at this instant would continue a chain.
 func (p *Pacer) linked(answer time.Time) bool {
-	return !p.chain.IsZero() && answer.Sub(p.link) <= linkLimit
+	return !p.chain.IsZero() && !p.refused && answer.Sub(p.link) <= linkLimit
 }
 
 // Ripe reports whether a write that is sent now lets this node take claims, if it succeeds in time.
@@ -210,15 +221,17 @@ func (p *Pacer) Done(now time.Time, r Result) (Outcome, bool) {
 	}
 	switch {
 	case r.Conflict:
-		p.looked, p.chain = time.Time{}, time.Time{}
+		p.looked, p.refused = time.Time{}, true
 	case r.Err != nil: // a read shows whether the chain is whole
-		p.looked = time.Time{}
+		if p.looked = (time.Time{}); out.Write != nil && p.linked(now) {
+			p.lost = append(p.lost, lost{out.Write.Stamp, p.sent})
+		}
 	case out.Write != nil:
 		if !p.linked(now) {
 			p.chain = now
 		}
 		out.Alone = !p.sent.Before(p.chain.Add(Wait))
-		p.object, p.looked, p.changed, p.link = r.Object, p.sent, now, p.sent
+		p.object, p.looked, p.changed, p.link, p.lost = r.Object, p.sent, now, p.sent, nil
 	default:
 		p.see(now, r.Object)
 	}
@@ -227,11 +240,21 @@ func (p *Pacer) Done(now time.Time, r Result) (Outcome, bool) {
 
 // see notes the object that a read has shown.
 func (p *Pacer) see(now time.Time, o Object) {
-	p.looked = p.sent
+	refused := p.refused
+	p.looked, p.refused = p.sent, false
 	if !p.changed.IsZero() && o.Version == p.object.Version {
+		if refused {
+			p.chain = time.Time{}
+		}
 		return
 	}
-	p.object, p.changed, p.chain = o, now, time.Time{}
+	// A write of this node that was not answered has replaced the end of the chain, because that was its condition.
+	if own := slices.IndexFunc(p.lost, func(l lost) bool { return l.stamp == o.Record.Stamp }); own >= 0 && o.Record.Node == p.Node && p.linked(now) {
+		p.link = p.lost[own].sent
+	} else {
+		p.chain = time.Time{}
+	}
+	p.object, p.changed, p.lost = o, now, nil
 	if o.Version != "" && o.Record.Stamp == p.rumour.stamp {
 		p.changed = p.rumour.since
 	}

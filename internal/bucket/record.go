@@ -25,6 +25,8 @@ type Record struct {
 	Stamp       uint64  `json:"stamp"` // differs in each write: a store keeps the version of equal bytes
 	Purpose     Purpose `json:"purpose"`
 	Epoch       uint64  `json:"epoch"` // of the writer's list of members
+	// Serial is above that of all records that the writer knows; 0: its release does not count them.
+	Serial uint64 `json:"serial,omitempty"`
 	// Claims and Runs pass on what a voter has to remember.
 	Claims map[string]Claim `json:"claims,omitempty"`
 	Runs   succession.List  `json:"runs,omitempty"`

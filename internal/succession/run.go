@@ -75,6 +75,8 @@ type Kept struct {
 	Cleared map[string]Mark `json:"cleared,omitempty"` // by guard: up to which record this node is known to have the data
 	// Whole says that the member has heard every node since its disk was new. Until then it may have lost a record that it has confirmed.
 	Whole bool `json:"whole,omitempty"`
+	// Serial is that of the newest record that the member has seen in its bucket. An object with a lower one was restored.
+	Serial uint64 `json:"serial,omitempty"`
 }
 
 // Clear returns k with this node cleared up to the present record of a guard, or up to an earlier one.

@@ -172,3 +172,25 @@ func TestSimDatabaseBesideAnEarlierRelease(t *testing.T) {
 		s.await(20*time.Second, "n1")
 	})
 }
+
+// The object is put back to a state that is older than the former primary's own writes.
+func TestSimFormerPrimaryAtARestoredBucket(t *testing.T) {
+	shape := sim.Plain(arbiter.ModeQuorum, 2)
+	shape.Database, shape.Voter, shape.Bucket = true, false, true
+	s := stage{sim.NewWorld(12, shape), t}
+	s.Trace = true
+	n1, n2 := s.Hosts[0], s.Hosts[1]
+	n2.FindPrimary()
+	s.served()
+	s.steady(3*time.Minute, "n1")
+	restore := s.Store.Backup()
+	s.steady(3*time.Minute, "n1")
+	n1.Crash()
+	s.await(10*time.Second, "n2")
+	n2.Crash()
+	restore()
+	n1.Start()
+	s.vacant(3*time.Minute, n1)
+	n2.Start()
+	s.await(time.Minute, "n2")
+}

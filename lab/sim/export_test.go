@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/status"
+	"time"
 )
 
 // These are faults that random stories draw, for the written ones.
@@ -49,8 +50,23 @@ func (w *World) Lose(name string) {
 }
 
 // HandOver has the operator hand the first claim over.
-func (h *Host) HandOver() {
+func (h *Host) HandOver() { h.HandOverTo("") }
+
+// HandOverTo does so to a certain node.
+func (h *Host) HandOverTo(name string) {
+	h.Yield()
 	h.world.words++
-	h.daemon.handing[0], h.world.yields = true, true
-	h.daemon.step(node.Handover{ID: h.world.words, Claim: h.claimName(0)})
+	h.daemon.step(node.Handover{ID: h.world.words, Claim: h.claimName(0), To: name})
 }
+
+// EndService ends the guarded service of the first claim, as a crash of it would.
+func (h *Host) EndService() { h.guardDies(0) }
+
+// Tell passes an event to the node, as a part of the daemon would.
+func (h *Host) Tell(ev node.Event) { h.daemon.step(ev) }
+
+// Clock returns what the host's boot clock shows.
+func (h *Host) Clock() time.Time { return h.boot() }
+
+// Yield lets the holder of the first claim hand over, although it is healthy for all that the checker knows.
+func (h *Host) Yield() { h.daemon.handing[0], h.world.yields = true, true }

@@ -18,6 +18,7 @@ func (Passive) Due(time.Time) time.Time                           { return time.
 func (Passive) State(time.Time) State                             { return State{} }
 func (Passive) Show(time.Time, *status.Snapshot)                  {}
 func (Passive) Foresee(time.Time) time.Time                       { return time.Time{} }
+func (Passive) Retry(time.Time) time.Time                         { return time.Time{} }
 func (Passive) Obtain(time.Time, Wish) bool                       { return false }
 func (Passive) Drop()                                             {}
 func (Passive) Renew(_ time.Time, h Holding) Holding              { return h }

@@ -51,6 +51,8 @@ type Permit interface {
 type Taker interface {
 	// Foresee prepares a take while another node still holds. It returns when to call it again; zero: there is no hurry.
 	Foresee(now time.Time) time.Time
+	// Retry finds out soon when a source that has failed works again. It takes nothing, and returns when to call it again.
+	Retry(now time.Time) time.Time
 	// Obtain asks for permission. With enough no further source is to be asked now.
 	Obtain(now time.Time, w Wish) (enough bool)
 	// Take returns the token of a holding by this source. next is above all tokens that this node knows. Without granted the next

@@ -1,0 +1,115 @@
+package sim_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/lab/sim"
+)
+
+// eachSource calls a test with a calm pair for each source of permission, and at several phases of its timers.
+func eachSource(t *testing.T, test func(s stage)) {
+	t.Helper()
+	lease, quorum, bucket := sim.Plain(arbiter.ModeLease, 2), sim.Plain(arbiter.ModeQuorum, 2), sim.Plain(arbiter.ModeQuorum, 2)
+	bucket.Voter, bucket.Bucket = false, true
+	for seed := range uint64(8) {
+		for _, shape := range []sim.Shape{lease, quorum, bucket} {
+			shape.ClearAfter = 30 * time.Second
+			s := stage{sim.NewWorld(seed, shape), t}
+			s.Trace = true
+			s.Hosts[0].Start()
+			s.Hosts[1].Start()
+			s.Run(15*time.Second + time.Duration(seed)*137*time.Millisecond)
+			s.await(0, "n1")
+			test(s)
+		}
+	}
+}
+
+// someoneHolds fails unless some node serves within the limit.
+func (s stage) someoneHolds(limit time.Duration) {
+	s.t.Helper()
+	if !s.RunUntil(limit, func() bool { return len(s.Holders(0)) == 1 }) || !s.Check.Fine() {
+		s.t.Fatalf("%v: nobody holds after %v; problems %v\n%s", s.Shape, limit, s.Check.Problems, s.Timeline(60))
+	}
+}
+
+// blip stops the one switch until the holder's permission has ended, and for a while longer.
+func (s stage) blip(longer time.Duration) {
+	s.t.Helper()
+	s.cutOff()
+	s.CutBoth("n2", "w1", sim.All()...)
+	s.await(5 * time.Second)
+	s.once(longer)
+	s.Heal()
+}
+
+// The guarded service takes up to 0.5 s to be killed, and the claim is not free before that.
+func TestSimServiceReturnsWithTheSwitch(t *testing.T) {
+	for _, longer := range []time.Duration{300 * time.Millisecond, 2 * time.Second, 8 * time.Second} {
+		eachSource(t, func(s stage) {
+			s.blip(longer)
+			s.someoneHolds(time.Second)
+		})
+	}
+}
+
+func TestSimLoneHolderReturnsWithTheBucket(t *testing.T) {
+	for seed := range uint64(10) {
+		s := pair(t, seed)
+		s.Lose("n2")
+		s.steady(10*time.Second, "n1")
+		s.Cut("w1", "n1", sim.All()...) // a write arrives, and no answer returns
+		s.await(5 * time.Second)
+		s.Heal()
+		s.await(2500*time.Millisecond, "n1")
+	}
+}
+
+func TestSimHandoverIsNotOvertakenByAThirdNode(t *testing.T) {
+	for _, mode := range permitting {
+		s := startedWith(t, mode, 3)
+		s.Run(10 * time.Second)
+		s.Host("n3").Freeze(900 * time.Millisecond)
+		s.Host("n1").HandOverTo("n3")
+		s.await(5*time.Second, "n3")
+	}
+}
+
+// crashLoop ends the service of the holder as soon as it runs, until the claim has moved.
+func (s stage) crashLoop(holder string, limit time.Duration) {
+	s.t.Helper()
+	begin, h := s.Now, s.Host(holder)
+	for ; slices.Contains(s.Holders(0), holder); s.once(500 * time.Millisecond) {
+		if h.EndService(); s.Now-begin > limit {
+			s.t.Fatalf("%s still holds after %v\n%s", holder, limit, s.Timeline(60))
+		}
+	}
+}
+
+func TestSimRepairedNodeDoesNotStayOut(t *testing.T) {
+	each(t, clustered, func(s stage) {
+		s.Run(10 * time.Second)
+		s.crashLoop("n1", 15*time.Second)
+		s.await(5*time.Second, "n2")
+		s.steady(5*time.Second, "n2") // n1 stays out while n2 serves
+		s.crashLoop("n2", 12*time.Second)
+		s.await(5*time.Second, "n1")
+		s.steady(3*time.Minute, "n1") // n2 does not get it back when its own time is over
+	})
+}
+
+func TestSimMovesBackOffIfTheServiceFailsEverywhere(t *testing.T) {
+	s := started(t, arbiter.ModeLease)
+	s.Run(10 * time.Second)
+	moves := 0
+	for end := s.Now + 5*time.Minute; s.Now < end; moves++ {
+		s.someoneHolds(5 * time.Second)
+		s.crashLoop(s.Holders(0)[0], time.Minute)
+	}
+	if moves > 25 {
+		t.Errorf("%d moves in five minutes", moves)
+	}
+}
