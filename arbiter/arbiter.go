@@ -2,6 +2,7 @@ package arbiter
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -79,6 +80,9 @@ type Report struct {
 	Format format.Version `json:"format,omitempty"`
 	// Runs says who last ran the guarded services, as far as the member has that on its disk.
 	Runs succession.List `json:"runs,omitempty"`
+	// Answering has the third parties that steadily answer the node on the links of its addresses. Silent has those that used to.
+	Answering []netip.Addr `json:"answering,omitempty"`
+	Silent    []netip.Addr `json:"silent,omitempty"`
 
 	// The fields below are for people. No decision depends on them.
 
@@ -89,6 +93,8 @@ type Report struct {
 	// Blocked says why it could not take over from a holder that is lost now, although it is not barred; empty: it could, or does not say.
 	Blocked     string     `json:"blocked,omitempty"`
 	BlockedCode ReasonCode `json:"blocked_code,omitempty"`
+	Rehearsal   Rehearsal  `json:"rehearsal,omitzero"`
+	Needs       []string   `json:"needs,omitempty"`    // the members without which it would have to let go of what it holds
 	MeshKey     string     `json:"mesh_key,omitempty"` // the fingerprint of the mesh keys that it uses. The mesh sets it
 }
 
@@ -161,7 +167,8 @@ func (r Report) Newer(old Report) bool {
 func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
 		r.Leaving == other.Leaving && r.Left == other.Left && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
-		r.Format == other.Format && r.Runs == other.Runs && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems)
+		r.Format == other.Format && r.Runs == other.Runs && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems) &&
+		slices.Equal(r.Answering, other.Answering) && slices.Equal(r.Silent, other.Silent)
 }
 
 // SameClaims reports whether two lists say the same. That is quick if they are one list.

@@ -43,7 +43,8 @@ type WitnessCluster struct {
 	Formats status.Formats `json:"formats,omitzero"`
 	// How the cluster stands by what its members report.
 	status.Judgement
-	Claims []WitnessClaim `json:"claims"` // by name
+	Claims []WitnessClaim `json:"claims"`         // by name
+	Stop   *status.Stop   `json:"stop,omitempty"` // whether the cluster can do without this witness now; nil: it does not say
 }
 
 // Departure says when a host last stopped being a member.

@@ -238,7 +238,7 @@ const (
 // concern notes the claims that the event is about.
 func (a *agenda) concern(n *Node, ev Event) reach {
 	switch ev := ev.(type) {
-	case Tick:
+	case Tick, Rehearse, Rehearsed:
 	case PeerReport:
 		if p := n.peers.by[ev.Report.Node]; p != nil {
 			n.agenda.around.heard(p.report, ev.Report)
@@ -267,9 +267,9 @@ func (a *agenda) concern(n *Node, ev Event) reach {
 	case Speaks:
 		a.noteInstance(n, ev.Instance)
 	case PeerAsked:
-		return a.note(n.claims[ev.Request.Claim])
+		return a.noteNamed(n, ev.Request.Claim)
 	case PeerAnswered:
-		return a.note(n.claims[ev.Answer.Claim])
+		return a.noteNamed(n, ev.Answer.Claim)
 	case AddressesDone:
 		// This result comes right after the action. If other claims were settled too, a node on a host that is too
 		// slow for all that is due would never finish.
@@ -307,6 +307,13 @@ func (a *agenda) note(c *claim) reach {
 	}
 	a.turn = append(a.turn, c)
 	return these
+}
+
+func (a *agenda) noteNamed(n *Node, claim string) reach {
+	if claim == arbiter.AboutRehearsal {
+		return these
+	}
+	return a.note(n.claims[claim])
 }
 
 func (a *agenda) noteDone(n *Node, ev AddressesDone) {

@@ -212,7 +212,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		case !in.machine.Wants():
 		case in.preempts && s.given.ordered:
 			// An operator gave the claim away, so it is not preempted.
-		case in.preempts && s.leavesForLack() != "":
+		case in.preempts && (s.leavesForLack() != "" || s.leavesForLink() != ""):
 		case in.preempts && s.backsOff(): // it only offers itself, and the holder decides when its own services have failed often enough
 		case in.preempts:
 			want = max(want, arbiter.WantPreempt)

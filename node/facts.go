@@ -24,8 +24,8 @@ func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem
 }
 
 // judgement returns how the cluster stands.
-func (v view) judgement() status.Judgement {
-	facts, own := v.clusterFacts(), arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk}
+func (v view) judgement(facts *diagnose.Node) status.Judgement {
+	own := arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk}
 	for i, c := range v.n.inOrder() {
 		own.Claims = append(own.Claims, c.at(v.now).report())
 		if h := &facts.Holdings[i]; h.Holder != "" && v.n.keeper.Needed() { // in plain VRRP other nodes are not known
@@ -42,7 +42,9 @@ func (v view) localFacts() *diagnose.Node {
 		Name: n.cfg.Name, Mode: n.cfg.Mode, ModeInWords: n.cfg.Mode.InWords(), Uptime: v.now.Sub(n.started), Layout: n.reports.layout,
 		Standby: n.kept.Standby, LedgerError: n.fencings.unwritten, Watchdog: v.watchdog(),
 	}
-	f.Sources(k, v.now)
+	if _, failed := n.rehearsed(v.now); failed.Link || failed.Why != "" && slices.ContainsFunc(n.inOrder(), func(c *claim) bool { return c.is(Idle) }) {
+		f.Rehearsal = failed
+	}
 	outside := k.Outside(v.now)
 	for _, name := range slices.Concat(n.peers.nodes, n.peers.witnesses) {
 		p := n.peers.by[name]
@@ -53,6 +55,7 @@ func (v view) localFacts() *diagnose.Node {
 			Renews: v.renews(p), Relayed: v.now.Sub(later(p.direct, n.started)) > pathLostAfter, ClaimOf: p.named,
 		})
 	}
+	f.Sources(k, v.now)
 	for _, c := range n.inOrder() {
 		if is := c.at(v.now).claimFacts(); !is.Healthy() {
 			f.Claims = append(f.Claims, is)

@@ -116,14 +116,16 @@ func (f forecast) candidates() (all []status.Candidate) {
 			c.Priority = r.Priority
 		}
 		if why.Code == "" {
-			why = f.after(name, false, cmp.Or(f.holder.name, f.giver)).blocked
+			rehearsal, _ := f.rehearsalOf(name)
+			why = cmp.Or(f.after(name, false, cmp.Or(f.holder.name, f.giver)).blocked, arbiter.Because(arbiter.ReasonRehearsal, rehearsal.Failed))
 			c.Blocked, c.BlockedCode = why.Text, why.Code
 		}
 		all = append(all, c)
 	}
+	takes := func(c status.Candidate) bool { return c.Refusal() == "" || c.BlockedCode == arbiter.ReasonRehearsal } // if only in vain
 	slices.SortFunc(all, func(a, b status.Candidate) int {
-		ready := a.Refusal() == ""
-		if alike := ready == (b.Refusal() == ""); !alike && ready || alike && permission.ComesFirst(arbiter.Request{From: a.Name, Priority: a.Priority}, b.Priority, b.Name) {
+		ready := takes(a)
+		if alike := ready == takes(b); !alike && ready || alike && permission.ComesFirst(arbiter.Request{From: a.Name, Priority: a.Priority}, b.Priority, b.Name) {
 			return -1
 		}
 		return 1
@@ -131,10 +133,9 @@ func (f forecast) candidates() (all []status.Candidate) {
 	return all
 }
 
-// show fills in the part of the status that is about the future.
-func (f forecast) show(c *status.Claim) {
-	n := f.n
-	next, third := f.candidates(), slices.Clone(n.peers.witnesses)
+// show fills in the part of the status that is about the future. next are the candidates.
+func (f forecast) show(c *status.Claim, next []status.Candidate) {
+	n, third := f.n, slices.Clone(f.n.peers.witnesses)
 	for _, source := range n.keeper.States(f.now) {
 		if !source.Member {
 			third = append(third, source.Name)

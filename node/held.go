@@ -40,7 +40,7 @@ func (c *claim) keeps(now time.Time) bool {
 }
 
 func (h *held) settle(now time.Time, c *claim) {
-	if !c.keeps(now) || c.handsOverForLack(now) {
+	if !c.keeps(now) || c.handsOverForLack(now) || c.handsOverForLink(now) {
 		return
 	}
 	until := deadline(c)

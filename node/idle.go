@@ -120,7 +120,7 @@ func (i *idle) explain(now time.Time, c *claim) {
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, "asking for a handover")
-	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.given.ordered && c.at(now).leavesForLack() == ""):
+	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.given.ordered && c.at(now).leavesForLack()+c.at(now).leavesForLink() == ""):
 		i.tellOnce(now, c, key+" "+c.verdict.Peer, text)
 	}
 }

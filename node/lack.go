@@ -79,16 +79,21 @@ func (s sight) fitter() (name string) {
 // handsOverForLack lets go of a held claim if something of it has been missing for lackGrace, and another node could serve all.
 func (c *claim) handsOverForLack(now time.Time) bool {
 	l := &c.failed.lack
-	if !c.lacks() || c.early(now, later(l.since, c.since).Add(lackGrace)) || !c.services.pause.until.IsZero() {
+	if !c.lacks() || c.early(now, later(l.since, c.since).Add(lackGrace)) {
 		return false
 	}
 	to := c.at(now).fitter()
-	if to == "" || c.permission.Doubtful() || c.permission.Behind(now) {
+	if to == "" || !c.mayHandOver(now) {
 		return false // a part of the claim is better than none
 	}
 	l.handed = true
 	c.letGo(now, farewell{to: to, why: l.what + " is missing here, and " + to + " can serve all"}, "")
 	return true
+}
+
+// mayHandOver reports whether the holder may move the claim on its own, and the successor would get it.
+func (c *claim) mayHandOver(now time.Time) bool {
+	return c.services.pause.until.IsZero() && !c.permission.Doubtful() && !c.permission.Behind(now)
 }
 
 // leavesForLack returns the holder that this node does not preempt because of what it lacks itself; empty: there is none. It does

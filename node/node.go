@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/permission"
@@ -29,6 +30,8 @@ type Node struct {
 	tracked trackers
 
 	reference reference
+	targets   Targets
+	rehearsal rehearsal
 	reports   reports
 	fencings  fencings
 	watchdog  watchdog
@@ -137,6 +140,12 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.applyTracked(now, ev)
 	case Lacking:
 		n.noteLack(now, ev)
+	case Targets:
+		n.targets = ev
+	case Rehearse:
+		n.rehearse(now, ev.Checks)
+	case Rehearsed:
+		n.rehearsal.note(now, ev)
 	case PeerReport, PeerOther, PeerRelease, PeerAlive, PeerAsked, PeerAnswered:
 		n.applyMesh(now, ev)
 	case PeerShot:
@@ -167,6 +176,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 		n.keeper.Runs.Stored(now, ev.Kept, ev.Err)
 	case StoreTried:
 		n.storeTried(ev.Err)
+		n.rehearsal.note(now, Rehearsed{Check: arbiter.CheckDisk, Skipped: ev.Err != nil}) // a failure bars this node, which says more
 	case FencingWritten:
 		n.fencings.written(ev.Err)
 	case WatchdogDone:

@@ -91,6 +91,9 @@ func (r *reports) publish(now time.Time) {
 	if !next.Same(r.last) || !now.Before(r.next) {
 		why := r.n.blocked(now)
 		next.Blocked, next.BlockedCode = why.Text, why.Code
+		if next.Rehearsal, _ = r.n.rehearsed(now); r.n.rehearsal.checks != nil {
+			next.Needs = r.n.needed(now)
+		}
 		r.last = next
 		r.seq++
 		next.Seq = r.seq
@@ -122,6 +125,7 @@ func (r *reports) report(now time.Time) arbiter.Report {
 		Node: n.cfg.Name, Incarnation: n.kept.Incarnation, Mode: n.cfg.Mode, Leaving: n.stopped, Left: n.keeper.LeftForGood(), Store: n.keeper.Store(),
 	}
 	next.Layout, next.Disk, next.Runs = r.layout, n.disk, n.keeper.Runs.List()
+	next.Answering, next.Silent = n.targets.in(TargetAnswers), n.targets.in(TargetSilent)
 	r.compare(now)
 	if members, digest := n.keeper.Members(); n.keeper.Needed() {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)

@@ -173,7 +173,8 @@ func (a *agenda) lookAgain(now time.Time, n *Node) {
 func (s *surroundings) heard(before, after arbiter.Report) {
 	if before.Incarnation != after.Incarnation || before.Mode != after.Mode || before.Leaving != after.Leaving || before.Left != after.Left ||
 		before.Wait != after.Wait || before.Store != after.Store || before.Epoch != after.Epoch || before.Members != after.Members || before.Founding != after.Founding ||
-		before.Disk != after.Disk || before.Layout != after.Layout || !slices.Equal(before.Apart, after.Apart) {
+		before.Disk != after.Disk || before.Layout != after.Layout || !slices.Equal(before.Apart, after.Apart) ||
+		!slices.Equal(before.Answering, after.Answering) || !slices.Equal(before.Silent, after.Silent) {
 		s.number++
 	}
 }

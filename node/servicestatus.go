@@ -48,12 +48,20 @@ func unseenWhy(guards string) string {
 	return "solovip cannot see the service of " + guards + ", which has no process, member unit or status command"
 }
 
-// servicesLater says how much later than the address the services would start here if their holder lost power; empty: they would not.
-func (s sight) servicesLater() string {
+// guardsWait returns how much later than the address the services would start here if their holder lost power.
+func (s sight) guardsWait() time.Duration {
 	if !s.cfg.Guarded || s.cfg.Overlap || !s.n.keeper.Needed() {
+		return 0
+	}
+	return s.permission.GuardLimit()
+}
+
+// servicesLater says that in words; empty: they would not start later.
+func (s sight) servicesLater() string {
+	if s.guardsWait() == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", and starts its guarded services %v later", s.permission.GuardLimit().Round(100*time.Millisecond))
+	return fmt.Sprintf(", and starts its guarded services %v later", s.guardsWait().Round(100*time.Millisecond))
 }
 
 // called returns the claim's guards as an operator knows them.

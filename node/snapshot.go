@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"maps"
 	"time"
 
@@ -44,14 +45,27 @@ func (v view) snapshot() status.Snapshot {
 			s.Peers = append(s.Peers, v.peer(v.n.peers.by[name]))
 		}
 	}
-	for _, name := range v.n.claimNames() {
-		s.Claims = append(s.Claims, v.claim(v.n.claims[name]))
+	var unserved string
+	for _, c := range v.n.inOrder() {
+		shown, f := v.claim(c), c.at(v.now).forecast()
+		next := f.candidates()
+		f.show(&shown, next)
+		failover := f.failover(next)
+		s.Claims, unserved = append(s.Claims, shown), cmp.Or(unserved, f.handoverFails(next, failover))
+		if len(v.n.peers.by) > 0 && !v.unlisted() {
+			s.Failover = s.Failover.Worse(failover)
+		}
 	}
 	s.Members = v.members()
 	if len(s.Peers) > 0 {
 		s.Formats = Formats(v.n)
 	}
-	s.Judgement = v.judgement()
+	facts := v.clusterFacts()
+	facts.Failover = s.Failover
+	s.Judgement = v.judgement(facts)
+	if s.Stop = status.StopOf(s.Node, facts.Heard(), s.Judgement); unserved != "" {
+		s.Stop = &status.Stop{Why: unserved}
+	}
 	return s
 }
 
@@ -81,7 +95,6 @@ func (v view) claim(c *claim) status.Claim {
 	}
 	s.Holder, s.HolderBy = at.holder()
 	s.HolderMS = v.heldFor(c, s.Holder)
-	at.forecast().show(&s)
 	if c.is(Held) {
 		s.Token = c.token
 		s.Permission = c.verdict.Why

@@ -78,6 +78,9 @@ func keepsAway(s sight) string {
 	if holder := s.leavesForLack(); holder != "" {
 		return fmt.Sprintf("%s would be missing here, so %s keeps it", s.failed.lack.what, holder)
 	}
+	if why := s.leavesForLink(); why != "" {
+		return why
+	}
 	holder := tenant(s).name
 	p := s.n.peers.by[holder]
 	if p == nil || !s.given.ordered {

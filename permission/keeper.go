@@ -66,6 +66,7 @@ type Keeper struct {
 	quietUntil time.Time // nothing is taken before: a member may still rely on a promise of a previous run
 	fresh      time.Duration
 	request    uint64
+	rehearsal  rehearsal
 	retimed    bool // there may be promises from before a change of the timing
 	claims     map[string]*Claim
 	in         map[string][]*Claim // by address or service: the claims that have it; two while a reload moves it
@@ -309,6 +310,7 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 	}
 	c := k.claims[a.Claim]
 	if c == nil {
+		k.rehearsal.answered(now, a, k.set.Timing.Hold)
 		k.Learn(a.Claim, a.Token) // a reload has removed the claim, and another reload may bring it back
 		return
 	}

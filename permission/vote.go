@@ -80,6 +80,12 @@ func (k *Keeper) Abstains(now time.Time) bool {
 	return k.Voting() && k.promises != nil && now.Before(k.promises.freeAt())
 }
 
+// mayAbstain reports whether another member may do so.
+func (k *Keeper) mayAbstain(now time.Time, name string) bool {
+	since, heard := k.roll.HeardSince(now, name)
+	return k.Voting() && heard && now.Sub(since) < k.set.Timing.Wait
+}
+
 // Promise answers a member that asks for a promise of the claim. priority is this node's own priority.
 func (c *Claim) Promise(now time.Time, r arbiter.Request, priority uint8) {
 	a := arbiter.Answer{ID: r.ID, From: c.k.set.Name, To: r.From, Claim: r.Claim, Token: c.Highest()} // without this node's own bid

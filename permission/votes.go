@@ -48,6 +48,8 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 		}
 		if why := o.Lacks(name); why != "" && (!o.Holds || !k.PromiseLeft(now, name)) {
 			missing = append(missing, why)
+		} else if o.Holds && o.Lost != nil && k.mayAbstain(now, name) {
+			missing = append(missing, name+" (it has just started)")
 		}
 	}
 	c := grant.Chance{By: arbiter.ByPromises, Text: "by promises of a majority of voters", After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)}

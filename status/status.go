@@ -16,7 +16,9 @@ type Snapshot struct {
 	Mode        string `json:"mode"`
 	ModeInWords string `json:"mode_in_words"`
 	Judgement
-	Version     string    `json:"version,omitempty"` // of the program
+	Failover    *Failover `json:"failover,omitempty"` // nil: no other member is known, or another program chooses the leader
+	Stop        *Stop     `json:"stop,omitempty"`     // nil: the daemon is of a release that does not say
+	Version     string    `json:"version,omitempty"`  // of the program
 	UptimeMS    int64     `json:"uptime_ms"`
 	Stopping    bool      `json:"stopping"`
 	Standby     bool      `json:"standby"`

@@ -16,6 +16,12 @@ func (s scrape) node(n status.Snapshot) {
 	s.judgements()(n.Judgement)
 	s.gauge("solovip_uptime_seconds", "Time since the node was started.")(seconds(n.UptimeMS))
 	s.gauge("solovip_standby", "Whether an operator has put the node into standby: 1 or 0. It takes nothing then.")(one(n.Standby))
+	if f := n.Failover; f != nil {
+		s.gauge("solovip_failover_ready", "Whether a backup would serve each claim if its holder failed now, by its rehearsal: 1 or 0. Only in a cluster.")(one(f.Ready))
+		if f.InMS >= 0 {
+			s.gauge("solovip_failover_seconds", "How long that would take at most, for the slowest claim. Only while a failover is ready.")(seconds(f.InMS))
+		}
+	}
 	s.claims(n)
 	s.instances(n.Claims)
 	s.cluster(n)

@@ -25,6 +25,7 @@ type view struct {
 	Verdict  string // in capital letters
 	Class    string // of the verdict, for its colour
 	Why      string
+	Failover *status.Failover
 	About    string // what the verdict is about, such as "edge, seen by lb01"
 	Time     string
 	Problems []problem
@@ -118,6 +119,7 @@ func ofNode(s status.Snapshot, cluster string, now time.Time) view {
 		about = cluster + ", seen by " + s.Node
 	}
 	v := newView(s.Judgement, about, now)
+	v.Failover = s.Failover
 	var claims []card
 	for _, c := range s.Claims {
 		claims = append(claims, claim(c, s.Node, now).judged(s.Problems, c.Name, c.Holder))

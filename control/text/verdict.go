@@ -13,7 +13,9 @@ const mostProblems = 8
 
 // verdict writes how the cluster stands, and each problem with the command to type next. The worst problem comes first.
 func (p *page) verdict(s status.Snapshot) {
-	p.judge(s.Judgement, s.Node)
+	if p.judge(s.Judgement, s.Node); s.Failover != nil {
+		p.line("", s.Failover.String())
+	}
 	p.gap()
 }
 

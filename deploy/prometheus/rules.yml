@@ -28,6 +28,14 @@ groups:
         annotations:
           summary: "{{ $labels.about }} does not serve its clients on {{ $labels.member }}{{ if $labels.claim }}, which holds {{ $labels.claim }}{{ end }}."
           runbook_url: https://github.com/solovip/solovip/blob/main/docs/operations.md#what-is-broken
+      # A reboot of the backup takes less time.
+      - alert: SolovipNoFailover
+        expr: max by (cluster) (solovip_failover_ready) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup would serve if a holder in cluster {{ $labels.cluster }} failed."
+          runbook_url: https://github.com/solovip/solovip/blob/main/docs/operations.md#what-is-broken
       - alert: SolovipFlapping
         expr: max by (cluster, claim) (increase(solovip_instance_master_total[15m])) > 2
         labels: {severity: warning}

@@ -9,6 +9,8 @@ tests:
       - {series: 'up{job="solovip", instance="lb01:9650"}', values: 1x600}
       - {series: 'solovip_responding{job="solovip", instance="lb01:9650", cluster="edge", worker="vrrp"}', values: 1x600}
       - {series: 'solovip_node_info{job="solovip", instance="lb01:9650", cluster="edge", node="lb01", mode="lease"}', values: 1x600}
+      # The backup is rebooted.
+      - {series: 'solovip_failover_ready{job="solovip", instance="lb01:9650", cluster="edge"}', values: 1x90 0x12 1x496}
       # It has just begun.
       - {series: 'solovip_problem{job="solovip", instance="lb01:9650", cluster="edge", kind="unheard", level="degraded", member="lb02"}', values: _x95 1x6}
       # Plain VRRP is never safe. Whoever has chosen it is not told for ever.
@@ -42,6 +44,7 @@ tests:
       - {series: 'solovip_node_info{job="solovip", instance="lb01:9650", cluster="edge", node="lb01", mode="lease"}', values: 1x600}
       - {series: 'solovip_problem{job="solovip", instance="lb01:9650", cluster="edge", kind="service", level="down", claim="web", member="lb01", about="nginx.service"}', values: 1x600}
       - {series: 'solovip_problem{job="solovip", instance="lb01:9650", cluster="edge", kind="mode", level="unsafe", member="lb02"}', values: 1x600}
+      - {series: 'solovip_failover_ready{job="solovip", instance="lb01:9650", cluster="edge"}', values: 0x600}
       # Both nodes say it: that is one alert.
       - {series: 'solovip_problem{job="solovip", instance="lb01:9650", cluster="edge", kind="unheard", level="degraded", member="w"}', values: 1x600}
       - {series: 'solovip_problem{job="solovip", instance="lb02:9650", cluster="edge", kind="unheard", level="degraded", member="w"}', values: 1x600}
@@ -76,6 +79,7 @@ tests:
           - {labels: '{alertname="SolovipDown"}', value: 1}
           - {labels: '{alertname="SolovipFlapping"}', value: 1}
           - {labels: '{alertname="SolovipGateLate"}', value: 1}
+          - {labels: '{alertname="SolovipNoFailover"}', value: 1}
           - {labels: '{alertname="SolovipNoQuorum"}', value: 1}
           - {labels: '{alertname="SolovipNobodyHolds"}', value: 1}
           - {labels: '{alertname="SolovipNotResponding"}', value: 1}

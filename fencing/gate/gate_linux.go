@@ -263,6 +263,16 @@ func (g *Gate) ticket(left time.Duration, addrs []netip.Addr) []netip.Addr {
 	return ticket
 }
 
+// Rehearse tests whether the kernel would accept a deadline. It changes nothing.
+func (g *Gate) Rehearse() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err := g.transact(func(c *socket) error { return g.remove(c, []netip.Addr{ticketAddr()}, armedOf, minHold) }); err != nil {
+		return fmt.Errorf("the gate cannot be armed (%w)", err)
+	}
+	return nil
+}
+
 func ticketAddr() netip.Addr { return netip.AddrFrom4([4]byte{255, 255, 255, 255}) }
 
 // arm makes one attempt for Arm. It returns lost if tables or elements that should exist are missing in the

@@ -20,6 +20,7 @@ import (
 	"github.com/solovip/solovip/internal/daemon/power"
 	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/internal/daemon/recovery"
+	"github.com/solovip/solovip/internal/daemon/rehearsal"
 	"github.com/solovip/solovip/internal/daemon/track"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/wait"
@@ -34,18 +35,19 @@ type daemon struct {
 	node   *node.Node // nil until the start has cleaned up, as are exec and monitor
 	exec   *executor.Executor
 
-	host     *hostnet.Host
-	recovery *recovery.Recovery
-	loader   *loader.Loader
-	records  *records.Records
-	cluster  *peering.Cluster
-	sockets  *adverts.Sockets
-	prober   *neighbour.Prober
-	guards   *guarding.Guards
-	trackers *track.Trackers
-	notifier *notify.Notifier
-	watchdog *power.Watchdog
-	monitor  *monitor.Monitor
+	host      *hostnet.Host
+	recovery  *recovery.Recovery
+	loader    *loader.Loader
+	records   *records.Records
+	cluster   *peering.Cluster
+	sockets   *adverts.Sockets
+	prober    *neighbour.Prober
+	guards    *guarding.Guards
+	trackers  *track.Trackers
+	notifier  *notify.Notifier
+	watchdog  *power.Watchdog
+	monitor   *monitor.Monitor
+	rehearser *rehearsal.Rehearser
 
 	timers  timers
 	leftOut func()        // stops watching the services of claims that the start has left out
@@ -58,14 +60,15 @@ func newDaemon(ctx context.Context, opt Options) *daemon {
 	host := hostnet.New(bg, claims, opt.RunDir)
 	d := &daemon{
 		opt: opt, bg: bg, claims: claims, host: host, leaves: make(chan struct{}),
-		records:  records.New(bg, opt.StateDir),
-		cluster:  peering.New(bg, claims, opt.shared()),
-		sockets:  adverts.New(bg, claims, host),
-		prober:   neighbour.NewProber(bg, claims, host),
-		guards:   guarding.New(bg, claims, opt.RunDir, func(claim string, guards []string) error { return host.Run.SetGuards(claim, guards) }),
-		trackers: track.New(bg, claims, host),
-		notifier: notify.New(bg, claims, opt.RunDir, opt.StateDir),
-		watchdog: power.NewWatchdog(opt.Logger, claims),
+		records:   records.New(bg, opt.StateDir),
+		cluster:   peering.New(bg, claims, opt.shared()),
+		sockets:   adverts.New(bg, claims, host),
+		prober:    neighbour.NewProber(bg, claims, host),
+		guards:    guarding.New(bg, claims, opt.RunDir, func(claim string, guards []string) error { return host.Run.SetGuards(claim, guards) }),
+		trackers:  track.New(bg, claims, host),
+		notifier:  notify.New(bg, claims, opt.RunDir, opt.StateDir),
+		watchdog:  power.NewWatchdog(opt.Logger, claims),
+		rehearser: rehearsal.New(bg, host),
 	}
 	d.recovery = recovery.New(bg, claims, host, d.guards, opt.RunDir)
 	d.loader = loader.New(bg, claims, opt.shared(), loader.Parts{Host: host, Recovery: d.recovery, Guards: d.guards, Sockets: d.sockets, Cluster: d.cluster})

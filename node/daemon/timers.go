@@ -77,6 +77,7 @@ func (d *daemon) housekeep() {
 	d.host.GreetAgain(now)
 	d.host.KeepReturns()
 	d.survey(now)
+	d.rehearser.Follow(d.claims.Settings())
 }
 
 const (

@@ -239,6 +239,7 @@ func (c *cluster) snapshot() control.WitnessCluster {
 		heard = c.heard()
 		snap.Judgement, snap.Claims, snap.Formats = status.Survey(heard), claimsOf(heard), status.AgreeOnFormat(c.me, heard)
 		snap.Judge(slices.Concat(c.voter.abstention(), c.voter.alerts.Problems(witnessUnit)), snap.Why)
+		snap.Stop = status.StopOf(c.me, heard, snap.Judgement)
 		if why := outside(arbiter.Member{Name: c.me, Address: c.self.Addr}, *c.members.Load()); why != "" {
 			snap.Judgement = status.Judgement{}
 			snap.Judge([]health.Problem{{Kind: health.Members, Level: health.Degraded, Member: c.me, Text: why, Next: "on a balancer: solovip member list; then correct the cluster block there, and: systemctl reload solovip"}}, "")

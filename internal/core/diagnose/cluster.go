@@ -18,10 +18,7 @@ func Observed(n *Node) []health.Problem {
 // without problems. Later rules look at what earlier ones have found, so that one cause is told once.
 func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	own.Problems = slices.Concat(Local(n), Observed(n))
-	heard := []status.Heard{{Report: own.Sorted(), Fresh: true}}
-	for _, p := range n.Peers {
-		heard = append(heard, p.Heard)
-	}
+	heard := append([]status.Heard{{Report: own.Sorted(), Fresh: true}}, n.Heard()...)
 	all := slices.Concat(status.Meet(heard), n.unsafeModes(), n.forcedHolds(), n.membership(), n.witnessFailures())
 	all = append(all, n.vacancies(false, all)...)
 	switch {
@@ -37,7 +34,9 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	} else if n.Bucket != nil {
 		well = "never two holders; the bucket votes and both nodes are heard"
 	}
-	j.Judge(all, well)
+	if j.Judge(all, well); j.Verdict == health.OK && n.Failover != nil && !n.Failover.Ready { // whatever the rules above have missed
+		j.Judge(problems{noFailover.of(subject{claim: n.Failover.Claim}, n.Failover.Why)}, well)
+	}
 	return j
 }
 

@@ -27,14 +27,31 @@ type Node struct {
 	MembersError      string          // what has to be corrected in the cluster block
 	Witness           Witness
 	Bucket            *Bucket
-	Peers             []Peer    // the nodes, then the witnesses
-	Claims            []Claim   // those that are not Healthy, sorted by name
-	Holdings          []Holding // all claims, sorted by name; Local does not need them
+	Rehearsal         Failure
+	Failover          *status.Failover // only Cluster needs it
+	Peers             []Peer           // the nodes, then the witnesses
+	Claims            []Claim          // those that are not Healthy, sorted by name
+	Holdings          []Holding        // all claims, sorted by name; Local does not need them
+}
+
+// Failure is a check of the rehearsal that has failed. The zero Failure is none.
+type Failure struct {
+	Why, Next string
+	Link      bool // the node's port is dead
+}
+
+// Heard returns what the other members have last reported.
+func (n *Node) Heard() (all []status.Heard) {
+	for _, p := range n.Peers {
+		all = append(all, p.Heard)
+	}
+	return all
 }
 
 // Witness is the state of the witness's store, in mode lease.
 type Witness struct {
 	Silent       bool
+	Alive        bool   // it has answered well after the witness was last heard in the mesh
 	WarmingUp    bool   // it has not been watched for long enough to take a claim over
 	OtherUser    string // a node that uses another witness
 	FormerHolder string // a node whose records of format 1 delay the migration

@@ -19,6 +19,11 @@ func Local(n *Node) []health.Problem {
 	if n.Standby {
 		all.add(standby, subject{})
 	}
+	if f := n.Rehearsal; f.Link {
+		all.add(linkDead, subject{}, f.Why, f.Next)
+	} else if f.Why != "" {
+		all.add(rehearsalFails, subject{}, f.Why, f.Next)
+	}
 	if n.LedgerError != "" {
 		all.add(ledgerFails, subject{}, n.LedgerError)
 	}

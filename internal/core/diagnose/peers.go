@@ -57,7 +57,7 @@ func (n *Node) lostPaths() (all problems) {
 	}
 	var told []string
 	for _, h := range n.Holdings {
-		if name := h.AdvertsLost; n.peer(name).active() && !slices.Contains(told, name) {
+		if name := h.AdvertsLost; n.peer(name).active() && !slices.Contains(told, name) && !n.Rehearsal.Link {
 			told = append(told, name)
 			all.add(advertsLost, subject{about: name}, n.Name)
 		}
@@ -71,6 +71,8 @@ func (n *Node) absentees(told problems) (all problems) {
 	for _, p := range n.Peers {
 		switch {
 		case p.active() || p.Stranger || status.Apart(told, p.Name):
+		case p.Witness && n.Witness.Alive && len(n.Peers) == len(n.nodes())+1:
+			all.add(witnessUnheard, subject{member: p.Name})
 		case p.Renews:
 			all.add(meshBlocked, subject{member: p.Name})
 		case !p.Witness && p.AgeMS < 0 && advertised >= 0:

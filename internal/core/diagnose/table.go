@@ -58,6 +58,8 @@ var (
 	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
 	linkDown         = fault.remedy("ip link set {word 3} up; if it stays down, see to the cable and the switch")
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {pattern 2}"}
+	rehearsalFails   = Row{health.NoSpare, health.Degraded, "a takeover would fail here, because {1}", "{2}"}
+	linkDead         = Row{health.Network, health.Degraded, "clients may not reach it, because {1}", "{2}"}
 
 	// For witness.go.
 	witnessBlocked = Row{health.Witness, health.Degraded, "it does not reach the witness, though it hears {1}, so it could not take over from a node that dies", "the status shows the error of the witness; if that is a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, here and there; else on {1}: systemctl status solovip-witness"}
@@ -83,14 +85,15 @@ var (
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
 	// For peers.go.
-	outsideHolder = Row{health.Mode, health.Unsafe, "it has the addresses, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
-	foreignHolder = Row{health.Mode, health.Unsafe, "{1} has the addresses, and is no member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
-	otherKey      = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
-	neverJoined   = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off for good, on another balancer: solovip member remove {member}"}
-	relayedOnly   = Row{health.Unheard, health.Degraded, "it hears {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
-	advertsLost   = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here, so priorities do not count", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
-	meshBlocked   = Row{health.Unheard, health.Degraded, "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
-	advertsOnly   = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {word 1}"}
+	outsideHolder  = Row{health.Mode, health.Unsafe, "it has the addresses, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
+	foreignHolder  = Row{health.Mode, health.Unsafe, "{1} has the addresses, and is no member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
+	otherKey       = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
+	neverJoined    = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off for good, on another balancer: solovip member remove {member}"}
+	relayedOnly    = Row{health.Unheard, health.Degraded, "it hears {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
+	advertsLost    = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here, so priorities do not count", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
+	meshBlocked    = Row{health.Unheard, health.Degraded, "it runs, and is not heard in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
+	witnessUnheard = Row{health.Unheard, health.Degraded, "it is unreachable in the mesh, though the witness's etcd answers", "open TCP and UDP at mesh_port (7946) between {member} and the other members; if that etcd runs elsewhere: systemctl status solovip-witness"}
+	advertsOnly    = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {word 1}"}
 
 	// For files.go.
 	otherName     = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
@@ -108,6 +111,7 @@ var (
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
 	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}, because {2}", "solovip fence why {claim}"}
+	noFailover  = Row{health.NoSpare, health.Degraded, "a failover would not work, because {1}", "solovip fence why {claim}"}
 
 	// For host.go.
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}

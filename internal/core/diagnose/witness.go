@@ -85,6 +85,9 @@ func (n *Node) warmUp() (all problems) {
 func (n *Node) Sources(k *permission.Keeper, now time.Time) {
 	n.Witness = Witness{Silent: k.Silent(now), WarmingUp: now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
 	w, _ := k.Witness(now)
+	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness }); i >= 0 && !w.Silent && n.Uptime > startupGrace {
+		n.Witness.Alive = !w.Answered.IsZero() && (n.Peers[i].AgeMS < 0 || n.Peers[i].AgeMS > (now.Sub(w.Answered)+time.Second).Milliseconds())
+	}
 	if held, is := errors.AsType[*witness.FormerHolderError](w.Err); is {
 		n.Witness.FormerHolder = held.Node
 	}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/status"
+)
+
+func okToStopCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "ok-to-stop",
+		Flags: []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "wait", Usage: "wait for up to `DURATION` until it is, such as 10m"}},
+		Action: func(c *cli.Context) error {
+			for end := time.Now().Add(c.Duration("wait")); ; {
+				stop, err := stopOfThisHost(c)
+				switch over := !time.Now().Before(end); {
+				case err == nil && stop.OK:
+					_, err = fmt.Fprintln(c.App.Writer, "yes: stopping this host now costs no service")
+					return err
+				case !over && wait.Pause(c.Context, retryEvery): // the daemon may be starting
+				case err != nil:
+					return err
+				default:
+					fmt.Fprintln(c.App.Writer, "NO: "+stop.Why)
+					return cli.Exit("", exitDegraded)
+				}
+			}
+		},
+	}
+}
+
+var errCannotTell = errors.New("the daemon that runs here cannot tell: upgrade it, or wait until `solovip status` exits with 0")
+
+// stopOfThisHost asks the node or the witness here. A witness can be stopped if each of its clusters can do without it.
+func stopOfThisHost(c *cli.Context) (*status.Stop, error) {
+	w := witnessOf(c.String("run-dir"))
+	if w == nil {
+		s, err := snapshot(c)
+		if err == nil && s.Stop == nil {
+			err = errCannotTell
+		}
+		return s.Stop, err
+	}
+	s, err := w.Witness(c.Context)
+	if err != nil {
+		return nil, err
+	}
+	for _, cluster := range s.Clusters {
+		if cluster.Stop == nil {
+			return nil, errCannotTell
+		} else if !cluster.Stop.OK {
+			return &status.Stop{Why: "cluster " + cluster.Name + ": " + cluster.Stop.Why}, nil
+		}
+	}
+	return &status.Stop{OK: true}, nil
+}

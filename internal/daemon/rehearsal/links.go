@@ -1,0 +1,97 @@
+package rehearsal
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/vishvananda/netlink"
+
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// links are the links that have virtual addresses, and who is no third party there.
+type links struct {
+	claims    map[link]map[string]bool
+	virtual   map[netip.Addr]bool // in a pair of gateways the router is a virtual address, and answers only the backup
+	nodes     map[netip.Addr]bool
+	reference netip.Addr
+}
+
+// link is an interface with a family of addresses. For a virtual MAC it is the interface below.
+type link struct {
+	name string
+	six  bool
+}
+
+func linksOf(s *settings.Settings) links {
+	all := links{claims: map[link]map[string]bool{}, virtual: map[netip.Addr]bool{}, nodes: map[netip.Addr]bool{}, reference: s.Config.Fencing.Reference}
+	bases := map[string]string{}
+	for _, in := range s.Instances {
+		for _, l := range in.Links {
+			bases[l.Name] = l.Base
+		}
+	}
+	for name, c := range s.Claims {
+		for _, a := range c.Addresses {
+			on := link{cmp.Or(bases[a.Interface], a.Interface), a.Prefix.Addr().Is6()}
+			if all.claims[on] == nil {
+				all.claims[on] = map[string]bool{}
+			}
+			all.claims[on][name], all.virtual[a.Prefix.Addr()] = true, true
+		}
+	}
+	for _, m := range s.Node.Members.List {
+		all.nodes[m.Address] = !m.Witness
+	}
+	return all
+}
+
+// question is a third party on a link, and the address from which this host asks it.
+type question struct {
+	link
+	target, from netip.Addr
+}
+
+// maxTargets limits the traffic, and the size of reports.
+const maxTargets = 16
+
+// questions returns the default router of each link, and the reference address if it is on one. The kernel is asked for single routes,
+// because a router's table may have a million.
+func (l links) questions() (all []question) {
+	for _, on := range slices.SortedFunc(maps.Keys(l.claims), func(a, b link) int { return cmp.Compare(a.name, b.name) }) {
+		far := netip.AddrFrom4([4]byte{203, 0, 113, 254}) // for documentation, so only a default route leads there
+		if on.six {
+			far = netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 0xff, 0xff, 0xff, 0xff, 15: 1})
+		}
+		var targets []netip.Addr
+		if routes, _ := netlink.RouteGetWithOptions(far.AsSlice(), &netlink.RouteGetOptions{Oif: on.name}); len(routes) > 0 { // no route, no router
+			router, _ := netip.AddrFromSlice(routes[0].Gw)
+			targets = append(targets, router.Unmap())
+		}
+		if l.reference.IsValid() && l.reference.Is6() == on.six && !slices.Contains(targets, l.reference) && leadsTo(on.name, l.reference) {
+			targets = append(targets, l.reference)
+		}
+		for _, target := range targets {
+			if !target.IsValid() || target.Is6() != on.six || l.virtual[target] || l.nodes[target] || len(all) == maxTargets {
+				continue
+			}
+			if own, err := vip.Own(on.name, on.six, false, func(a netip.Addr) bool { return l.virtual[a] }); err == nil { // else it cannot ask
+				all = append(all, question{on, target, own[0]})
+			}
+		}
+	}
+	return all
+}
+
+// leadsTo reports whether the host reaches an address on this interface without a router.
+func leadsTo(iface string, addr netip.Addr) bool {
+	routes, err := netlink.RouteGet(addr.AsSlice())
+	if err != nil || len(routes) == 0 || routes[0].Gw != nil {
+		return false
+	}
+	by, err := netlink.LinkByIndex(routes[0].LinkIndex)
+	return err == nil && by.Attrs().Name == iface
+}

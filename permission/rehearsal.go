@@ -1,0 +1,42 @@
+package permission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// rehearsal measures whether the voters answer in time. A real vote would bind them, so it asks a question that every release answers.
+type rehearsal struct {
+	id      uint64
+	asked   time.Time
+	waiting []string // the voters that were heard then, and have not answered in time
+}
+
+// Rehearse asks the voters, and returns one that has not answered the last question in time; empty: all have. A lease needs no votes.
+func (k *Keeper) Rehearse(now time.Time) (late string) {
+	if !k.Voting() {
+		return ""
+	}
+	names, _ := k.voters()
+	heard := func(name string) bool { _, is := k.roll.HeardSince(now, name); return is }
+	if i := slices.IndexFunc(k.rehearsal.waiting, heard); i >= 0 {
+		late = k.rehearsal.waiting[i]
+	}
+	k.rehearsal = rehearsal{id: k.NewRequest(), asked: now}
+	for _, name := range names {
+		if heard(name) {
+			k.rehearsal.waiting = append(k.rehearsal.waiting, name)
+			k.emit(Ask{arbiter.Request{ID: k.rehearsal.id, Kind: arbiter.RequestHolds, To: name, Claim: arbiter.AboutRehearsal}})
+		}
+	}
+	return late
+}
+
+// answered notes an answer. A take waits for at most half of the hold time: see votes.overdue.
+func (r *rehearsal) answered(now time.Time, a arbiter.Answer, hold time.Duration) {
+	if a.ID == r.id && now.Sub(r.asked) <= hold/2 {
+		r.waiting = slices.DeleteFunc(r.waiting, func(name string) bool { return name == a.From })
+	}
+}
