@@ -37,6 +37,8 @@ func (f forecast) failover(next []status.Candidate) *status.Failover {
 		return nil
 	case len(next) == 0:
 		is.Why = "there is no other node"
+	case taker == "" && next[0].BlockedCode == arbiter.ReasonPermission: // that names the node, if it is about it
+		is.Why = next[0].Blocked
 	case taker == "":
 		is.Why = about(next[0].Name, next[0].Refusal())
 	default:

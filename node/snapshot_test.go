@@ -35,6 +35,7 @@ func scene(t *testing.T, commands string) status.Snapshot {
 // holderScene and backupScene are the two nodes from which a cluster is shown.
 const (
 	holderScene = "start\npeer n2\nrun 10s"
+	spareScene  = "lease n2 on\n" + holderScene // n2 renews at the witness, too
 	backupScene = "start\npeer n2 state=MASTER holds token=1 priority=200\nadvert n2 200\nrun 10s"
 	leasedScene = "start\nlease n2 on\nlease n2 take VI_1\nrun 4s\npeer n2 state=MASTER holds token=1 priority=200\nadvert n2 200\nrun 6s"
 )
@@ -205,7 +206,7 @@ func TestVerdict(t *testing.T) {
 	}{
 		{"vrrp", "node\nstart\nrun 5s", health.Unsafe},
 		{"veto", "node mode=veto peers=n2\n" + holderScene, health.Unsafe},
-		{"lease, all well", "node mode=lease peers=n2\n" + holderScene, health.OK},
+		{"lease, all well", "node mode=lease peers=n2\n" + spareScene, health.OK},
 		{"lease, a peer not heard", "node mode=lease peers=n2,n3\n" + holderScene, health.Degraded},
 		{"lease, a peer heard last two seconds ago", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 2s", health.Degraded},
 		{"lease, witness silent", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 3s", health.Degraded},
@@ -278,12 +279,12 @@ func TestWhy(t *testing.T) {
 			"VI_1: nobody would take it over from n1, because n2 would not take VI_1: its configuration does not have the claim",
 		},
 		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s", "VI_1: nobody would take it over from n1, because n2 would not take VI_1: ill"},
-		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nrun 10s", "never two holders; the witness answers and every node is heard"},
+		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nlease n3 on\nrun 10s", "never two holders; the witness answers and every node is heard"},
 		{
 			"this node's disk is full", "node mode=lease peers=n2\n" + holderScene + "\ndisk no space left\nrun 1s",
 			"n1: it cannot store its state, and takes and promises nothing until it can (no space left)",
 		},
-		{"it was full", "node mode=lease peers=n2\n" + holderScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s", "never two holders; the witness answers and every node is heard"},
+		{"it was full", "node mode=lease peers=n2\n" + spareScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s", "never two holders; the witness answers and every node is heard"},
 		{
 			"the witness's disk is full", "node mode=quorum peers=n2 witnesses=w1\npeer w1 disk=full\n" + holderScene,
 			"w1: it cannot store its state, and takes and promises nothing until it can (full)",
@@ -308,7 +309,7 @@ func TestWhy(t *testing.T) {
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
 			"VI_1 on n1: 02:00:00:00:00:66 uses 10.0.0.100 too, which is held here, so clients may reach either",
 		},
-		{"it has stopped that", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s", "never two holders; the witness answers and every node is heard"},
+		{"it has stopped that", "node mode=lease peers=n2\n" + spareScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s", "never two holders; the witness answers and every node is heard"},
 		{
 			"this node hears the witness in the mesh, and gets no answer of its etcd", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
 			"n1: it does not reach the witness, though it hears w1, so it could not take over from a node that dies",
@@ -328,11 +329,11 @@ func TestWhy(t *testing.T) {
 			"VI_1 on n1: adverts of 10.0.0.12 are discarded here (advertisement interval 2s, ours is 1s), so priorities do not count",
 		},
 		{
-			"the holder has let go, and its last advert was lost", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no\nrun 500ms",
+			"the holder has let go, and its last advert was lost", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene + "\nadvert n2 off\npeer w1 promises=no\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
 			"VI_1: nobody is known to hold it",
 		},
 		{
-			"the witness still shows a holder that has let go", "node mode=lease peers=n2\n" + leasedScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no\nrun 500ms",
+			"the witness still shows a holder that has let go", "node mode=lease peers=n2\n" + leasedScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
 			"VI_1: nobody is known to hold it",
 		},
 		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2: solovip was stopped there, so nobody would take over from n1"},
@@ -726,7 +727,7 @@ func TestMissingGuardIsNamed(t *testing.T) {
 	if len(got.Problems) != 1 || got.Problems[0].Kind != health.FilesDiffer || !strings.Contains(got.Problems[0].Text, "lacks the guard that n2 has") {
 		t.Errorf("%+v", got.Problems)
 	}
-	if got := scene(t, "node mode=lease peers=n2 always\n"+holderScene+"\npeer n2 always\nrun 1s"); got.Verdict != health.OK {
+	if got := scene(t, "node mode=lease peers=n2 always\n"+spareScene+"\npeer n2 always\nrun 1s"); got.Verdict != health.OK {
 		t.Errorf("both have it: %+v", got.Problems)
 	}
 }

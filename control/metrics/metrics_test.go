@@ -28,7 +28,7 @@ import (
 // everything is the status of a node that has all there is, so that each metric is exported.
 func everything() status.Snapshot {
 	return status.Snapshot{
-		Node: "lb01", Mode: "lease", UptimeMS: 90_500,
+		Node: "lb01", Mode: "lease", UptimeMS: 90_500, Failover: &status.Failover{Ready: true, InMS: 3000},
 		Judgement: status.Judgement{Verdict: health.Down, Problems: []health.Problem{
 			{Kind: health.Service, Level: health.Down, Member: "lb01", Claim: "web", About: "nginx.service", Text: "it does not run"},
 			{Kind: health.Unheard, Level: health.Degraded, Member: "w", Text: "it is not heard"},

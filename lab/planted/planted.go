@@ -27,7 +27,7 @@ type Bug struct {
 type Edit struct{ File, Old, Planted string }
 
 // Bugs has all planted bugs.
-var Bugs = slices.Concat(past, []Bug{ //nolint:gochecknoglobals // a table
+var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a table
 	{"the wait is below the inequality", sim.OneHolder, []Edit{
 		{"witness/timing.go", "Hold: hold, Wait: wait, Late: lateDefault}", "Hold: hold, Wait: hold + time.Millisecond, Late: lateDefault}"},
 		{"witness/timing.go", "case t.Wait < need:", "case t.Wait < need/2:"},

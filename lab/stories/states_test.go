@@ -68,6 +68,7 @@ const (
 var states = []state{
 	{what: "the spare is in standby", does: []string{"lb02: solovip standby on --yes"}, undo: []string{"lb02: solovip standby off"}},
 	{what: "solovip was stopped on the spare", does: []string{"lb02: systemctl stop solovip"}, undo: []string{"lb02: systemctl start solovip"}, gone: []string{"lb02"}},
+	{what: "the web server is masked on the spare", does: []string{"lb02: systemctl mask nginx"}, undo: []string{"lb02: systemctl unmask nginx"}},
 	{what: "a check is down on the spare", does: []string{"lb02: touch /run/no-database"}, undo: []string{"lb02: rm /run/no-database"}},
 	{what: "a check is down on all balancers", does: []string{"lb01: touch /run/no-database", "lb02: touch /run/no-database"}, undo: []string{"lb01: rm /run/no-database", "lb02: rm /run/no-database"}},
 	{what: "a tracked interface is down", does: []string{"lb02: ip link set uplink down"}, undo: []string{"lb02: ip link set uplink up"}},

@@ -69,13 +69,13 @@ func awaitAnswer(conn *packet.Conn, asker, target netip.Addr) (MAC, error) {
 		} else if err != nil {
 			return MAC{}, explain(err)
 		}
-		if said, ok := heardOf(target, buffer[:n], from); ok && said.addr == target && answers(buffer[:n], asker) {
+		if said, ok := heardOf(target, buffer[:n], from); ok && said.addr == target && answersTo(buffer[:n], asker) {
 			return said.station, nil
 		}
 	}
 }
 
-func answers(b []byte, asker netip.Addr) bool {
+func answersTo(b []byte, asker netip.Addr) bool {
 	if asker.Is4() {
 		p, err := parseARP(b)
 		return err == nil && p.op == arpReply && p.targetIP == asker
