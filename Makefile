@@ -164,6 +164,10 @@ accept: build ## play every scenario in the modes lease and quorum and with a bu
 compare: build ## play the same faults on solovip in each mode and on keepalived, and print them side by side; a page with timelines goes to bin/compare.html
 	bin/solovip lab run --brief --compare --html bin/compare.html --all --system lease --system quorum --system veto --system vrrp --system keepalived
 
+.PHONY: everyday
+everyday: build ## play the everyday faults three times on keepalived and on solovip, and print the seconds that each costs a client; as root, a quarter of an hour
+	bin/solovip lab run --everyday
+
 .PHONY: bench
 bench: ## run the benchmarks, or those that match BENCH; as root they print the figures of docs/performance.md beside keepalived's, in an hour and a half
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -timeout 0 ./...

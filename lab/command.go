@@ -44,6 +44,7 @@ func listCommand() *cli.Command {
 		Usage: "list the scenarios",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print them in full, as JSON"},
+			&cli.BoolFlag{Name: "everyday", Usage: "list the everyday faults instead"},
 			&cli.StringFlag{Name: "text", Usage: "print the scenario `NAME` as a file"},
 		},
 		Action: func(c *cli.Context) error {
@@ -56,10 +57,10 @@ func listCommand() *cli.Command {
 				return err
 			}
 			if c.Bool("json") {
-				return writeJSON(c.App.Writer, scenario.Shipped())
+				return writeJSON(c.App.Writer, collection(c))
 			}
 			w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-			for _, s := range scenario.Shipped() {
+			for _, s := range collection(c) {
 				_, _ = fmt.Fprintf(w, "%s\t%s\n", s.Name, s.Text) // Flush returns the error
 			}
 			return w.Flush()
@@ -74,6 +75,7 @@ func runCommand() *cli.Command {
 		ArgsUsage: "[NAME|FILE...]",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Usage: "run every scenario"},
+			&cli.BoolFlag{Name: "everyday", Usage: "play the everyday faults three times on keepalived, lease, quorum and bucket, and print the seconds that each costs a client; needs root"},
 			&cli.StringFlag{Name: "match", Usage: "run those whose names match the regular expression `RE`"},
 			&cli.DurationFlag{Name: "soak", Usage: "run scenarios of random faults, which last for `TIME` in all on each system"},
 			&cli.StringSliceFlag{Name: "system", Usage: "what to test: solovip in the `MODE` lease, quorum, veto or vrrp, or bucket for a pair with one, or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease, quorum and bucket)"},
@@ -137,6 +139,8 @@ func perform(c *cli.Context, p program, asJSON bool) error {
 		return cli.Exit(err, exitBroken)
 	}
 	switch {
+	case c.Bool("everyday"):
+		out.Costs(p.reports())
 	case c.Bool("compare"):
 		out.Compare(p.reports())
 	case len(p.runs) > 1:

@@ -21,7 +21,10 @@ func plan(c *cli.Context) (program, error) {
 	if seed == 0 {
 		seed = uint64(rand.Uint32())
 	}
-	chosen, err := choose(soak(seed, c.Duration("soak")), c.Args().Slice(), c.Bool("all"), c.String("match"))
+	if err := everyday(c); err != nil {
+		return program{}, err
+	}
+	chosen, err := choose(c, soak(seed, c.Duration("soak")))
 	if err != nil {
 		return program{}, err
 	}
@@ -78,13 +81,14 @@ func systemNames(wanted func(scenario.System) bool) string {
 }
 
 // choose adds the named scenarios to those that are chosen already, and all those whose names match if asked for.
-func choose(chosen []scenario.Scenario, names []string, all bool, match string) ([]scenario.Scenario, error) {
-	if all || match != "" {
+func choose(c *cli.Context, chosen []scenario.Scenario) ([]scenario.Scenario, error) {
+	names, match := c.Args().Slice(), c.String("match")
+	if c.Bool("all") || c.Bool("everyday") && len(names) == 0 || match != "" {
 		pattern, err := regexp.Compile(match)
 		if err != nil {
 			return nil, fmt.Errorf("--match: %w", err)
 		}
-		for _, s := range scenario.Shipped() {
+		for _, s := range collection(c) {
 			if pattern.MatchString(s.Name) {
 				chosen = append(chosen, s)
 			}
@@ -121,7 +125,7 @@ func find(name string) (scenario.Scenario, error) {
 	s, ok := scenario.Find(name)
 	if !ok {
 		var have []string
-		for _, s := range scenario.Shipped() {
+		for _, s := range slices.Concat(scenario.Shipped(), scenario.Everyday()) {
 			have = append(have, s.Name)
 		}
 		remedy := "there are: " + strings.Join(have, ", ")

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -80,6 +81,8 @@ func (p *program) perform(ctx context.Context, out report.Printer, board *report
 	})
 	var mu sync.Mutex // one progress line at a time
 	var crowd turns.Turns
+	pace := time.NewTicker(startsApart)
+	defer pace.Stop()
 	for _, pass := range []struct {
 		machine, delicate bool
 		jobs              int
@@ -90,6 +93,9 @@ func (p *program) perform(ctx context.Context, out report.Printer, board *report
 			delicate := r.scenario.Expect[r.System].Delicate() && !r.machine
 			if delicate != pass.delicate || r.machine != pass.machine {
 				continue
+			}
+			if r.scenario.Plain && ctx.Err() == nil {
+				<-pace.C
 			}
 			group.Go(func() error {
 				defer close(r.done)
@@ -137,8 +143,9 @@ func (r *run) perform(ctx context.Context, crowd *turns.Turns, progress func(ver
 		if ctx.Err() != nil {
 			return
 		}
-		crowd.Take(i > 0, func() { r.once(ctx, progress) })
-		if r.Error != "" || !r.Verdict.Inconclusive {
+		alone := i > 0 && (!r.scenario.Plain || i == attempts-1) // dozens of everyday runs would wait
+		crowd.Take(alone, func() { r.once(ctx, progress) })
+		if !r.provesNothing() {
 			return
 		}
 		progress(verify.Mark{
@@ -149,14 +156,26 @@ func (r *run) perform(ctx context.Context, crowd *turns.Turns, progress func(ver
 	}
 }
 
+// provesNothing reports whether the run has to be repeated. With a plain service only seconds matter, so a busy machine is no
+// excuse unless the lab saw nothing, and never one for two holders.
+func (r *run) provesNothing() bool {
+	if r.Error != "" || !r.Verdict.Inconclusive {
+		return false
+	}
+	f := r.Verdict.Figures
+	return !r.scenario.Plain || f.Blind > verify.BlindLimit && f.TwoHolders <= r.scenario.Expect[r.System].TwoAtMost
+}
+
 func (r *run) once(ctx context.Context, progress func(verify.Mark)) {
 	play := netns.Run
 	if r.machine {
 		play = playInMachine
 	}
-	result, err := play(ctx, netns.Job{
-		Scenario: r.scenario, System: r.System, Seed: r.Seed, Solovip: r.solovip, Lab: r.lab, Keep: r.keep, Page: r.page,
-	}, progress)
+	job := netns.Job{Scenario: r.scenario, System: r.System, Seed: r.Seed, Solovip: r.solovip, Lab: r.lab, Keep: r.keep, Page: r.page}
+	if r.scenario.Plain {
+		job.Rarer = everydayRarer
+	}
+	result, err := play(ctx, job, progress)
 	if err != nil {
 		r.Error = err.Error()
 		return

@@ -17,6 +17,7 @@ type Disk struct {
 	listener *net.UnixListener
 	delay    atomic.Int64
 	waits    atomic.Int64
+	mended   atomic.Pointer[chan struct{}] // closed and replaced when the disk is fast again
 }
 
 // Listen returns a disk for programs that Exec starts with the same socket. At first it is as fast as the real one. It
@@ -27,6 +28,7 @@ func Listen(socket string) (*Disk, error) {
 		return nil, fmt.Errorf("listen for programs with a slow disk: %w", err)
 	}
 	d := &Disk{listener: listener}
+	d.mended.Store(new(make(chan struct{})))
 	go func() {
 		for {
 			conn, err := listener.AcceptUnix()
@@ -42,8 +44,12 @@ func Listen(socket string) (*Disk, error) {
 	return d, nil
 }
 
-// Slow sets how much longer each write takes from now on until it is durable; 0: no longer.
-func (d *Disk) Slow(delay time.Duration) { d.delay.Store(int64(delay)) }
+// Slow sets how much longer each write takes from now on until it is durable; 0: no longer, and the writes that wait go on.
+func (d *Disk) Slow(delay time.Duration) {
+	if d.delay.Store(int64(delay)); delay == 0 {
+		close(*d.mended.Swap(new(make(chan struct{}))))
+	}
+}
 
 // Waits returns how often programs have waited for the disk so far, whether it was slow or not.
 func (d *Disk) Waits() int { return int(d.waits.Load()) }
@@ -99,12 +105,17 @@ func (d *Disk) serve(questions *os.File) {
 		if err := ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&q)); err != nil {
 			continue // the process that asked was killed meanwhile
 		}
+		mended, over := *d.mended.Load(), time.After(time.Duration(d.delay.Load()))
 		d.waits.Add(1)
-		time.AfterFunc(time.Duration(d.delay.Load()), func() {
+		go func() {
+			select {
+			case <-mended:
+			case <-over:
+			}
 			a := answer{id: q.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 			// The process may have been killed meanwhile.
 			_ = ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&a))
-		})
+		}()
 	}
 }
 

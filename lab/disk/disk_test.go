@@ -1,6 +1,7 @@
 package disk_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -45,6 +46,34 @@ func write(path string) error {
 	}
 	fmt.Println(time.Since(begin).Milliseconds())
 	return nil
+}
+
+// A stall ends for the write that hangs in it, too.
+func TestStallEnds(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	d, err := disk.Listen(filepath.Join(dir, "disk"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	d.Slow(time.Hour)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, self, "exec", filepath.Join(dir, "disk"), self, "write", filepath.Join(dir, "file"))
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	for look := time.Tick(time.Millisecond); d.Waits() == 0 && ctx.Err() == nil; {
+		<-look
+	}
+	d.Slow(0)
+	if err := cmd.Wait(); err != nil {
+		t.Errorf("the write still hangs: %v", err)
+	}
 }
 
 // A program waits for its slow disk, another program does not, and the written data are there.

@@ -45,9 +45,9 @@ func (n *network) block(step scenario.Step) error {
 	}
 	conn.AddTable(labTable(nftables.TableFamilyNetdev))
 	for _, d := range n.directions(step) {
-		for i, c := range d.to.cables {
+		for _, c := range d.to.cables {
 			chain := conn.AddChain(d.chain(c.port))
-			from := d.from.cables[min(i, len(d.from.cables)-1)].mac
+			from := d.from.cables[min(c.network, len(d.from.cables)-1)].mac
 			for _, match := range frames(step.Traffic) {
 				conn.AddRule(&nftables.Rule{
 					Table: chain.Table, Chain: chain,
@@ -87,6 +87,47 @@ func (n *network) unblock(step scenario.Step) error {
 		return fmt.Errorf("join %s and %s: %w", step.Host, step.Peer, err)
 	}
 	n.blocked = left
+	return nil
+}
+
+// muteTable has the chains that mute a host's ports.
+func (h *host) muteTable() *nftables.Table {
+	return &nftables.Table{Name: "mute-" + h.Name, Family: nftables.TableFamilyNetdev}
+}
+
+// mute makes the host's port at the switch of a link, or at each one, drop all frames in a direction. The host notices nothing.
+func (h *host) mute(link string, way scenario.Way) error {
+	conn, err := nftables.New()
+	if err != nil {
+		return fmt.Errorf("reach the firewall of the switch: %w", err)
+	}
+	table, drop := conn.AddTable(h.muteTable()), nftables.ChainPolicyDrop
+	for _, c := range h.cables {
+		for w, at := range map[scenario.Way]*nftables.ChainHook{scenario.In: nftables.ChainHookEgress, scenario.Out: nftables.ChainHookIngress} {
+			if (link == "" || link == c.name) && (way == scenario.Both || way == w) {
+				conn.AddChain(&nftables.Chain{
+					Name: c.port + "-" + string(w), Table: table, Type: nftables.ChainTypeFilter,
+					Hooknum: at, Priority: nftables.ChainPriorityFilter, Device: c.port, Policy: &drop,
+				})
+			}
+		}
+	}
+	if err := conn.Flush(); err != nil {
+		return fmt.Errorf("mute the port of %s: %w", h.Name, err)
+	}
+	return nil
+}
+
+// unmute ends everything that mute has started.
+func (h *host) unmute() error {
+	conn, err := nftables.New()
+	if err != nil {
+		return fmt.Errorf("reach the firewall of the switch: %w", err)
+	}
+	conn.DelTable(conn.AddTable(h.muteTable())) // there may be none
+	if err := conn.Flush(); err != nil {
+		return fmt.Errorf("unmute the port of %s: %w", h.Name, err)
+	}
 	return nil
 }
 

@@ -75,6 +75,11 @@ func (s *setup) config(h *host, system scenario.System) string {
 	for _, line := range s.settings(h, system, []string{scenario.LineBlock}) { // trackers have to be above the instances
 		b.WriteString(line + "\n")
 	}
+	var tracked []string
+	if s.job.Scenario.Plain {
+		tracked = []string{"web"}
+		block(&b, "vrrp_script web", []string{"script " + h.healthFile(), "user root", "interval 1", "fall 2", "rise 1"})
+	}
 	if s.job.Scenario.Group != "" {
 		var names []string
 		for _, c := range s.job.Scenario.Claims {
@@ -94,7 +99,7 @@ func (s *setup) config(h *host, system scenario.System) string {
 			more = more.Next()
 		}
 		block(&b, "vrrp_instance "+c.Name, s.settings(h, system, []string{scenario.InstanceBlock, c.Name}, own...),
-			list("virtual_ipaddress", []string{c.VIP.String()}), list("virtual_ipaddress_excluded", extra))
+			list("virtual_ipaddress", []string{c.VIP.String()}), list("virtual_ipaddress_excluded", extra), list("track_script", tracked))
 	}
 	if system.Solovip() {
 		s.blocks(&b, h, system)
@@ -115,6 +120,9 @@ func (s *setup) blocks(b *strings.Builder, h *host, system scenario.System) {
 	if system.Clustered() {
 		var own []string
 		for _, n := range s.job.Scenario.Named(scenario.Node) {
+			if s.job.Scenario.Managed() {
+				n.Addr = n.Second
+			}
 			own = append(own, fmt.Sprintf("node %s %v", n.Name, n.Addr))
 		}
 		if s.votes() {
@@ -139,6 +147,10 @@ func (s *setup) blocks(b *strings.Builder, h *host, system scenario.System) {
 	}
 	if system == scenario.Bucket {
 		s.bucketBlock(b)
+	}
+	if s.job.Scenario.Plain { // solovip's defaults
+		block(b, "fencing", s.settings(h, system, []string{scenario.FencingBlock}), s.agents(h, system))
+		return
 	}
 	// With this a fenced node that is preferred returns during the run.
 	block(b, "fencing", s.settings(h, system, []string{scenario.FencingBlock}, "clear_after 2", "gate on"), s.agents(h, system))

@@ -109,6 +109,15 @@ func TestSwitchFaults(t *testing.T) {
 		check("cut", w1, n2, all)
 		must(n.setIsolated(false, "n1", "n2"))
 		check("joined", n1, n2, all)
+		must(n1.mute("", scenario.Both))
+		check("mute", n1, w1, "")
+		check("mute", w1, n1, "")
+		check("mute", n2, w1, all)
+		must(n1.unmute())
+		must(n.setSwitches(false, scenario.FirstLink))
+		check("switch off", n1, w1, "")
+		must(n.setSwitches(true, ""))
+		check("switch on", n1, w1, all)
 		must(n1.setPort(false, ""))
 		check("unplugged", n1, w1, "")
 		must(n1.setPort(true, ""))
@@ -187,7 +196,7 @@ func inPrivateNetwork(t *testing.T, f func(*network)) {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return err
 		}
-		n, err := newNetwork(scenario.TwoNodes(), []scenario.Claim{{VIP: netip.MustParsePrefix("10.77.0.100/24")}})
+		n, err := newNetwork(scenario.Scenario{Hosts: scenario.TwoNodes(), Claims: []scenario.Claim{{VIP: netip.MustParsePrefix("10.77.0.100/24")}}})
 		if err != nil {
 			return err
 		}

@@ -31,6 +31,7 @@ type host struct {
 	system   scenario.System // only for nodes: the system that it runs from its next start
 	disk     *disk.Disk      // the disk to which its daemon writes; nil: a disk that is never slow
 	off      atomic.Bool     // the host has no power
+	delay    atomic.Int64    // how much longer a round trip to it takes
 
 	mu   sync.Mutex // guards main and told
 	main *exec.Cmd  // the daemon; nil: not running
@@ -148,7 +149,7 @@ func (h *host) signalNode(worker bool, sig syscall.Signal) error {
 
 // fill fills the host's disk completely.
 func (h *host) fill() error {
-	f, err := os.Create(filepath.Join(h.stateDir(), "ballast"))
+	f, err := os.Create(h.ballast())
 	if err != nil {
 		return fmt.Errorf("fill the disk of %s: %w", h.Name, err)
 	}
@@ -161,6 +162,16 @@ func (h *host) fill() error {
 			return fmt.Errorf("fill the disk of %s: %w", h.Name, err)
 		}
 	}
+}
+
+func (h *host) ballast() string { return filepath.Join(h.stateDir(), "ballast") }
+
+// mendDisk makes the host's disk fast again, and frees what fill has taken.
+func (h *host) mendDisk() error {
+	if h.disk != nil {
+		h.disk.Slow(0)
+	}
+	return os.RemoveAll(h.ballast())
 }
 
 // processes returns the process IDs, as the stage sees them, of the live processes in the host's network namespace.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"sync/atomic"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -29,7 +30,8 @@ type network struct {
 }
 
 // newNetwork creates the switches and the hosts.
-func newNetwork(hosts []scenario.Host, claims []scenario.Claim) (*network, error) {
+func newNetwork(s scenario.Scenario) (*network, error) {
+	hosts, claims := s.Hosts, s.Claims
 	n := &network{hosts: make(map[string]*host), bits: claims[0].VIP.Bits()}
 	for _, c := range claims {
 		if p := c.VIP.Masked(); p.Addr().Is6() && !slices.Contains(n.six, p) {
@@ -45,7 +47,7 @@ func newNetwork(hosts []scenario.Host, claims []scenario.Claim) (*network, error
 		}
 	}
 	for _, h := range hosts {
-		made, err := n.addHost(h)
+		made, err := n.addHost(s, h)
 		if err != nil {
 			n.close()
 			return nil, fmt.Errorf("make host %s: %w", h.Name, err)
@@ -75,10 +77,12 @@ type cable struct {
 	addr netip.Addr // of the interface
 	mac  net.HardwareAddr
 
-	isolated bool // see setIsolated
+	network  int           // index of its switch
+	delay    *atomic.Int64 // see lay; nil: it is never slow
+	isolated bool          // see setIsolated
 }
 
-func (n *network) addHost(h scenario.Host) (*host, error) {
+func (n *network) addHost(s scenario.Scenario, h scenario.Host) (*host, error) {
 	ns, err := newNamespace()
 	if err != nil {
 		return nil, err
@@ -86,7 +90,15 @@ func (n *network) addHost(h scenario.Host) (*host, error) {
 	made := &host{Host: h, ns: ns}
 	made.cables = []cable{{name: iface, port: "to-" + h.Name, addr: h.Addr, mac: hardwareAddr(h.Addr)}}
 	if h.Second.IsValid() {
-		made.cables = append(made.cables, cable{name: scenario.SecondLink, port: "to2-" + h.Name, addr: h.Second, mac: hardwareAddr(h.Second)})
+		made.cables = append(made.cables, cable{name: scenario.SecondLink, port: "to2-" + h.Name, addr: h.Second, mac: hardwareAddr(h.Second), network: 1})
+	}
+	if s.Apart(h) {
+		made.cables[0].network = 1
+	}
+	if s.Does(scenario.SlowLink, h.Name) {
+		for i := range made.cables {
+			made.cables[i].delay = &made.delay
+		}
 	}
 	err = made.inside(func() error {
 		// If no claim uses IPv6, it only adds noise. If one does, the kernel does not need to check for duplicate
@@ -109,13 +121,7 @@ func (n *network) addHost(h scenario.Host) (*host, error) {
 // connect creates a host's interface with its address, and the cable to the switch.
 func (n *network) connect(h *host, number int) error {
 	c := &h.cables[number]
-	veth := &netlink.Veth{
-		LinkAttrs:        netlink.LinkAttrs{Name: c.port, MasterIndex: n.switches[number].Index},
-		PeerName:         c.name,
-		PeerHardwareAddr: c.mac,
-		PeerNamespace:    netlink.NsFd(h.ns),
-	}
-	if err := netlink.LinkAdd(veth); err != nil {
+	if err := c.lay(h, n.switches[c.network]); err != nil {
 		return fmt.Errorf("connect it to the switch: %w", err)
 	}
 	if err := errors.Join(c.isolate(), setLink(c.port, true)); err != nil {
@@ -138,6 +144,18 @@ func (n *network) addAddresses(c cable) error {
 		}
 	}
 	return err
+}
+
+// setSwitches makes the switch of a link, or each one, forward or not. The hosts keep their carrier.
+func (n *network) setSwitches(on bool, link string) error {
+	for i, bridge := range n.switches {
+		if link == "" || (link == scenario.SecondLink) == (i > 0) {
+			if err := setLink(bridge.Name, on); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // within returns the address in an IPv6 network that ends with the bytes of the IPv4 address.

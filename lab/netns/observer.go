@@ -121,6 +121,9 @@ func (o *observer) happens(step scenario.Step) (since time.Duration, ok bool) {
 		return since, !slices.Contains(answering, host)
 	case scenario.Ended:
 		return o.runs[host].since, !o.runs[host].runs
+	case scenario.Served:
+		serving, from := rec.Holding(o.service)
+		return from, len(serving) > 0
 	case scenario.Serves:
 		serving, from := rec.Holding(o.service)
 		return max(since, from), alone && len(serving) == 1 && serving[0] == host

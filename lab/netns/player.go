@@ -57,7 +57,7 @@ const (
 // setUp creates the network and the files of all hosts.
 func (p *player) setUp() (err error) {
 	s := p.job.Scenario
-	if p.net, err = newNetwork(s.Hosts, s.Claims); err != nil {
+	if p.net, err = newNetwork(s); err != nil {
 		return err
 	}
 	p.setup = setup{job: p.job, dir: p.job.Dir, report: filepath.Join(p.job.Dir, "service.sock")}
@@ -98,13 +98,13 @@ func (p *player) setUp() (err error) {
 // store gives a small disk to a host whose disk the scenario fills. A member of an etcd gets a place for its data where
 // preallocated files take no space, unlike on tmpfs. The member preallocates twice 64 MB.
 func (p *player) store(h *host) error {
-	if slices.ContainsFunc(p.job.Scenario.Steps, func(s scenario.Step) bool { return s.Do == scenario.Fill && s.Host == h.Name }) {
-		if err := unix.Mount("tmpfs", h.stateDir(), "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755,size=64k"); err != nil {
+	if p.job.Scenario.Does(scenario.Fill, h.Name) {
+		if err := unix.Mount("tmpfs", h.stateDir(), "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755,size=4m"); err != nil {
 			return fmt.Errorf("mount a small file system on %s: %w", h.stateDir(), err)
 		}
 		return nil
 	}
-	if slices.ContainsFunc(p.job.Scenario.Steps, func(s scenario.Step) bool { return s.Do == scenario.SlowDisk && s.Host == h.Name }) {
+	if p.job.Scenario.Does(scenario.SlowDisk, h.Name) {
 		var err error
 		h.disk, err = disk.Listen(p.setup.diskSocket(h))
 		return err
@@ -155,19 +155,22 @@ func (p *player) watch(ctx context.Context) (context.Context, error) {
 	if err != nil {
 		return nil, err
 	}
-	web := newHTTPVoice()
 	ctx, p.cancel = context.WithCancel(ctx)
 	p.watching, ctx = errgroup.WithContext(ctx)
 	p.watching.Go(func() error { return p.sampler.run(ctx, p.seen, p.rarely(sampling)) })
-	p.watching.Go(func() error { return newGateEye(nodes, vips).run(ctx, p.seen) })
-	for _, h := range nodes {
-		go p.seen.hear(ctx, h)
-	}
 	for _, m := range slices.Concat(s.Named(scenario.Node), s.Named(scenario.Witness)) {
 		go p.seen.askVerdicts(ctx, p.net.hosts[m.Name], p.rarely(verdictEvery))
 	}
-	p.watching.Go(func() error { return web.work(ctx, client.ns, s.VIP().Addr()) })
-	for _, a := range append(voices, asker{source: verify.HTTP, voice: web, every: httpEvery, patience: httpWaitLong}) {
+	if !s.Plain { // many of those run at once, so they do without what is only shown
+		web := newHTTPVoice()
+		voices = append(voices, asker{source: verify.HTTP, voice: web, every: httpEvery, patience: httpWaitLong})
+		p.watching.Go(func() error { return web.work(ctx, client.ns, s.VIP().Addr()) })
+		p.watching.Go(func() error { return newGateEye(nodes, vips).run(ctx, p.seen) })
+		for _, h := range nodes {
+			go p.seen.hear(ctx, h)
+		}
+	}
+	for _, a := range voices {
 		p.watching.Go(func() error { return a.run(ctx, p.seen) })
 	}
 	go p.hearServices()
@@ -266,6 +269,9 @@ func (p *player) hearService(conn net.Conn) {
 		if err := json.Unmarshal(lines.Bytes(), &order); err == nil && order.Agent != "" {
 			_ = json.NewEncoder(conn).Encode(p.power(order)) // the agent may have been killed meanwhile
 			return
+		}
+		if p.job.Scenario.Plain { // it may run on every node
+			continue
 		}
 		var r report
 		if err := json.Unmarshal(lines.Bytes(), &r); err != nil {

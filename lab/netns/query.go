@@ -30,6 +30,11 @@ func newUDPVoice(vip netip.Addr) (*udpVoice, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open a datagram socket on the client: %w", err)
 	}
+	// Datagrams that wait for ARP count against the buffer. With the default size it would be full, and asking would block.
+	const room = 1 << 20
+	if err := conn.SetWriteBuffer(room); err != nil {
+		return nil, fmt.Errorf("enlarge the buffer of the client's datagram socket: %w", err)
+	}
 	return &udpVoice{conn: conn, vip: netip.AddrPortFrom(vip, ServicePort)}, nil
 }
 

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/verify"
 	"github.com/solovip/solovip/lab/vm"
@@ -71,14 +73,15 @@ func (p *player) step(ctx context.Context, step scenario.Step) (met bool, err er
 	case scenario.Stop, scenario.Lead, scenario.Edit, scenario.Reload, scenario.Install:
 		p.seen.mark(verify.Order, step.Host, step.String())
 	case scenario.Start, scenario.PowerOn, scenario.Thaw, scenario.Plug, scenario.Join, scenario.Allow, scenario.LinkUp, scenario.MendDisk, scenario.Unblock,
-		scenario.MakeInterface, scenario.RegainName, scenario.RegainAddress:
+		scenario.MakeInterface, scenario.RegainName, scenario.RegainAddress, scenario.Unmute, scenario.SwitchOn, scenario.MendLink, scenario.StartService:
 		kind := verify.Heal
 		if step.Do == scenario.Start && step.Host == "" {
 			kind = verify.Setup
 		}
 		p.seen.mark(kind, step.Host, step.String())
 	case scenario.Kill, scenario.Freeze, scenario.KillWorker, scenario.FreezeWorker, scenario.KillGuardian, scenario.EndService, scenario.HangService, scenario.BreakService, scenario.FlushRules, scenario.Assign, scenario.Fill, scenario.PowerOff, scenario.Unplug, scenario.Cut, scenario.Drop, scenario.Wipe, scenario.Forge,
-		scenario.DeleteInterface, scenario.RenameInterface, scenario.LoseAddresses, scenario.ChangeAddress, scenario.LinkDown, scenario.Flap, scenario.SlowDisk, scenario.Load, scenario.Block, scenario.Clock:
+		scenario.DeleteInterface, scenario.RenameInterface, scenario.LoseAddresses, scenario.ChangeAddress, scenario.LinkDown, scenario.Flap, scenario.SlowDisk, scenario.Load, scenario.Block, scenario.Clock,
+		scenario.Mute, scenario.SwitchOff, scenario.SlowLink:
 		kills := slices.Contains([]scenario.Verb{scenario.Kill, scenario.KillWorker, scenario.FreezeWorker, scenario.PowerOff}, step.Do)
 		p.seen.note(verify.Mark{At: p.seen.now(), Kind: verify.Fault, Node: step.Host, Text: step.String(), Kills: kills})
 	}
@@ -116,7 +119,7 @@ func (p *player) change(ctx context.Context, step scenario.Step) error {
 	case scenario.Start:
 		return p.start(step.Host)
 	case scenario.Stop:
-		return h.stop()
+		return p.stop(h)
 	case scenario.Kill:
 		return h.kill(false)
 	case scenario.Freeze:
@@ -154,11 +157,11 @@ func (p *player) change(ctx context.Context, step scenario.Step) error {
 		return p.start(h.Name)
 	case scenario.Unplug, scenario.Plug, scenario.LinkDown, scenario.LinkUp, scenario.DeleteInterface, scenario.MakeInterface,
 		scenario.RenameInterface, scenario.RegainName, scenario.LoseAddresses, scenario.RegainAddress, scenario.ChangeAddress, scenario.Cut, scenario.Join,
-		scenario.Block, scenario.Unblock, scenario.Drop, scenario.Allow:
+		scenario.Block, scenario.Unblock, scenario.Drop, scenario.Allow, scenario.Mute, scenario.Unmute, scenario.SwitchOff, scenario.SwitchOn, scenario.SlowLink, scenario.MendLink:
 		return p.rewire(h, step)
 	case scenario.Wipe:
 		return h.wipe()
-	case scenario.Forge, scenario.Flap, scenario.Load, scenario.SlowDisk, scenario.MendDisk:
+	case scenario.Forge, scenario.Flap, scenario.Load, scenario.SlowDisk, scenario.MendDisk, scenario.StartService:
 		return p.trouble(ctx, h, step)
 	case scenario.Clock:
 		return vm.MoveClock(step.For)
@@ -193,11 +196,20 @@ func (p *player) rewire(h *host, step scenario.Step) error {
 		return p.drop(h, step)
 	case do == scenario.Allow:
 		return h.allow()
+	case do == scenario.Mute:
+		return h.mute(step.Link, step.Way)
+	case do == scenario.Unmute:
+		return h.unmute()
+	case do == scenario.SwitchOff || do == scenario.SwitchOn:
+		return p.net.setSwitches(do == scenario.SwitchOn, step.Link)
+	case do == scenario.SlowLink || do == scenario.MendLink:
+		h.delay.Store(int64(step.For)) // 0 ends the fault
+		return nil
 	}
 	return p.net.rewire(h, step)
 }
 
-// trouble causes a fault that lasts for a time.
+// trouble causes a fault that lasts for a time, or ends one.
 func (p *player) trouble(ctx context.Context, h *host, step scenario.Step) error {
 	if step.Do == scenario.Forge {
 		err := p.forge(ctx, h, step.For)
@@ -213,7 +225,13 @@ func (p *player) trouble(ctx context.Context, h *host, step scenario.Step) error
 		p.load(ctx, h, step.For)
 		return nil
 	}
-	h.disk.Slow(step.For) // 0 ends the fault
+	if step.Do == scenario.StartService {
+		return p.setup.serve(h, "start")
+	}
+	if step.Do == scenario.MendDisk {
+		return h.mendDisk()
+	}
+	h.disk.Slow(step.For)
 	return nil
 }
 
@@ -272,6 +290,9 @@ func (p *player) start(only string) error {
 			if argv == nil || only != "" && only != h.Name {
 				continue
 			}
+			if err := p.boot(h); err != nil {
+				return err
+			}
 			p.seen.running(h.Name, true)
 			if err := h.start(p.setup.onDisk(h, argv), func(how string, wanted bool) { p.ended(h.Name, how, wanted) }); err != nil {
 				return err
@@ -279,6 +300,30 @@ func (p *player) start(only string) error {
 		}
 	}
 	return nil
+}
+
+// boot does what a node does before its daemon starts: it gets its default route, and starts a plain service.
+func (p *player) boot(h *host) error {
+	if h.Role != scenario.Node {
+		return nil
+	}
+	for _, router := range p.job.Scenario.Named(scenario.Router) {
+		if err := h.inside(func() error { return netlink.RouteReplace(&netlink.Route{Gw: router.Addr.AsSlice()}) }); err != nil {
+			return fmt.Errorf("give %s its default route: %w", h.Name, err)
+		}
+	}
+	if !p.job.Scenario.Plain {
+		return nil
+	}
+	return p.setup.serve(h, "start")
+}
+
+// stop asks a host's daemon to stop. A witness that the system does not use has none.
+func (p *player) stop(h *host) error {
+	if h.Role == scenario.Witness && p.setup.command(h) == nil {
+		return nil
+	}
+	return h.stop()
 }
 
 // ended records that a daemon has ended. If it ended by itself, the run fails.

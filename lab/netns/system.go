@@ -103,6 +103,11 @@ func (s *setup) write(h *host) error {
 			return err
 		}
 	}
+	if s.job.Scenario.Plain {
+		if err := h.writeHealth(); err != nil {
+			return err
+		}
+	}
 	if s.shoots() {
 		if err := s.writeAgent(h); err != nil {
 			return err
@@ -207,17 +212,26 @@ func (s *setup) minister(h *host, states io.Reader, says func(instance, state st
 			continue
 		}
 		says(instance, now)
-		if instance != s.job.Scenario.Claims[0].Name {
+		if instance != s.job.Scenario.Claims[0].Name || s.job.Scenario.Plain {
 			continue
 		}
-		argv := s.guarded(h).Command("stop")
+		verb := "stop"
 		if now == "MASTER" {
-			argv = s.guarded(h).Command("start")
+			verb = "start"
 		}
-		cmd := exec.Command(argv[0], argv[1:]...) //nolint:noctx // has its own limits, and ends with the stage
-		if err := h.inside(cmd.Run); err != nil {
-			return fmt.Errorf("%s on %s: %w", filepath.Base(argv[0]), h.Name, err)
+		if err := s.serve(h, verb); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// serve starts or stops the host's service.
+func (s *setup) serve(h *host, verb string) error {
+	argv := s.guarded(h).Command(verb)
+	cmd := exec.Command(argv[0], argv[1:]...) //nolint:noctx // has its own limits, and ends with the stage
+	if err := h.inside(cmd.Run); err != nil {
+		return fmt.Errorf("%s the service of %s: %w", verb, h.Name, err)
 	}
 	return nil
 }

@@ -49,9 +49,13 @@ printf 'GET / HTTP/1.0\r\n\r\n' >&3
 read -r -t 1 line <&3 && [[ $line == *' 200 '* ]]
 `
 
+func (h *host) writeHealth() error {
+	return os.WriteFile(h.healthFile(), fmt.Appendf(nil, healthScript, h.Addr, ServicePort), 0o755) //nolint:gosec // a program
+}
+
 // writeNginx writes the configuration of the host's nginx, and its health check.
 func (h *host) writeNginx() error {
-	if err := os.WriteFile(h.healthFile(), fmt.Appendf(nil, healthScript, h.Addr, ServicePort), 0o755); err != nil { //nolint:gosec // a program
+	if err := h.writeHealth(); err != nil {
 		return err
 	}
 	return os.WriteFile(h.nginxFile(), fmt.Appendf(nil, nginxConfig, ServicePort, h.Name), 0o644)
@@ -73,7 +77,7 @@ func (h *host) webGuard(nginx, claim string) string {
 `, claim, start, filepath.Join(h.dir, "nginx.pid"), h.healthFile())
 }
 
-// signalWeb sends a signal to every process of the host's nginx.
+// signalWeb sends a signal to every process of the host's service.
 func (h *host) signalWeb(sig syscall.Signal) error {
 	pids, err := h.processes(true)
 	if err != nil {
@@ -81,7 +85,7 @@ func (h *host) signalWeb(sig syscall.Signal) error {
 	}
 	found := 0
 	for _, pid := range pids {
-		if name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); err != nil || strings.TrimSpace(string(name)) != "nginx" {
+		if !isService(fmt.Sprintf("/proc/%d", pid)) {
 			continue
 		}
 		if err := unix.Kill(pid, sig); err != nil && !errors.Is(err, unix.ESRCH) {
@@ -90,7 +94,7 @@ func (h *host) signalWeb(sig syscall.Signal) error {
 		found++
 	}
 	if found == 0 {
-		return fmt.Errorf("signal %v to the service of %s: no nginx runs there", sig, h.Name)
+		return fmt.Errorf("signal %v to the service of %s: it does not run", sig, h.Name)
 	}
 	return nil
 }

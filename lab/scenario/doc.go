@@ -5,8 +5,8 @@
 // grammar. Package netns plays a scenario on real daemons. A scenario waits for events and never for a fixed time,
 // except for the intended length of a fault (Hold).
 //
-// The folder shipped has the scenarios that come with the program, except for the matrix, which is generated. An
-// example:
+// The folder shipped has the scenarios that come with the program, except for the matrix, which is generated.
+// Everyday has the faults by which availability is measured. An example:
 //
 //	scenario power-off
 //	text n1 loses power while it holds the VIP; n2 takes over

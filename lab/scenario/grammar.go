@@ -41,6 +41,8 @@ func stepForms() map[Verb]form {
 		LoseAddresses: "lose-addresses HOST [LINK]", RegainAddress: "regain-address HOST [LINK]", ChangeAddress: "change-address HOST ADDRESS [LINK]",
 		Cut: "cut HOST PEER", Join: "join HOST PEER", Block: "block TRAFFIC HOST ARROW PEER", Unblock: "unblock HOST PEER",
 		Drop: "drop HOST [SHARE of] TRAFFIC [WAY] [with PEER]", Allow: "allow HOST",
+		Mute: "mute HOST [LINK] [WAY]", Unmute: "unmute HOST", SwitchOff: "switch-off [LINK]", SwitchOn: "switch-on [LINK]",
+		SlowLink: "slow-link HOST TIME", MendLink: "mend-link HOST", StartService: "start-service NODE",
 		Forge: "forge HOST for TIME", Load: "load HOST for TIME", Lead: "lead ETCD",
 		Handover: "handover NODE [of CLAIM] [to PEER]", StandbyOn: "standby-on NODE", StandbyOff: "standby-off NODE",
 		FenceNow: "fence-now NODE [of CLAIM]", FenceClear: "fence-clear NODE", TakeOver: "take-over NODE",
@@ -139,7 +141,7 @@ func stepSlots() slots[Step] {
 		"PEER":    name("a host", hostsOf(), func(s *Step) *string { return &s.Peer }),
 		"TRAFFIC": name("a kind of traffic", oneOf(VRRPAdverts, MeshTraffic, WitnessTraffic, IPTraffic, ARPTraffic, AllTraffic, UnaskedTraffic), func(s *Step) *Traffic { return &s.Traffic }),
 		"WAY":     name("a direction", oneOf(In, Out), func(s *Step) *Way { return &s.Way }),
-		"EVENT":   name("an event", oneOf(Answers, Alone, Serves, Silent, Ended), func(s *Step) *Event { return &s.Event }),
+		"EVENT":   name("an event", oneOf(Answers, Alone, Serves, Silent, Ended, Served), func(s *Step) *Event { return &s.Event }),
 		"TIME":    length(func(s *Step) *time.Duration { return &s.For }),
 		"LIMIT":   length(func(s *Step) *time.Duration { return &s.Within }),
 		"LONGER":  flag("or-longer", func(s *Step) *bool { return &s.Free }),
@@ -241,7 +243,7 @@ func topologyForms() []form {
 	return []form{
 		"node NAME ADDRESS [and SECOND] priority NUMBER", "witness NAME ADDRESS [and SECOND]",
 		"etcd NAME ADDRESS [and SECOND]", "server NAME ADDRESS [and SECOND]", "client NAME ADDRESS [and SECOND]",
-		"claim NAME VIP [prefers NODE] [and COUNT more]", "group NAME", "service KIND", "begin-with SYSTEM",
+		"router NAME ADDRESS", "claim NAME VIP [prefers NODE] [and COUNT more]", "group NAME", "service KIND", "begin-with SYSTEM",
 	}
 }
 
@@ -250,9 +252,15 @@ type topologyLine struct {
 	claim  Claim
 	name   string
 	number int
-	web    bool
+	kind   string
 	begin  System
 }
+
+// The kinds of service.
+const (
+	webKind   = "nginx"
+	plainKind = "plain"
+)
 
 // Limits for what a scenario may declare.
 const (
@@ -291,7 +299,7 @@ func topologySlots() slots[topologyLine] {
 			get: func(l *topologyLine) string { return l.claim.VIP.String() },
 		},
 		"NODE":   name("a node", hostsOf(Node), func(l *topologyLine) *string { return &l.claim.Prefers }),
-		"KIND":   flag("nginx", func(l *topologyLine) *bool { return &l.web }),
+		"KIND":   name("a kind of service", oneOf(webKind, plainKind), func(l *topologyLine) *string { return &l.kind }),
 		"SYSTEM": name("a system", oneOf(Systems()...), func(l *topologyLine) *System { return &l.begin }),
 	}
 }

@@ -75,7 +75,7 @@ func TestPrintIsReadAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range append(Shipped(), s) {
+	for _, s := range append(append(Shipped(), Everyday()...), s) {
 		back, err := Parse("printed", Print(s))
 		if err != nil {
 			t.Errorf("%s: %v\n%s", s.Name, err, Print(s))
@@ -90,6 +90,7 @@ func TestPrintIsReadAgain(t *testing.T) {
 func TestMistakes(t *testing.T) {
 	const begin = "scenario x\ntext y\nsteps\n    begin n1\n"
 	const end = "expect lease\n    holder n1\n"
+	const pair = "scenario x\ntext y\ntopology\n    node n1 10.77.0.1 and 10.79.0.1 priority 9\n    node n2 10.77.0.2 priority 8\n    client c 10.77.0.9\n"
 	const two = "scenario x\ntext y\ntopology\n    claim A 10.77.0.100/24\n    claim B 10.77.0.101/24\nsteps\n    begin n1\nexpect lease\n    claim B\n"
 	tests := []struct{ name, text, want string }{
 		{"a mistyped step", begin + "    powr-off n1\n" + end, `f:5:5: "powr-off" is not a step; did you mean "power-off"?`},
@@ -142,6 +143,15 @@ func TestMistakes(t *testing.T) {
 		{"two holders at least, and at most none", begin + "expect keepalived\n    two-holders at-least 1s\n", `what is expected of keepalived: two-holders at-least so much needs an at-most that is not less: without one it is 0`},
 		{"never, but for a while", begin + "expect lease\n    two-holders never at-most 1s\n", `f:6:23: "at-most" contradicts never; write one of them`},
 		{"bounds that cross", begin + "expect lease\n    nobody at-least 2s at-most 1s\n", `nobody at-least is more than at-most`},
+		{"a link that was never slow", begin + "    mend-link w1\n" + end, `f:5:5: the way to w1 is never slow`},
+		{"a slow link without a time", begin + "    slow-link w1\n" + end, `write: slow-link HOST TIME`},
+		{"a disk that was well", begin + "    mend-disk n1\n" + end, `f:5:5: the disk of n1 is never slow or full`},
+		{"a switch that is not there", begin + "    switch-off eth1\n" + end, `f:5:5: there is no second network`},
+		{"a guarded service by hand", begin + "    start-service n1\n" + end, `f:5:5: a guard starts this service`},
+		{"a node is not served", begin + "    await n1 served within 1s\n" + end, `n1 is not the client`},
+		{"a kind of service", "scenario x\ntopology\n    service plan\n", `f:3:13: "plan" is not a kind of service; did you mean "plain"?`},
+		{"two routers", pair + "    router r 10.77.0.3\n    router s 10.77.0.4\nsteps\n    begin n1\n" + end, `there is more than one router`},
+		{"a witness that n2 does not reach", pair + "    witness w 10.79.0.3\nsteps\n    begin n1\n" + end, `10.79.0.3 of w is not in the network`},
 		{"a share of nothing", begin + "    drop n1 300% of ip\n" + end, `f:5:13: "300%" is not a kind of traffic;`},
 	}
 	for _, tt := range tests {

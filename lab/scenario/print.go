@@ -60,7 +60,10 @@ func printTopology(s Scenario, put func(...string)) {
 		add("group", topologyLine{name: s.Group})
 	}
 	if s.Web {
-		add("service", topologyLine{web: true})
+		add("service", topologyLine{kind: webKind})
+	}
+	if s.Plain {
+		add("service", topologyLine{kind: plainKind})
 	}
 	if s.Begin != "" {
 		add("begin-with", topologyLine{begin: s.Begin})

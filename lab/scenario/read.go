@@ -325,7 +325,7 @@ func (r *reader) topology(l line) {
 	case "group":
 		s.Group = t.name
 	case "service":
-		s.Web = t.web
+		s.Web, s.Plain = t.kind == webKind, t.kind == plainKind
 	case "begin-with":
 		s.Begin = t.begin
 	default:

@@ -53,6 +53,7 @@ const (
 	Etcd    Role = "etcd"    // a member of a plain etcd that serves as the witness, if the system has one
 	Server  Role = "server"  // a real server; it answers at its own address like the guarded service
 	Client  Role = "client"  // asks for the VIP; runs no daemon
+	Router  Role = "router"  // the default router of the nodes; it answers ARP, and forwards nothing
 )
 
 // Host is a machine of the lab: a network namespace with an interface on the switch.
@@ -127,6 +128,7 @@ type Scenario struct {
 	Claims   []Claim   `json:"claims"`          // the first one has the guarded service
 	Group    string    `json:"group,omitempty"` // the sync group of all claims; empty: none
 	Web      bool      `json:"web,omitempty"`   // the guarded service is a real nginx, which answers only HTTP
+	Plain    bool      `json:"plain,omitempty"` // the service has no guard: it runs on every node, and a vrrp_script checks it
 	Begin    System    `json:"begin,omitempty"` // what the nodes run at first; empty: the system under test
 	Settings []Setting `json:"settings,omitempty"`
 	Files    []File    `json:"files,omitempty"`
@@ -149,6 +151,20 @@ func (s Scenario) Link(c Claim) string {
 		}
 	}
 	return FirstLink
+}
+
+// Managed reports whether there is a management network: the witness is only on the second network, so the mesh is there, too.
+func (s Scenario) Managed() bool { return slices.ContainsFunc(s.Hosts, s.Apart) }
+
+// Apart reports whether the host is a witness whose only address is in the network of all nodes' second addresses.
+func (s Scenario) Apart(h Host) bool {
+	return h.Role == Witness && !h.Second.IsValid() && !s.VIP().Masked().Contains(h.Addr) &&
+		!slices.ContainsFunc(s.Named(Node), func(n Host) bool { return !netip.PrefixFrom(n.Second, s.VIP().Bits()).Contains(h.Addr) })
+}
+
+// Does reports whether any step does this to the host.
+func (s Scenario) Does(verb Verb, host string) bool {
+	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Do == verb && step.Host == host })
 }
 
 // Sets reports whether any node has a setting in this block that begins with the text.

@@ -50,9 +50,13 @@ func Shipped() []Scenario {
 	return all
 }
 
-// Find returns the shipped scenario with this name.
+// Find returns the shipped or everyday scenario with this name.
 func Find(name string) (Scenario, bool) {
-	for _, s := range Shipped() {
+	among := Shipped
+	if strings.HasPrefix(name, everydayPrefix) {
+		among = Everyday
+	}
+	for _, s := range among() {
 		if s.Name == name {
 			return s, true
 		}

@@ -28,6 +28,7 @@ const (
 	HangService  Verb = "hang-service"  // SIGSTOP for Host's guarded service, so that it answers nobody
 	FlushRules   Verb = "flush-rules"   // somebody removes all nftables rules on Host
 	BreakService Verb = "break-service" // Host's guarded service cannot be started again
+	StartService Verb = "start-service" // somebody starts Host's plain service again
 	Assign       Verb = "assign"        // somebody adds the VIP on Host by hand
 	Fill         Verb = "fill-disk"     // the disk is full where Host's daemon keeps its state
 
@@ -41,6 +42,12 @@ const (
 	Unblock         Verb = "unblock"          // ends every Block between the two hosts
 	Drop            Verb = "drop"             // Host's own firewall drops Traffic, in the direction Way
 	Allow           Verb = "allow"            // ends every Drop on Host
+	Mute            Verb = "mute"             // Host's switch port forwards nothing in the direction Way, and keeps its carrier
+	Unmute          Verb = "unmute"           // ends every Mute of Host
+	SwitchOff       Verb = "switch-off"       // the switch of Link, or each one, forwards nothing; the hosts keep their carrier
+	SwitchOn        Verb = "switch-on"        // ends SwitchOff
+	SlowLink        Verb = "slow-link"        // a round trip to Host takes For longer
+	MendLink        Verb = "mend-link"        // ends SlowLink
 	LinkDown        Verb = "link-down"        // Host's interface is set down, as by ip link set down
 	LinkUp          Verb = "link-up"          // Host's interface is set up again
 	DeleteInterface Verb = "delete-interface" // Host's interface disappears, as when bonds, bridges or VLANs restart
@@ -53,7 +60,7 @@ const (
 
 	Flap      Verb = "flap"      // Host's switch port loses and regains its carrier, again and again for the time For
 	SlowDisk  Verb = "slow-disk" // every write of Host's daemon takes For longer to reach the disk
-	MendDisk  Verb = "mend-disk" // ends SlowDisk
+	MendDisk  Verb = "mend-disk" // ends SlowDisk and Fill
 	Load      Verb = "load"      // for the time For Host sends many requests to the VIP; the next steps do not wait
 	Wipe      Verb = "wipe"      // remove the state that Host's daemon keeps over restarts; the daemon must have ended
 	Forge     Verb = "forge"     // Host sends adverts of the highest priority, one every 100 ms for the time For
@@ -115,6 +122,7 @@ const (
 	Serves  Event = "serves"  // only Host answers ARP for the VIP, and its service answers there
 	Silent  Event = "silent"  // Host does not answer ARP for the VIP
 	Ended   Event = "ended"   // Host's daemon does not run
+	Served  Event = "served"  // the service of any node answers Host, the client
 )
 
 // Step is one thing that the lab does or waits for.
@@ -123,7 +131,7 @@ type Step struct {
 	Host    string        `json:"host,omitempty"`
 	Peer    string        `json:"peer,omitempty"`    // Cut, Join, Block, Unblock; Drop: the only peer; Handover: to it
 	Traffic Traffic       `json:"traffic,omitempty"` // Drop, Block
-	Way     Way           `json:"way,omitempty"`     // Drop, Block
+	Way     Way           `json:"way,omitempty"`     // Drop, Block, Mute
 	Event   Event         `json:"event,omitempty"`   // Await
 	For     time.Duration `json:"for_ns,omitempty"`  // Await, Hold, Phase, Forge; Clock: negative: back
 	Within  time.Duration `json:"within_ns,omitempty"`
@@ -184,7 +192,7 @@ func (s Step) String() string {
 		return "power on " + s.Host
 	case Unplug, Plug, LinkDown, LinkUp, Flap, DeleteInterface, MakeInterface, RenameInterface, RegainName, LoseAddresses, RegainAddress, ChangeAddress:
 		return s.cable()
-	case SlowDisk, MendDisk, Load, Edit, Reload, Install:
+	case SlowDisk, MendDisk, Load, Edit, Reload, Install, StartService, SlowLink, MendLink, Mute, Unmute, SwitchOff, SwitchOn:
 		return s.upkeep()
 	case Cut, Join:
 		return fmt.Sprintf("%s %s and %s at the switch", s.Do, s.Host, s.Peer)
@@ -310,13 +318,24 @@ func (s Step) cable() string {
 
 // upkeep describes a step that changes a daemon's configuration, or what the daemon runs on.
 func (s Step) upkeep() string {
+	link := ""
+	if s.Link != "" {
+		link = " (" + s.Link + ")"
+	}
 	return map[Verb]string{
-		SlowDisk: fmt.Sprintf("the disk of %s takes %v longer for each write", s.Host, s.For),
-		MendDisk: "the disk of " + s.Host + " is as fast as before",
-		Load:     fmt.Sprintf("%s asks the service as often as it can for %v", s.Host, s.For),
-		Edit:     fmt.Sprintf("on %s: %q in the configuration becomes %q", s.Host, s.Old, s.New),
-		Reload:   "on " + s.Host + ": reload the configuration",
-		Install:  fmt.Sprintf("install %s on %s", cmp.Or(string(s.System), "the system under test"), s.Host),
+		StartService: "start the service of " + s.Host,
+		SlowLink:     fmt.Sprintf("a round trip to %s takes %v longer", s.Host, s.For),
+		MendLink:     "the way to " + s.Host + " is as fast as before",
+		Mute:         fmt.Sprintf("the port of %s%s keeps its carrier, and forwards nothing%s", s.Host, link, map[Way]string{In: " to it", Out: " from it"}[s.Way]),
+		Unmute:       "the port of " + s.Host + " forwards again",
+		SwitchOff:    "the switch" + link + " forwards nothing",
+		SwitchOn:     "the switch" + link + " forwards again",
+		SlowDisk:     fmt.Sprintf("the disk of %s takes %v longer for each write", s.Host, s.For),
+		MendDisk:     "the disk of " + s.Host + " is as before",
+		Load:         fmt.Sprintf("%s asks the service as often as it can for %v", s.Host, s.For),
+		Edit:         fmt.Sprintf("on %s: %q in the configuration becomes %q", s.Host, s.Old, s.New),
+		Reload:       "on " + s.Host + ": reload the configuration",
+		Install:      fmt.Sprintf("install %s on %s", cmp.Or(string(s.System), "the system under test"), s.Host),
 	}[s.Do]
 }
 
@@ -327,6 +346,7 @@ func (s Step) event() string {
 		Serves:  s.Host + " alone answers for the VIP, and its service does",
 		Silent:  s.Host + " no longer answers for the VIP",
 		Ended:   "the daemon on " + s.Host + " has ended",
+		Served:  "a service answers " + s.Host,
 	}[s.Event]
 	if s.Claim != "" {
 		text = strings.Replace(text, "the VIP", "the VIP of "+s.Claim, 1)

@@ -43,6 +43,8 @@ func (s Scenario) validateHosts() error {
 		return errors.New("two nodes are needed")
 	case len(s.Named(Client)) != 1:
 		return errors.New("one client is needed")
+	case len(s.Named(Router)) > 1:
+		return errors.New("there is more than one router")
 	case len(s.Hosts) > maxHosts:
 		return fmt.Errorf("there are more than %d hosts", maxHosts)
 	case len(s.Named(Witness)) > 0 && len(s.Named(Etcd)) > 0:
@@ -60,7 +62,7 @@ func (s Scenario) validateHosts() error {
 		if err := take(h.Addr, h.Name); err != nil {
 			return err
 		}
-		if !s.VIP().Masked().Contains(h.Addr) {
+		if !s.VIP().Masked().Contains(h.Addr) && !s.Apart(h) {
 			return fmt.Errorf("%v of %s is not in the network %v of the VIP", h.Addr, h.Name, s.VIP().Masked())
 		}
 		if h.Second.IsValid() {
@@ -156,16 +158,17 @@ func (s Scenario) validateStep(step Step) error {
 		return err
 	}
 	switch step.Do {
-	case Start, MarkReady:
+	case Start, MarkReady, SwitchOff, SwitchOn:
 		return nil
 	case Stop, Kill, Freeze, Thaw, KillWorker, FreezeWorker, KillGuardian, EndService, HangService, BreakService, FlushRules, Assign, Fill, PowerOff, PowerOn, Unplug, Plug, Allow, Wipe, Lead, Handover, StandbyOn, StandbyOff, TakeOver,
-		LinkDown, LinkUp, DeleteInterface, MakeInterface, RenameInterface, RegainName, LoseAddresses, RegainAddress, MendDisk, FenceNow, FenceClear, Take, Reload, Install:
+		LinkDown, LinkUp, DeleteInterface, MakeInterface, RenameInterface, RegainName, LoseAddresses, RegainAddress, MendDisk, FenceNow, FenceClear, Take, Reload, Install,
+		Mute, Unmute, MendLink, StartService:
 		return need(step.Host != "", "a host")
 	case ChangeAddress:
 		return need(step.Host != "" && step.Addr.Is4(), "a host and an IPv4 address")
 	case Edit:
 		return need(step.Host != "" && step.Old != "", "a host and what to replace")
-	case Forge, Flap, SlowDisk, Load:
+	case Forge, Flap, SlowDisk, SlowLink, Load:
 		return need(step.Host != "" && step.For > 0, "a host and a length")
 	case Cut, Join, Unblock, MemberAdd, MemberRemove:
 		return need(step.Host != "" && step.Peer != "" && step.Host != step.Peer, "a host and a peer")
@@ -174,7 +177,7 @@ func (s Scenario) validateStep(step Step) error {
 	case Drop:
 		return need(step.Host != "" && step.Traffic.words() != "", "a host and a known kind of traffic")
 	case Await:
-		known := []Event{Answers, Alone, Serves, Silent, Ended}
+		known := []Event{Answers, Alone, Serves, Silent, Ended, Served}
 		return need(step.Host != "" && step.Within > 0 && slices.Contains(known, step.Event), "a host, a known event and a deadline")
 	case Clock:
 		return need(step.For != 0 && step.For.Abs() <= maxJump, "a jump of at most ten years")
@@ -195,8 +198,16 @@ func (s Scenario) validateParts(step Step) error {
 		return fmt.Errorf("%d %% of the traffic: want 1 to 99, or leave it out", step.Percent)
 	case step.Traffic == UnaskedTraffic && (step.Do != Drop || step.Way != In || step.Percent != 0 || step.Peer != ""):
 		return errors.New("what comes in unasked is dropped by a firewall, coming in, whole and whoever sends it")
-	case step.Do == MendDisk && !slices.ContainsFunc(s.Steps, func(o Step) bool { return o.Do == SlowDisk && o.Host == step.Host }):
-		return fmt.Errorf("the disk of %s is never slow", step.Host)
+	case step.Do == MendDisk && !s.Does(SlowDisk, step.Host) && !s.Does(Fill, step.Host):
+		return fmt.Errorf("the disk of %s is never slow or full", step.Host)
+	case step.Do == MendLink && !s.Does(SlowLink, step.Host):
+		return fmt.Errorf("the way to %s is never slow", step.Host)
+	case step.Do == StartService && !s.Plain:
+		return errors.New(`a guard starts this service: write "service plain" in the topology`)
+	case step.Event == Served && !slices.Contains(hostsOf(Client)(&s), step.Host):
+		return fmt.Errorf("only the client is served, and %s is not the client", step.Host)
+	case (step.Do == Mute || step.Do == SwitchOff) && step.Link == SecondLink && !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Second.IsValid() }):
+		return errors.New("there is no second network")
 	}
 	return nil
 }

@@ -113,3 +113,9 @@ func (h History) of(s Source) []Span {
 	slices.SortStableFunc(spans, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
 	return spans
 }
+
+// WasReady reports whether the run got as far as counting silence.
+func (h History) WasReady() bool {
+	_, ready := h.ready()
+	return ready
+}
