@@ -37,7 +37,9 @@ func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 }
 
 // hadHolder reports whether a node has held the claim by permission since this one started. Until then VRRP's timer lets the priorities count.
-func (c *claim) hadHolder() bool { return c.n.keeper.Needed() && (c.link.settled || !c.link.Word().IsZero()) }
+func (c *claim) hadHolder() bool {
+	return c.n.keeper.Needed() && (c.link.settled || !c.link.Word().IsZero())
+}
 
 // deserted reports whether the claim has had a holder, and the nodes themselves say that it has none now.
 func (s sight) deserted() bool {

@@ -142,7 +142,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/netns", "health internal/boottime internal/testing/ lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
 	{"lab/sim", "arbiter config fencing health holding holding/placer internal/bucket internal/executor/ internal/format internal/testing/ mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
-	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node node/settings permission vrrp witness"},                                       // as the simulator
+	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node node/settings permission vrrp witness"},                                              // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},

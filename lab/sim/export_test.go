@@ -1,9 +1,10 @@
 package sim
 
 import (
+	"time"
+
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/status"
-	"time"
 )
 
 // These are faults that random stories draw, for the written ones.
