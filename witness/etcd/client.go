@@ -18,13 +18,14 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"github.com/solovip/solovip/internal/recent"
 	"github.com/solovip/solovip/internal/source"
 	"github.com/solovip/solovip/witness"
 )
 
 // Config says which etcd to use and whose records to keep there.
 type Config struct {
-	// Endpoints are http:// or https:// URLs with host and port. The first one is preferred.
+	// Endpoints are http:// or https:// URLs with host and port. The first one is preferred. A name stands for all its addresses.
 	Endpoints []string
 	// CAFile has the CA that signed the witness's certificate; empty: the system's CAs.
 	CAFile string
@@ -45,6 +46,8 @@ type Config struct {
 	Trusted uint64
 	// Source chooses the address from which the Client connects; nil: the kernel does.
 	Source *source.Chooser
+
+	resolver *net.Resolver // nil: the host's
 }
 
 const (
@@ -95,14 +98,14 @@ type endpoint struct {
 // line is the present connection to an endpoint. A certificate is shown only when a connection begins. So a
 // node that was refused and has a new certificate needs a new connection.
 type line struct {
-	from *source.Chooser
+	dialer *recent.Dialer
 
 	mu   sync.Mutex // guards conn
 	conn net.Conn
 }
 
 func (l *line) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := l.from.Dialer().DialContext(ctx, "tcp", address)
+	conn, err := l.dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +113,13 @@ func (l *line) dial(ctx context.Context, address string) (net.Conn, error) {
 	defer l.mu.Unlock()
 	l.conn = conn
 	return conn, nil
+}
+
+// present returns the connection; nil: there is none.
+func (l *line) present() net.Conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.conn
 }
 
 // hangUp closes the connection. The next call makes a new one.
@@ -149,7 +159,9 @@ func New(cfg Config) (*Client, error) {
 		},
 	}
 	for _, e := range cfg.Endpoints {
-		l := &line{from: cfg.Source}
+		plain := cfg.Source.Dialer()
+		plain.Resolver = cfg.resolver
+		l := &line{dialer: recent.NewDialer(plain)}
 		client, err := dial(e, tlsConfig, cfg.Timeout, l)
 		if err != nil {
 			c.Close()
@@ -228,17 +240,17 @@ func loadTLS(cfg Config) (*tls.Config, error) {
 	if cfg.CertFile == "" || cfg.KeyFile == "" {
 		return nil, errors.New("witness: cert_file and cert_key_file go together: give both or neither")
 	}
-	load := func() (*tls.Certificate, error) {
+	own := recent.New(func() (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
 		}
 		return &pair, nil
-	}
-	if _, err := load(); err != nil {
+	})
+	if _, err := own.Get(context.Background()); err != nil {
 		return nil, err
 	}
-	t.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return load() }
+	t.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.Get(r.Context()) }
 	return t, nil
 }
 

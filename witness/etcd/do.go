@@ -47,6 +47,7 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 	for tried := 1; ; tried++ {
 		e, index, _ := c.endpoint()
 		c.connect(ctx, e, tried)
+		conn := e.line.present()
 		resp, sent, err := send(ctx, e, req)
 		if err == nil && !s.Writes() && c.migration.due(resp.Header.GetClusterId()) {
 			if err := c.migration.run(ctx, e.client); err != nil {
@@ -59,6 +60,9 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		}
 		if tryNext(err) {
 			c.leave(index)
+			if e.line.dialer.Doubt() && sent && conn != nil {
+				_ = conn.Close() // the next call uses another address of the name
+			}
 		}
 		if status.Code(err) == codes.PermissionDenied {
 			e.line.hangUp()

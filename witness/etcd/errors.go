@@ -55,6 +55,7 @@ var remedies = []struct{ has, say string }{ //nolint:gochecknoglobals // a table
 	{"error reading server preface", "the witness speaks TLS there, or is not an etcd; try https:// in endpoints"},
 	{"connection refused", "is the witness running, and listening on this address?"},
 	{"no such host", "name the witness by its IP address in endpoints; a name server may be down when it matters"},
+	{"lookup ", "are the name servers up? With an IP address in endpoints none is needed"},
 	{"no route to host", "is the witness's host up, and in this network?"},
 	{"network is unreachable", "is the interface to the witness up, and is there a route?"},
 	{"connection timed out", "is the witness's host up, and does a firewall drop the packets?"},

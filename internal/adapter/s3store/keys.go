@@ -2,6 +2,7 @@ package s3store
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,17 +15,18 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/recent"
 )
 
 // maxKeys limits a credentials file. A session token has some kilobytes.
 const maxKeys = 64 << 10
 
-// keyFile is the path of a credentials file, and a credentials.Provider. The client's own reader is not used: its errors quote the file,
+// keyFile is the path of a credentials file. The client's own reader is not used: its errors quote the file,
 // and it runs a program that the file names.
 type keyFile string
 
-// Retrieve reads the file.
-func (f keyFile) Retrieve() (credentials.Value, error) {
+// load reads the keys.
+func (f keyFile) load() (credentials.Value, error) {
 	text, err := f.read()
 	if bare, is := errors.AsType[*fs.PathError](err); is {
 		err = bare.Err
@@ -51,13 +53,21 @@ func (f keyFile) read() ([]byte, error) {
 	return io.ReadAll(io.LimitReader(file, maxKeys))
 }
 
+// recentKeys is the credentials.Provider of a keyFile. While the disk is slow, the last keys count.
+type recentKeys struct {
+	*recent.Value[credentials.Value]
+}
+
+// Retrieve implements credentials.Provider.
+func (k recentKeys) Retrieve() (credentials.Value, error) { return k.Get(context.Background()) }
+
 // RetrieveWithCredContext implements credentials.Provider.
-func (f keyFile) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	return f.Retrieve()
+func (k recentKeys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return k.Retrieve()
 }
 
 // IsExpired implements credentials.Provider.
-func (keyFile) IsExpired() bool { return true }
+func (recentKeys) IsExpired() bool { return true }
 
 // parseKeys reads the keys of the only profile, or else those of the default one. The names may also be those of environment variables.
 func parseKeys(text string) credentials.Value {
@@ -88,7 +98,7 @@ func parseKeys(text string) credentials.Value {
 
 // Keys returns the keys of a credentials file as another such file, without the other profiles.
 func Keys(path string) ([]byte, error) {
-	keys, err := keyFile(path).Retrieve()
+	keys, err := keyFile(path).load()
 	text := fmt.Appendf(nil, "aws_access_key_id = %s\naws_secret_access_key = %s\n", keys.AccessKeyID, keys.SecretAccessKey)
 	if keys.SessionToken != "" {
 		text = fmt.Appendf(text, "aws_session_token = %s\n", keys.SessionToken)

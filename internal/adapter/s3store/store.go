@@ -25,6 +25,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/recent"
 )
 
 // voteName is the name of the object that votes, in the pair's directory.
@@ -38,7 +39,8 @@ type Store struct {
 	core        *minio.Core
 	transport   *http.Transport
 	bucket, dir string
-	keys        keyFile
+	keys        recentKeys
+	dialer      *recent.Dialer
 }
 
 // Open returns the store of a bucket block. It reads the block's files, and sends nothing.
@@ -57,12 +59,12 @@ func Open(b *config.Bucket, dialer *net.Dialer) (*Store, error) {
 			return nil, fmt.Errorf("ca_file %s has no certificate in PEM format", b.CAFile)
 		}
 	}
-	dialer.Timeout = connectWithin
-	s := &Store{keys: keyFile(b.CredentialsFile), transport: &http.Transport{
+	s := &Store{keys: recentKeys{recent.New(keyFile(b.CredentialsFile).load)}, dialer: recent.NewDialer(dialer)}
+	s.transport = &http.Transport{
 		// HTTP/1.1: a request that times out closes its connection, so the next one does not wait on a dead one.
-		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSClientConfig: trust, TLSHandshakeTimeout: connectWithin,
+		Proxy: http.ProxyFromEnvironment, DialContext: s.dial, TLSClientConfig: trust, TLSHandshakeTimeout: connectWithin,
 		DisableCompression: true, IdleConnTimeout: 3 * bucket.ReadEvery,
-	}}
+	}
 	s.bucket, s.dir, _ = strings.Cut(strings.TrimPrefix(u.Path, "/"), "/")
 	s.core, err = minio.NewCore(u.Host, &minio.Options{
 		Creds: credentials.New(s.keys), Secure: u.Scheme == "https", Transport: s.transport, MaxRetries: 1,
@@ -72,6 +74,12 @@ func Open(b *config.Bucket, dialer *net.Dialer) (*Store, error) {
 		return nil, fmt.Errorf("the url of the bucket: %w", err)
 	}
 	return s, nil
+}
+
+func (s *Store) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	defer cancel()
+	return s.dialer.DialContext(ctx, network, address)
 }
 
 // CheckKeys returns an error unless the credentials file has keys. Each request reads it anew, so they can be replaced at any time.
@@ -87,6 +95,14 @@ func (s *Store) Close() { s.transport.CloseIdleConnections() }
 func (s *Store) Do(ctx context.Context, op bucket.Operation) bucket.Result {
 	ctx, cancel := context.WithTimeout(ctx, bucket.Timeout)
 	defer cancel()
+	r := s.do(ctx, op)
+	if r.Err != nil && s.dialer.Doubt() {
+		s.transport.CloseIdleConnections() // the next request uses another address of the name
+	}
+	return r
+}
+
+func (s *Store) do(ctx context.Context, op bucket.Operation) bucket.Result {
 	r := bucket.Result{ID: op.ID}
 	if op.Write == nil {
 		var text []byte
