@@ -47,9 +47,25 @@ func Replace(path string, text []byte, mode os.FileMode) error {
 }
 
 func replace(path string, text []byte, mode os.FileMode, sync func(*os.File) error) error {
-	next := path + ".new"
+	f, err := openNext(path, os.O_TRUNC, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	if err := errors.Join(err, sync(f), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(nextOf(path))) // an incomplete file only takes space
+	}
+	return moveIn(path)
+}
+
+// nextOf returns the name of the file in which the next text of path is prepared.
+func nextOf(path string) string { return path + ".new" }
+
+// openNext opens that file for writing.
+func openNext(path string, flags int, mode os.FileMode) (*os.File, error) {
+	next := nextOf(path)
 	open := func() (*os.File, error) {
-		return os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NONBLOCK, mode)
+		return os.OpenFile(next, os.O_WRONLY|os.O_CREATE|syscall.O_NONBLOCK|flags, mode)
 	}
 	f, err := open()
 	if errors.Is(err, fs.ErrNotExist) && isFile(next) {
@@ -62,17 +78,15 @@ func replace(path string, text []byte, mode os.FileMode, sync func(*os.File) err
 			f, err = open()
 		}
 	}
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, sync(f), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(next)) // an incomplete file only takes space
-	}
-	err = os.Rename(next, path)
+	return f, err
+}
+
+// moveIn gives that file the name path.
+func moveIn(path string) error {
+	err := os.Rename(nextOf(path), path)
 	if err != nil && !isFile(path) {
 		if _, err = SetAside(path); err == nil {
-			err = os.Rename(next, path)
+			err = os.Rename(nextOf(path), path)
 		}
 	}
 	return err

@@ -25,15 +25,24 @@ func ReadJSON[T any](path string, into *T) error {
 // WriteJSON stores a value as WriteFile does, indented for people. It keeps the fields of the file that T does not have, and refuses
 // to replace a file of a newer format.
 func WriteJSON[T any](path string, value T, mode os.FileMode) error {
-	text, err := encodeFor(path, value)
+	text, err := indentFor(path, value)
 	if err != nil {
 		return err
 	}
+	return WriteFile(path, text, mode)
+}
+
+// indentFor returns the next text of the file, indented for people.
+func indentFor[T any](path string, value T) ([]byte, error) {
+	text, err := encodeFor(path, value)
+	if err != nil {
+		return nil, err
+	}
 	var indented bytes.Buffer
 	if err := json.Indent(&indented, text, "", "\t"); err != nil {
-		return err
+		return nil, err
 	}
-	return WriteFile(path, append(indented.Bytes(), '\n'), mode)
+	return append(indented.Bytes(), '\n'), nil
 }
 
 // ReplaceJSON is like WriteJSON, but writes one line, and does not wait for the disk: see Replace.

@@ -25,9 +25,9 @@ import (
 // Store keeps what has to survive a crash, such as the incarnation and the highest token of each claim. A change
 // counts only when it is on disk.
 type Store struct {
-	path   string
-	before uint64    // the incarnation found on disk at the start
-	opened time.Time // the start of this run
+	file   durable.Twin[Stored] // written only while disk is held
+	before uint64               // the incarnation found on disk at the start
+	opened time.Time            // the start of this run
 
 	format1 bool // see stored.ofFormat1
 
@@ -99,15 +99,16 @@ type Stored struct {
 // counts only once the other nodes see it, too.
 const lostWitness = ^uint64(0)
 
-// OpenStore reads the store and begins a new incarnation. A store that cannot be written, for example on a full
+// OpenStore reads the store and begins a new incarnation. A store that cannot be written, for example on a read-only
 // disk, is still used: no token can be stored, so nothing can be taken, but the node can release, vote and report.
 //
 // A store that is damaged or of another node is set aside, and the worst is assumed about what it contained: this node may have
 // left a promise behind, and another etcd may have been the witness.
 func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
-	s := &Store{path: filepath.Join(dir, "node.json"), opened: time.Now()}
+	path := filepath.Join(dir, "node.json")
+	s := &Store{file: durable.Twin[Stored]{Path: path, Mode: 0o640}, opened: time.Now()}
 	var err error
-	s.data, err = background.Within(background.DiskAnswers, func() (Stored, error) { return ReadStored(s.path) })
+	s.data, err = background.Within(background.DiskAnswers, func() (Stored, error) { return ReadStored(path) })
 	if why := self.copied(s.data); err == nil && why != "" {
 		err, s.data = errors.New(why), Stored{}
 	}
@@ -117,8 +118,8 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		if !errors.Is(err, background.ErrNoAnswer) && !format.Refused(err) {
-			aside, asideErr := durable.SetAside(s.path)
-			err = errors.Join(fmt.Errorf("kept as %s: %w", cmp.Or(aside, s.path), err), asideErr)
+			aside, asideErr := durable.SetAside(path)
+			err = errors.Join(fmt.Errorf("kept as %s: %w", cmp.Or(aside, path), err), asideErr)
 		}
 		log.Error("the node's state cannot be used: it counts as lost. In a cluster this node takes nothing until every other node has answered it; whether it was in standby is forgotten", "err", err)
 		s.data.Left, s.data.Witness, s.data.Standby, s.data.Bound = true, lostWitness, false, permission.Bound{Longest: permission.LostBind}
@@ -191,7 +192,7 @@ func (s *Store) Change(do func(*Stored)) error {
 	data := s.data // its maps change only while disk is held
 	s.mu.Unlock()
 	// After a crash there is either the old file or the new one.
-	if err := durable.WriteJSON(s.path, data, 0o640); err != nil {
+	if err := s.file.WriteJSON(data); err != nil {
 		return fmt.Errorf("write the node's state: %w", err)
 	}
 	return nil

@@ -51,7 +51,7 @@ func TestEarlierPromisesExpire(t *testing.T) {
 		if err := s.Try(); err != nil {
 			t.Fatal(err)
 		}
-		if data, err := ReadStored(s.path); err != nil || data.Next() != next {
+		if data, err := ReadStored(s.file.Path); err != nil || data.Next() != next {
 			t.Errorf("after a run of %v the next start is bound for %v (%v), want %v", lasts, data.Next(), err, next)
 		}
 	}

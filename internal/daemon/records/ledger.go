@@ -81,7 +81,7 @@ func (rec *Records) WriteFencing(a node.WriteFencing) {
 
 // ledgerWritten tells the node the result of a write, and after a failure retries later.
 func (rec *Records) ledgerWritten(err error) {
-	rec.bg.Post(node.FencingWritten{Err: err})
+	rec.tellLedger(err)
 	if err == nil || !rec.unwritten.CompareAndSwap(false, true) {
 		return
 	}
@@ -91,7 +91,7 @@ func (rec *Records) ledgerWritten(err error) {
 			if err := rec.ledger.Retry(); err == nil {
 				rec.unwritten.Store(false)
 				rec.bg.Log.Info("the ledger of fencings can be written again")
-				rec.bg.Post(node.FencingWritten{})
+				rec.tellLedger(nil)
 				break
 			}
 		}

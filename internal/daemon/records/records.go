@@ -29,6 +29,7 @@ type Records struct {
 	fencings  background.Batch[fencing.Record] // waiting to be written to ledger
 	boot      string                           // the host's boot ID
 	unwritten atomic.Bool                      // the ledger cannot be written; a retry is scheduled
+	full      atomic.Bool                      // the disk has no free block
 	history   *history.Store
 	forgetful atomic.Bool // the history cannot be written
 }
@@ -104,7 +105,10 @@ func (rec *Records) keepTokens() {
 // Watch tells the node regularly whether everything that a take writes can be written: the token and the run
 // state.
 func (rec *Records) Watch(mode arbiter.Mode, runDir string) {
-	try := func() error { return cmp.Or(rec.Store.Try(), runstate.KeepRoom(runDir)) }
+	try := func() error {
+		defer rec.noteRoom()
+		return cmp.Or(rec.Store.Try(), runstate.KeepRoom(runDir))
+	}
 	if mode == arbiter.ModeVRRP { // it needs no token, so the state directory may fail
 		try = func() error { return runstate.KeepRoom(runDir) }
 		rec.bg.Go(func() { member.WatchDisk(rec.bg.Ctx, rec.Store.Try, func(error) {}) })
