@@ -1,11 +1,13 @@
 package vip
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
@@ -29,33 +31,48 @@ func Disconnect(addrs []netip.Addr) (int, error) {
 	return DisconnectWhile(addrs, func() bool { return true })
 }
 
-// DisconnectWhile is Disconnect, but asks goOn before each connection, and leaves the rest as soon as that returns false. The
-// kernel sends each client a reset if this host still has the address.
+// askEvery is how often DisconnectWhile asks whether to go on while it waits for the kernel's list.
+const askEvery = 2 * time.Millisecond
+
+// DisconnectWhile is Disconnect, but asks goOn before each connection and while it looks for them, and leaves the rest as soon as that
+// returns false. The kernel sends each client a reset if this host still has the address. It ends no connection after it has returned.
 func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 	conn, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, nil)
 	if err != nil {
 		return 0, fmt.Errorf("look for connections: %w", err)
 	}
 	defer conn.Close()
-	ended := 0
-	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} { // a socket for IPv6 may have clients with IPv4
-		all, err := conn.Execute(netlink.Message{
-			Header: netlink.Header{Type: sockDiagByFamily, Flags: netlink.Request | netlink.Dump},
-			Data:   sockRequest(family, connectedStates, make([]byte, sockIDBytes)),
-		})
-		if err != nil {
-			return ended, fmt.Errorf("look for connections: %w", err)
-		}
-		for _, m := range all {
-			if len(m.Data) < sockIDAt+sockIDBytes || !isOneOf(addrs, family, m.Data[sockIDAt:]) {
-				continue
+	list, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
+	if err != nil {
+		return 0, fmt.Errorf("look for connections: %w", err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	found, listed, addrs := make(chan connection), make(chan error, 1), slices.Clone(addrs)
+	go func() { // the time for the list grows with the host, so the caller must be able to leave it behind
+		listed <- listConnections(ctx, list, addrs, found)
+		_ = unix.Close(list) // nothing can be lost
+	}()
+	ask := time.NewTicker(askEvery)
+	defer ask.Stop()
+	for ended := 0; ; {
+		select {
+		case <-ask.C:
+			if !goOn() {
+				return ended, nil
 			}
+		case err := <-listed:
+			if err != nil {
+				err = fmt.Errorf("look for connections: %w", err)
+			}
+			return ended, err
+		case c := <-found:
 			if !goOn() {
 				return ended, nil
 			}
 			_, err := conn.Execute(netlink.Message{
 				Header: netlink.Header{Type: sockDestroy, Flags: netlink.Request | netlink.Acknowledge},
-				Data:   sockRequest(family, connectedStates, m.Data[sockIDAt:sockIDAt+sockIDBytes]),
+				Data:   sockRequest(c.family, connectedStates, c.id[:]),
 			})
 			switch {
 			case err == nil:
@@ -68,7 +85,6 @@ func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 			}
 		}
 	}
-	return ended, nil
 }
 
 // sockRequest returns a struct inet_diag_req_v2 about TCP.
