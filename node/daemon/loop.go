@@ -21,7 +21,9 @@ func (d *daemon) loop(ctx context.Context, succeeds bool) error {
 	d.takePart(d.firstState(ctx, succeeds))
 	stop := ctx.Done()
 	var leaving shutdown
+	var stall stalls
 	for d.timers.looked = boottime.Now(); !d.exec.Stopped(); d.afterReport() {
+		stall.follow(d.claims.Settings(), d.claims.Reloading, d.opt.Notify)
 		if err := timer.Set(d.timers.next(d.node.Deadline(), d.claims.Settings().Turn)); err != nil {
 			return err
 		}

@@ -68,7 +68,7 @@ type Config struct {
 	Workers []Worker
 	Program string // executed for the workers; empty: this program, even if its file has been replaced
 
-	// Limit is how long a worker may be silent, in steps of 100 ms. Default: 2 s.
+	// Limit is how long a worker may be silent, in steps of 100 ms. Default: 2 s. A worker may ask for more: see Stall.
 	Limit time.Duration
 
 	// Signals receives the signals of this process. SIGTERM or SIGINT stops the workers in order, a second one
@@ -79,6 +79,8 @@ type Config struct {
 	// expects WATCHDOG=1; 0: never.
 	Notify   func(state string)
 	Watchdog time.Duration
+	// WatchdogLimit is how long the service manager waits for that by its own settings; 0: it is never asked to wait longer.
+	WatchdogLimit time.Duration
 
 	Logger *slog.Logger
 
@@ -213,7 +215,9 @@ func (g *guardian) hear(h heard) {
 		}
 		g.Notify(h.word)
 	default:
-		if strings.Contains(h.word, "=") {
+		if stall, is := stallIn(h.word); is {
+			g.bear(w, stall)
+		} else if strings.Contains(h.word, "=") {
 			g.Notify(h.word)
 		}
 	}
@@ -291,6 +295,7 @@ func (g *guardian) halt(w *worker) {
 func (g *guardian) ended(w *worker) {
 	how, code := w.cmd.ProcessState.String(), w.code()
 	w.cmd = nil
+	g.bear(w, 0) // its successor may have another configuration
 	switch {
 	case w.Beside:
 		g.endedBeside(w, how)
@@ -365,7 +370,7 @@ func (g *guardian) tick(n int) {
 		}
 		w.lived += n
 		w.missed += n
-		limit := ticks(g.Limit)
+		limit := ticks(g.Limit + w.extra)
 		if !w.up {
 			limit = ticks(startMax)
 		}

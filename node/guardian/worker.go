@@ -37,6 +37,8 @@ type worker struct {
 	missed  int       // ticks since its last message
 	lived   int       // ticks since its start
 
+	extra time.Duration // by how much its process may be silent for longer than Config.Limit
+
 	ever    bool // one of its processes has been ready
 	crashes int  // consecutive crashes
 	wait    int  // without a process: ticks until the next start
