@@ -32,11 +32,11 @@ func SpareMemory() {
 // SpareSoon returns the memory of a piece of work that has just ended, such as reading a large configuration.
 func SpareSoon() { time.AfterFunc(2*time.Second, debug.FreeOSMemory) }
 
-// releaseMemory returns the free part of the heap, and unmaps the pages of the program's file. The kernel maps
+// releaseMemory returns the free part of the heap, and unmaps the pages of the program's file, unless they are locked. The kernel maps
 // sixteen of those at each access, and a start uses most of the program. The pages stay in the page cache, so the
 // next access costs only a microsecond.
 func releaseMemory() error {
-	program, err := os.Readlink("/proc/self/exe")
+	file, err := programMappings()
 	if err != nil {
 		return err
 	}
@@ -52,11 +52,9 @@ func releaseMemory() error {
 		}
 	}
 	debug.FreeOSMemory()
-	for _, m := range all {
-		if m.file == program && !m.writable {
-			if err := m.advise(unix.MADV_DONTNEED); err != nil {
-				return err
-			}
+	for _, m := range file {
+		if !m.writable {
+			_ = m.advise(unix.MADV_DONTNEED) // the kernel refuses for pages that are locked
 		}
 	}
 	return nil

@@ -46,6 +46,7 @@ func runGuardian(c *cli.Context, opt Options) error {
 	}
 	runtime.GOMAXPROCS(1) // it mostly waits, and does one thing at a time
 	own.SpareMemory()     // it no longer needs the memory that the configuration took
+	keepCode(opt.Logger)
 	watchdog, err := sd.SdWatchdogEnabled(false)
 	if err != nil {
 		opt.Logger.Warn("the settings of the service manager's watchdog cannot be read: it is not petted", "err", err)
@@ -54,12 +55,13 @@ func runGuardian(c *cli.Context, opt Options) error {
 	for {
 		signal.Notify(signals, nodeSignals()...)
 		code := guardian.Run(guardian.Config{
-			Workers:  workers,
-			Signals:  signals,
-			Notify:   notify,
-			Watchdog: watchdog / 3,
-			Logger:   opt.Logger,
-			Output:   c.App.ErrWriter,
+			Workers:       workers,
+			Signals:       signals,
+			Notify:        notify,
+			Watchdog:      watchdog / 3,
+			WatchdogLimit: watchdog,
+			Logger:        opt.Logger,
+			Output:        c.App.ErrWriter,
 		})
 		switch code {
 		case 0:

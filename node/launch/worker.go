@@ -47,8 +47,23 @@ func Work(c *cli.Context, log *slog.Logger, dump func(os.Signal), run func(conte
 	if err != nil {
 		return cli.Exit(err, ExitUsage)
 	}
+	if c.String(WorkerFlag) == vrrpWorker {
+		keepCode(log)
+	}
 	ctx, wants := listen(c.Context, link, log, dump)
 	return run(ctx, link, wants)
+}
+
+// startOver is when a process has got past the code that only its start needs.
+const startOver = 10 * time.Second
+
+// keepCode locks the code of this process in memory after its start, where that is permitted.
+func keepCode(log *slog.Logger) {
+	time.AfterFunc(startOver, func() {
+		if err := own.KeepCode(); err != nil {
+			log.Debug("the code is not locked in memory: this process may have to wait for the disk", "err", err)
+		}
+	})
 }
 
 // touchAtReloads gives a pid file the time of each SIGHUP. Octavia compares it with that of the configuration.
