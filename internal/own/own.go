@@ -133,6 +133,7 @@ func threads(f func(id int) error) error {
 // Start starts a program that is not part of the daemon. The new process gets the scheduling of this process's
 // parent, which has none of the configured settings.
 func Start(cmd *exec.Cmd) error {
+	readHead(cmd.Path)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	parent := os.Getppid()
@@ -147,4 +148,16 @@ func Start(cmd *exec.Cmd) error {
 	}
 	defer smallpages.Usual()()
 	return cmd.Start()
+}
+
+// readHead waits until the kernel has in memory what it reads of a program before it executes it. While a new process waits for that, Go
+// cannot interrupt the thread that starts it, so the next garbage collection would stop all goroutines until the disk answers.
+func readHead(program string) {
+	if info, err := os.Stat(program); err != nil || !info.Mode().IsRegular() {
+		return // the start reports it
+	}
+	if f, err := os.Open(program); err == nil { //nolint:gosec // it is about to be executed
+		_, _ = f.Read(make([]byte, os.Getpagesize()))
+		_ = f.Close() // only read
+	}
 }
