@@ -14,6 +14,9 @@
 //	    \         /          from w1 (Path{Via: "w1"}), asks lb01 through w1, and
 //	     \-- w1 -/           knows that lb01 is alive and what it holds
 //
+// Two nodes may have further paths besides the one between their configured addresses (paths.go). The events do not show by which
+// of them something came; Mesh.Paths says which ones work.
+//
 // What arrives is evidence, never permission. It may keep a node from taking a claim, and it may explain a
 // state; silence proves nothing. The package makes no decisions about claims. It talks only to members in
 // Config.Peers, except to compare lists of members (knock.go), and runs unencrypted only if it is told to.

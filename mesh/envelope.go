@@ -48,6 +48,7 @@ const (
 	word     contents = 'w' // a message of this package
 	gossip   contents = 'g' // a message of memberlist
 	knock    contents = 'k' // compares lists of members with a machine that need not be a peer: see knock.go
+	hello    contents = 'p' // finds and watches added paths: see hello.go
 )
 
 // envelope is an opened envelope.

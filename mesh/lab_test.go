@@ -57,6 +57,9 @@ type order struct {
 	Ask     *arbiter.Request
 	Counts  bool
 	Stop    bool
+	Use     *Networks
+	Advert  *[2]string // claim and interface; it counts for an hour
+	Paths   bool
 }
 
 // hostConfig is the part of a Config that can be sent.
@@ -73,6 +76,7 @@ type note struct {
 	Done   int
 	Err    string
 	Counts *Counts
+	Paths  []Path
 }
 
 // runHost is the main function of a host's process. It carries out orders until the pipe is closed.
@@ -122,6 +126,12 @@ func (h *host) do(o order, done *note) error {
 	case o.Counts:
 		counts := h.mesh.Counts()
 		done.Counts = &counts
+	case o.Use != nil:
+		h.mesh.UseNetworks(*o.Use)
+	case o.Advert != nil:
+		h.mesh.Advertised(o.Advert[0], o.Advert[1], time.Hour)
+	case o.Paths:
+		done.Paths = h.mesh.Paths()
 	case o.Stop:
 		h.stop()
 		return <-h.ended
@@ -136,7 +146,7 @@ func (h *host) start(c hostConfig) error {
 	}
 	cfg.Deliver = func(e Event) {
 		if a, ok := e.(Asked); ok {
-			h.mesh.Answer(arbiter.Answer{ID: a.Request.ID, To: a.Request.From, Claim: a.Request.Claim, Yes: true})
+			h.mesh.Answer(arbiter.Answer{ID: a.Request.ID, To: a.Request.From, Claim: a.Request.Claim, Yes: true, Bind: a.Request.Bind})
 		}
 		h.tell(note{Event: e})
 	}

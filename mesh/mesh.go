@@ -89,6 +89,7 @@ type Mesh struct {
 	events   chan Event
 	unsent   chan letter
 	announce chan struct{}  // reports have to be sent now
+	rewired  chan struct{}  // the networks have changed
 	work     sync.WaitGroup // joins and long messages in progress; added to while up
 
 	knocking   knocking
@@ -107,6 +108,9 @@ type Mesh struct {
 	floor    uint64                // the lowest incarnation that the peers will accept as new
 	reports  *table
 	requests *asked
+	networks Networks
+	links    []*link             // the slice is replaced, never changed
+	adverts  map[place]time.Time // until when the latest advert counts
 }
 
 // packet is a received UDP packet.
@@ -118,9 +122,10 @@ type packet struct {
 
 // letter is a request or an answer that is to be sent to one peer.
 type letter struct {
-	to   *peer
-	msg  message
-	said time.Time // when its origin made it
+	to    *peer
+	msg   message
+	said  time.Time // when its origin made it
+	again bool      // it is a request that was not answered in time
 }
 
 // New checks cfg and returns a Mesh that does nothing yet.
@@ -136,6 +141,8 @@ func New(cfg Config) (*Mesh, error) {
 		events:   make(chan Event, maxEvents),
 		unsent:   make(chan letter, maxUnsent),
 		announce: make(chan struct{}, 1),
+		rewired:  make(chan struct{}, 1),
+		adverts:  make(map[place]time.Time),
 		view:     make(map[string]netip.Addr),
 		reports:  newTable(),
 		requests: newAsked(),
@@ -270,13 +277,13 @@ func (m *Mesh) Ask(r arbiter.Request) {
 		return
 	}
 	said := boottime.Now()
-	send := func() {
+	send := func(again bool) {
 		for _, p := range m.route(r.To, r.ID) {
-			m.send(letter{p, msg, said})
+			m.send(letter{p, msg, said, again && p.Name == r.To})
 		}
 	}
-	m.unanswered.asked(r, send)
-	send()
+	m.unanswered.asked(r, func() { send(true) })
+	send(false)
 }
 
 // Answer sends the answer to a request that arrived as Asked, directly and through the relays by which the
@@ -304,7 +311,7 @@ func (m *Mesh) sendAnswer(a arbiter.Answer, run uint64, to []string) {
 	}
 	for _, name := range to {
 		if p := m.peer(name); p != nil {
-			m.send(letter{p, msg, boottime.Now()})
+			m.send(letter{to: p, msg: msg, said: boottime.Now()})
 		}
 	}
 }

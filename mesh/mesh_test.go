@@ -483,7 +483,7 @@ func TestSlowDelivererLosesEventsAndNothingElse(t *testing.T) {
 	for id := range uint64(maxEvents + 2) { // one more than can be queued and delivered
 		m.receive(m.peer("lb02"), envelope{body: encode(message{kind: kindRequest, From: "lb02", Request: &arbiter.Request{
 			ID: id, From: "lb02", To: "lb01", Claim: "VI_1",
-		}})}, fresh.Verdict{Proven: true, Said: boottime.Now()})
+		}})}, fresh.Verdict{Proven: true, Said: boottime.Now()}, configured)
 	}
 	lb02 := start(t, configOf(peers, 1))
 	publish(t, lb02, 1)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/mesh/fresh"
 )
 
 // Peer is another member of the cluster: a node or a witness.
@@ -32,6 +33,8 @@ type peer struct {
 	recent []letter // the letters that were sent recently; only for sendLoop
 
 	// Guarded by Mesh.mu.
+	ways     ways
+	hellos   *fresh.Book // the stamps of its hellos, by interface
 	alive    bool
 	known    bool      // a message of it was proven to be new
 	spoke    time.Time // when a report of it last came by any path; zero: none since memberlist considers it alive
@@ -58,7 +61,7 @@ func (p *peer) busy(now time.Time) bool {
 }
 
 func (m *Mesh) newPeer(p Peer) *peer {
-	return &peer{Peer: p, to: netip.AddrPortFrom(p.Addr, m.cfg.Bind.Port())}
+	return &peer{Peer: p, to: netip.AddrPortFrom(p.Addr, m.cfg.Bind.Port()), hellos: fresh.NewBook(m.run)}
 }
 
 // checkPeers checks the peers as New promises, and returns them with unmapped addresses.
@@ -182,6 +185,7 @@ func (m *Mesh) forgetSilence(p *peer) {
 func (m *Mesh) said(name string, leaves bool, now time.Time) {
 	if p := m.peer(name); p != nil {
 		p.spoke, p.leaves = now, leaves
+		p.ways.hear(now)
 		m.noteAlive(p)
 	}
 }

@@ -340,7 +340,11 @@ func (p *Port) send(b []byte, to netip.AddrPort) error {
 // dial opens a stream from this member's own address. The stream ends with ctx, and at the latest streamTimeout
 // after it was opened.
 func (p *Port) dial(ctx context.Context, to netip.AddrPort, timeout time.Duration) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: timeout, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(p.bind.Addr(), 0))}
+	return dialFrom(ctx, net.Dialer{Timeout: timeout}, p.bind.Addr(), to)
+}
+
+func dialFrom(ctx context.Context, dialer net.Dialer, own netip.Addr, to netip.AddrPort) (net.Conn, error) {
+	dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(own, 0))
 	conn, err := dialer.DialContext(ctx, "tcp", to.String())
 	if err != nil {
 		return nil, err

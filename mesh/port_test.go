@@ -231,7 +231,7 @@ func FuzzReceive(f *testing.F) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			m.receive(m.peer("lb02"), envelope{body: b}, fresh.Verdict{Proven: true, Said: boottime.Now()})
+			m.receive(m.peer("lb02"), envelope{body: b}, fresh.Verdict{Proven: true, Said: boottime.Now()}, configured)
 		}()
 		select {
 		case <-done:

@@ -36,14 +36,25 @@ func (m *Mesh) readLoop(ctx context.Context) {
 			from, e, v := m.open(p.sealed, p.from.Addr())
 			switch {
 			case !v.Proven:
-			case e.contents == word:
-				m.receive(from, e, v)
 			case e.contents == gossip:
 				m.members.takePacket(e.body, p.from, p.at)
-			case e.contents == greeting:
-				m.met(from)
+			case e.contents == hello:
+				m.helloFrom(from, e.body)
+			default:
+				m.handle(from, e, v, configured)
 			}
 		}
+	}
+}
+
+// handle handles a proven envelope of a kind that may come by any path. It ignores unknown kinds, which a newer member may send.
+func (m *Mesh) handle(from *peer, e envelope, v fresh.Verdict, by kindOfPath) {
+	switch e.contents {
+	case word:
+		m.receive(from, e, v, by)
+	case greeting:
+		m.met(from)
+	default:
 	}
 }
 
@@ -55,7 +66,7 @@ func (m *Mesh) takeStream(conn net.Conn, sealed []byte, addr netip.Addr) bool {
 		return true
 	}
 	if v.Proven && e.contents == word {
-		m.receive(from, e, v)
+		m.receive(from, e, v, configured)
 	}
 	return false
 }
@@ -76,6 +87,12 @@ func (m *Mesh) open(sealed []byte, addr netip.Addr) (from *peer, e envelope, v f
 			"a new member comes in by `solovip member add`, a new machine with the name of a member by `solovip member replace`, or in mode veto by the cluster block of all members", "source", addr)
 	default:
 		v = m.judge(from, e.proof)
+	}
+	if v.Proven {
+		m.mu.Lock()
+		from.ways.configured = boottime.Now()
+		from.ways.hear(from.ways.configured)
+		m.mu.Unlock()
 	}
 	return from, e, v
 }
@@ -138,15 +155,19 @@ func (p *peer) doubt(proven bool, now time.Time) (tell bool) {
 
 // greet sends a peer only a proof. From it the peer learns how to prove its next messages.
 func (m *Mesh) greet(to *peer, proof fresh.Proof) {
-	if err := m.port.send(m.seal.close(envelope{contents: greeting, proof: proof}), to.to); err != nil {
+	if err := m.transmit(to, m.detour(letter{to: to}), m.seal.close(envelope{contents: greeting, proof: proof})); err != nil {
 		m.counts.unsent.Add(1)
 		m.cfg.Logger.Debug("greet mesh peer", "peer", to.Name, "err", err)
 	}
 }
 
 // receive handles a peer's message that is proven to be new. It does not block.
-func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict) {
+func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict, by kindOfPath) {
 	msg, err := parse(e.body)
+	if by == added && (err != nil || !m.admits(from, msg)) {
+		m.counts.refused.Add(1)
+		return
+	}
 	if errors.Is(err, errNewer) {
 		m.counts.newer.Add(1)
 		m.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too")
@@ -255,8 +276,9 @@ func (m *Mesh) catchUp(yours *stamp) uint64 {
 func (m *Mesh) heard(from *peer, now time.Time, leaving bool) {
 	m.mu.Lock()
 	from.heard, from.left = now, leaving
+	joins := !leaving && !m.missed(from, now) // memberlist has only the configured path
 	m.mu.Unlock()
-	if !leaving {
+	if joins {
 		m.join(from, m.cfg.Interval)
 	}
 }
@@ -270,7 +292,7 @@ func (m *Mesh) receiveRequest(from *peer, r arbiter.Request, run uint64, said ti
 	}
 	if r.To != m.cfg.Name {
 		if to := m.peer(r.To); to != nil && r.From == from.Name {
-			m.send(letter{to, message{kind: kindRequest, From: m.cfg.Name, Run: run, Request: &r}, said})
+			m.send(letter{to: to, msg: message{kind: kindRequest, From: m.cfg.Name, Run: run, Request: &r}, said: said})
 		}
 		return
 	}
@@ -295,7 +317,7 @@ func (m *Mesh) receiveAnswer(from *peer, a arbiter.Answer, run uint64, said time
 	}
 	if a.To != m.cfg.Name {
 		if to := m.peer(a.To); to != nil && a.From == from.Name {
-			m.send(letter{to, message{kind: kindAnswer, From: m.cfg.Name, Run: run, Answer: &a}, said})
+			m.send(letter{to: to, msg: message{kind: kindAnswer, From: m.cfg.Name, Run: run, Answer: &a}, said: said})
 		}
 		return
 	}

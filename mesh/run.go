@@ -77,6 +77,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	m.start(list)
 	var announcing sync.WaitGroup
 	announcing.Go(func() { m.announceLoop(ctx, next) })
+	all.Go(func() { m.linkLoop(late) })
 	all.Go(func() { m.sendLoop(late) })
 	all.Go(func() { m.deliverLoop(late) })
 	<-ctx.Done()
@@ -150,6 +151,9 @@ func (m *Mesh) announceLoop(ctx context.Context, next *boottime.Timer) {
 		case <-next.C:
 			after(m.cfg.Interval)
 		}
+		for _, p := range *m.peers.Load() {
+			m.hail(p)
+		}
 		m.sendReports(*m.peers.Load(), false)
 		m.lookForSilence()
 		for _, p := range *m.peers.Load() {
@@ -178,11 +182,12 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	encoded := encodeReports(reports)
 	for i, p := range peers {
 		packets, streams := packReports(outgoing{From: m.cfg.Name, Yours: yours[i], Lists: lists, Misses: misses}, encoded.to(p.Name, wanted[i], known[i], busy[i]))
+		also := m.detour(letter{to: p})
 		for _, b := range packets {
-			m.sendPacket(p, b)
+			m.sendPacket(p, also, b)
 		}
 		if len(streams) > 0 {
-			m.sendStream(p, streams, 1) // at most one: reports that wait for an unfinished stream would be outdated
+			m.sendStream(p, also, streams, 1) // at most one: reports that wait for an unfinished stream would be outdated
 		}
 	}
 }
@@ -202,16 +207,25 @@ func (m *Mesh) nextOwn(leaving bool) (passedOn, bool) {
 }
 
 // sendPacket sends a message by UDP.
-func (m *Mesh) sendPacket(p *peer, b []byte) {
-	if err := m.write(p, word, b); err != nil {
+func (m *Mesh) sendPacket(p *peer, also *addedPath, b []byte) {
+	if err := m.transmit(p, also, m.envelop(p, word, b)); err != nil {
 		m.counts.unsent.Add(1)
 		m.cfg.Logger.Debug("send mesh packet", "peer", p.Name, "err", err)
 	}
 }
 
+// transmit sends a packet by the configured path, and by an added one unless that is nil.
+func (m *Mesh) transmit(p *peer, also *addedPath, packet []byte) error {
+	if also != nil {
+		also.link.send(packet, also.to)
+	}
+	return m.port.send(packet, p.to)
+}
+
 // sendStream sends a peer messages that are too long for a packet. It uses TCP and its own goroutine. If most
-// streams to the peer are in progress already, it drops the messages.
-func (m *Mesh) sendStream(p *peer, messages [][]byte, most int) {
+// streams to the peer are in progress already, it drops the messages. They take the added path instead of the configured
+// one, unless it is nil.
+func (m *Mesh) sendStream(p *peer, instead *addedPath, messages [][]byte, most int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p.sending >= most || !m.up {
@@ -223,7 +237,7 @@ func (m *Mesh) sendStream(p *peer, messages [][]byte, most int) {
 	m.work.Go(func() {
 		var refused time.Time
 		for _, b := range messages {
-			if err := m.writeStream(p, m.seal.close(envelope{word, proof, b})); err != nil {
+			if err := m.writeStream(p, instead, m.seal.close(envelope{word, proof, b})); err != nil {
 				refused = boottime.Now()
 				m.counts.unsent.Add(1)
 				m.cfg.Logger.Debug("send mesh stream", "peer", p.Name, "err", err)
@@ -236,8 +250,12 @@ func (m *Mesh) sendStream(p *peer, messages [][]byte, most int) {
 	})
 }
 
-func (m *Mesh) writeStream(p *peer, b []byte) error {
-	conn, err := m.port.dial(m.members.ctx, p.to, streamTimeout)
+func (m *Mesh) writeStream(p *peer, instead *addedPath, b []byte) error {
+	dial, to := m.port.dial, p.to
+	if instead != nil {
+		dial, to = instead.link.dial, instead.to
+	}
+	conn, err := dial(m.members.ctx, to, streamTimeout)
 	if err != nil {
 		return err
 	}
@@ -266,13 +284,17 @@ func (m *Mesh) sendLoop(ctx context.Context) {
 }
 
 func (m *Mesh) post(l letter) {
+	if m.inVain(l) {
+		m.counts.unsent.Add(1)
+		return
+	}
 	l.msg.Age = fresh.Age(l.said, boottime.Now())
 	b := encode(l.msg)
 	if len(b) > maxPacket {
-		m.sendStream(l.to, [][]byte{b}, maxLetters)
+		m.sendStream(l.to, m.detour(l), [][]byte{b}, maxLetters)
 		return
 	}
-	m.sendPacket(l.to, b)
+	m.sendPacket(l.to, m.detour(l), b)
 }
 
 // sendAgain sends a peer the latest messages once more. The peer may have dropped them, because this member

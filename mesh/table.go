@@ -120,5 +120,11 @@ func (t *table) lists() []uint64 {
 	return all
 }
 
+// isWitness reports whether a member has said itself that it is a witness.
+func (t *table) isWitness(node string) bool {
+	o := t.origins[node]
+	return o != nil && o.direct.Witness
+}
+
 // forget removes an origin.
 func (t *table) forget(node string) { delete(t.origins, node) }
