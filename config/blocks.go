@@ -94,7 +94,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 	}
 	l.clusters = append(l.clusters, c)
 	l.plainName(name, "cluster")
-	l.fields(block, []string{"node", "witness"}, []string{"node", "witness", "alert"}, func(n *syntax.Node, w syntax.Word) {
+	l.fields(block, []string{"node", "witness", "mesh_network"}, []string{"node", "witness", "alert", "mesh_network"}, func(n *syntax.Node, w syntax.Word) {
 		switch n.Keyword() {
 		case "node":
 			l.readMember(c, n, &c.Nodes)
@@ -104,6 +104,8 @@ func (l *loader) readCluster(block *syntax.Node) {
 			if v, ok := l.Number(Error, "mesh_port", w, 1, 65535, "the mesh has no port"); ok {
 				c.MeshPort = uint16(v)
 			}
+		case "mesh_network":
+			l.readMeshNetwork(c, n)
 		case "key_file":
 			c.KeyFile = w.Text
 			l.absolute(w, "key_file")

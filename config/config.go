@@ -207,8 +207,9 @@ type SyncGroup struct {
 type Cluster struct {
 	Name      string
 	Nodes     []Member
-	Witnesses []Member // witnesses in the mesh; with a Witness they may also run etcd
-	MeshPort  uint16   // default 7946
+	Witnesses []Member      // witnesses in the mesh; with a Witness they may also run etcd
+	MeshPort  uint16        // default 7946
+	Networks  []MeshNetwork // what mesh_network adds and removes
 	KeyFile   string
 	Insecure  bool // insecure on: the mesh is not encrypted; every status shows a warning
 	Quorum    bool // mode quorum: use promises even with fewer than three members
