@@ -12,8 +12,8 @@ import (
 
 // While the configured path to a peer fails, messages also go by the added ones. But that must not keep a claim on a node that its
 // clients cannot reach. So a vote or a handover takes an added path only while the two nodes reach each other on each VRRP interface
-// of the claim, and both check that. Everything else takes it while this is true of any claim. Otherwise it is as if there were
-// no added path.
+// of the claim, and both check that. Everything else takes it while this is true of any claim (but see Networks.Whole).
+// Otherwise it is as if there were no added path.
 
 // place is a claim on one of its VRRP interfaces.
 type place struct{ claim, iface string }
@@ -60,7 +60,7 @@ func (m *Mesh) review(p *peer, now time.Time) {
 		return
 	}
 	for claim := range m.networks.Claims {
-		if p.ways.open = m.reaches(p, claim, true, now); p.ways.open != m.networks.Veto {
+		if p.ways.open = m.reaches(p, claim, true, now); p.ways.open != m.networks.Whole {
 			return // one claim decides
 		}
 	}

@@ -31,9 +31,9 @@ type Networks struct {
 	Configured string              // the interface that has Config.Bind
 	Claims     map[string][]string // the VRRP interfaces of each claim
 
-	// Veto says that a holder's reports are enough to keep others from taking its claims. Then an added path carries
-	// nothing unless it may carry the votes for all claims.
-	Veto bool
+	// Whole says that a holder's reports are enough to delay or prevent a takeover, as in mode veto or with a bucket. Then an added
+	// path carries nothing unless it may carry the votes for all claims.
+	Whole bool
 }
 
 // UseNetworks replaces the networks. It may be called before and while the mesh runs. Nobody may change n afterwards.

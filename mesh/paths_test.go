@@ -2,6 +2,8 @@ package mesh
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 type armed struct {
 	lb01, lb02 *labHost
 	claims     map[string][]string
+	whole      bool
 	asked      uint64
 }
 
@@ -38,7 +41,7 @@ func newArmed(t *testing.T, l *lab, claims map[string][]string) *armed {
 }
 
 func (a *armed) networks(h *labHost) *Networks {
-	n := &Networks{Configured: "eth0", Claims: a.claims}
+	n := &Networks{Configured: "eth0", Claims: a.claims, Whole: a.whole}
 	for i := range byte(2) {
 		own := netip.AddrFrom4([4]byte{10, i + 1, 0, h.addr.As4()[3]})
 		n.Added = append(n.Added, Network{Interface: fmt.Sprint("eth", i+1), Own: netip.PrefixFrom(own, 24)})
@@ -147,7 +150,7 @@ func TestNoVoteForANodeWithoutItsClients(t *testing.T) {
 		a.votes(t, "servers", "both", "mesh")
 
 		mark := a.lb01.mark()
-		delete(a.claims, "servers")
+		a.whole = true
 		a.use(t)
 		a.lb01.awaitEvent(t, mark, "lb02 is dead, as without added paths", alive("lb02", false))
 	})
@@ -222,6 +225,41 @@ func TestWithoutAKeyOnlyOfferedAddressesCount(t *testing.T) {
 	m.helloFrom(m.peer("lb02"), e.body)
 	if reply := m.judgeHello(l, addr, e); reply == nil {
 		t.Error("an offered address gets no reply")
+	}
+}
+
+// Whatever comes by an added network without the key is no evidence, and is not logged: the network may be public.
+func TestStrangersOnAnAddedNetwork(t *testing.T) {
+	peers := loopbackPeers(t, "lb01", "lb02", "added")
+	lb01 := start(t, configOf(peers[:2], 0))
+	lb01.UseNetworks(Networks{Added: []Network{{Interface: "lo", Own: netip.PrefixFrom(peers[2].Addr, 8)}}})
+	await.That(t, "it listens", func() bool { return strings.Contains(lb01.logged(), "uses a further network") })
+	at := netip.AddrPortFrom(peers[2].Addr, meshPort)
+	conn, err := net.DialUDP("udp", &net.UDPAddr{IP: peers[1].Addr.AsSlice()}, net.UDPAddrFromAddrPort(at))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	other, err := newSeal("edge", OneKey(make([]byte, keyBytes)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range [][]byte{[]byte("junk"), {envelopeMagic, envelopeVersion + 1, 0}, other.close(envelope{contents: hello})} {
+		if _, err := conn.Write(b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stream, err := net.DialTCP("tcp", &net.TCPAddr{IP: peers[1].Addr.AsSlice()}, net.TCPAddrFromAddrPort(at))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Close()
+	if got, _ := io.ReadAll(stream); len(got) > 0 {
+		t.Errorf("a stream gets %q", got)
+	}
+	await.That(t, "all is counted", func() bool { c := lb01.Counts(); return c.OtherCluster == 3 && c.Refused == 1 })
+	if events := lb01.since(0); len(events) > 0 || strings.Contains(lb01.logged(), "WARN") {
+		t.Errorf("events: %v; log:\n%s", events, lb01.logged())
 	}
 }
 

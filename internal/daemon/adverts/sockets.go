@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/hostnet"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -30,7 +31,8 @@ type Sockets struct {
 	claims    *executor.Claims
 	host      *hostnet.Host
 	open      map[string]*speaker.Speaker // by instance
-	strangers context.CancelFunc          // stops the work of logStrangers
+	networks  networks
+	strangers context.CancelFunc // stops the work of logStrangers
 }
 
 // New returns Sockets of which none is open.
@@ -62,6 +64,7 @@ func (*Sockets) Reload() {}
 func (so *Sockets) Configure() {
 	so.logStrangers()
 	so.tellAddresses()
+	so.tellNetworks()
 }
 
 // Close closes all sockets.
@@ -152,6 +155,9 @@ func (so *Sockets) openAdverts(name string) {
 			so.bg.Post(node.Speaks{Instance: name, Source: s.Source, Why: s.Why, Blocked: s.Blocked})
 		},
 		Heard: func(p vrrp.Packet, source netip.Addr) {
+			if so.Mesh != nil && p.Priority != 0 {
+				so.Mesh.Advertised(set.Claim, socket.Base, p.AdvertInterval*3/2)
+			}
 			if knocks {
 				so.Mesh.Knock(source, func() string { return advertised(p) })
 			}
@@ -195,6 +201,7 @@ func (so *Sockets) Relink(ev vip.LinkEvent, post func(node.Event)) {
 		so.Recheck(ev.Interface)
 		return
 	}
+	wait.Wake(so.networks.changed)
 	gone := speaker.State{Why: "interface " + ev.Interface + " does not exist"}
 	for _, name := range slices.Sorted(maps.Keys(so.open)) {
 		if a := so.open[name]; a.Socket.Interface == ev.Interface {
@@ -206,6 +213,7 @@ func (so *Sockets) Relink(ev vip.LinkEvent, post func(node.Event)) {
 
 // Recheck makes the sockets that may depend on this interface check their addresses again.
 func (so *Sockets) Recheck(iface string) {
+	wait.Wake(so.networks.changed)
 	for _, a := range so.open {
 		if a.Socket.Interface == iface || a.Socket.Base == iface || a.Socket.Source.IsValid() {
 			a.Look()
