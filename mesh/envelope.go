@@ -49,6 +49,7 @@ const (
 	gossip   contents = 'g' // a message of memberlist
 	knock    contents = 'k' // compares lists of members with a machine that need not be a peer: see knock.go
 	hello    contents = 'p' // finds and watches added paths: see hello.go
+	bundle   contents = 'b' // several words: see bundle.go
 )
 
 // envelope is an opened envelope.

@@ -33,9 +33,9 @@ const (
 
 	// The lengths of the queues. When one is full, further entries are dropped and counted, as if the network
 	// had lost them: reports are sent again anyway, and the asker repeats its requests.
-	maxInbox  = 256
-	maxEvents = 1024
-	maxUnsent = 1024
+	maxInbox  = 512
+	maxEvents = 2 * maxClaims // an answer for each claim, directly and by a relay
+	maxUnsent = 4 * maxClaims // a request for each claim to two members, by two ways
 
 	// leaveTimeout is how long a member goes on after it has told the others that it leaves, and then how
 	// long unfinished messages to them may take.
@@ -68,7 +68,7 @@ type Config struct {
 	Logger *slog.Logger
 
 	// Deliver is called for each event, one at a time and in order, from one goroutine of Run. While it blocks,
-	// up to 1024 events wait; further ones are dropped and counted.
+	// up to 2048 events wait; further ones are dropped and counted.
 	Deliver func(Event)
 }
 
@@ -87,7 +87,7 @@ type Mesh struct {
 	members  *transport              // for memberlist; set before the port knows the mesh
 	inbox    chan packet
 	events   chan Event
-	unsent   chan letter
+	unsent   chan *letter
 	announce chan struct{}  // reports have to be sent now
 	rewired  chan struct{}  // the networks have changed
 	work     sync.WaitGroup // joins and long messages in progress; added to while up
@@ -139,7 +139,7 @@ func New(cfg Config) (*Mesh, error) {
 		port:     cfg.Port,
 		inbox:    make(chan packet, maxInbox),
 		events:   make(chan Event, maxEvents),
-		unsent:   make(chan letter, maxUnsent),
+		unsent:   make(chan *letter, maxUnsent),
 		announce: make(chan struct{}, 1),
 		rewired:  make(chan struct{}, 1),
 		adverts:  make(map[place]time.Time),
@@ -326,7 +326,7 @@ func (m *Mesh) send(l letter) {
 		return
 	}
 	select {
-	case m.unsent <- l:
+	case m.unsent <- &l:
 	default:
 		m.counts.unsent.Add(1)
 	}

@@ -31,6 +31,7 @@ type peer struct {
 	Peer
 	to     netip.AddrPort
 	recent []letter // the letters that were sent recently; only for sendLoop
+	parcel parcel
 
 	// Guarded by Mesh.mu.
 	ways     ways
@@ -49,6 +50,7 @@ type peer struct {
 	doubted  time.Time // since when none of its messages was proven to be new; zero: the last one was
 	doubtful bool      // that was logged
 	other    time.Time // when OtherCluster or OtherRelease was last delivered for it
+	bundles  uint64    // its run that has said that it reads bundles
 	lists    []uint64  // the lists of claims that it knows, by its last message
 	misses   names     // the members that it does not hear directly, by its last message
 	refused  time.Time // when a stream to it last failed; zero: not since it started

@@ -52,6 +52,8 @@ func (m *Mesh) handle(from *peer, e envelope, v fresh.Verdict, by kindOfPath) {
 	switch e.contents {
 	case word:
 		m.receive(from, e, v, by)
+	case bundle:
+		m.receiveBundle(from, e, v, by)
 	case greeting:
 		m.met(from)
 	default:
@@ -246,6 +248,9 @@ func (m *Mesh) receiveReports(from *peer, msg message, made fresh.Stamp, v fresh
 		}
 	}
 	from.lists, from.misses = msg.Lists, msg.Misses
+	if msg.Bundles {
+		from.bundles = made.Run
+	}
 	raised := m.catchUp(msg.Yours)
 	m.mu.Unlock()
 	if raised != 0 {

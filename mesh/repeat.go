@@ -17,8 +17,15 @@ const (
 
 // unanswered has the last request for a promise to each member about each claim. Safe for concurrent use.
 type unanswered struct {
-	mu  sync.Mutex // guards the field below, and is held while a copy is sent
-	ids map[topic]uint64
+	mu     sync.Mutex // guards the fields below, and is held while a copy is sent
+	ids    map[topic]uint64
+	latest map[string]progress // by member
+}
+
+// progress is the request that a member has answered last, and when.
+type progress struct {
+	id uint64
+	at time.Time
 }
 
 // topic is a claim and the member that is asked about it.
@@ -37,7 +44,7 @@ func (u *unanswered) asked(r arbiter.Request, send func()) {
 		return
 	}
 	if u.ids == nil {
-		u.ids = map[topic]uint64{}
+		u.ids, u.latest = map[topic]uint64{}, map[string]progress{}
 	}
 	u.ids[about] = r.ID
 	u.repeat(about, r.ID, repeatTimes, send)
@@ -49,6 +56,10 @@ func (u *unanswered) repeat(about topic, id uint64, left int, send func()) {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		if last, open := u.ids[about]; !open || last != id {
+			return
+		}
+		if p := u.latest[about.member]; p.id < id && time.Since(p.at) < repeatEvery {
+			u.repeat(about, id, left, send) // the member still answers earlier ones, and copies would only hold it up
 			return
 		}
 		if send(); left > 1 {
@@ -63,7 +74,8 @@ func (u *unanswered) repeat(about topic, id uint64, left int, send func()) {
 func (u *unanswered) answered(a arbiter.Answer) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if about := (topic{a.From, a.Claim}); u.ids[about] == a.ID {
+	if about := (topic{a.From, a.Claim}); u.ids[about] == a.ID && u.ids != nil {
 		delete(u.ids, about)
+		u.latest[a.From] = progress{a.ID, time.Now()}
 	}
 }

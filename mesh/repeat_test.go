@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -43,4 +44,24 @@ func TestRequestsForPromisesAreRepeated(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNoCopiesWhileEarlierRequestsAreAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var u unanswered
+		var copies atomic.Int64
+		const claims = 100
+		for id := range uint64(claims) {
+			u.asked(arbiter.Request{ID: id + 1, Kind: arbiter.RequestPromise, To: "lb02", Claim: fmt.Sprint(id)}, func() { copies.Add(1) })
+		}
+		for id := range uint64(claims - 1) { // the last one is lost
+			<-time.After(repeatEvery / 7)
+			u.answered(arbiter.Answer{ID: id + 1, From: "lb02", Claim: fmt.Sprint(id)})
+		}
+		<-time.After(time.Minute)
+		synctest.Wait()
+		if copies.Load() != repeatTimes {
+			t.Errorf("%d copies, want %d", copies.Load(), repeatTimes)
+		}
+	})
 }

@@ -181,10 +181,10 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 
 	encoded := encodeReports(reports)
 	for i, p := range peers {
-		packets, streams := packReports(outgoing{From: m.cfg.Name, Yours: yours[i], Lists: lists, Misses: misses}, encoded.to(p.Name, wanted[i], known[i], busy[i]))
+		packets, streams := packReports(outgoing{From: m.cfg.Name, Yours: yours[i], Lists: lists, Misses: misses, Bundles: true}, encoded.to(p.Name, wanted[i], known[i], busy[i]))
 		also := m.detour(letter{to: p})
 		for _, b := range packets {
-			m.sendPacket(p, also, b)
+			m.sendPacket(p, also, m.envelop(p, word, b))
 		}
 		if len(streams) > 0 {
 			m.sendStream(p, also, streams, 1) // at most one: reports that wait for an unfinished stream would be outdated
@@ -206,9 +206,9 @@ func (m *Mesh) nextOwn(leaving bool) (passedOn, bool) {
 	return r, true
 }
 
-// sendPacket sends a message by UDP.
+// sendPacket sends an envelope by UDP.
 func (m *Mesh) sendPacket(p *peer, also *addedPath, b []byte) {
-	if err := m.transmit(p, also, m.envelop(p, word, b)); err != nil {
+	if err := m.transmit(p, also, b); err != nil {
 		m.counts.unsent.Add(1)
 		m.cfg.Logger.Debug("send mesh packet", "peer", p.Name, "err", err)
 	}
@@ -270,31 +270,27 @@ func (m *Mesh) sendLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case l := <-m.unsent:
-			switch {
-			case !m.has(l.to): // it was removed
-			case l.msg.kind == 0: // from met
-				m.sendAgain(l.to)
-			default:
-				m.post(l)
-				l.to.recent = append(l.to.recent, l)
-				l.to.recent = l.to.recent[max(0, len(l.to.recent)-maxRecent):]
+			m.dispatch(*l)
+			for range len(m.unsent) { // only this loop takes letters
+				m.dispatch(*<-m.unsent)
+			}
+			for _, p := range *m.peers.Load() {
+				m.flush(p)
 			}
 		}
 	}
 }
 
-func (m *Mesh) post(l letter) {
-	if m.inVain(l) {
-		m.counts.unsent.Add(1)
-		return
+func (m *Mesh) dispatch(l letter) {
+	switch {
+	case !m.has(l.to): // it was removed
+	case l.msg.kind == 0: // from met
+		m.sendAgain(l.to)
+	default:
+		m.post(l)
+		l.to.recent = append(l.to.recent, l)
+		l.to.recent = l.to.recent[max(0, len(l.to.recent)-maxRecent):]
 	}
-	l.msg.Age = fresh.Age(l.said, boottime.Now())
-	b := encode(l.msg)
-	if len(b) > maxPacket {
-		m.sendStream(l.to, m.detour(l), [][]byte{b}, maxLetters)
-		return
-	}
-	m.sendPacket(l.to, m.detour(l), b)
 }
 
 // sendAgain sends a peer the latest messages once more. The peer may have dropped them, because this member

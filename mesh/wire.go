@@ -77,6 +77,9 @@ type message struct {
 	// Misses has the members that the sender does not hear directly, in a large cluster: see relay.go.
 	Misses names `json:"misses,omitempty"`
 
+	// Bundles says that this run of the sender reads bundles: see bundle.go.
+	Bundles bool `json:"bundles,omitempty"`
+
 	Reports []passedOn       `json:"reports,omitempty"`
 	Request *arbiter.Request `json:"request,omitempty"`
 	Answer  *arbiter.Answer  `json:"answer,omitempty"`
@@ -316,10 +319,11 @@ func cutText(s string, limit int) string {
 
 // outgoing is a message of kindReports without its reports.
 type outgoing struct {
-	From   string   `json:"from"`
-	Yours  *stamp   `json:"yours,omitempty"`
-	Lists  []uint64 `json:"lists,omitempty"`
-	Misses names    `json:"misses,omitempty"`
+	From    string   `json:"from"`
+	Yours   *stamp   `json:"yours,omitempty"`
+	Lists   []uint64 `json:"lists,omitempty"`
+	Misses  names    `json:"misses,omitempty"`
+	Bundles bool     `json:"bundles,omitempty"`
 }
 
 // encoded has reports that are encoded once for all peers: whole, and without the claims.
