@@ -75,6 +75,7 @@ func (m *Mesh) hail(p *peer) {
 		w.offers, w.added = nil, nil
 	}
 	body, paths := m.helloTo(p, now), w.added
+	settled := len(paths) == len(m.links) && len(paths) == len(w.offers) && !slices.ContainsFunc(paths, func(a *addedPath) bool { return !a.works(now) })
 	proofs := make([]fresh.Proof, len(paths))
 	for i, a := range paths {
 		proofs[i] = p.hellos.Prove(a.link.Interface, now)
@@ -83,7 +84,9 @@ func (m *Mesh) hail(p *peer) {
 	for i, a := range paths {
 		a.link.send(m.seal.close(envelope{hello, proofs[i], body}), a.to)
 	}
-	_ = m.write(p, hello, body) // the reports fail in the same way, and are counted
+	if !settled { // otherwise each knows all addresses of the other
+		_ = m.write(p, hello, body) // the reports fail in the same way, and are counted
+	}
 }
 
 // helloFrom handles a hello that has come by the configured path.
@@ -139,7 +142,7 @@ func (m *Mesh) judgeHello(l *link, addr netip.Addr, e envelope) (reply []byte) {
 		return reply
 	}
 	used := w.open && m.fails(p, now)
-	a.heard, w.misses, w.adverts = now, time.Time{}, time.Time{}
+	a.heard, w.misses, w.adverts, w.untold = now, time.Time{}, time.Time{}, 0
 	w.hear(now)
 	if h.Misses {
 		w.misses = now
