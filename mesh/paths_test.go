@@ -64,7 +64,7 @@ func (a *armed) await(t *testing.T, want ...PathState) {
 
 func (h *labHost) awaitPaths(t *testing.T, want ...PathState) {
 	t.Helper()
-	await.That(t, fmt.Sprint(h.name, " has paths in the states ", want), func() bool {
+	await.That(t, fmt.Sprintf("%s has paths in the states %d", h.name, want), func() bool {
 		return slices.EqualFunc(h.do(t, order{Paths: true}).Paths, want, func(p Path, s PathState) bool { return p.State == s })
 	})
 }

@@ -56,7 +56,7 @@ func (m *Mesh) handle(from *peer, e envelope, v fresh.Verdict, by kindOfPath) {
 		m.receiveBundle(from, e, v, by)
 	case greeting:
 		m.met(from)
-	default:
+	case gossip, knock, hello: // each path has its own rules for these
 	}
 }
 
