@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/mesh/fresh"
 )
 
 // Peer is another member of the cluster: a node or a witness.
@@ -30,8 +31,11 @@ type peer struct {
 	Peer
 	to     netip.AddrPort
 	recent []letter // the letters that were sent recently; only for sendLoop
+	parcel parcel
 
 	// Guarded by Mesh.mu.
+	ways     ways
+	hellos   *fresh.Book // the stamps of its hellos, by interface
 	alive    bool
 	known    bool      // a message of it was proven to be new
 	spoke    time.Time // when a report of it last came by any path; zero: none since memberlist considers it alive
@@ -46,6 +50,7 @@ type peer struct {
 	doubted  time.Time // since when none of its messages was proven to be new; zero: the last one was
 	doubtful bool      // that was logged
 	other    time.Time // when OtherCluster or OtherRelease was last delivered for it
+	bundles  uint64    // its run that has said that it reads bundles
 	lists    []uint64  // the lists of claims that it knows, by its last message
 	misses   names     // the members that it does not hear directly, by its last message
 	refused  time.Time // when a stream to it last failed; zero: not since it started
@@ -58,7 +63,7 @@ func (p *peer) busy(now time.Time) bool {
 }
 
 func (m *Mesh) newPeer(p Peer) *peer {
-	return &peer{Peer: p, to: netip.AddrPortFrom(p.Addr, m.cfg.Bind.Port())}
+	return &peer{Peer: p, to: netip.AddrPortFrom(p.Addr, m.cfg.Bind.Port()), hellos: fresh.NewBook(m.run)}
 }
 
 // checkPeers checks the peers as New promises, and returns them with unmapped addresses.
@@ -182,6 +187,7 @@ func (m *Mesh) forgetSilence(p *peer) {
 func (m *Mesh) said(name string, leaves bool, now time.Time) {
 	if p := m.peer(name); p != nil {
 		p.spoke, p.leaves = now, leaves
+		p.ways.hear(now)
 		m.noteAlive(p)
 	}
 }
