@@ -16,6 +16,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/format", ""},
 	{"internal/wait", ""},
 	{"internal/descriptor", ""},
+	{"internal/recent", ""},
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
 	{"internal/ocf", ""},
@@ -90,8 +91,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"internal/source", ""},
-	{"internal/adapter/", "config internal/bucket internal/wait"}, // the stores of bucket
-	{"witness/etcd", "internal/format internal/source internal/wait witness"},
+	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket
+	{"witness/etcd", "internal/format internal/recent internal/source internal/wait witness"},
 	{"witness/server", "internal/format internal/repeats internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/host/ internal/repeats"},
@@ -130,7 +131,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
 	{"internal/command/", "arbiter config config/syntax config/upgrade config/virtual control control/metrics control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/adapter/ internal/boottime internal/bucket internal/daemon/ internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/journal internal/latest internal/mail internal/outlet internal/repeats internal/smallpages internal/wait mesh node node/guardian node/launch node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"}, // what commands do besides running a node
-	{"node/daemon", "config control internal/boottime internal/command/ internal/daemon/ internal/executor/ internal/lanes internal/latest internal/own internal/shellword internal/wait node node/settings status vrrp/vip witness witness/etcd"},
+	{"node/daemon", "arbiter config control fencing/guard internal/boottime internal/command/ internal/daemon/ internal/executor/ internal/lanes internal/latest internal/own internal/shellword internal/wait node node/guardian node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},

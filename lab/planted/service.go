@@ -22,6 +22,9 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a node's own late write ends its series", sim.Live, []Edit{
 		{"internal/bucket/pacer.go", "own >= 0 && o.Record.Node == p.Node", "own >= 0 && false"},
 	}, "internal/bucket.TestOwnLateWriteContinuesTheChain"},
+	{"a further path carries votes for a node without its clients", sim.Live, []Edit{
+		{"mesh/detour.go", "return len(ifaces) > 0 && !slices", "return len(ifaces) > 0 || !slices"},
+	}, "mesh.TestNoVoteForANodeWithoutItsClients"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},

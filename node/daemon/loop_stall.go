@@ -5,32 +5,23 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/guardian"
 	"github.com/solovip/solovip/node/settings"
 )
 
 // harmlessStall returns for how long the loop may stand still before it is better killed; 0: no longer than the guardian allows anyway.
-// Where VRRP alone decides, that is until the backups of the fastest instance have taken over. Routes have to be gone before they do.
+// Where VRRP alone decides, that is until a backup may take over: then the addresses and routes have to be gone.
 func harmlessStall(s *settings.Settings) (stall time.Duration) {
 	if s.Node.Mode != arbiter.ModeVRRP || s.Config.Fencing.Watchdog.Mode != config.WatchdogOff {
 		return 0
-	}
-	atMost := func(d time.Duration) {
-		if stall == 0 || d < stall {
-			stall = d
-		}
 	}
 	for _, c := range s.Claims {
 		if len(c.Guards)+len(c.Always) > 0 {
 			return 0
 		}
-		if !c.Extras.Empty() {
-			atMost(c.Patience)
+		if stall == 0 || c.Patience < stall {
+			stall = c.Patience
 		}
-	}
-	for _, in := range s.Config.Instances {
-		atMost(node.FreeLifetime(in.AdvertInt, in.DownAdverts))
 	}
 	return stall
 }

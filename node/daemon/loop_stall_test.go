@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
@@ -8,7 +9,6 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/guardian"
 	"github.com/solovip/solovip/node/settings"
@@ -16,11 +16,10 @@ import (
 
 func TestWatchdogsFollowTheFile(t *testing.T) {
 	file := func(mode arbiter.Mode, c settings.Claim) *settings.Settings {
-		slow := []config.Instance{{AdvertInt: 9 * time.Second, DownAdverts: 3}, {AdvertInt: 5 * time.Second, DownAdverts: 3}}
-		return &settings.Settings{Node: node.Config{Mode: mode}, Config: &config.Config{Instances: slow}, Claims: map[string]settings.Claim{"VI_1": c}}
+		c.Patience = cmp.Or(c.Patience, 20*time.Second)
+		return &settings.Settings{Node: node.Config{Mode: mode}, Config: &config.Config{}, Claims: map[string]settings.Claim{"VI_1": c, "slow": {Patience: time.Minute}}}
 	}
 	plain := file(arbiter.ModeVRRP, settings.Claim{})
-	routes := settings.Claim{Patience: 10 * time.Second, Extras: holding.Extras{Routes: make([]holding.Route, 1)}}
 	var st stalls
 	for _, c := range []struct {
 		name      string
@@ -29,7 +28,7 @@ func TestWatchdogsFollowTheFile(t *testing.T) {
 		want      []string
 	}{
 		{"a plain file", plain, false, []string{guardian.Stall(20 * time.Second)}},
-		{"routes", file(arbiter.ModeVRRP, routes), true, []string{guardian.Stall(10 * time.Second)}},
+		{"faster adverts", file(arbiter.ModeVRRP, settings.Claim{Patience: 10 * time.Second}), true, []string{guardian.Stall(10 * time.Second)}},
 		{"a guard", file(arbiter.ModeVRRP, settings.Claim{Guards: make([]guard.Config, 1)}), true, []string{guardian.Stall(0)}},
 		{"a lease", file(arbiter.ModeLease, settings.Claim{}), false, nil},
 		{"a reload is under way", plain, true, nil},

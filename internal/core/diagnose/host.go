@@ -16,6 +16,7 @@ import (
 type Host struct {
 	LostAddress               netip.Addr // its address in the cluster block, if the host does not have it
 	Unroutable                []string   // the unheard members to which it has no route; only Judge needs them
+	DeadPaths                 []Path
 	CertificateFile           string
 	CertificateWarning        string // says that it ends soon
 	AuthorityEnds             bool   // the authority's certificate ends before the host's own
@@ -33,6 +34,12 @@ type Host struct {
 	Holds     bool // it holds a claim, so clients come to it
 }
 
+// Path is a way of the mesh to a member.
+type Path struct {
+	Member, Interface string
+	Remote            netip.Addr
+}
+
 // ConfigError names a block of the configuration, and the place of the error that affects it.
 type ConfigError struct{ Name, At string }
 
@@ -41,6 +48,9 @@ func (h Host) Problems() []health.Problem {
 	var all problems
 	if h.LostAddress.IsValid() {
 		all.add(addressLost, subject{about: h.LostAddress.String()})
+	}
+	for _, p := range h.DeadPaths {
+		all.add(pathDead, subject{about: p.Remote.String()}, p.Member, p.Interface)
 	}
 	if r := certificateEnds; h.CertificateWarning != "" {
 		if h.AuthorityEnds {

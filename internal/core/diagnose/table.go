@@ -115,6 +115,7 @@ var (
 
 	// For host.go.
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}
+	pathDead        = Row{health.Unheard, health.Degraded, "its path to {1} at {about} is dead, and it hears {1} by another network", "see to the switch and the cables of {2}, and to the firewall at mesh_port (7946)"}
 	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell who runs", "ip route; then restore the host's routes"}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}
 	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused ({1})", "{2}"}

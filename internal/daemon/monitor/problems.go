@@ -11,6 +11,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/status"
 )
@@ -30,6 +31,9 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0
 	if m.Host.OwnAddrLost {
 		h.LostAddress = s.Self.Addr
+	}
+	if m.Cluster.Mesh != nil {
+		h.DeadPaths = deadPaths(m.Cluster.Mesh.Paths())
 	}
 	if invalid := m.Cluster.Expiry.Invalid(time.Now()); invalid != nil {
 		h.Other = append(invalid, h.Other...)
@@ -54,6 +58,16 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		h.FIFOs = append(h.FIFOs, status.FIFO{Path: f.Path, Waiting: f.Waiting, Lost: f.Lost, Error: f.Trouble})
 	}
 	return h
+}
+
+// deadPaths returns the paths that have failed while another one to the same member works. The node reports members without any.
+func deadPaths(all []mesh.Path) (dead []diagnose.Path) {
+	for _, p := range all {
+		if p.State == mesh.PathDown && slices.ContainsFunc(all, func(o mesh.Path) bool { return o.Member == p.Member && o.State == mesh.PathUp }) {
+			dead = append(dead, diagnose.Path{Member: p.Member, Interface: p.Interface, Remote: p.Remote})
+		}
+	}
+	return dead
 }
 
 // unroutable returns the unheard peers to which this host has no route.
