@@ -132,6 +132,7 @@ bfd_instance/weight = 0 | # | -5 || 300
 real_server = 10.9.0.1# 80 | 10.9.0.2# 80 | fd09::# 80 | 10.9.0.3# || x | 10.9.0.1 0
 virtual_server_group = 10.0.~.1# 80 | 10.0.~.11-13 80 | 10.0.3.8/30 80 | fwmark # | fd00::40/126 80 || x | 10.0.0.1 | 10.0.0.9-3 80
 cluster/witness = w 192.0.2.8# || w | b 192.0.2.2
+mesh_network = 10.0.0.0/24 | 192.0.2.0/24 off | off || x
 mesh_port = 7946 | 1794# || 0
 insecure compact = off | on || maybe
 cluster/mode = quorum || lease
