@@ -1,0 +1,98 @@
+package sim_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/lab/sim"
+)
+
+// lasting is a fault that stays. It names the nodes that cannot get permission from the third voter while it does.
+type lasting struct {
+	name  string
+	cause func(s stage)
+	bars  []string
+}
+
+func lastingFaults() []lasting {
+	all := []lasting{
+		{"adverts are dropped", func(s stage) { s.DropAdverts() }, nil},
+		{"the nodes are cut off from each other", func(s stage) { s.CutBoth("n1", "n2", sim.All()...) }, nil},
+		{"the witness is slow", func(s stage) { s.Delay("w1", "n1", 150*time.Millisecond); s.Delay("w1", "n2", 150*time.Millisecond) }, nil},
+	}
+	for _, pair := range [][2]string{{"n1", "n2"}, {"n2", "n1"}} {
+		node, other, bars := pair[0], pair[1], pair[:1]
+		all = append(all,
+			lasting{node + " loses power", func(s stage) { s.Lose(node) }, bars},
+			lasting{node + " stops", func(s stage) { s.Host(node).Stop() }, bars},
+			lasting{node + " freezes", func(s stage) { s.Host(node).Freeze(time.Hour) }, bars},
+			lasting{node + " cannot write", func(s stage) { s.Host(node).FillDisk() }, bars},
+			lasting{node + " misses the witness", func(s stage) { s.CutBoth(node, "w1", sim.All()...) }, bars},
+			lasting{node + " is deaf", func(s stage) { s.Cut("w1", node, sim.All()...); s.Cut(other, node, sim.All()...) }, bars},
+			lasting{node + " is mute", func(s stage) { s.Cut(node, "w1", sim.All()...); s.Cut(node, other, sim.All()...) }, bars},
+			lasting{node + " misses its peer", func(s stage) { s.Cut(other, node, sim.All()...) }, nil},
+		)
+	}
+	return all
+}
+
+// TestSimGuaranteeOfService plays each pair of lasting faults that leaves a healthy node with the third voter. Clients have to be
+// served from the time that docs/limits.md states, while the faults go on.
+func TestSimGuaranteeOfService(t *testing.T) {
+	lease, quorum, bucket := sim.Plain(arbiter.ModeLease, 2), sim.Plain(arbiter.ModeQuorum, 2), sim.Plain(arbiter.ModeQuorum, 2)
+	bucket.Voter, bucket.Bucket = false, true
+	all, seed := lastingFaults(), *first
+	for _, shape := range []sim.Shape{lease, quorum, bucket} {
+		var longest time.Duration
+		shape.ClearAfter = 30 * time.Second
+		for _, a := range all {
+			for _, b := range all {
+				if barred := slices.Concat(a.bars, b.bars); slices.Contains(barred, "n1") && slices.Contains(barred, "n2") {
+					continue
+				}
+				seed++
+				s := stage{sim.NewWorld(seed, shape), t}
+				s.Trace = true
+				s.Hosts[0].Start()
+				s.Hosts[1].Start()
+				s.Run(12*time.Second + time.Duration(s.Rand.Int64N(int64(time.Second))))
+				s.await(0, "n1")
+				a.cause(s)
+				s.Run(time.Duration(s.Rand.Int64N(int64(4 * time.Second))))
+				b.cause(s)
+				limit := guaranteed(shape, a.name+b.name)
+				down := s.lastUnserved(limit + 5*time.Second)
+				if longest = max(longest, down); down > limit || !s.Check.Fine() {
+					t.Errorf("seed %d, %v: %s, then %s: no service %v later; problems %v\n%s", seed, shape, a.name, b.name, down, s.Check.Problems, s.Timeline(*lines))
+				}
+			}
+		}
+		t.Logf("%v: served after %v at most", shape, longest)
+	}
+}
+
+// guaranteed is the time that docs/limits.md states.
+func guaranteed(shape sim.Shape, faults string) time.Duration {
+	switch {
+	case strings.Contains(faults, "deaf"): // its renewals arrive until it lets go, and only then does the wait begin
+		return 8 * time.Second
+	case shape.Bucket:
+		return 6 * time.Second
+	}
+	return 5 * time.Second
+}
+
+// lastUnserved lets time pass, and returns how much had passed when a claim was last without a holder.
+func (s stage) lastUnserved(length time.Duration) (last time.Duration) {
+	begin := s.Now
+	s.RunUntil(length, func() bool {
+		if len(s.Holders(0)) == 0 {
+			last = s.Now - begin
+		}
+		return false
+	})
+	return last
+}
