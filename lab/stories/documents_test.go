@@ -320,7 +320,7 @@ func lookAround(s trio) {
 
 func moveTheAddress(s trio) {
 	s.lb01.sees("yes: ", "solovip ok-to-stop --wait 10m && systemctl reboot", "10m", "30s", "systemctl reboot", "true")
-	s.w1.sees("yes: ", "solovip ok-to-stop")
+	s.lb02.sees("yes: ", "solovip ok-to-stop")
 	s.lb01.types("solovip standby on")
 	s.heldBy(s.lb02, s.lb01)
 	s.lb01.types("solovip standby off")
