@@ -15,7 +15,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimOKMeansRehearsed"},
 	{"nobody asks after a lapse", sim.Live, []Edit{
 		{"node/vacancy.go", "return s.vacancy.dropped != 0 || !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)", "return false"},
-	}, "TestSimServiceReturnsWithTheSwitch"},
+	}, "TestSimLoneHolderReturnsWithTheBucket"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
 		{"node/guards.go", "!s.early(s.services.retry) {", "false {"},
 	}, "TestSimRepairedNodeDoesNotStayOut"},
