@@ -44,7 +44,11 @@ func (f *Failover) String() string {
 		checked = fmt.Sprintf("checked %d s ago", f.CheckedMS/time.Second.Milliseconds())
 	}
 	if len(f.Unchecked) > 0 {
-		checked += "; not checked: " + strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Unchecked), " ", ", "), "[]")
+		var names []string
+		for _, check := range f.Unchecked {
+			names = append(names, string(check))
+		}
+		checked += "; not checked: " + strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("failover ready: %s would serve %s (%s)", f.Node, when, checked)
 }

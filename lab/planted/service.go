@@ -16,6 +16,9 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"nobody asks after a lapse", sim.Live, []Edit{
 		{"node/vacancy.go", "return s.vacancy.dropped != 0 || !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)", "return false"},
 	}, "TestSimLoneHolderReturnsWithTheBucket"},
+	{"a backup waits for its timer while nobody holds", sim.Live, []Edit{
+		{"node/vacancy.go", "v.from = now.Add(desertedAfter)", "v.from = now.Add(time.Hour)"},
+	}, "node.TestBackupAsksWhenNobodyHolds"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
 		{"node/guards.go", "!s.early(s.services.retry) {", "false {"},
 	}, "TestSimRepairedNodeDoesNotStayOut"},

@@ -207,3 +207,30 @@ func BenchmarkBucket(b *testing.B) {
 		b.ReportMetric(0, "ns/op")
 	})
 }
+
+// TestBucketWhileMixed takes one node back to the newest release. Each node then has to take over by the object that the other one wrote.
+func TestBucketWhileMixed(t *testing.T) {
+	t.Parallel()
+	old, next := newestRelease(t), underTest(t)
+	p := startPair(t, tinystore.Conduct{})
+	run := func(m *machine, with program) {
+		m.start(with.path, "node", "-D", "-f", m.dir+"/a.conf", "--run-dir", m.dir+"/run", "--state-dir", m.dir+"/state")
+		p.awaitVerdict("OK: ")
+	}
+	p.awaitVerdict("OK: ")
+	p.n2.stop()
+	run(p.n2, old)
+	p.await(20*time.Second, "n1 holds", func() bool { return p.n1.has(bucketVIP, "") }, p.n1, p.n2)
+	p.n1.powerOff()
+	p.await(20*time.Second, "the old release takes over", func() bool { return p.n2.has(bucketVIP, "") }, p.n2)
+	p.sh("sw", "ip link set pn1 up")
+	run(p.n1, next)
+	p.n1.must("standby", "on", "--yes")
+	p.await(20*time.Second, "n2 holds", func() bool { return p.n2.has(bucketVIP, "") }, p.n1, p.n2)
+	p.n1.must("standby", "off")
+	p.n2.powerOff()
+	p.await(20*time.Second, "the new program takes over", func() bool { return p.n1.has(bucketVIP, "") }, p.n1)
+	if n := p.n1.told("counts as deleted"); n > 0 {
+		t.Errorf("n1 takes the old release's object for a restored one:\n%s", p.n1.tail())
+	}
+}

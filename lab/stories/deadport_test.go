@@ -61,10 +61,9 @@ func TestOKToStop(t *testing.T) {
 	}
 	n2.stop()
 	for m, why := range map[*machine]string{n1: "NO: no other node would serve VI_1", w1: "NO: cluster edge: n1 would lose its permission"} {
-		b.await(10*time.Second, m.name+" says "+why, func() bool {
-			out, code := m.command("ok-to-stop")
-			return code == 3 && strings.HasPrefix(out, why)
-		}, m)
+		if out, code := m.command("ok-to-stop"); code != 3 || !strings.HasPrefix(out, why) { // a script does not wait either
+			t.Errorf("%s: exit code %d: %s", m.name, code, out)
+		}
 	}
 	if out, code := n2.command("ok-to-stop"); code != 1 {
 		t.Errorf("without a daemon: exit code %d: %s", code, out)
