@@ -175,7 +175,7 @@ func (m *Mesh) silent(p *peer) bool {
 	return !p.spoke.IsZero() && boottime.Now().Sub(p.spoke) > silentAfter*m.cfg.Interval
 }
 
-// forgetSilence lets memberlist decide about a silent peer until it has been heard again. The caller holds Mesh.mu.
+// forgetSilence lets memberlist decide about the new run of a silent peer until it has been heard again. The caller holds Mesh.mu.
 func (m *Mesh) forgetSilence(p *peer) {
 	if m.silent(p) {
 		p.spoke = time.Time{}

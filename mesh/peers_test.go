@@ -166,3 +166,17 @@ func TestBusy(t *testing.T) {
 		}
 	}
 }
+
+// memberlist may learn of a member from a third one, or from a stream that has waited in a socket, after that member has died.
+func TestHearsayRevivesNoSilentMember(t *testing.T) {
+	peers := loopbackPeers(t, "lb01", "lb02")
+	m := start(t, configOf(peers, 0)).Mesh
+	p := m.peer("lb02")
+	m.mu.Lock()
+	p.known, p.spoke = true, boottime.Now().Add(-time.Minute)
+	m.mu.Unlock()
+	m.changed(p.Name, p.Addr)
+	if m.Members()[0].Alive {
+		t.Error("lb02 is alive, although it has been silent for a minute")
+	}
+}

@@ -430,7 +430,7 @@ func (m *Mesh) changed(name string, addr netip.Addr) {
 		delete(m.view, name)
 	}
 	if p := m.peer(name); p != nil { // nil: this member itself, or a removed one
-		m.forgetSilence(p)
+		m.noteAlive(p) // it stays dead if it is silent: memberlist may have this from a third member, or from an old stream
 	}
 }
 
