@@ -187,12 +187,13 @@ func (l *Lease) every() time.Duration {
 }
 
 // timeout returns how long the reply to a Swap is waited for. A node that has never got an answer in time has nothing to measure.
-// So after a failure it waits as long for a mere reading as the slowest timing would.
+// So after a failure it waits as long for a mere reading as the slowest timing would. While the permission is
+// shorter than the Hold, a lost request must leave time for another one: it then waits twice as long as the last one took.
 func (l *Lease) timeout(f flight) time.Duration {
 	if f.first && l.err != nil && l.pace.set.Follow != 0 {
 		return l.pace.set.Slowest().Renew
 	}
-	return l.renew()
+	return min(l.renew(), max(l.every(), 2*l.took))
 }
 
 // allStored reports whether each other node has read the records since an instant, and says that it would wait for the present

@@ -216,3 +216,21 @@ func TestStartBesideASlowWitness(t *testing.T) {
 		t.Errorf("the timing is %v, and the witness: %s", n1.Timing(), n1.Condition(b.now))
 	}
 }
+
+// TestLostRenewalFitsAHoldThatIsNotStored: the witness was slow and is fast again. n2 is off, so a renewal lasts only as long as configured.
+func TestLostRenewalFitsAHoldThatIsNotStored(t *testing.T) {
+	b := following(t, time.Second)
+	b.start("n2", 1)
+	b.answerAfter(2*time.Second, 15*time.Second)
+	if slow := b.answerAfter(time.Millisecond, time.Second); slow.Renew < 2*time.Second {
+		t.Fatalf("the timing is %v", slow)
+	}
+	n1 := b.leases["n1"]
+	b.now = n1.Deadline(b.now)
+	op := b.send("n1")
+	b.now = b.now.Add(op.Timeout)
+	b.lose("n1", op)
+	if _, until, _ := n1.Permission("web"); !n1.Deadline(b.now).Before(until) {
+		t.Errorf("the next attempt is due %v after the permission has ended", n1.Deadline(b.now).Sub(until))
+	}
+}
