@@ -245,15 +245,16 @@ func (s sight) keepalived() bool {
 	if !s.n.peers.unmet() {
 		return false
 	}
-	speaks := false
-	for _, in := range s.instances {
-		m, v := in.machine, in.cfg.VRRP
-		most := vrrp.MasterDownInterval(v.Version, v.Priority, max(longestInterval, v.AdvertInterval), v.DownAdverts)
-		if heard := m.MasterHeard(); !heard.IsZero() && s.early(heard.Add(min(most, m.MasterDownInterval()))) {
-			speaks = true
-		}
-	}
-	return speaks
+	return slices.ContainsFunc(s.instances, func(in *instance) bool {
+		return !in.machine.MasterHeard().IsZero() && s.early(in.believedUntil())
+	})
+}
+
+// believedUntil returns until when the last advert shows that its sender is there.
+func (in *instance) believedUntil() time.Time {
+	m, v := in.machine, in.cfg.VRRP
+	most := vrrp.MasterDownInterval(v.Version, v.Priority, max(longestInterval, v.AdvertInterval), v.DownAdverts)
+	return m.MasterHeard().Add(min(most, m.MasterDownInterval()))
 }
 
 // hollowFrom returns the instant from which adverts alone do not count: one master-down interval, by this node's own

@@ -144,7 +144,8 @@ func (o order) trust() (text string, err error) {
 		if err := o.served(c); err != nil {
 			return "", fmt.Errorf("%s: %w", c.cfg.Name, err)
 		}
-		if from, _ := c.advertises(o.now); from != "" {
+		believed := slices.ContainsFunc(c.instances, func(in *instance) bool { return o.now.Before(in.believedUntil()) })
+		if from, _ := c.advertises(o.now); from != "" && believed {
 			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if it is off, and somebody forges them: `solovip take --forged %s`", from, c.cfg.Name, shellword.Quote(c.cfg.Name))
 		}
 	}

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -197,4 +198,17 @@ func TestSimPausedHostGetsNoPromises(t *testing.T) {
 	s.Hosts[0].Wake()
 	s.await(s.Shape.Timing.Hold + s.Shape.Timing.Late)
 	s.await(20*time.Second, "n1")
+}
+
+// One forged advert names an interval of 40 s. It must not refute the operator's word for two minutes.
+func TestSimOldForgeryRefutesNoWord(t *testing.T) {
+	s := cluster(t, sim.Plain(arbiter.ModeLease, 2))
+	s.Hosts[0].Crash()
+	s.Store.Replace()
+	s.Forge(sim.Forgery{Priority: 255, Interval: 40950 * time.Millisecond, Source: netip.MustParseAddr("10.0.0.77")})
+	for range 20 {
+		s.Run(time.Second)
+		s.Hosts[1].TrustWitness()
+	}
+	s.await(10*time.Second, "n2")
 }
