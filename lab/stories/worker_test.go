@@ -45,8 +45,8 @@ func alone(t *testing.T) (m *machine, conf string) {
 	return aloneWith(t, aloneConf)
 }
 
-// patientConf is aloneConf for stories about a take-over. The next program has two advert intervals to start in, and on a machine
-// that plays many stories at once it may need more than 0.6 s.
+// patientConf is aloneConf for stories about a take-over. The next program has two advert intervals to start in, and on a small
+// machine it may need more than 0.6 s.
 var patientConf = strings.Replace(aloneConf, "advert_int 0.3", "advert_int 1.5", 1)
 
 // aloneWith is alone with another configuration.
