@@ -57,6 +57,8 @@ type Report struct {
 	// Left, with Leaving, says that the node stopped while the witness was silent. It promises every claim to the
 	// others for good: after its return it takes nothing until the others know that it is back.
 	Left bool `json:"left,omitempty"`
+	// Parting is about the votes that the nodes of a pair leave at a clean stop.
+	Parting Parting `json:"parting,omitzero"`
 	// Wait is how long nobody else may take this node's claims after its last renewal, by its own timing.
 	Wait time.Duration `json:"wait,omitempty"`
 	// StartWait is the Wait with which the node starts, if its timing follows the witness; 0: it does not.
@@ -166,7 +168,7 @@ func (r Report) Newer(old Report) bool {
 // Same reports whether r and other have the same content, whatever their Seq.
 func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
-		r.Leaving == other.Leaving && r.Left == other.Left && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
+		r.Leaving == other.Leaving && r.Left == other.Left && r.Parting == other.Parting && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
 		r.Format == other.Format && r.Runs == other.Runs && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems) &&
 		slices.Equal(r.Answering, other.Answering) && slices.Equal(r.Silent, other.Silent)
 }

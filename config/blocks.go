@@ -113,6 +113,10 @@ func (l *loader) readCluster(block *syntax.Node) {
 			c.Insecure = l.onOff(n, w)
 		case "mode":
 			l.readMode(c, w)
+		case "parting_vote":
+			if c.PartsAlways = w.Text == "always"; !c.PartsAlways && w.Text != "auto" {
+				l.Fail(w, "write parting_vote auto or parting_vote always", "unknown parting_vote %s", quote(w.Text))
+			}
 		case "metrics":
 			c.Metrics = l.listenAt(w, "metrics", 9650)
 		case "alert":

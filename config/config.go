@@ -213,6 +213,8 @@ type Cluster struct {
 	KeyFile   string
 	Insecure  bool // insecure on: the mesh is not encrypted; every status shows a warning
 	Quorum    bool // mode quorum: use promises even with fewer than three members
+	// PartsAlways is parting_vote always: the vote that a node leaves at a clean stop counts without a notice of the witness.
+	PartsAlways bool
 	// Metrics is where members serve metrics. Port 0: they do not. No address: each member uses its own.
 	Metrics netip.AddrPort
 	Alert   reading.Command // tells people about incidents

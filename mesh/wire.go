@@ -269,6 +269,9 @@ func checkReport(r arbiter.Report) error {
 	if r.Incarnation > maxNumber || r.Epoch > maxNumber {
 		return fmt.Errorf("report of %s has incarnation %d and epoch %d; at most %d", r.Node, r.Incarnation, r.Epoch, uint64(maxNumber))
 	}
+	if v := r.Parting.Vote; errors.Join(checkSpan("", v.For), checkSpan("", v.Bind)) != nil {
+		return fmt.Errorf("report of %s has a parting vote for %v that binds for %v; 0 to %v", r.Node, v.For, v.Bind, maxSpan)
+	}
 	if len(r.Blocked) > maxWhy {
 		return fmt.Errorf("report of %s: reason of %d bytes; at most %d", r.Node, len(r.Blocked), maxWhy)
 	}

@@ -45,6 +45,8 @@ type (
 	StoreLeft struct {
 		Left bool
 		Owed []permission.Debt
+		// Parting says that it has left only this vote; zero: the promise is open-ended.
+		Parting arbiter.PartingVote
 	}
 	// StoreMembers stores the list of members. MembersStored follows.
 	StoreMembers struct{ Enrolled permission.Enrolled }

@@ -20,8 +20,9 @@ type Config struct {
 	Mode arbiter.Mode
 	// Members are the members that the configuration names, including this node; none without a cluster.
 	Members    arbiter.Members
-	Timing     witness.Timing // for ModeLease and ModeQuorum; must pass Check. In a Node: the present one
-	Bucket     string         // ModeQuorum: names the object that is the third voter of a pair; empty: there is none
+	Timing     witness.Timing      // for ModeLease and ModeQuorum; must pass Check. In a Node: the present one
+	Bucket     string              // ModeQuorum: names the object that is the third voter of a pair; empty: there is none
+	Parting    arbiter.PartingVote // as in permission.Settings
 	Isolation  arbiter.Isolation
 	Reference  bool          // ModeVeto: an isolated node takes a claim only if the reference address answers
 	ShotDelay  time.Duration // on_isolation fence: how much later the second of two nodes shoots
@@ -55,6 +56,8 @@ type Restored struct {
 	// absence. See permission/leave.go.
 	Left bool
 	Owed []permission.Debt
+	// Parting, with Left, says that the node has left only this vote.
+	Parting arbiter.PartingVote
 	// Bind is the longest time for which a promise of a previous run may still bind this one.
 	Bind time.Duration
 	// Trusted is the id of the etcd cluster that was the witness; 0: not known.

@@ -30,6 +30,7 @@ type (
 		Claims  []ClaimConfig
 		Members arbiter.Members
 		Timing  witness.Timing
+		Parting arbiter.PartingVote
 		// Moves are the instances that stay master on their way to another claim: see [Moves]. Each stays in the list until Moved.
 		// So long, a group that goes on without it has to be in Claims with its old settings.
 		Moves []string

@@ -51,10 +51,10 @@ func newNode(cfg Config, kept Restored, source grant.Source) (*Node, error) {
 	n.fencings = fencings{n: n, open: map[string]*fenced{}, counts: map[fencing.Cause]int{}}
 	var err error
 	n.keeper, err = permission.New(permission.Settings{
-		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing, Bucket: cfg.Bucket, Source: source,
+		Name: cfg.Name, Mode: cfg.Mode, Members: cfg.Members, Timing: cfg.Timing, Bucket: cfg.Bucket, Parting: cfg.Parting, Source: source,
 	}, permission.Restored{
 		Enrolled: kept.Enrolled, Incarnation: kept.Incarnation, Before: kept.Before, Lost: kept.Lost, Beat: kept.Beat, Tokens: kept.Tokens, Bind: kept.Bind, Left: kept.Left, Owed: kept.Owed, Trusted: kept.Trusted,
-		Held: kept.grants(), Settled: kept.settled(), Runs: kept.Runs,
+		Held: kept.grants(), Settled: kept.settled(), Runs: kept.Runs, Parting: kept.Parting,
 	}, n.carry)
 	if err != nil {
 		return nil, err
@@ -321,6 +321,7 @@ func (n *Node) finishStop(now time.Time) {
 func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 	if n.keeper.Needed() {
 		n.keeper.Retime(now, ev.Timing)
+		n.keeper.Parts(ev.Parting)
 	}
 	if why := n.keeper.Edited(ev.Members); why != "" {
 		n.tell(Warning, "", "the edited cluster block is not followed", why)

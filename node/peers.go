@@ -146,7 +146,7 @@ func (n *Node) applyMesh(now time.Time, ev Event) {
 		}
 	case PeerAsked:
 		if p := n.peers.by[ev.Request.From]; p != nil {
-			n.keeper.Back(p.name)
+			n.keeper.Requested(now, ev.Request)
 			n.answer(now, p, ev.Request)
 		} else {
 			n.answerRemoved(now, ev.Request)

@@ -129,7 +129,7 @@ func (r *reports) report(now time.Time) arbiter.Report {
 	r.compare(now)
 	if members, digest := n.keeper.Members(); n.keeper.Needed() {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)
-		next.Apart, next.StartWait = n.keeper.Apart(), n.keeper.StartWait()
+		next.Apart, next.StartWait, next.Parting = n.keeper.Apart(), n.keeper.StartWait(), n.keeper.Parting(now)
 	}
 	next.Clock, next.Problems = now.UnixMilli(), r.own.problems(now, n, func() []health.Problem { return health.Told(diagnose.Local(view{n, now}.localFacts())) })
 	if next.Claims = r.last.Claims; r.unsure {

@@ -31,6 +31,8 @@ type (
 	StoreLeft struct {
 		Left bool
 		Owed []Debt
+		// Parting says that it has left only this vote; zero: the promise is open-ended.
+		Parting arbiter.PartingVote
 	}
 	// StoreWitness writes to disk which etcd cluster is the witness, and roughly how many renewals of this node
 	// it has seen.

@@ -22,6 +22,8 @@ type Settings struct {
 	Timing  witness.Timing  // in ModeLease and ModeQuorum; must pass Check
 	// Bucket names the object that is the third voter of a pair in ModeQuorum; empty: there is none.
 	Bucket string
+	// Parting is the vote that this node leaves at a clean stop. Its Bind is not used, and For 0 means PartingFor.
+	Parting arbiter.PartingVote
 	// Source is a source of permission that is asked before those of the mode; nil: there is none.
 	Source grant.Source
 }
@@ -37,6 +39,7 @@ type Restored struct {
 	Bind        time.Duration            // how long a promise of a previous run may bind this one at most
 	Left        bool                     // the node stopped while the witness was silent: see leave.go
 	Owed        []Debt                   // with Left: the nodes that may rely on that, besides all present members
+	Parting     arbiter.PartingVote      // with Left: what was left is only this vote, to the node in Owed; see returning.go
 	Trusted     uint64                   // the etcd cluster that was the witness; 0: not known
 	// Held are the leases of the claims that the previous run has left in place for this one.
 	Held map[string]witness.Grant
@@ -52,8 +55,11 @@ type Keeper struct {
 
 	membership
 	absence
+	parting
 	binding
 	tokenBook
+
+	returning returning
 
 	sources []grant.Source // in the order in which they are asked
 	lease   *leases        // one of them; nil: the mode has no lease
@@ -91,7 +97,8 @@ const freshFor = time.Second
 func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	k := &Keeper{set: set, emit: emit, fresh: freshFor, request: kept.Incarnation, claims: map[string]*Claim{}, in: map[string][]*Claim{}}
 	k.membership = membership{k: k, others: map[string]*other{}, strangers: map[string]time.Time{}}
-	k.absence = absence{k: k, left: kept.Left, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}}
+	k.absence = absence{k: k, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}}
+	k.parting = parting{k: k, last: map[arbiter.Member]said{}}
 	k.binding = binding{k: k, bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0}
 	k.tokenBook = tokenBook{k: k, tokens: map[string]*tokens{}, starts: map[string]uint64{}}
 	k.forcing = &forcing{k: k}
@@ -107,7 +114,11 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	k.Runs = newRuns(k, kept.Runs)
 	k.roll = NewRoll(set.Name, set.Members, kept.Enrolled, k.NewRequest, emit)
 	k.enrol()
-	if kept.Left {
+	k.returning = returning{k: k, unknown: k.lost && k.Voting()}
+	switch {
+	case kept.Left && kept.Parting.For > 0 && len(kept.Owed) == 1:
+		k.returning.out, k.returning.to, k.returning.unknown = kept.Parting, kept.Owed[0], false
+	case kept.Left:
 		k.owe(kept.Owed)
 	}
 	for claim, token := range kept.Tokens {
@@ -213,6 +224,7 @@ func (k *Keeper) Start(now time.Time) {
 		k.promises.lost = now
 	}
 	k.roll.Start(now, max(k.bind, k.set.Timing.Wait))
+	k.returning.start(now)
 	if k.left {
 		k.storeLeft(k.owed) // store the names now: the next list of members may lack one of them
 	}
@@ -241,6 +253,7 @@ func (k *Keeper) Heard(now time.Time, r arbiter.Report, by arbiter.Path) {
 	if k.Needed() { // also from a witness: it may be the only one that knows a newer list
 		k.roll.Hears(now, r, by.Via)
 		k.roll.Heard(now, r.Node, r.Epoch, r.Members, r.Founding)
+		k.parting.heard(now, r)
 	}
 	delete(k.strangers, r.Node) // it has come here
 	k.roll.together(r.Node)
@@ -318,6 +331,9 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 		o.met = true
 		k.settleWith(a.From, false) // it knows that this node is back
 	}
+	if a.Yes && a.Bind > 0 {
+		k.parting.grantedBy(now, a.From)
+	}
 	if c.votes != nil {
 		c.votes.answered(now, a)
 	}
@@ -334,6 +350,8 @@ func (k *Keeper) Settle(now time.Time) {
 		s.Update(now)
 	}
 	k.settleReturn(now)
+	k.parting.settle(now)
+	k.returning.settle(now)
 	k.settleMembers(now)
 	k.Runs.settle(now)
 }
@@ -354,7 +372,7 @@ func (k *Keeper) Deadline(now time.Time) (due time.Time) {
 	if k.promises != nil && !k.promises.found {
 		free = k.promises.freeAt()
 	}
-	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free} {
+	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free, k.returning.free, k.returning.exitBy} {
 		if now.Before(at) {
 			due = earliest(due, at)
 		}
@@ -409,6 +427,9 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 	if why := k.membersBar(now, held); why.Code != "" {
 		return why
 	}
+	if why := k.returning.bar(now); why.Code != "" && !held {
+		return why
+	}
 	if why := k.separate(); why != "" && !held {
 		return arbiter.Because(arbiter.ReasonManual, why)
 	}
@@ -437,3 +458,6 @@ func (k *Keeper) voters() (names []string, needed int) {
 	names = slices.Concat(k.nodes, k.witnesses)
 	return names, (len(names) + 1) / 2
 }
+
+// Parts changes the vote that this node leaves at a clean stop: see Settings.Parting.
+func (k *Keeper) Parts(v arbiter.PartingVote) { k.set.Parting = v }

@@ -46,6 +46,8 @@ const (
 	notLeft     leaving = iota
 	leftStoring         // being written to disk
 	leftStored          // on disk: the last report says so
+	partingNow          // it leaves a parting vote instead, and has not exited yet: see returning.go
+	parted              // that vote is on disk: the last report has it
 	leftPlainly         // without the promise: the witness answers, or the disk failed
 )
 
@@ -57,16 +59,23 @@ type Debt struct {
 	Start uint64 `json:"start,omitempty"`
 }
 
-// Leave reports whether this node may exit now. It may not while its open-ended promise is being stored.
+// Leave reports whether this node may exit now. It may not while what it leaves behind is being stored.
 func (a *absence) Leave(now time.Time) bool {
 	if a.leaving == notLeft {
 		a.leaving = leftPlainly
 		if a.k.lease != nil && len(a.k.nodes) > 0 && (a.k.Silent(now) || a.unconfirmed()) {
 			a.leaving = leftStoring
-			a.storeLeft(a.nodesAnd(a.owed))
+			a.storeLeft(a.nodesAnd(slices.Concat(a.owed, a.k.returning.debts())))
+		} else if a.k.returning.part(now) {
+			a.leaving = partingNow
 		}
 	}
-	return a.leaving != leftStoring
+	if a.leaving == partingNow && !a.k.returning.lingers(now) {
+		if a.leaving = parted; a.storing > 0 {
+			a.leaving = leftPlainly
+		}
+	}
+	return a.leaving != leftStoring && a.leaving != partingNow
 }
 
 // LeftForGood reports whether this node has left an open-ended promise, which covers every claim.
@@ -89,7 +98,7 @@ func (a *absence) LeftStored(err error) {
 	switch {
 	case err != nil:
 		a.k.tell(true, "", "cannot store that this node left", err.Error())
-		if a.leaving == leftStoring {
+		if a.leaving == leftStoring || a.leaving == partingNow {
 			a.leaving = leftPlainly
 		}
 	case a.leaving == leftStoring && a.storing == 0:
@@ -120,10 +129,10 @@ func (a *absence) PromiseLeft(now time.Time, name string) bool {
 	return o.heardOf.IsZero() || now.Before(o.heardOf.Add(a.k.set.Timing.Wait))
 }
 
-// absent returns a node that has stopped and whose open-ended promise is valid; empty: there is none.
+// absent returns a node that has stopped and whose open-ended promise or parting vote is valid; empty: there is none.
 func (a *absence) absent(now time.Time) string {
 	for _, name := range a.k.nodes {
-		if a.PromiseLeft(now, name) {
+		if a.PromiseLeft(now, name) || a.k.parting.covers(now, name) {
 			return name
 		}
 	}
@@ -169,7 +178,9 @@ func (a *absence) writeOff(taken string) {
 }
 
 // absentStill reports whether another node may rely on an open-ended promise of a previous run, whatever this run says.
-func (a *absence) absentStill(now time.Time) bool { return a.left || now.Before(a.k.quietUntil) }
+func (a *absence) absentStill(now time.Time) bool {
+	return a.left || now.Before(a.k.quietUntil) || a.k.returning.out.For > 0
+}
 
 // Awaited reports whether a node that may rely on this node's absence has not been heard yet. This node then
 // has to send it requests until it answers.
@@ -208,7 +219,8 @@ func (a *absence) settleReturn(now time.Time) {
 
 // owe notes that all other nodes, and the given ones, may rely on an open-ended promise of this node.
 func (a *absence) owe(former []Debt) {
-	a.left, a.returned, a.owed = true, false, a.nodesAnd(former)
+	a.left, a.returned, a.owed = true, false, a.nodesAnd(slices.Concat(former, a.k.returning.debts()))
+	a.k.returning.forget() // whatever ends this wait has ended a parting vote, too
 }
 
 // nodesAnd returns the given nodes and all other nodes that are members now.

@@ -287,6 +287,7 @@ func (ms *membership) MembersStored(now time.Time, e Enrolled, err error) {
 func (ms *membership) enrol() {
 	members, _ := ms.roll.Members()
 	ms.nodes, ms.witnesses = members.Others(ms.k.set.Name)
+	ms.k.parting.follow(members)
 	for name := range ms.others {
 		// A node in owed may hold until it hears that it was removed.
 		if !slices.Contains(ms.nodes, name) && !slices.ContainsFunc(ms.k.owed, func(d Debt) bool { return d.Name == name }) {

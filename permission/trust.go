@@ -217,7 +217,7 @@ const SayAgain = "say this again"
 // the witness from now on, and nobody relies on this node's absence. It returns a sentence on what has changed.
 func (k *Keeper) Trust(now time.Time) string {
 	text := "nothing to do: this node does not wait for that"
-	owing := k.owing()
+	owing := cmp.Or(k.owing(), k.returning.writeOff(now))
 	for _, name := range k.nodes {
 		if o := k.others[name]; now.Sub(o.seen) > k.fresh {
 			o.store = 0

@@ -46,7 +46,7 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 		if name == o.Node {
 			name = k.set.Name // the question is about another node, and this one has a vote
 		}
-		if why := o.Lacks(name); why != "" && (!o.Holds || !k.PromiseLeft(now, name)) {
+		if why := o.Lacks(name); why != "" && (!o.Holds || !k.PromiseLeft(now, name) && !k.parting.covers(now, name)) {
 			missing = append(missing, why)
 		} else if o.Holds && o.Lost != nil && k.mayAbstain(now, name) {
 			missing = append(missing, name+" (it has just started)")
@@ -167,6 +167,9 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 		if k.PromiseLeft(now, name) {
 			v.ballot.Grant(name)
 			continue
+		}
+		if v.c.busy && k.parting.use(now, name) {
+			v.ballot.Grant(name) // it is asked all the same: it may be back
 		}
 		r.To = name
 		k.emit(Ask{r})

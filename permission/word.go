@@ -82,6 +82,7 @@ func (c *Claim) leap() arbiter.Token { return (max(c.floor(), c.tokens.spent)/wo
 func (k *Keeper) Vouch(now time.Time, claim string) {
 	members, _ := k.roll.Members()
 	k.writeOff(claim)
+	k.returning.writeOff(now)
 	k.quietUntil, k.inherited, k.returned = time.Time{}, 0, true
 	k.forcing.vouched, k.forcing.vouchedFor = true, members.Epoch
 	for _, name := range k.Apart() {

@@ -80,7 +80,7 @@ func (t *Claims) resume() bool {
 
 // reconfigure returns the event that gives the node the present claims, except for those that wait.
 func (t *Claims) reconfigure() node.Reconfigure {
-	ev := node.Reconfigure{Members: t.present.Node.Members, Timing: t.present.Node.Timing}
+	ev := node.Reconfigure{Members: t.present.Node.Members, Timing: t.present.Node.Timing, Parting: t.present.Node.Parting}
 	users := t.users(nil)
 	t.waiting = false
 	for _, cfg := range t.present.Node.Claims {

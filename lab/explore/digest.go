@@ -52,7 +52,7 @@ var aside = map[string]bool{ //nolint:gochecknoglobals // a table
 
 	// Numbers that only have to grow.
 	"witness.NodeRecord.Beat": true, "witness.Lease.beat": true, "witness.flight.beat": true, "witness.Lease.nextID": true, "permission.age.beats": true, "permission.Keeper.request": true,
-	"restart.Disk.Beat": true, "bucket.Record.Serial": true, "succession.Kept.Serial": true, "explore.host.run": true, "explore.stamp.seq": true, "arbiter.Report.Seq": true, "node.reports.seq": true,
+	"restart.Disk.Beat": true, "bucket.Record.Serial": true, "succession.Kept.Serial": true, "explore.host.run": true, "explore.stamp.seq": true, "arbiter.Report.Seq": true, "permission.said.seq": true, "node.reports.seq": true,
 }
 
 func digestOf(w *World) uint64 {

@@ -52,7 +52,7 @@ func (v *voter) due() time.Time {
 func (v *voter) tick() {
 	v.next = v.next.Add(reportEvery)
 	v.disk.Pass(v.world.now.Sub(v.began))
-	r := v.keeper.Report()
+	r := v.keeper.Report(v.now())
 	for to := range nodes {
 		v.tell(to, r)
 	}

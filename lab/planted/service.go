@@ -28,6 +28,21 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a further path carries votes for a node without its clients", sim.Live, []Edit{
 		{"mesh/detour.go", "return len(ifaces) > 0 && !slices", "return len(ifaces) > 0 || !slices"},
 	}, "mesh.TestNoVoteForANodeWithoutItsClients"},
+	{"a node that has left its vote does not wait", sim.OneHolder, []Edit{
+		{"permission/keeper.go", `why := k.returning.bar(now); why.Code != "" && !held`, `why := k.returning.bar(now); false`},
+	}, "TestSimReturnApartFromTheHolder"},
+	{"a new disk has left no vote", sim.OneHolder, []Edit{
+		{"permission/keeper.go", "unknown: k.lost && k.Voting()", "unknown: false"},
+	}, "TestSimPartingVoteOutlivesStartsAndTheDisk"},
+	{"a notice counts for any run", sim.OneHolder, []Edit{
+		{"permission/parting.go", "p.notice == v.run", "p.notice != 0"},
+	}, "TestSimWitnessEndsAVoteOrNamesIt"},
+	{"a witness that nobody has accepted ends a vote", sim.OneHolder, []Edit{
+		{"permission/parting.go", "k.set.Witness && p.acceptedBy[1-place]", "k.set.Witness"},
+	}, "TestSimReturnApartFromTheHolder"},
+	{"a parting vote has no end", sim.OneHolder, []Edit{
+		{"permission/parting.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},
+	}, "TestSimReturnApartFromTheHolder"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},

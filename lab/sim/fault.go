@@ -29,6 +29,9 @@ func (w *World) drawFaults() {
 			w.faults = append(w.faults, all[w.Rand.IntN(len(all))])
 		}
 	}
+	if w.Shape.Patches {
+		w.faults = append(w.faults, slices.Repeat([]func(*World, *Host){(*World).faultPatch}, len(w.faults))...)
+	}
 }
 
 // faultCut cuts one link, in one or both directions, for some or all kinds of traffic.

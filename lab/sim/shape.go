@@ -44,6 +44,10 @@ type Shape struct {
 	Regroups bool
 	// Database says that the first claim guards a database: see data.go. It needs the mode lease or quorum.
 	Database bool
+	// Patches says that most faults are clean stops: see patchday.go.
+	Patches bool
+	// Parting is the vote that a node leaves at a clean stop. No file can change its time, but stories have to outlast it.
+	Parting arbiter.PartingVote
 }
 
 // Setting is the part of the configuration that may differ between the files of two hosts.
@@ -177,6 +181,9 @@ func (s Shape) String() string {
 	}
 	if s.Database {
 		b.WriteString(", database")
+	}
+	if s.Parting.For > 0 {
+		fmt.Fprintf(&b, ", parting votes for %v (always: %t)", s.Parting.For, s.Parting.Always)
 	}
 	if s.Spare > 0 {
 		fmt.Fprintf(&b, ", %d spare", s.Spare)

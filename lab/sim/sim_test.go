@@ -17,14 +17,15 @@ import (
 )
 
 var (
-	seeds  = flag.Int("seeds", 500, "how many random stories to play")
-	first  = flag.Uint64("seed", 1, "the first seed")
-	length = flag.Duration("length", 5*time.Minute, "the length of a story, in simulated time")
-	lines  = flag.Int("lines", 120, "how many lines of a failing story to print")
-	find   = flag.String("find", "", "play only until a story breaks the rule of this name, whatever else happens")
-	pairs  = flag.Bool("bucket", false, "TestSimStories plays pairs with a bucket")
-	digest = flag.Bool("digest", false, "print a digest of each story's events and actions, and one of its status")
-	detail = flag.Duration("detail", 0, "from when on these lines have every event and action too, in simulated time")
+	seeds   = flag.Int("seeds", 500, "how many random stories to play")
+	first   = flag.Uint64("seed", 1, "the first seed")
+	length  = flag.Duration("length", 5*time.Minute, "the length of a story, in simulated time")
+	lines   = flag.Int("lines", 120, "how many lines of a failing story to print")
+	find    = flag.String("find", "", "play only until a story breaks the rule of this name, whatever else happens")
+	pairs   = flag.Bool("bucket", false, "TestSimStories plays pairs with a bucket")
+	patches = flag.Bool("patches", false, "TestSimStories plays pairs whose members are rebooted again and again")
+	digest  = flag.Bool("digest", false, "print a digest of each story's events and actions, and one of its status")
+	detail  = flag.Duration("detail", 0, "from when on these lines have every event and action too, in simulated time")
 )
 
 var maxFailures = flag.Int64("failures", 3, "how many failing seeds to tell before the run ends")
@@ -69,6 +70,7 @@ func TestSimSomeStories(t *testing.T) {
 	t.Run("clusters", TestSimStories)
 	t.Run("bucket", TestSimBucket)
 	t.Run("database", TestSimDatabase)
+	t.Run("patch days", TestSimPatchDays)
 }
 
 // TestSimNamesDiffer plays stories in which the files have different names for the claims. An address still has at most
@@ -194,6 +196,8 @@ func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
 	shape := sim.ShapeOf(seed)
 	if *pairs {
 		shape = sim.PairOf(seed)
+	} else if *patches {
+		shape = sim.PatchDayOf(seed)
 	}
 	w := sim.NewWorld(seed, shape)
 	w.Check.Only = rule
@@ -222,7 +226,7 @@ func failure(seed uint64) string {
 	w := play(seed, 0, true)
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d (%v): %v\n", seed, w.Shape, w.Check.Problems)
-	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v -bucket=%t\n", seed, *length, *pairs)
+	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v -bucket=%t -patches=%t\n", seed, *length, *pairs, *patches)
 	b.WriteString(w.Timeline(*lines))
 	return b.String()
 }

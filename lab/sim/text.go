@@ -32,6 +32,7 @@ func (h *Host) settings() (*settings.Settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Node.Parting.For = h.world.Shape.Parting.For
 	if pause := h.world.Shape.Pause; pause > 0 {
 		s.Node.Pause = pause
 	}
@@ -103,6 +104,9 @@ func (s Shape) clusterText(f file) string {
 	}
 	if s.Mode == arbiter.ModeQuorum {
 		b.WriteString(" mode quorum\n")
+	}
+	if s.Parting.Always {
+		b.WriteString(" parting_vote always\n")
 	}
 	b.WriteString("}\n")
 	if s.Mode == arbiter.ModeLease {

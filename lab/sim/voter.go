@@ -55,7 +55,7 @@ func (v *voter) tick(start int) {
 		return
 	}
 	v.disk.Pass(v.now().Sub(v.began))
-	v.mesh.publish(v.keeper.Report())
+	v.mesh.publish(v.keeper.Report(v.now()))
 	v.settle()
 	v.world.After(relayEvery, func() { v.tick(start) })
 }

@@ -221,6 +221,7 @@ func (s *Settings) cluster(host []netip.Addr) error {
 	s.Node.Name = self.Name
 	s.Node.Mode = Mode(s.Config)
 	s.Node.Members = Members(c, s.Node.Mode)
+	s.Node.Parting.Always = c.PartsAlways
 	if b := s.Config.Bucket; b != nil {
 		s.Node.Bucket = b.URL
 	}

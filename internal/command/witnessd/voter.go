@@ -102,7 +102,7 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 
 // report returns the next report, and notes for the status what it says.
 func (v *voter) report() arbiter.Report {
-	r := v.keeper.Report()
+	r := v.keeper.Report(boottime.Now())
 	members, _ := v.keeper.Members()
 	v.starts.Store(v.keeper.Abstains(boottime.Now()))
 	v.agreed.Store(members.Epoch > 0 || members.Mode == arbiter.ModeQuorum && !r.Founding)

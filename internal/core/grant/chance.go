@@ -47,14 +47,8 @@ func (w Window) ByBucket() Window {
 // the same timing. The window is as wide as one period, because the last advert and the last renewal were sent up to
 // one period before the fault.
 func TakeOver(mode arbiter.Mode, t witness.Timing, advert, down time.Duration) Window {
-	byAdverts := Window{down - advert, down}
-	byPermission := Window{t.Wait - t.Renew, t.Wait}
-	switch mode {
-	case arbiter.ModeLease:
-		return byPermission // once the lease has expired nobody waits for adverts
-	case arbiter.ModeQuorum:
-		return byAdverts.notBefore(byPermission)
-	case arbiter.ModeNone, arbiter.ModeVRRP, arbiter.ModeVeto:
+	if mode.Permits() {
+		return Window{t.Wait - t.Renew, t.Wait} // once the lease or the promise has expired nobody waits for adverts
 	}
-	return byAdverts
+	return Window{down - advert, down}
 }

@@ -86,7 +86,7 @@ func (o Owner) moved(data Stored) string {
 // on says nothing here, and might seem newer than what the members here have. But promises that were made there still bind this
 // node, and tokens have to grow, because storage may check them.
 func (s Stored) inAnotherCluster() Stored {
-	return Stored{Disk: restart.Disk{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Standby: s.Standby, Runs: s.Runs}}
+	return Stored{Disk: restart.Disk{Incarnation: s.Incarnation, Tokens: s.Tokens, Bound: s.Bound, Left: s.Left, Owed: s.Owed, Parting: s.Parting, Standby: s.Standby, Runs: s.Runs}}
 }
 
 // Stored is the file node.json.
@@ -123,6 +123,7 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 		}
 		log.Error("the node's state cannot be used: it counts as lost. In a cluster this node takes nothing until every other node has answered it; whether it was in standby is forgotten", "err", err)
 		s.data.Left, s.data.Witness, s.data.Standby, s.data.Bound = true, lostWitness, false, permission.Bound{Longest: permission.LostBind}
+		s.data.Parting = arbiter.PartingVote{}
 	}
 	s.format1 = err == nil && s.data.ofFormat1()
 	if self.Cluster != "" { // else it may return to its cluster

@@ -22,6 +22,8 @@ type Disk struct {
 	Left bool `json:"left,omitempty"`
 	// Owed are the nodes that may rely on that promise.
 	Owed []permission.Debt `json:"owed,omitempty"`
+	// Parting, with Left, says that the node has left only this vote.
+	Parting arbiter.PartingVote `json:"parting,omitzero"`
 	// Witness is the id of the last etcd cluster that was the witness.
 	Witness uint64 `json:"witness,omitempty"`
 	// Beat is approximately how many renewals by this node that etcd cluster has seen.
@@ -53,7 +55,7 @@ func (d *Disk) Start(wall uint64) (before uint64) {
 func (d *Disk) Restored(before uint64) node.Restored {
 	return node.Restored{
 		Incarnation: d.Incarnation, Before: before, Lost: d.Lost, Beat: d.Beat, Enrolled: d.Enrolled, Tokens: maps.Clone(d.Tokens),
-		Bind: d.Next(), Left: d.Left, Owed: slices.Clone(d.Owed), Trusted: d.Witness, Standby: d.Standby, Runs: d.Runs,
+		Bind: d.Next(), Left: d.Left, Owed: slices.Clone(d.Owed), Parting: d.Parting, Trusted: d.Witness, Standby: d.Standby, Runs: d.Runs,
 	}
 }
 
@@ -68,7 +70,7 @@ func (d *Disk) Keep(a node.Action) {
 	case node.StoreRuns:
 		d.Runs = a.Kept
 	case node.StoreLeft:
-		d.Left, d.Owed = a.Left, a.Owed
+		d.Left, d.Owed, d.Parting = a.Left, a.Owed, a.Parting
 	case node.StoreStandby:
 		d.Standby = a.On
 	case node.StoreWitness:

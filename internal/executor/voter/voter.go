@@ -43,11 +43,12 @@ func New(set permission.Settings, r node.Restored, host Host) (v *Voter, err err
 }
 
 // Report stores the tokens that were heard of, and returns the next report.
-func (v *Voter) Report() arbiter.Report {
+func (v *Voter) Report(now time.Time) arbiter.Report {
 	v.Remember()
 	members, digest := v.Members()
 	v.self.Seq++
 	v.self.Epoch, v.self.Members, v.self.Founding, v.self.Runs = members.Epoch, digest, v.Founding(), v.Runs.List()
+	v.self.Parting = v.Parting(now)
 	return v.self
 }
 

@@ -1,0 +1,212 @@
+package permission
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// A node of a pair leaves its vote with the other one when it stops cleanly, so that the witness may be rebooted, too. S35 in
+// docs/safety.md has the rule, and docs/parting-vote.pml a model of it. This file has the side that counts such a vote, and the
+// witness's. returning.go has the side of the node that leaves it.
+
+// PartingFor is how long a parting vote counts: the time of a reboot.
+const PartingFor = 5 * time.Minute
+
+// parting follows the runs of the other members of a pair, and keeps the vote that the other node has left.
+type parting struct {
+	k    *Keeper
+	pair []string                // the names of the two nodes, in their order; nil: the members are no pair
+	last map[arbiter.Member]said // by each other member
+	// acceptedBy says for a witness which nodes have accepted its run, in the order of their names.
+	acceptedBy [2]bool
+
+	vote     keptVote
+	usedTill time.Time // the permissions that rest on a vote have ended by then
+
+	accepted uint64    // the run of the witness whose notice counts
+	notice   uint64    // the run of the other node that this notice names; 0: there is none
+	granted  time.Time // when the witness first granted something after a later run was heard; zero: it has not
+}
+
+// said is what counts here of a member's newest report.
+type said struct {
+	arbiter.Parting
+	node    string // empty: the member has not been heard
+	start   uint64 // with seq: the order of its reports
+	seq     uint64
+	leaving bool
+}
+
+// keptVote is a parting vote of the other node. The zero value is none.
+type keptVote struct {
+	arbiter.PartingVote
+	run     uint64 // that has left it
+	shown   uint64 // the run of that node that the witness's records showed then
+	members string // the digest of the list for which it counts
+	epoch   uint64
+	until   time.Time
+}
+
+// follow notes a new list of members.
+func (p *parting) follow(members arbiter.Members) {
+	maps.DeleteFunc(p.last, func(m arbiter.Member, _ said) bool { return !slices.Contains(members.List, m) })
+	if p.pair, _ = members.Others(""); len(p.pair) != 2 || !p.k.Needed() {
+		p.pair = nil
+	}
+}
+
+// of returns the newest report of a member.
+func (p *parting) of(name string) said {
+	m, _ := p.k.roll.kept.Members.Member(name)
+	return p.last[m]
+}
+
+// peer returns the newest report of the other node of a pair; zero: there is none.
+func (p *parting) peer() said {
+	if len(p.k.nodes) != 1 || p.k.set.Witness {
+		return said{}
+	}
+	return p.of(p.k.nodes[0])
+}
+
+// witness returns the newest report of the only witness; zero: there is none.
+func (p *parting) witness() said {
+	if len(p.k.witnesses) != 1 {
+		return said{}
+	}
+	return p.of(p.k.witnesses[0])
+}
+
+// heard handles a report of any member.
+func (p *parting) heard(now time.Time, r arbiter.Report) {
+	k := p.k
+	m, member := k.roll.kept.Members.Member(r.Node)
+	if last := p.last[m]; !member || !r.Newer(arbiter.Report{Incarnation: last.start, Seq: last.seq}) {
+		return
+	}
+	p.last[m] = said{r.Parting, r.Node, r.Incarnation, r.Seq, r.Leaving}
+	switch place := slices.Index(p.pair, r.Node); {
+	case k.set.Witness:
+		if place >= 0 && r.Parting.Witness == k.disk.start {
+			p.acceptedBy[place] = true
+		}
+	case m.Witness:
+		if len(k.witnesses) == 1 && r.Leaving && r.Parting.Run == p.accepted {
+			p.notice = p.named(r.Parting, p.peer().node)
+		}
+	case place >= 0 && r.Leaving && r.Parting.Vote.For > 0:
+		p.vote = keptVote{r.Parting.Vote, r.Parting.Run, k.starts[r.Node], r.Members, r.Epoch, now.Add(r.Parting.Vote.For)}
+	}
+}
+
+// named returns the run that a report has for a node; 0: there is none.
+func (p *parting) named(r arbiter.Parting, node string) uint64 {
+	if place := slices.Index(p.pair, node); place >= 0 {
+		return r.Nodes[place]
+	}
+	return 0
+}
+
+// requestsOfARun is how many request numbers a run has. They count up from its incarnation.
+const requestsOfARun = 1 << 32
+
+// Requested notes a request of another member. A node that is back may be answered before any of its reports is heard. But the last report
+// of a run may also overtake that run's requests.
+func (p *parting) Requested(now time.Time, r arbiter.Request) {
+	o := p.k.others[r.From]
+	if o == nil || o.leaving && now.Sub(o.seen) < overtakesFor && r.ID-p.of(r.From).start < requestsOfARun {
+		return
+	}
+	if p.k.Back(r.From); p.vote.run != 0 {
+		p.giveBack(now)
+	}
+}
+
+// giveBack ends the vote, because its node is back. A holder keeps it for one Wait: for that long the node may give no new one.
+func (p *parting) giveBack(now time.Time) {
+	if p.inForce(now) && p.holds() {
+		now = now.Add(p.k.set.Timing.Wait)
+	}
+	p.vote.until = earliest(p.vote.until, now)
+}
+
+// holds reports whether this node has any claim.
+func (p *parting) holds() bool {
+	for _, c := range p.k.claims {
+		if c.busy {
+			return true
+		}
+	}
+	return false
+}
+
+// inForce reports whether the other node's vote counts now.
+func (p *parting) inForce(now time.Time) bool {
+	v, roll := p.vote, p.k.roll
+	changing := roll.draft.Accepted.Members != nil || roll.draft.Members.Epoch != roll.kept.Members.Epoch
+	return now.Before(v.until) && (v.Always || p.notice == v.run) && roll.Same(v.epoch, v.members) && !changing
+}
+
+// covers reports whether a vote of this member stands in for its promise now. That only extends a holding: the vote has stored no token.
+func (p *parting) covers(now time.Time, name string) bool {
+	return p.inForce(now) && slices.Contains(p.k.nodes, name) && p.k.set.Timing.Wait <= p.vote.Bind
+}
+
+// use reports the same for a round that begins now, and notes that a permission may rest on the vote.
+func (p *parting) use(now time.Time, name string) bool {
+	if !p.covers(now, name) {
+		return false
+	}
+	p.usedTill = later(p.usedTill, now.Add(p.vote.Bind))
+	return true
+}
+
+// grantedBy notes that a member has promised something.
+func (p *parting) grantedBy(now time.Time, name string) {
+	if w := p.witness(); w.node == name && w.Run != p.accepted && p.granted.IsZero() {
+		p.granted = now
+	}
+}
+
+// settle ends the vote when its node is back, and the notice when the witness is.
+func (p *parting) settle(now time.Time) {
+	k, peer, w := p.k, p.peer(), p.witness()
+	if v := p.vote; v.run != 0 {
+		shown := k.starts[peer.node]
+		if peer.Run != v.run || shown != v.shown && shown != v.run {
+			p.giveBack(now)
+		}
+		if !now.Before(p.vote.until) {
+			p.vote = keptVote{}
+		}
+	}
+	if w.Run == p.accepted {
+		return
+	}
+	if k.lease != nil && !k.Silent(now) {
+		p.grantedBy(now, w.node)
+	}
+	// It may take one Wait from the first grant until all claims have one.
+	if p.notice == 0 || !p.holds() || !p.granted.IsZero() && now.Sub(p.granted) >= k.set.Timing.Wait {
+		p.accepted, p.notice, p.granted = w.Run, 0, time.Time{}
+	}
+}
+
+// Parting returns what this member's next report says about parting votes.
+func (p *parting) Parting(now time.Time) arbiter.Parting {
+	k := p.k
+	relies := p.vote.run != 0 || now.Before(p.usedTill)
+	if p.pair == nil && !relies {
+		return arbiter.Parting{}
+	}
+	says := arbiter.Parting{Run: k.disk.start, Witness: p.accepted, Vote: k.returning.leaves()}
+	for place, name := range p.pair {
+		if k.set.Witness && p.acceptedBy[1-place] || !k.set.Witness && !relies {
+			says.Nodes[place] = p.of(name).Run
+		}
+	}
+	return says
+}
