@@ -98,7 +98,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	k := &Keeper{set: set, emit: emit, fresh: freshFor, request: kept.Incarnation, claims: map[string]*Claim{}, in: map[string][]*Claim{}}
 	k.membership = membership{k: k, others: map[string]*other{}, strangers: map[string]time.Time{}}
 	k.absence = absence{k: k, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}}
-	k.parting = parting{k: k, last: map[arbiter.Member]said{}}
+	k.parting = parting{k: k, last: map[string]said{}}
 	k.binding = binding{k: k, bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0}
 	k.tokenBook = tokenBook{k: k, tokens: map[string]*tokens{}, starts: map[string]uint64{}}
 	k.forcing = &forcing{k: k}

@@ -18,10 +18,8 @@ const PartingFor = 5 * time.Minute
 // parting follows the runs of the other members of a pair, and keeps the vote that the other node has left.
 type parting struct {
 	k    *Keeper
-	pair []string                // the names of the two nodes, in their order; nil: the members are no pair
-	last map[arbiter.Member]said // by each other member
-	// acceptedBy says for a witness which nodes have accepted its run, in the order of their names.
-	acceptedBy [2]bool
+	pair []string        // the names of the two nodes, in their order; nil: the members are no pair
+	last map[string]said // by each other member
 
 	vote     keptVote
 	usedTill time.Time // the permissions that rest on a vote have ended by then
@@ -34,10 +32,11 @@ type parting struct {
 // said is what counts here of a member's newest report.
 type said struct {
 	arbiter.Parting
-	node    string // empty: the member has not been heard
-	start   uint64 // with seq: the order of its reports
+	by      arbiter.Member // zero: it has not been heard
+	start   uint64         // with seq: the order of its reports
 	seq     uint64
 	leaving bool
+	accepts bool // for a witness: this node has accepted its run, in this report or before
 }
 
 // keptVote is a parting vote of the other node. The zero value is none.
@@ -52,16 +51,10 @@ type keptVote struct {
 
 // follow notes a new list of members.
 func (p *parting) follow(members arbiter.Members) {
-	maps.DeleteFunc(p.last, func(m arbiter.Member, _ said) bool { return !slices.Contains(members.List, m) })
+	maps.DeleteFunc(p.last, func(_ string, s said) bool { return !slices.Contains(members.List, s.by) })
 	if p.pair, _ = members.Others(""); len(p.pair) != 2 || !p.k.Needed() {
 		p.pair = nil
 	}
-}
-
-// of returns the newest report of a member.
-func (p *parting) of(name string) said {
-	m, _ := p.k.roll.kept.Members.Member(name)
-	return p.last[m]
 }
 
 // peer returns the newest report of the other node of a pair; zero: there is none.
@@ -69,7 +62,7 @@ func (p *parting) peer() said {
 	if len(p.k.nodes) != 1 || p.k.set.Witness {
 		return said{}
 	}
-	return p.of(p.k.nodes[0])
+	return p.last[p.k.nodes[0]]
 }
 
 // witness returns the newest report of the only witness; zero: there is none.
@@ -77,25 +70,23 @@ func (p *parting) witness() said {
 	if len(p.k.witnesses) != 1 {
 		return said{}
 	}
-	return p.of(p.k.witnesses[0])
+	return p.last[p.k.witnesses[0]]
 }
 
 // heard handles a report of any member.
 func (p *parting) heard(now time.Time, r arbiter.Report) {
 	k := p.k
 	m, member := k.roll.kept.Members.Member(r.Node)
-	if last := p.last[m]; !member || !r.Newer(arbiter.Report{Incarnation: last.start, Seq: last.seq}) {
+	last := p.last[r.Node]
+	if !member || !r.Newer(arbiter.Report{Incarnation: last.start, Seq: last.seq}) {
 		return
 	}
-	p.last[m] = said{r.Parting, r.Node, r.Incarnation, r.Seq, r.Leaving}
+	p.last[r.Node] = said{r.Parting, m, r.Incarnation, r.Seq, r.Leaving, last.accepts || r.Parting.Witness == k.disk.start}
 	switch place := slices.Index(p.pair, r.Node); {
 	case k.set.Witness:
-		if place >= 0 && r.Parting.Witness == k.disk.start {
-			p.acceptedBy[place] = true
-		}
 	case m.Witness:
 		if len(k.witnesses) == 1 && r.Leaving && r.Parting.Run == p.accepted {
-			p.notice = p.named(r.Parting, p.peer().node)
+			p.notice = p.named(r.Parting, p.peer().by.Name)
 		}
 	case place >= 0 && r.Leaving && r.Parting.Vote.For > 0:
 		p.vote = keptVote{r.Parting.Vote, r.Parting.Run, k.starts[r.Node], r.Members, r.Epoch, now.Add(r.Parting.Vote.For)}
@@ -117,7 +108,7 @@ const requestsOfARun = 1 << 32
 // of a run may also overtake that run's requests.
 func (p *parting) Requested(now time.Time, r arbiter.Request) {
 	o := p.k.others[r.From]
-	if o == nil || o.leaving && now.Sub(o.seen) < overtakesFor && r.ID-p.of(r.From).start < requestsOfARun {
+	if o == nil || o.leaving && now.Sub(o.seen) < overtakesFor && r.ID-p.last[r.From].start < requestsOfARun {
 		return
 	}
 	if p.k.Back(r.From); p.vote.run != 0 {
@@ -166,7 +157,7 @@ func (p *parting) use(now time.Time, name string) bool {
 
 // grantedBy notes that a member has promised something.
 func (p *parting) grantedBy(now time.Time, name string) {
-	if w := p.witness(); w.node == name && w.Run != p.accepted && p.granted.IsZero() {
+	if w := p.witness(); w.by.Name == name && w.Run != p.accepted && p.granted.IsZero() {
 		p.granted = now
 	}
 }
@@ -175,7 +166,7 @@ func (p *parting) grantedBy(now time.Time, name string) {
 func (p *parting) settle(now time.Time) {
 	k, peer, w := p.k, p.peer(), p.witness()
 	if v := p.vote; v.run != 0 {
-		shown := k.starts[peer.node]
+		shown := k.starts[peer.by.Name]
 		if peer.Run != v.run || shown != v.shown && shown != v.run {
 			p.giveBack(now)
 		}
@@ -187,7 +178,7 @@ func (p *parting) settle(now time.Time) {
 		return
 	}
 	if k.lease != nil && !k.Silent(now) {
-		p.grantedBy(now, w.node)
+		p.grantedBy(now, w.by.Name)
 	}
 	// It may take one Wait from the first grant until all claims have one.
 	if p.notice == 0 || !p.holds() || !p.granted.IsZero() && now.Sub(p.granted) >= k.set.Timing.Wait {
@@ -204,8 +195,8 @@ func (p *parting) Parting(now time.Time) arbiter.Parting {
 	}
 	says := arbiter.Parting{Run: k.disk.start, Witness: p.accepted, Vote: k.returning.leaves()}
 	for place, name := range p.pair {
-		if k.set.Witness && p.acceptedBy[1-place] || !k.set.Witness && !relies {
-			says.Nodes[place] = p.of(name).Run
+		if k.set.Witness && p.last[p.pair[1-place]].accepts || !k.set.Witness && !relies {
+			says.Nodes[place] = p.last[name].Run
 		}
 	}
 	return says

@@ -49,17 +49,16 @@ func (r *returning) start(now time.Time) {
 func (r *returning) part(now time.Time) bool {
 	k, v := r.k, r.offer()
 	peer, w := k.parting.peer(), k.parting.witness()
-	if v.For == 0 || k.left || k.started.IsZero() || peer.Run == 0 || peer.leaving || !r.hears(now, peer.node) {
+	if v.For == 0 || k.left || k.started.IsZero() || peer.Run == 0 || peer.leaving || !r.hears(now, peer.by.Name) {
 		return false
 	}
 	// A witness that has died gives no notice. If its next run met this node only, the vote would cost all its time.
-	if !v.Always && (w.Run == 0 || !w.leaving && !r.hears(now, w.node)) {
+	if !v.Always && (w.Run == 0 || !w.leaving && !r.hears(now, w.by.Name)) {
 		return false
 	}
-	m, _ := k.roll.kept.Members.Member(peer.node)
-	to, both := Debt{m, peer.Run}, v
+	to, both := Debt{peer.by, peer.Run}, v
 	if r.out.For > 0 { // the disk has to cover the earlier vote, too
-		if r.to.Member != m {
+		if r.to.Member != peer.by {
 			return false
 		}
 		to.Start, both = 0, arbiter.PartingVote{For: max(v.For, r.out.For), Bind: max(v.Bind, r.out.Bind), Always: v.Always || r.out.Always}
@@ -85,7 +84,7 @@ func (r *returning) store(v arbiter.PartingVote, to ...Debt) {
 func (r *returning) lingers(now time.Time) bool {
 	k := r.k
 	untaken := func(c arbiter.ClaimReport) bool { return !c.Holds && c.Barred == "" }
-	peer := k.others[k.parting.peer().node]
+	peer := k.others[k.parting.peer().by.Name]
 	needed := (r.given.Always || k.parting.witness().leaving) && peer != nil && slices.ContainsFunc(peer.claims, untaken)
 	return now.Before(r.exitBy) && (k.storing > 0 || needed)
 }
@@ -124,9 +123,9 @@ func (r *returning) settle(now time.Time) {
 // ended reports whether a member has said that the vote counts no more, and how long a permission may still rest on it.
 func (r *returning) ended() (wait time.Duration, is bool) {
 	k, self := r.k, r.k.set.Name
-	peer, w := k.parting.last[r.to.Member], k.parting.witness()
+	peer, w := k.parting.last[r.to.Name], k.parting.witness()
 	switch {
-	case peer.node == "":
+	case peer.by != r.to.Member:
 	case peer.Run == 0: // it counts no such vote, but its previous run may have
 		return r.out.Bind, true
 	case k.parting.named(peer.Parting, self) != k.disk.start:

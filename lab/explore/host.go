@@ -126,6 +126,7 @@ func (h *host) start() {
 func (h *host) config() node.Config {
 	return node.Config{
 		Name: h.name(), Mode: h.world.mode, Bucket: h.world.bucket, Members: h.world.members(), Timing: h.timing(), Isolation: arbiter.IsolationClaim, ClearAfter: 5 * time.Second,
+		Parting: arbiter.PartingVote{For: 2 * time.Second}, // short enough to expire in a story
 		Claims: []node.ClaimConfig{{
 			Name: claimName, Guarded: true, GuardLimit: guardLimit, GuardTries: 3,
 			Instances: []node.InstanceConfig{{Address: memberAddress(h.number), VRRP: vrrp.Config{

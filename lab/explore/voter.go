@@ -52,11 +52,14 @@ func (v *voter) due() time.Time {
 func (v *voter) tick() {
 	v.next = v.next.Add(reportEvery)
 	v.disk.Pass(v.world.now.Sub(v.began))
-	r := v.keeper.Report(v.now())
+	v.publish(v.keeper.Report(v.now()))
+	v.keeper.Finish(v.now())
+}
+
+func (v *voter) publish(r arbiter.Report) {
 	for to := range nodes {
 		v.tell(to, r)
 	}
-	v.keeper.Finish(v.now())
 }
 
 func (v *voter) tell(to int, what any) { v.world.send(message{from: w1, to: to, what: what}, latency) }
@@ -67,10 +70,15 @@ func (v *voter) turns() []turn {
 	if v.keeper == nil {
 		return []turn{{kind: start, a: w1}}
 	}
-	return []turn{{kind: crash, a: w1}}
+	return []turn{{kind: crash, a: w1}, {kind: stop, a: w1}}
 }
 
 func (v *voter) take(t turn) {
+	if t.kind == stop {
+		notice := v.keeper.Report(v.now())
+		notice.Leaving = true
+		v.publish(notice)
+	}
 	if v.keeper = nil; t.kind == start {
 		v.start()
 	}

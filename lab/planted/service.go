@@ -38,7 +38,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/parting.go", "p.notice == v.run", "p.notice != 0"},
 	}, "TestSimWitnessEndsAVoteOrNamesIt"},
 	{"a witness that nobody has accepted ends a vote", sim.OneHolder, []Edit{
-		{"permission/parting.go", "k.set.Witness && p.acceptedBy[1-place]", "k.set.Witness"},
+		{"permission/parting.go", "k.set.Witness && p.last[p.pair[1-place]].accepts", "k.set.Witness"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a parting vote has no end", sim.OneHolder, []Edit{
 		{"permission/parting.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},

@@ -221,3 +221,12 @@ func TestSimRestartedBackupIsReadyAsBefore(t *testing.T) {
 		s.await(2*time.Second, "n2")
 	})
 }
+
+// The next program would not know of the vote, so the present one goes on.
+func TestSimNoLiveUpgradeByAPartingVote(t *testing.T) {
+	eachThird(t, func(s stage) {
+		s.stopBoth()
+		s.Hosts[0].Replace(100 * time.Millisecond)
+		s.steady(30*time.Second, "n1")
+	})
+}
