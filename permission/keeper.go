@@ -55,10 +55,10 @@ type Keeper struct {
 
 	membership
 	absence
-	parting
 	binding
 	tokenBook
 
+	parting   parting
 	returning returning
 
 	sources []grant.Source // in the order in which they are asked
@@ -458,6 +458,3 @@ func (k *Keeper) voters() (names []string, needed int) {
 	names = slices.Concat(k.nodes, k.witnesses)
 	return names, (len(names) + 1) / 2
 }
-
-// Parts changes the vote that this node leaves at a clean stop: see Settings.Parting.
-func (k *Keeper) Parts(v arbiter.PartingVote) { k.set.Parting = v }

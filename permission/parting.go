@@ -106,12 +106,12 @@ const requestsOfARun = 1 << 32
 
 // Requested notes a request of another member. A node that is back may be answered before any of its reports is heard. But the last report
 // of a run may also overtake that run's requests.
-func (p *parting) Requested(now time.Time, r arbiter.Request) {
-	o := p.k.others[r.From]
+func (k *Keeper) Requested(now time.Time, r arbiter.Request) {
+	p, o := &k.parting, k.others[r.From]
 	if o == nil || o.leaving && now.Sub(o.seen) < overtakesFor && r.ID-p.last[r.From].start < requestsOfARun {
 		return
 	}
-	if p.k.Back(r.From); p.vote.run != 0 {
+	if k.Back(r.From); p.vote.run != 0 {
 		p.giveBack(now)
 	}
 }
@@ -187,8 +187,8 @@ func (p *parting) settle(now time.Time) {
 }
 
 // Parting returns what this member's next report says about parting votes.
-func (p *parting) Parting(now time.Time) arbiter.Parting {
-	k := p.k
+func (k *Keeper) Parting(now time.Time) arbiter.Parting {
+	p := &k.parting
 	relies := p.vote.run != 0 || now.Before(p.usedTill)
 	if p.pair == nil && !relies {
 		return arbiter.Parting{}
@@ -201,3 +201,6 @@ func (p *parting) Parting(now time.Time) arbiter.Parting {
 	}
 	return says
 }
+
+// Parts changes the vote that this node leaves at a clean stop: see Settings.Parting.
+func (k *Keeper) Parts(v arbiter.PartingVote) { k.set.Parting = v }
