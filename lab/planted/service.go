@@ -28,6 +28,18 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a further path carries votes for a node without its clients", sim.Live, []Edit{
 		{"mesh/detour.go", "return len(ifaces) > 0 && !slices", "return len(ifaces) > 0 || !slices"},
 	}, "mesh.TestNoVoteForANodeWithoutItsClients"},
+	{"only the first address of a name is tried", sim.Live, []Edit{
+		{"internal/recent/dial.go", "d.inOrder(all), port)", "all[:1], port)"},
+	}, "internal/recent.TestEachAddressIsTried"},
+	{"a dead name server takes the addresses away", sim.Live, []Edit{
+		{"internal/recent/dial.go", "} else if known == nil {", "} else {"},
+	}, "internal/recent.TestLastAddressesCount"},
+	{"a take needs free blocks", sim.Live, []Edit{
+		{"internal/durable/twin.go", "int64(size+growth))", "int64(min(size, 1)))"},
+	}, "internal/daemon/records.TestTakeNeedsNoFreeBlock"},
+	{"the watchdog bears a long stall beside a guarded service", sim.OneGuard, []Edit{
+		{"node/daemon/loop_stall.go", "if len(c.Guards)+len(c.Always) > 0 {", "if false {"},
+	}, "node/daemon.TestWatchdogsFollowTheFile"},
 	{"a node that has left its vote does not wait", sim.OneHolder, []Edit{
 		{"permission/keeper.go", `why := k.returning.bar(now); why.Code != "" && !held`, `why := k.returning.bar(now); false`},
 	}, "TestSimReturnApartFromTheHolder"},
