@@ -357,3 +357,24 @@ func TestWordIsAboutOneClaim(t *testing.T) {
 		t.Error("it promises db, which n2 may hold by a promise that the disk has lost")
 	}
 }
+
+// A node has left a parting vote, and comes back alone. It need not wait if the operator begins the cluster anew, or has taken the node out of it.
+func TestPartingVoteEndsWithItsCluster(t *testing.T) {
+	for _, c := range []struct {
+		mode         arbiter.Mode
+		reset, waits bool
+	}{{arbiter.ModeLease, false, true}, {arbiter.ModeLease, true, false}, {arbiter.ModeVRRP, false, false}} {
+		members := cluster(c.mode, "n1", "n2")
+		kept := Restored{Incarnation: 2, Before: 1, Left: true, Owed: []Debt{{Member: members.List[1]}}, Parting: arbiter.PartingVote{For: PartingFor, Bind: time.Second}}
+		k, err := New(Settings{Name: "n1", Mode: c.mode, Members: members, Timing: fast()}, kept, func(Action) {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if k.Start(tableNow); c.reset {
+			k.Reset()
+		}
+		if why := k.returning.bar(tableNow.Add(time.Minute)).Text; strings.Contains(why, "solovip take") != c.waits {
+			t.Errorf("%+v: it is barred by %q", c, why)
+		}
+	}
+}

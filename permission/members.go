@@ -366,6 +366,7 @@ func (ms *membership) Reset() string {
 		c.tokens.bar = c.leap()
 	}
 	next := ms.roll.Reset()
+	k.returning.free = earliest(k.returning.free, k.started) // the other node is off, so nothing rests on a parting vote
 	k.forcing.vouched, k.forcing.vouchedFor = true, next.Epoch
 	return "the cluster begins anew with " + next.String()
 }

@@ -155,9 +155,9 @@ func (r *returning) writeOff(now time.Time) string {
 	return r.to.Name
 }
 
-// bar says why this node takes nothing; zero: no vote is out.
+// bar says why this node takes nothing; zero: no vote is out. In a mode without permission Keeper.Exclusion protects the former cluster.
 func (r *returning) bar(now time.Time) arbiter.Reason {
-	if r.out.For == 0 || !r.free.IsZero() && !now.Before(r.free) {
+	if r.out.For == 0 || !r.k.Needed() || !r.free.IsZero() && !now.Before(r.free) {
 		return arbiter.Reason{}
 	}
 	peer, left := r.to.Name, secondsUntil(now, r.free)

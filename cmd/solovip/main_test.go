@@ -207,7 +207,7 @@ func TestConfigTimingShowsTheInequality(t *testing.T) {
 		{plainConfig + cluster, 0, "P  150ms   renew"},
 		{plainConfig + cluster, 0, "VI_1 is taken over 565ms to 715ms after its holder loses power (by VRRP alone: 2.609s to 3.609s)\n"},
 		{voters, 0, "this file has no vrrp_instance: the nodes' own files decide"},
-		{plainConfig + voters, 0, "2.609s to 3.609s after its holder loses power\n"},
+		{plainConfig + voters, 0, "2.29s to 3s after its holder loses power (by VRRP alone: 2.609s to 3.609s)\n"},
 		{plainConfig + cluster, 0, "L >= (R + X)(1 + 2 rho): 715ms >= 714ms\n"},
 		{plainConfig + strings.Replace(cluster, "fast", "0.1 1 1.05", 1), 2, "is not safe"},
 		{plainConfig + strings.Replace(cluster, "fast", "auto", 1) + byLifetime, 0, "X  1.3s    late"},
