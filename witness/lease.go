@@ -2,6 +2,7 @@ package witness
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -209,9 +210,14 @@ func (l *Lease) Drop(claim string) {
 // the new Hold, and the others wait no longer than for that. So nothing may be held for longer from now on,
 // even if an earlier renewal permitted it.
 func (l *Lease) Retime(now time.Time, t Timing) {
+	outwaits := l.flight != nil && l.renew() > t.Hold/2 // if its reply is lost, no other Swap fits into the new permission
 	l.pace = pace{set: t, late: l.pace.late, stored: l.pace.stored}
-	l.retime(now, t)
+	if l.retime(now, t); outwaits {
+		l.Done(now, l.flight.id, Outcome{}, errRetimed, false)
+	}
 }
+
+var errRetimed = errors.New("a reload has made the timing faster while a request was under way")
 
 // retime changes the present timing.
 func (l *Lease) retime(now time.Time, t Timing) {

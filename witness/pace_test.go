@@ -234,3 +234,15 @@ func TestLostRenewalFitsAHoldThatIsNotStored(t *testing.T) {
 		t.Errorf("the next attempt is due %v after the permission has ended", n1.Deadline(b.now).Sub(until))
 	}
 }
+
+// TestFasterTimingWaitsForNoOldRequest: a reload shortens the permission while a request is under way, which gets lost.
+func TestFasterTimingWaitsForNoOldRequest(t *testing.T) {
+	b := following(t, time.Second)
+	n1 := b.leases["n1"]
+	b.now = n1.Deadline(b.now)
+	b.send("n1")
+	n1.Retime(b.now, witness.Fast())
+	if _, until, _ := n1.Permission("web"); n1.Deadline(b.now).IsZero() || !n1.Deadline(b.now).Before(until) {
+		t.Errorf("no renewal is due in the %v that the permission lasts", until.Sub(b.now))
+	}
+}
