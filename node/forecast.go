@@ -193,6 +193,9 @@ func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, fo
 		taker, o := f.taker(next, lost)
 		switch {
 		case taker != "":
+			if r, _ := f.rehearsalOf(taker); r.Failed != "" {
+				return taker, f.takes(taker, o) + ", but " + about(taker, r.Failed)
+			}
 			return taker, f.takes(taker, o)
 		case o.blocked.Code == "" && f.n.reports.differs():
 			return "", "no other node is ready for this claim; one whose configuration has the addresses in another claim would take them"

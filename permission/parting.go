@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/grant"
 )
 
 // A node of a pair leaves its vote with the other one when it stops cleanly, so that the witness may be rebooted, too. S35 in
@@ -204,3 +205,16 @@ func (k *Keeper) Parting(now time.Time) arbiter.Parting {
 
 // Parts changes the vote that this node leaves at a clean stop: see Settings.Parting.
 func (k *Keeper) Parts(v arbiter.PartingVote) { k.set.Parting = v }
+
+// PartingEnds returns the node whose parting vote is all that this one holds by, and how much longer it counts; empty: there is none.
+func (k *Keeper) PartingEnds(now time.Time) (node string, left time.Duration) {
+	p := &k.parting
+	if !p.inForce(now) || !p.holds() || p.peer().Run != p.vote.run {
+		return "", 0
+	}
+	away := p.notice != 0 && p.granted.IsZero()
+	if !away && !slices.ContainsFunc(k.States(now), func(s grant.State) bool { return s.Out }) {
+		return "", 0
+	}
+	return p.peer().by.Name, secondsUntil(now, p.vote.until)
+}

@@ -164,8 +164,8 @@ func (r *returning) bar(now time.Time) arbiter.Reason {
 	if r.free.IsZero() || left <= r.out.Bind+time.Second || r.hears(now, peer) {
 		return arbiter.Because(arbiter.ReasonWaiting, "this node has just started, and waits a few seconds until "+peer+" can no longer use the vote from its last stop")
 	}
-	return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf(
-		"%s may still hold by the vote that this node left at its last stop, so this node waits to hear from it, for another %v at most; if it is off, run `solovip take`", peer, left))
+	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf(
+		"this node waits for %s, which may still hold by the vote that this node left at its stop. The wait ends in %v. If %[1]s is off: `solovip take CLAIM`", peer, left))
 }
 
 // debts returns the node that may count a vote of this one.

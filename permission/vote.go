@@ -86,6 +86,11 @@ func (k *Keeper) mayAbstain(now time.Time, name string) bool {
 	return k.Voting() && heard && now.Sub(since) < k.set.Timing.Wait
 }
 
+// WarmsUp reports whether a witness has just started, so that it may give no permission yet.
+func (k *Keeper) WarmsUp(now time.Time) bool {
+	return now.Before(k.WatchedAt()) || slices.ContainsFunc(k.witnesses, func(name string) bool { return k.mayAbstain(now, name) })
+}
+
 // Promise answers a member that asks for a promise of the claim. priority is this node's own priority.
 func (c *Claim) Promise(now time.Time, r arbiter.Request, priority uint8) {
 	a := arbiter.Answer{ID: r.ID, From: c.k.set.Name, To: r.From, Claim: r.Claim, Token: c.Highest()} // without this node's own bid

@@ -3,6 +3,7 @@ package sim_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -114,6 +115,9 @@ func TestSimOneReturnIsEnough(t *testing.T) {
 func TestSimPartingVoteExpires(t *testing.T) {
 	eachThird(t, func(s stage) {
 		s.stopBoth()
+		if is, _ := s.Hosts[0].Status(); !strings.Contains(fmt.Sprint(is.Problems), "releases its VIPs in 4m") {
+			s.t.Errorf("the status does not warn: %v", is.Problems)
+		}
 		s.await(permission.PartingFor)
 	})
 }
@@ -203,6 +207,9 @@ func TestSimTakeEndsTheWaitForAPartingVote(t *testing.T) {
 		if s.RunUntil(time.Minute, func() bool { return slices.Contains(s.Holders(0), "n2") }) {
 			s.t.Fatalf("n2 does not wait\n%s", s.Timeline(40))
 		}
+		if is, _ := s.Hosts[1].Status(); !strings.Contains(is.Problems[0].Next, "solovip take CLAIM") {
+			s.t.Errorf("the status does not say what to type: %+v", is.Problems)
+		}
 		s.Hosts[1].Take()
 		s.await(3*time.Second, "n2")
 	})
@@ -228,5 +235,20 @@ func TestSimNoLiveUpgradeByAPartingVote(t *testing.T) {
 		s.stopBoth()
 		s.Hosts[0].Replace(100 * time.Millisecond)
 		s.steady(30*time.Second, "n1")
+	})
+}
+
+// A patch script stops the holder as soon as it may, after a reboot of the witness. That costs a handover, and no more.
+func TestSimOKToStopAfterTheWitnessHasRebooted(t *testing.T) {
+	eachWitness(t, func(s stage) {
+		s.StopWitness()
+		s.steady(5*time.Second, "n1")
+		s.StartWitness()
+		if !s.RunUntil(time.Minute, func() bool { is, _ := s.Hosts[0].Status(); return is.Stop.OK }) {
+			s.t.Fatal("the holder may never stop")
+		}
+		s.Hosts[0].Stop()
+		s.RunUntil(5*time.Second, func() bool { return !s.Hosts[0].Serves() }) // its guarded service stops first
+		s.await(300*time.Millisecond, "n2")
 	})
 }

@@ -48,6 +48,9 @@ func TestSimOKMeansRehearsed(t *testing.T) {
 		s.says(health.OK, "not checked: gate, link")
 		s.rehearses(1, errors.New("the gate cannot be armed"))
 		s.says(health.Degraded, "NOT ready: on n2 the gate cannot be armed")
+		if is, _ := s.Hosts[0].Status(); !strings.HasSuffix(is.Claims[0].IfLost[0].Follows, "but on n2 the gate cannot be armed") {
+			s.t.Errorf("if n1 is lost: %s", is.Claims[0].IfLost[0].Follows)
+		}
 		s.rehearses(1, nil)
 		s.says(health.OK, "ready: n2 would serve")
 		s.once(time.Minute)

@@ -73,7 +73,7 @@ var states = []state{
 	{what: "a check is down on all balancers", does: []string{"lb01: touch /run/no-database", "lb02: touch /run/no-database"}, undo: []string{"lb01: rm /run/no-database", "lb02: rm /run/no-database"}},
 	{what: "a tracked interface is down", does: []string{"lb02: ip link set uplink down"}, undo: []string{"lb02: ip link set uplink up"}},
 	{what: "the web server cannot start on one balancer", does: []string{"lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack}},
-	{what: "the web server cannot start anywhere", does: []string{"lb02: " + noNginx, "lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack, "lb02: " + nginxBack}},
+	{what: "the web server cannot start anywhere", does: []string{"lb02: " + noNginx, "lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack, "lb02: " + nginxBack, resumeAgain("lb01"), resumeAgain("lb02")}},
 	{what: "the web server was stopped during a pause", does: []string{"lb01: solovip guard pause web --for 10m; systemctl stop nginx"}, undo: []string{"lb01: solovip guard resume web"}},
 	{what: "an upgrade was installed during a pause", does: []string{"lb01: solovip guard pause web --for 10m; dpkg -i /srv/1.1.0.deb"}, undo: []string{"lb01: solovip guard resume web; solovip node --take-over"}},
 	{what: "all balancers are in standby", does: []string{"lb02: solovip standby on --yes", "lb01: solovip standby on --yes"}, undo: []string{"lb01: solovip standby off", "lb02: solovip standby off"}},
@@ -244,6 +244,11 @@ func TestBrokenStates(t *testing.T) {
 			alerts.run(t)
 		})
 	}
+}
+
+// resumeAgain returns the step of an operator who follows the status. A start that was under way during the repair may fail after it.
+func resumeAgain(host string) string {
+	return host + `: timeout 60 sh -c 'while solovip status | grep -qE "^DOWN|on ` + host + `: its guarded"; do solovip guard resume web; sleep 0.5; done'`
 }
 
 // play breaks the cluster, looks at what the members say, and mends it.

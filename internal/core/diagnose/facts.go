@@ -27,11 +27,18 @@ type Node struct {
 	MembersError      string          // what has to be corrected in the cluster block
 	Witness           Witness
 	Bucket            *Bucket
+	Parting           Parting
 	Rehearsal         Failure
 	Failover          *status.Failover // only Cluster needs it
 	Peers             []Peer           // the nodes, then the witnesses
 	Claims            []Claim          // those that are not Healthy, sorted by name
 	Holdings          []Holding        // all claims, sorted by name; Local does not need them
+}
+
+// Parting is the vote of a stopped node, if this one holds by that alone.
+type Parting struct {
+	Node string // empty: it does not
+	Left time.Duration
 }
 
 // Failure is a check of the rehearsal that has failed. The zero Failure is none.

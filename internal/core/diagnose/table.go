@@ -68,6 +68,7 @@ var (
 	bucketMute     = Row{health.Witness, health.Degraded, "it cannot hold without the other node, because the bucket has no vote ({1})", "{2}"}
 	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may not hold on without the other one", "see to the way to the store, or use a nearer one: it has to answer within 0.4 s"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
+	partingEnds    = Row{health.Witness, health.Degraded, "it holds by the vote that {1} left at its stop, and releases its VIPs in {2}", "start {1} or the witness before then"}
 	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over yet, because it or the witness has just started", watch}
 
 	// For members.go.

@@ -81,9 +81,18 @@ func (n *Node) warmUp() (all problems) {
 	return all
 }
 
+// partingVote finds that an outage is coming.
+func (n *Node) partingVote() (all problems) {
+	if p := n.Parting; p.Node != "" {
+		all.add(partingEnds, subject{}, p.Node, p.Left.String())
+	}
+	return all
+}
+
 // Sources notes what is wrong with the witness or the bucket.
 func (n *Node) Sources(k *permission.Keeper, now time.Time) {
 	n.Witness = Witness{Silent: k.Silent(now), WarmingUp: now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
+	n.Parting.Node, n.Parting.Left = k.PartingEnds(now)
 	w, _ := k.Witness(now)
 	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness }); i >= 0 && !w.Silent && n.Uptime > startupGrace {
 		n.Witness.Alive = !w.Answered.IsZero() && (n.Peers[i].AgeMS < 0 || n.Peers[i].AgeMS > (now.Sub(w.Answered)+time.Second).Milliseconds())
