@@ -44,8 +44,15 @@ func (s stage) serves(limit time.Duration, h *sim.Host) {
 }
 
 // The witness is restored from a backup in which the claim is released. So it has forgotten n1, which is cut off and still stops its
-// service when n2 takes the claim.
+// service when n2 takes the claim. Whether the two would overlap depends on the instant of the cut, so the story has several.
 func TestSimRestoredWitnessForgetsAStoppingService(t *testing.T) {
+	for i := range time.Duration(10) {
+		restoredWitnessForgets(t, 10*time.Second+i*110*time.Millisecond)
+	}
+}
+
+func restoredWitnessForgets(t *testing.T, cutAfter time.Duration) {
+	t.Helper()
 	set := timed(3 * time.Second)
 	set.GuardLimit = 5 * time.Second
 	s := leased(t, set)
@@ -57,7 +64,7 @@ func TestSimRestoredWitnessForgetsAStoppingService(t *testing.T) {
 	n1.Standby(false)
 	s.serves(20*time.Second, n1)
 	n2.Standby(false)
-	s.steady(10*time.Second, "n1")
+	s.steady(cutAfter, "n1")
 	n1.StopSlowly()
 	s.cutOff()
 	restore()
