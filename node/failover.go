@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
 )
 
@@ -65,18 +64,12 @@ func (f forecast) handoverFails(next []status.Candidate, failover *status.Failov
 		return "this node holds " + f.cfg.Name + ", and knows of no backup"
 	case failover == nil:
 		return "this node holds " + f.cfg.Name + ": let the program that chooses the leader move it first"
-	case failover.Ready && (f.n.keeper.WarmsUp(f.now) || f.warmsUp(failover.Node)):
+	case failover.Ready && f.n.keeper.WarmsUp(f.now, failover.Node):
 		return "the witness or " + failover.Node + " has just started, so a handover would take seconds"
 	case failover.Ready, !f.n.keeper.Needed() && failover.Node == "" && slices.ContainsFunc(next, func(c status.Candidate) bool { return c.Barred == "" }):
 		return ""
 	}
 	return "no other node would serve " + f.cfg.Name + ", because " + failover.Why
-}
-
-// warmsUp reports whether another node says that it could not take over yet.
-func (f forecast) warmsUp(name string) bool {
-	p := f.n.peers.by[name]
-	return p != nil && slices.ContainsFunc(p.report.Problems, func(p health.Problem) bool { return p.Kind == health.NoSpare })
 }
 
 // needed returns the members without which this node would have to let go of what it holds.

@@ -86,9 +86,14 @@ func (k *Keeper) mayAbstain(now time.Time, name string) bool {
 	return k.Voting() && heard && now.Sub(since) < k.set.Timing.Wait
 }
 
-// WarmsUp reports whether a witness has just started, so that it may give no permission yet.
-func (k *Keeper) WarmsUp(now time.Time) bool {
-	return now.Before(k.WatchedAt()) || slices.ContainsFunc(k.witnesses, func(name string) bool { return k.mayAbstain(now, name) })
+// WarmsUp reports whether a witness or this other node may have just started, so that the node could get no permission yet. Both wait
+// for one Wait, which may begin a little after their first report.
+func (k *Keeper) WarmsUp(now time.Time, node string) bool {
+	isNew := func(name string) bool {
+		since, heard := k.roll.HeardSince(now, name)
+		return heard && now.Sub(since) < k.configured().Wait+freshFor
+	}
+	return now.Before(k.WatchedAt()) || isNew(node) || slices.ContainsFunc(k.witnesses, isNew)
 }
 
 // Promise answers a member that asks for a promise of the claim. priority is this node's own priority.

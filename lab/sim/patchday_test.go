@@ -238,17 +238,36 @@ func TestSimNoLiveUpgradeByAPartingVote(t *testing.T) {
 	})
 }
 
-// A patch script stops the holder as soon as it may, after a reboot of the witness. That costs a handover, and no more.
-func TestSimOKToStopAfterTheWitnessHasRebooted(t *testing.T) {
-	eachWitness(t, func(s stage) {
-		s.StopWitness()
-		s.steady(5*time.Second, "n1")
-		s.StartWitness()
-		if !s.RunUntil(time.Minute, func() bool { is, _ := s.Hosts[0].Status(); return is.Stop.OK }) {
-			s.t.Fatal("the holder may never stop")
+// A patch script stops the holder as soon as it may, after a reboot of another member. That costs a handover, and no more. The claim has no
+// guarded service, whose stop would hide a wait.
+func TestSimOKToStopAfterAReboot(t *testing.T) {
+	for _, mode := range permitting {
+		for _, rebooted := range []string{"w1", "n2"} {
+			t.Run(fmt.Sprint(mode, "/", rebooted), func(t *testing.T) {
+				shape := sim.Plain(mode, 2)
+				shape.Claims[0].Alone = true
+				s := calmPair(t, shape)
+				stop, start := s.StopWitness, s.StartWitness
+				if rebooted == "n2" {
+					stop, start = s.Hosts[1].Stop, s.Hosts[1].Start
+				}
+				stop()
+				s.steady(5*time.Second, "n1")
+				start()
+				if !s.RunUntil(time.Minute, func() bool { is, _ := s.Hosts[0].Status(); return is.Stop.OK }) {
+					t.Fatal("the holder may never stop")
+				}
+				s.Hosts[0].Stop()
+				s.await(300*time.Millisecond, "n2")
+			})
 		}
-		s.Hosts[0].Stop()
-		s.RunUntil(5*time.Second, func() bool { return !s.Hosts[0].Serves() }) // its guarded service stops first
-		s.await(300*time.Millisecond, "n2")
-	})
+	}
+}
+
+func TestSimReloadTurnsThePartingVoteOn(t *testing.T) {
+	s := pair(t, 1)
+	s.Shape.Parting.Always = true
+	s.Hosts[1].Configure(s.Shape.Setting)
+	s.steady(time.Second, "n1")
+	s.stopBoth()
 }
