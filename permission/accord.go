@@ -63,6 +63,11 @@ func (r *Roll) Due(now time.Time) time.Time {
 	return time.Time{}
 }
 
+// changing reports whether this member has accepted another list, or is about to use one.
+func (r *Roll) changing() bool {
+	return r.draft.Accepted.Members != nil || r.draft.Members.Epoch != r.kept.Members.Epoch
+}
+
 // askAll sends the proposal to every member, including this one.
 func (r *Roll) askAll(now time.Time) {
 	p := r.run.proposal

@@ -172,7 +172,7 @@ func (b *Bucket) barred() error {
 		return b.trial.err
 	case b.peer() == nil:
 		return errNoPair
-	case roll.draft.Accepted.Members != nil || roll.draft.Members.Epoch != roll.kept.Members.Epoch:
+	case roll.changing():
 		return errChanging
 	case object.Record.Epoch > roll.kept.Members.Epoch:
 		return errSuperseded

@@ -9,7 +9,7 @@
 //
 // Each node has one Keeper. It is told what the members and the witness say, and emits the requests, answers and writes to disk
 // that follow. Its parts keep the members (members.go), the tokens (tokens.go), how long promises bind (binding.go), and the promise
-// of a node that has stopped (leave.go). A mesh witness, which only votes, runs a Keeper too: see Keeper.Vote.
+// of a node that has stopped (leave.go; in a pair also parting.go and returning.go). A mesh witness, which only votes, runs a Keeper too: see Keeper.Vote.
 //
 // The package is pure: it opens nothing, starts nothing, reads no clock and logs nothing. It does not look at
 // addresses, adverts or the priorities of holders: package arbiter decides whether this node wants a claim.

@@ -138,8 +138,7 @@ func (p *parting) holds() bool {
 // inForce reports whether the other node's vote counts now.
 func (p *parting) inForce(now time.Time) bool {
 	v, roll := p.vote, p.k.roll
-	changing := roll.draft.Accepted.Members != nil || roll.draft.Members.Epoch != roll.kept.Members.Epoch
-	return now.Before(v.until) && (v.Always || p.notice == v.run) && roll.Same(v.epoch, v.members) && !changing
+	return now.Before(v.until) && (v.Always || p.notice == v.run) && roll.Same(v.epoch, v.members) && !roll.changing()
 }
 
 // covers reports whether a vote of this member stands in for its promise now. That only extends a holding: the vote has stored no token.

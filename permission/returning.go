@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/witness"
 )
 
 // returning is the side of the node that leaves a parting vote: see parting.go. When it is back it takes nothing until the vote has ended.
@@ -39,10 +40,8 @@ func (r *returning) start(now time.Time) {
 	if r.out.For == 0 {
 		return
 	}
-	const drift = 50 // the clocks of two hosts differ by less than one part in so many
-	longest := overtakesFor + r.out.For + r.out.Bind
-	r.free = now.Add(longest + longest/drift)
-	r.k.roll.leans = r.free // the other node holds by the present list of members
+	r.free = now.Add(witness.WaitFor(r.out.For+r.out.Bind, overtakesFor)) // the vote may have arrived late
+	r.k.roll.leans = r.free                                               // the other node holds by the present list of members
 }
 
 // part begins to leave a vote, if the other node could use it, and reports whether it has.
