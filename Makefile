@@ -5,8 +5,8 @@ GO ?= go
 VERSION := $(shell sed -n 's/^var version = "\([^"]*\)".*/\1/p' cmd/solovip/version.go)
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# Knobs: make fuzz FUZZTIME=1m, make sim SEEDS=100000, make test TESTFLAGS=-v
-FUZZTIME ?= 5s
+# Knobs: make fuzz FUZZTIME=1000000x, make sim SEEDS=100000, make test TESTFLAGS=-v
+FUZZTIME ?= 5000x
 FUZZ ?= .
 BENCH ?= .
 SEEDS ?= 10000
@@ -104,8 +104,9 @@ race: deps ## run the tests of `make test` under the race detector, in the packa
 	@$(TIERS) race $(TESTFLAGS)
 
 # Without a limit most of the time goes into making inputs shorter that are merely new.
+# FUZZTIME is a count: before Go 1.27, the end of a duration can be reported as a failure (go.dev/issue/75804).
 .PHONY: fuzz
-fuzz: ## run each fuzz target for FUZZTIME (5s), or those that match FUZZ, as in FUZZ='^./vrrp/.*FuzzParse$$'
+fuzz: ## run each fuzz target on FUZZTIME (5000x) inputs, or those that match FUZZ, as in FUZZ='^./vrrp/.*FuzzParse$$'
 	@grep -rnoE '^func Fuzz[A-Za-z0-9_]+' --include='*_test.go' . | grep -E '$(FUZZ)' | while IFS=: read -r file _ func; do \
 	  echo "fuzz: $$(dirname $$file) $${func#func }"; \
 	  $(GO) test -run '^$$' -fuzz "^$${func#func }\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x "$$(dirname $$file)" || exit 1; done
