@@ -53,7 +53,9 @@ func (h *host) Do(a node.Action) node.Event {
 		h.later(bucket.Timeout, timeout(a.Operation.ID))
 		w.send(message{from: h.number, to: w1, run: h.run, what: a.Operation}, latency)
 	case node.SendAdvert:
-		h.tell(1-h.number, node.Advert{Instance: a.Instance, Packet: a.Packet, Source: memberAddress(h.number)})
+		if !w.blind {
+			h.tell(1-h.number, node.Advert{Instance: a.Instance, Packet: a.Packet, Source: memberAddress(h.number)})
+		}
 	case node.Publish, node.Question, node.Reply:
 		h.say(a)
 	case node.Tell:
@@ -144,7 +146,7 @@ func (h *host) say(a node.Action) {
 func (h *host) probe() node.Event {
 	done := node.AddressesProbed{Claim: claimName}
 	o := h.world.hosts[1-h.number]
-	if o.sighting().Answers && !h.world.apart(0, 1) {
+	if o.sighting().Answers && !h.world.apart(0, 1) && !h.world.blind {
 		done.Members = append(done.Members, memberAddress(o.number))
 		done.Answers = append(done.Answers, arbiter.Station{MAC: o.name(), Address: vip()})
 	}

@@ -11,10 +11,11 @@ import (
 
 // store is the witness's etcd.
 type store struct {
-	world *World
-	off   bool
-	data  tinyetcd.Records
-	watch [nodes]bool // which nodes are told of changes
+	world  *World
+	off    bool
+	data   tinyetcd.Records
+	backup tinyetcd.Records
+	watch  [nodes]bool // which nodes are told of changes
 }
 
 func newStore(w *World) *store { return &store{world: w, data: tinyetcd.Empty(1)} }
@@ -45,7 +46,7 @@ func (s *store) turns() []turn {
 	if s.off {
 		return []turn{{kind: start, a: w1}}
 	}
-	return []turn{{kind: crash, a: w1}, {kind: wipe, a: w1}}
+	return []turn{{kind: crash, a: w1}, {kind: wipe, a: w1}, {kind: restore, a: w1}}
 }
 
 func (s *store) take(t turn) {
@@ -53,6 +54,11 @@ func (s *store) take(t turn) {
 	switch t.kind { //nolint:exhaustive // all others end it
 	case wipe:
 		s.data = tinyetcd.Empty(1)
+		s.world.check.Forgot()
+	case restore:
+		term := s.data.Term + 1 // the etcd has started again
+		s.data = s.backup
+		s.data.Term = term
 		s.world.check.Forgot()
 	case start:
 		s.off = false

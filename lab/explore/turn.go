@@ -12,23 +12,26 @@ type turnKind uint8
 
 // The turns. Those from heal on end a fault, and do not count as one.
 const (
-	part   turnKind = iota // a and b are cut off from each other
-	unplug                 // a is cut off from both others
-	freeze                 // the daemon of a stands still; its kernel and its service do not
-	kill                   // the daemon of a dies; its kernel and its service go on
-	crash                  // a loses power
-	stop                   // somebody stops the daemon of a in order
-	wipe                   // the witness loses its data
-	delay                  // the message that is to arrive next is held up, maybe for ever
-	heal                   // a and b are connected again
-	thaw                   // the daemon of a goes on
-	start                  // a is started
-	arrive                 // a message that was held up arrives
+	part    turnKind = iota // a and b are cut off from each other
+	unplug                  // a is cut off from both others
+	freeze                  // the daemon of a stands still; its kernel and its service do not
+	kill                    // the daemon of a dies; its kernel and its service go on
+	crash                   // a loses power
+	stop                    // somebody stops the daemon of a in order
+	wipe                    // the witness loses its data
+	restore                 // the witness is restored from a backup, made when the story began
+	blind                   // the clients' network fails between the nodes: no adverts and no ARP, but the mesh has another one
+	delay                   // the message that is to arrive next is held up, maybe for ever
+	heal                    // a and b are connected again
+	see                     // the clients' network works again
+	thaw                    // the daemon of a goes on
+	start                   // a is started
+	arrive                  // a message that was held up arrives
 )
 
 // String returns the kind in a word, as the flag -only wants it.
 func (k turnKind) String() string {
-	return [...]string{"part", "unplug", "freeze", "kill", "crash", "stop", "wipe", "delay", "heal", "thaw", "start", "arrive"}[k]
+	return [...]string{"part", "unplug", "freeze", "kill", "crash", "stop", "wipe", "restore", "blind", "delay", "heal", "see", "thaw", "start", "arrive"}[k]
 }
 
 // faults returns how many faults the turn adds to a story.
@@ -57,6 +60,12 @@ func (t turn) String() string {
 		return a + " is stopped in order"
 	case wipe:
 		return "the witness loses its data"
+	case restore:
+		return "the witness is restored from a backup"
+	case blind:
+		return "the clients' network fails between the nodes"
+	case see:
+		return "the clients' network works again"
 	case delay:
 		return fmt.Sprintf("a message from %s to %s does not arrive yet", a, b)
 	case heal:

@@ -39,6 +39,7 @@ type World struct {
 	flight []message
 	held   []message              // held up by a fault
 	parted [members][members]bool // by the lower number first
+	blind  bool                   // adverts and ARP do not pass between the nodes
 	beat   time.Time              // when the next beat is due
 
 	check *sim.Checker
@@ -77,6 +78,9 @@ func newWorld(l Limits, trace bool) *World {
 		for end := w.now.Add(settled); w.now.Before(end) && w.check.Fine(); {
 			w.step(w.next())
 		}
+	}
+	if etcd, ok := w.third.(*store); ok {
+		etcd.backup = etcd.data
 	}
 	return w
 }
@@ -202,6 +206,13 @@ func (w *World) lasting() []turn {
 			all = append(all, turn{kind: crash, a: i}, turn{kind: freeze, a: i}, turn{kind: stop, a: i}, turn{kind: unplug, a: i})
 		}
 	}
+	// Without the management network the witness is cut off, and the nodes have their added path.
+	all = append(all, turn{kind: unplug, a: w1})
+	if w.blind {
+		all = append(all, turn{kind: see})
+	} else {
+		all = append(all, turn{kind: blind})
+	}
 	for a := range members {
 		for b := a + 1; b < members; b++ {
 			if w.parted[a][b] {
@@ -241,6 +252,8 @@ func (w *World) take(n next, t turn) {
 	switch {
 	case t.kind == part || t.kind == heal:
 		w.parted[t.a][t.b] = t.kind == part
+	case t.kind == blind || t.kind == see:
+		w.blind = t.kind == blind
 	case t.kind == unplug:
 		for o := range members {
 			w.parted[min(t.a, o)][max(t.a, o)] = o != t.a

@@ -32,6 +32,9 @@ func (w *World) drawFaults() {
 	if w.Shape.Patches {
 		w.faults = append(w.faults, slices.Repeat([]func(*World, *Host){(*World).faultPatch}, len(w.faults))...)
 	}
+	if w.Shape.Added {
+		w.faults = append(w.faults, slices.Repeat([]func(*World, *Host){(*World).faultSwitch}, 1+len(w.faults)/6)...)
+	}
 }
 
 // faultCut cuts one link, in one or both directions, for some or all kinds of traffic.

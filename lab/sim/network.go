@@ -123,7 +123,7 @@ func (w *World) isolate(i int) {
 // reaches reports whether messages of this kind pass in both directions, without loss and fast enough.
 func (w *World) reaches(a, b int, k Kind) bool {
 	there, back := &w.net.links[a][b], &w.net.links[b][a]
-	return !there.cut[k] && !back.cut[k] && there.loss+back.loss+w.net.loss == 0 &&
+	return (!there.cut[k] && !back.cut[k] || k == Mesh && w.detours(a, b)) && there.loss+back.loss+w.net.loss == 0 &&
 		there.delay+back.delay+2*w.net.delay <= w.least.Timing.Renew/6
 }
 

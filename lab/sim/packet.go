@@ -58,7 +58,7 @@ func (m *membership) post(to int, p packet) bool {
 		m.recent[to] = append(m.recent[to], p)
 	}
 	w.record(p)
-	if !w.passes(m.self, to, Mesh) {
+	if !w.carries(m.self, to) {
 		return false
 	}
 	w.fly(w.latency(m.self, to, Mesh), p)
@@ -90,7 +90,7 @@ func (m *membership) take(self party, p packet) {
 	}
 	switch {
 	case !v.Proven:
-		if v.Greet && w.passes(m.self, p.by, Mesh) {
+		if v.Greet && w.carries(m.self, p.by) {
 			answer := packet{by: m.self, at: p.by, proof: m.fresh.Greeting(p.proof, now), greeting: true}
 			w.record(answer)
 			w.fly(w.latency(m.self, p.by, Mesh), answer)

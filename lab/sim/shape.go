@@ -46,6 +46,8 @@ type Shape struct {
 	Database bool
 	// Patches says that most faults are clean stops: see patchday.go.
 	Patches bool
+	// Added says that the mesh is on a management network, and has added paths: see paths.go.
+	Added bool
 	// Parting is the vote that a node leaves at a clean stop. No file can change its time, but stories have to outlast it.
 	Parting arbiter.PartingVote
 }
@@ -181,6 +183,9 @@ func (s Shape) String() string {
 	}
 	if s.Database {
 		b.WriteString(", database")
+	}
+	if s.Added {
+		b.WriteString(", two networks")
 	}
 	if s.Parting.For > 0 {
 		fmt.Fprintf(&b, ", parting votes for %v (always: %t)", s.Parting.For, s.Parting.Always)

@@ -24,6 +24,7 @@ var (
 	find    = flag.String("find", "", "play only until a story breaks the rule of this name, whatever else happens")
 	pairs   = flag.Bool("bucket", false, "TestSimStories plays pairs with a bucket")
 	patches = flag.Bool("patches", false, "TestSimStories plays pairs whose members are rebooted again and again")
+	paths   = flag.Bool("paths", false, "TestSimStories plays clusters with two networks")
 	digest  = flag.Bool("digest", false, "print a digest of each story's events and actions, and one of its status")
 	detail  = flag.Duration("detail", 0, "from when on these lines have every event and action too, in simulated time")
 )
@@ -194,10 +195,13 @@ func stories(rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
 // play plays the story of a seed, judged by one rule, or by all if rule is 0.
 func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
 	shape := sim.ShapeOf(seed)
-	if *pairs {
+	switch {
+	case *pairs:
 		shape = sim.PairOf(seed)
-	} else if *patches {
+	case *patches:
 		shape = sim.PatchDayOf(seed)
+	case *paths:
+		shape = sim.TwoNetworksOf(seed)
 	}
 	w := sim.NewWorld(seed, shape)
 	w.Check.Only = rule
@@ -226,7 +230,7 @@ func failure(seed uint64) string {
 	w := play(seed, 0, true)
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d (%v): %v\n", seed, w.Shape, w.Check.Problems)
-	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v -bucket=%t -patches=%t\n", seed, *length, *pairs, *patches)
+	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v -bucket=%t -patches=%t -paths=%t\n", seed, *length, *pairs, *patches, *paths)
 	b.WriteString(w.Timeline(*lines))
 	return b.String()
 }
