@@ -28,11 +28,14 @@ func (m *Mesh) insist(next *time.Timer) {
 	if len(lost) == 0 {
 		return
 	}
-	if now := boottime.Now(); now.Sub(m.kept) > keepEvery {
+	if now := boottime.Now(); now.Sub(m.kept) > keepEvery && m.keeping.CompareAndSwap(false, true) {
 		m.kept = now
-		if err := keepNeighbours(lost); err != nil {
-			m.cfg.Logger.Debug("keep the hardware addresses of silent mesh peers", "err", err)
-		}
+		m.work.Go(func() { // a router has many neighbours, and no report may wait for their list
+			defer m.keeping.Store(false)
+			if err := keepNeighbours(lost); err != nil {
+				m.cfg.Logger.Debug("keep the hardware addresses of silent mesh peers", "err", err)
+			}
+		})
 	}
 	m.sendReports(lost, false)
 	next.Reset(insistEvery + time.Duration(claims)*insistPerClaim)

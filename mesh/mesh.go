@@ -95,8 +95,9 @@ type Mesh struct {
 	knocking   knocking
 	unanswered unanswered
 
-	kept     time.Time  // when insist last kept the neighbours
-	mu       sync.Mutex // guards the fields below and those of peer that say so
+	kept     time.Time   // when insist last kept the neighbours
+	keeping  atomic.Bool // that is still going on
+	mu       sync.Mutex  // guards the fields below and those of peer that say so
 	list     *memberlist.Memberlist
 	up       bool                  // messages can be sent
 	view     map[string]netip.Addr // the members that memberlist considers alive, peers or not
