@@ -20,11 +20,12 @@ type observer struct {
 
 	vips []string // the names of the claims whose VIPs are observed
 
-	mu      sync.Mutex          // guards recs, runs, said and assured
-	recs    []*verify.Recorder  // by VIP
-	runs    map[string]lifetime // by host: the state of its daemon
-	said    []Said
-	assured []verify.Assured
+	mu       sync.Mutex          // guards recs, runs, said, assured and readings
+	recs     []*verify.Recorder  // by VIP
+	runs     map[string]lifetime // by host: the state of its daemon
+	said     []Said
+	assured  []verify.Assured
+	readings []verify.Reading
 }
 
 // lifetime says whether a daemon runs, and since when.

@@ -41,11 +41,15 @@ func (o *observer) askVerdicts(ctx context.Context, h *host, every time.Duration
 	client, run := controlClient(h), -1     // run is the index of the assurance that goes on
 	_ = steadily(ctx, every, func() error { //nolint:contextcheck // it ends with ctx, and never fails
 		asked := o.now()
-		ok := saysOK(ctx, client, h.Role)
+		answer, answered := askStatus(ctx, client, h.Role)
 		o.mu.Lock()
 		defer o.mu.Unlock()
+		if answered && h.Role == scenario.Node {
+			answer.Node, answer.At = h.Name, o.now()
+			o.readings = append(o.readings, answer)
+		}
 		switch {
-		case !ok:
+		case !answer.OK:
 			run = -1
 		case run < 0:
 			run, o.assured = len(o.assured), append(o.assured, verify.Assured{Member: h.Name, From: o.now(), To: asked})
@@ -56,8 +60,8 @@ func (o *observer) askVerdicts(ctx context.Context, h *host, every time.Duration
 	})
 }
 
-// saysOK reports whether a daemon answers in time, and with the verdict OK.
-func saysOK(ctx context.Context, client *http.Client, role scenario.Role) bool {
+// askStatus returns a daemon's verdict and forecast, if it answers in time.
+func askStatus(ctx context.Context, client *http.Client, role scenario.Role) (answer verify.Reading, answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, verdictEvery)
 	defer cancel()
 	path := "snapshot"
@@ -66,11 +70,11 @@ func saysOK(ctx context.Context, client *http.Client, role scenario.Role) bool {
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://member/v1/"+path, nil)
 	if err != nil {
-		return false
+		return answer, false
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return false // the daemon does not run, or is frozen
+		return answer, false // the daemon does not run, or is frozen
 	}
 	defer response.Body.Close()
 	type judged struct {
@@ -79,8 +83,16 @@ func saysOK(ctx context.Context, client *http.Client, role scenario.Role) bool {
 	var said struct {
 		judged
 		Clusters []judged `json:"clusters"`
+		Failover struct {
+			InMS int64 `json:"in_ms"`
+		} `json:"failover"`
 	}
-	return json.NewDecoder(response.Body).Decode(&said) == nil && slices.Contains(append(said.Clusters, said.judged), judged{health.OK.String()})
+	if json.NewDecoder(response.Body).Decode(&said) != nil {
+		return answer, false
+	}
+	answer.OK = slices.Contains(append(said.Clusters, said.judged), judged{health.OK.String()})
+	answer.Failover = time.Duration(max(0, said.Failover.InMS)) * time.Millisecond
+	return answer, true
 }
 
 // told returns the verdicts and the nodes' events. It is empty if the scenario makes them incomparable with what the client saw: the
@@ -92,7 +104,7 @@ func (p *player) told() (verify.Told, error) {
 		return verify.Told{}, nil
 	}
 	p.seen.mu.Lock()
-	told := verify.Told{Service: p.seen.service, Assured: slices.Clone(p.seen.assured)}
+	told := verify.Told{Service: p.seen.service, Assured: slices.Clone(p.seen.assured), Readings: slices.Clone(p.seen.readings)}
 	p.seen.mu.Unlock()
 	if slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Do == scenario.Clock }) {
 		return told, nil

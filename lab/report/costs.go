@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/lab/scenario"
+	"github.com/solovip/solovip/lab/verify"
 )
 
 // margin is how much longer than with keepalived a client may go without an answer before the table marks it.
@@ -67,6 +68,13 @@ func (p Printer) Costs(runs []*Run) {
 		row(overs)
 	}
 	row(splits)
+	calm, off := []string{"status OK before any fault"}, []string{"failover differs from forecast"}
+	for _, s := range c.systems {
+		share, miss := readinessCells(runs, s)
+		calm, off = append(calm, share), append(off, miss)
+	}
+	row(calm)
+	row(off)
 	_ = w.Flush() // it does not matter if the reader has gone
 }
 
@@ -84,4 +92,23 @@ func (g group) costCell() string {
 		return cell + " FAIL"
 	}
 	return cell
+}
+
+// readinessCells returns how often the nodes of a system said OK in the calm, and the worst error of their forecasts.
+func readinessCells(runs []*Run, system scenario.System) (share, miss string) {
+	var sum verify.Readiness
+	for _, r := range runs {
+		if r.System == system {
+			one := verify.ReadinessOf(r.Result.History)
+			sum.Calm, sum.OK, sum.Misses = sum.Calm+one.Calm, sum.OK+one.OK, append(sum.Misses, one.Misses...)
+		}
+	}
+	share, miss = "-", "-"
+	if sum.Calm > 0 {
+		share = fmt.Sprintf("%d of %d", sum.OK, sum.Calm)
+	}
+	if len(sum.Misses) > 0 {
+		miss = fmt.Sprintf("%.1f s at most", slices.Max(sum.Misses).Seconds())
+	}
+	return share, miss
 }

@@ -19,6 +19,9 @@ func costing(name string, system scenario.System, unserved, two time.Duration) *
 		Spans: []verify.Span{{Source: verify.ARP, Node: "n1", From: ready, To: end}},
 		Gaps:  []verify.Gap{{Source: verify.UDP, To: ready + unserved}}, // the start does not count
 	}
+	if system.Solovip() {
+		h.Told.Readings = []verify.Reading{{Node: "n1", At: ready, OK: unserved == 0}}
+	}
 	if two > 0 {
 		h.Spans = append(h.Spans, verify.Span{Source: verify.ARP, Node: "n2", From: end / 2, To: end/2 + two - ms})
 	}
@@ -49,6 +52,8 @@ never-ready                      0.0 / 0.0   not run
 no-measure                       not run     9.0 / 0.0
 * over 3 s more than keepalived  0           1
 scenarios with two holders       1           1
+status OK before any fault       -           4 of 7
+failover differs from forecast   -           -
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)

@@ -17,6 +17,8 @@ topology
     client c1 10.77.0.50
     router r1 10.77.0.1
     service plain
+configure bucket
+    cluster parting_vote always
 steps
     start
     await n1 serves for 5s within 40s

@@ -16,7 +16,8 @@ func TestEverydayFaults(t *testing.T) {
 			t.Errorf("%s is there twice, or among the shipped scenarios", s.Name)
 		}
 		taken = append(taken, s.Name)
-		if !s.Plain || len(s.Settings)+len(s.Files) > 0 || !s.On(Keepalived) {
+		others := slices.DeleteFunc(slices.Clone(s.Settings), func(set Setting) bool { return set.Block == ClusterBlock })
+		if !s.Plain || len(others)+len(s.Files) > 0 || !s.On(Keepalived) {
 			t.Errorf("%s is not played on keepalived with the same file", s.Name)
 		}
 		for _, system := range []System{Lease, Quorum, Bucket} {

@@ -9,9 +9,10 @@ import (
 // Told is what the members have told their operator during a run. It is held against what the client saw.
 type Told struct {
 	// Service is the source that shows whether the client was served. Empty: no member can see the client's faults, and nothing is judged.
-	Service Source    `json:"service,omitempty"`
-	Assured []Assured `json:"assured,omitempty"`
-	Events  []Event   `json:"events,omitempty"`
+	Service  Source    `json:"service,omitempty"`
+	Assured  []Assured `json:"assured,omitempty"`
+	Readings []Reading `json:"readings,omitempty"`
+	Events   []Event   `json:"events,omitempty"`
 }
 
 // Assured says that a member's verdict was OK each time that it was asked between two instants.
