@@ -70,6 +70,13 @@ func (h *host) start(argv []string, ended func(how string, wanted bool)) error {
 	return nil
 }
 
+// runs reports whether the host's daemon runs.
+func (h *host) runs() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.main != nil
+}
+
 // reload makes the host's daemon reload its configuration.
 func (h *host) reload() error {
 	h.mu.Lock()

@@ -158,8 +158,12 @@ func (p *player) watch(ctx context.Context) (context.Context, error) {
 	ctx, p.cancel = context.WithCancel(ctx)
 	p.watching, ctx = errgroup.WithContext(ctx)
 	p.watching.Go(func() error { return p.sampler.run(ctx, p.seen, p.rarely(sampling)) })
+	every := p.rarely(verdictEvery)
+	if s.Plain {
+		every = 2 * verdictEvery // a blip must not fit between two verdicts
+	}
 	for _, m := range slices.Concat(s.Named(scenario.Node), s.Named(scenario.Witness)) {
-		go p.seen.askVerdicts(ctx, p.net.hosts[m.Name], p.rarely(verdictEvery))
+		go p.seen.askVerdicts(ctx, p.net.hosts[m.Name], every)
 	}
 	if !s.Plain { // many of those run at once, so they do without what is only shown
 		web := newHTTPVoice()

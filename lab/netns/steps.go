@@ -82,7 +82,7 @@ func (p *player) step(ctx context.Context, step scenario.Step) (met bool, err er
 	case scenario.Kill, scenario.Freeze, scenario.KillWorker, scenario.FreezeWorker, scenario.KillGuardian, scenario.EndService, scenario.HangService, scenario.BreakService, scenario.FlushRules, scenario.Assign, scenario.Fill, scenario.PowerOff, scenario.Unplug, scenario.Cut, scenario.Drop, scenario.Wipe, scenario.Forge,
 		scenario.DeleteInterface, scenario.RenameInterface, scenario.LoseAddresses, scenario.ChangeAddress, scenario.LinkDown, scenario.Flap, scenario.SlowDisk, scenario.Load, scenario.Block, scenario.Clock,
 		scenario.Mute, scenario.SwitchOff, scenario.SlowLink:
-		kills := slices.Contains([]scenario.Verb{scenario.Kill, scenario.KillWorker, scenario.FreezeWorker, scenario.PowerOff}, step.Do)
+		kills := slices.Contains([]scenario.Verb{scenario.Kill, scenario.KillWorker, scenario.FreezeWorker, scenario.PowerOff}, step.Do) && p.net.hosts[step.Host].runs()
 		p.seen.note(verify.Mark{At: p.seen.now(), Kind: verify.Fault, Node: step.Host, Text: step.String(), Kills: kills})
 	}
 	return true, p.change(ctx, step)

@@ -100,7 +100,9 @@ func askStatus(ctx context.Context, client *http.Client, role scenario.Role) (an
 func (p *player) told() (verify.Told, error) {
 	s := p.job.Scenario
 	client := s.Named(scenario.Client)[0].Name
-	if slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Host == client || step.Peer == client }) {
+	if slices.ContainsFunc(s.Steps, func(step scenario.Step) bool {
+		return step.Do != scenario.Await && (step.Host == client || step.Peer == client)
+	}) {
 		return verify.Told{}, nil
 	}
 	p.seen.mu.Lock()

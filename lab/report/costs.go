@@ -68,13 +68,13 @@ func (p Printer) Costs(runs []*Run) {
 		row(overs)
 	}
 	row(splits)
-	calm, off := []string{"status OK before any fault"}, []string{"failover differs from forecast"}
+	calm, forecasts := []string{"status OK before any fault"}, []string{"forecast right within 1 s"}
 	for _, s := range c.systems {
-		share, miss := readinessCells(runs, s)
-		calm, off = append(calm, share), append(off, miss)
+		share, right := readinessCells(runs, s)
+		calm, forecasts = append(calm, share), append(forecasts, right)
 	}
 	row(calm)
-	row(off)
+	row(forecasts)
 	_ = w.Flush() // it does not matter if the reader has gone
 }
 
@@ -94,8 +94,8 @@ func (g group) costCell() string {
 	return cell
 }
 
-// readinessCells returns how often the nodes of a system said OK in the calm, and the worst error of their forecasts.
-func readinessCells(runs []*Run, system scenario.System) (share, miss string) {
+// readinessCells returns how often the nodes of a system said OK in the calm, and how often their forecasts were right.
+func readinessCells(runs []*Run, system scenario.System) (share, right string) {
 	var sum verify.Readiness
 	for _, r := range runs {
 		if r.System == system {
@@ -103,12 +103,13 @@ func readinessCells(runs []*Run, system scenario.System) (share, miss string) {
 			sum.Calm, sum.OK, sum.Misses = sum.Calm+one.Calm, sum.OK+one.OK, append(sum.Misses, one.Misses...)
 		}
 	}
-	share, miss = "-", "-"
+	share, right = "-", "-"
 	if sum.Calm > 0 {
 		share = fmt.Sprintf("%d of %d", sum.OK, sum.Calm)
 	}
 	if len(sum.Misses) > 0 {
-		miss = fmt.Sprintf("%.1f s at most", slices.Max(sum.Misses).Seconds())
+		all := len(sum.Misses)
+		right = fmt.Sprintf("%d of %d", len(slices.DeleteFunc(sum.Misses, func(by time.Duration) bool { return by > time.Second })), all)
 	}
-	return share, miss
+	return share, right
 }

@@ -53,7 +53,7 @@ no-measure                       not run     9.0 / 0.0
 * over 3 s more than keepalived  0           1
 scenarios with two holders       1           1
 status OK before any fault       -           4 of 7
-failover differs from forecast   -           -
+forecast right within 1 s        -           -
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
