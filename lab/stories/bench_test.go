@@ -2,6 +2,7 @@ package stories_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,6 +102,8 @@ type machine struct {
 	log  *os.File // nil: the file "log" in dir
 	// under is a command that starts the daemon and takes its place; empty: it is started directly.
 	under []string
+	// program is the solovip that it runs; empty: the one that all machines share.
+	program string
 }
 
 // newBench creates a bench. It skips the test where that is impossible.
@@ -178,7 +181,7 @@ func (m *machine) solovip(conf string) {
 	if err != nil {
 		m.b.t.Fatal(err)
 	}
-	m.start(bin, "node", "-D", "-f", conf, "--run-dir", filepath.Join(m.dir, "run"), "--state-dir", filepath.Join(m.dir, "state"))
+	m.start(cmp.Or(m.program, bin), "node", "-D", "-f", conf, "--run-dir", filepath.Join(m.dir, "run"), "--state-dir", filepath.Join(m.dir, "state"))
 }
 
 // keepalived starts the real keepalived with a configuration.

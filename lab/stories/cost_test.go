@@ -27,9 +27,6 @@ const perLink = 255
 //
 //	go test ./lab/stories -run - -bench Instances/master/1020
 func BenchmarkInstances(b *testing.B) {
-	if _, err := binary(); err != nil { // building it must not count as the first start
-		b.Fatal(err)
-	}
 	for _, role := range []string{"master", "backup", "alone"} {
 		for _, instances := range []int{1, perLink, 4 * perLink} {
 			for _, system := range []string{"keepalived", "vrrp", "lease"} {
@@ -51,6 +48,12 @@ func measureInstances(b *testing.B, instances int, system, role string) {
 	b.Helper()
 	const window = 20 * time.Second
 	n1, n2, start, extra := manyPair(b, instances, system)
+	bin, err := binary()
+	if err != nil {
+		b.Fatal(err)
+	}
+	n2.program = filepath.Join(n2.dir, "solovip") // on real hosts the nodes share no pages
+	n2.b.run("cp", bin, n2.program)
 	startOther := func(priority int) {
 		conf := n2.write("a.conf", extra+manyInstances(instances, priority), 0o644)
 		if system == "lease" {
@@ -160,20 +163,31 @@ func BenchmarkMoves(b *testing.B) {
 	}
 }
 
-// BenchmarkPromises measures the processor time of a node that holds 1020 claims by the promises of one other node, in percent of a core.
+// BenchmarkPromises measures the processor time of a node that holds 1020 claims by the promises of one other node, in percent of a core,
+// and how many addresses it has lost meanwhile. In mode lease the witness has fallen silent.
 //
 //	go test ./lab/stories -run - -bench Promises -benchtime 1x
 func BenchmarkPromises(b *testing.B) {
 	const instances = 4 * perLink
-	n1, n2, start, extra := manyPair(b, instances, "quorum")
-	start(n1, n1.write("a.conf", extra+manyInstances(instances, 200), 0o644))
-	start(n2, n2.write("a.conf", extra+manyInstances(instances, 100), 0o644))
-	<-time.After(20 * time.Second) // it may never have all of them
-	before, at := n1.processorTime(), time.Now()
-	<-time.After(15 * time.Second)
-	b.ReportMetric(100*(n1.processorTime()-before).Seconds()/time.Since(at).Seconds(), "cpu-%")
-	b.ReportMetric(float64(instances-n1.virtual()), "lost")
-	b.ReportMetric(0, "ns/op")
+	for _, system := range []string{"lease", "quorum"} {
+		b.Run(system, func(b *testing.B) {
+			n1, n2, start, extra := manyPair(b, instances, system)
+			start(n1, n1.write("a.conf", extra+manyInstances(instances, 200), 0o644))
+			start(n2, n2.write("a.conf", extra+manyInstances(instances, 100), 0o644))
+			<-time.After(20 * time.Second) // it may never have all of them
+			if system == "lease" {
+				n1.b.run("ip", "-n", n1.b.ns("w1"), "link", "set", "eth0", "down")
+			}
+			before, at, lost := n1.processorTime(), time.Now(), 0
+			for range 30 {
+				<-time.After(time.Second)
+				lost = max(lost, instances-n1.virtual())
+			}
+			b.ReportMetric(100*(n1.processorTime()-before).Seconds()/time.Since(at).Seconds(), "cpu-%")
+			b.ReportMetric(float64(lost), "lost")
+			b.ReportMetric(0, "ns/op")
+		})
+	}
 }
 
 // manyInstances returns the configuration of n instances, each with one address.
