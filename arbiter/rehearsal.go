@@ -17,6 +17,7 @@ type Rehearsal struct {
 	At        int64   `json:"at,omitempty"`        // when the oldest check that has passed was made, on the clock of Report.Clock
 	Failed    string  `json:"failed,omitempty"`    // why a takeover would not serve clients; empty: no check has failed
 	Unchecked []Check `json:"unchecked,omitempty"` // those that cannot be made here, or have no result yet
+	LagMS     int64   `json:"lag_ms,omitempty"`    // what the slow answers of its voters would add to a takeover
 }
 
 // AboutRehearsal stands in place of a claim in a RequestHolds that only measures how long the answer takes.

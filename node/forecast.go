@@ -40,6 +40,9 @@ func (s sight) lettingGo() string {
 	return s.peerThat(func(r arbiter.ClaimReport) bool { return r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() })
 }
 
+// lagStep keeps the forecast steady while the voters are near.
+const lagStep = 200 * time.Millisecond
+
 // outcome is what one node would decide after a loss.
 type outcome struct {
 	grant.Chance
@@ -64,6 +67,11 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 		Claim: f.cfg.Name, Node: node, Holds: holds, Lost: lost, Lacks: func(member string) string { return n.cannotVote(f.now, member, node, silent) },
 		Advert: advert, Down: f.patience(),
 	})}
+	if p := n.peers.by[node]; p != nil {
+		o.Lag = time.Duration(p.report.Rehearsal.LagMS) * time.Millisecond
+	}
+	o.Lag = o.Lag.Truncate(lagStep)
+	o.After.Latest += o.Lag
 	in.Holding, in.Want, in.By, in.Until = holds, arbiter.WantVacant, o.By, time.Time{}
 	if o.By != arbiter.ByNothing {
 		in.Until = f.now.Add(n.cfg.Timing.Hold)
@@ -92,14 +100,14 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	return o
 }
 
-// blocked says why this node could not take over from a holder that is lost now, although it is not barred. That is the same for all claims.
-func (n *Node) blocked(now time.Time) arbiter.Reason {
+// ifHolderLost returns what this node would decide if a holder were lost now, unless it is barred. That is the same for all claims.
+func (n *Node) ifHolderLost(now time.Time) outcome {
 	if i := slices.IndexFunc(n.inOrder(), func(c *claim) bool { return c.is(Idle) && c.said.Barred == "" }); i >= 0 {
 		if f := n.inOrder()[i].at(now).forecast(); f.holder.name != "" {
-			return f.after(n.cfg.Name, false, f.holder.name).blocked
+			return f.after(n.cfg.Name, false, f.holder.name)
 		}
 	}
-	return arbiter.Reason{}
+	return outcome{}
 }
 
 // candidates returns the nodes other than the holder in the order in which they would take the claim; those that would

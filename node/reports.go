@@ -89,10 +89,10 @@ func (r *reports) publish(now time.Time) {
 	r.at = now
 	next := r.report(now)
 	if !next.Same(r.last) || !now.Before(r.next) {
-		why := r.n.blocked(now)
-		next.Blocked, next.BlockedCode = why.Text, why.Code
+		o := r.n.ifHolderLost(now)
+		next.Blocked, next.BlockedCode = o.blocked.Text, o.blocked.Code
 		if next.Rehearsal, _ = r.n.rehearsed(now); r.n.rehearsal.checks != nil {
-			next.Needs = r.n.needed(now)
+			next.Needs, next.Rehearsal.LagMS = r.n.needed(now), o.Lag.Milliseconds()
 		}
 		r.last = next
 		r.seq++

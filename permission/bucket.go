@@ -30,6 +30,7 @@ type Bucket struct {
 	wish  wishes
 
 	answered time.Time
+	took     time.Duration // how long that answer took
 	reads    failures
 	writes   failures
 	refused  bool // the last swap has had a conflict, and no read has shown why yet
@@ -56,7 +57,9 @@ func (b bucketSource) Could(_ time.Time, o grant.Outlook) grant.Chance {
 	if slices.Contains(o.Lost, theBucket) || b.Trouble() != nil {
 		return grant.Chance{Text: "the bucket cannot vote"}
 	}
-	return grant.Chance{By: arbiter.ByBucket, Text: "by the vote of the bucket", After: grant.TakeOver(b.k.set.Mode, b.k.set.Timing, o.Advert, o.Down).ByBucket()}
+	const trips = 4 // a read that is under way, the one from which the wait counts, one after it, and the write
+	after := grant.TakeOver(b.k.set.Mode, b.k.set.Timing, o.Advert, o.Down).ByBucket()
+	return grant.Chance{By: arbiter.ByBucket, Text: "by the vote of the bucket", After: after, Lag: trips * b.took}
 }
 
 func (b bucketSource) State(time.Time) grant.State {
@@ -297,7 +300,7 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	if r.Err != nil {
 		return
 	}
-	if b.answered, b.slow = now, b.slow+1; now.Sub(out.Sent) <= bucket.Slow {
+	if b.answered, b.took, b.slow = now, now.Sub(out.Sent), b.slow+1; b.took <= bucket.Slow {
 		b.slow = 0
 	}
 	switch {

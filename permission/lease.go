@@ -59,7 +59,8 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	case o.Lost != nil && !o.Holds && l.elsewhere() != "":
 		return grant.Chance{Text: l.elsewhere() + " uses another witness"}
 	}
-	return grant.Chance{By: arbiter.ByLease, Text: "by its lease", After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)}
+	const trips = 2 // the holder's last renewal and the news of it, and the take
+	return grant.Chance{By: arbiter.ByLease, Text: "by its lease", After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down), Lag: trips * l.Took()}
 }
 
 func (l *leases) State(now time.Time) grant.State {

@@ -11,7 +11,8 @@ import (
 type rehearsal struct {
 	id      uint64
 	asked   time.Time
-	waiting []string // the voters that were heard then, and have not answered in time
+	waiting []string      // the voters that were heard then, and have not answered in time
+	took    time.Duration // how long the slowest answer in time took
 }
 
 // Rehearse asks the voters, and returns one that has not answered the last question in time; empty: all have. A lease needs no votes.
@@ -24,7 +25,7 @@ func (k *Keeper) Rehearse(now time.Time) (late string) {
 	if i := slices.IndexFunc(k.rehearsal.waiting, heard); i >= 0 {
 		late = k.rehearsal.waiting[i]
 	}
-	k.rehearsal = rehearsal{id: k.NewRequest(), asked: now}
+	k.rehearsal = rehearsal{id: k.NewRequest(), asked: now, took: k.rehearsal.took}
 	for _, name := range names {
 		if heard(name) {
 			k.rehearsal.waiting = append(k.rehearsal.waiting, name)
@@ -38,5 +39,8 @@ func (k *Keeper) Rehearse(now time.Time) (late string) {
 func (r *rehearsal) answered(now time.Time, a arbiter.Answer, hold time.Duration) {
 	if a.ID == r.id && now.Sub(r.asked) <= hold/2 {
 		r.waiting = slices.DeleteFunc(r.waiting, func(name string) bool { return name == a.From })
+		if len(r.waiting) == 0 {
+			r.took = now.Sub(r.asked)
+		}
 	}
 }

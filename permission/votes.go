@@ -53,6 +53,8 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 		}
 	}
 	c := grant.Chance{By: arbiter.ByPromises, Text: "by promises of a majority of voters", After: grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)}
+	const trips = 3 // the holder's last request, a round that comes too early, and the one that counts
+	c.Lag = trips * k.rehearsal.took
 	switch {
 	case len(names)-len(missing) < needed:
 		return grant.Chance{Text: strings.Join(missing, ", ") + " cannot promise"}

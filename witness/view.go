@@ -349,3 +349,6 @@ func (l *Lease) Answered() (time.Time, error) { return l.answered, l.err }
 
 // Timing returns the timing of the lease.
 func (l *Lease) Timing() Timing { return l.cfg.Timing }
+
+// Took returns how long the last answer of the witness took.
+func (l *Lease) Took() time.Duration { return l.took }

@@ -41,14 +41,14 @@ var aside = map[string]bool{ //nolint:gochecknoglobals // a table
 	"explore.World.check": true, "explore.World.trace": true, "explore.World.lines": true,
 	"executor.Executor.Config": true, "executor.Executor.resources": true,
 	"node.Node.cfg": true, "node.Node.rehearsal": true, "node.Node.out": true, "node.Node.history": true, "node.claim.cfg": true, "node.Node.kept": true,
-	"arbiter.Report.Clock": true, "arbiter.Report.Problems": true, "arbiter.Report.Blocked": true, "arbiter.Report.BlockedCode": true, "arbiter.ClaimReport.Since": true, "arbiter.Verdict.Why": true, "arbiter.Verdict.Code": true,
+	"arbiter.Report.Clock": true, "arbiter.Report.Rehearsal": true, "arbiter.Report.Problems": true, "arbiter.Report.Blocked": true, "arbiter.Report.BlockedCode": true, "arbiter.ClaimReport.Since": true, "arbiter.Verdict.Why": true, "arbiter.Verdict.Code": true,
 	"witness.Lease.looked": true, "witness.seenNode.live": true,
 	"vrrp.Machine.counters": true, "node.held.adopted": true, "node.instance.left": true, "node.idle.told": true, "node.idle.last": true, "node.idle.lastAt": true,
 	// What follows from the others, or only says when addresses get a longer lifetime.
 	"node.claim.turn": true, "node.agenda.wide": true, "node.agenda.swept": true, "node.lifetime.extend": true, "explore.kernel.gone": true,
 	"node.held.extension": true, "node.instance.advert": true, "vrrp.Machine.advert": true,
 
-	"permission.Bucket.answered": true, "permission.Bucket.reads": true, "permission.failures.count": true, "permission.Bucket.troubled": true,
+	"permission.Bucket.answered": true, "permission.Bucket.took": true, "permission.Bucket.reads": true, "permission.failures.count": true, "permission.Bucket.troubled": true,
 
 	// Numbers that only have to grow.
 	"witness.NodeRecord.Beat": true, "witness.Lease.beat": true, "witness.flight.beat": true, "witness.Lease.nextID": true, "permission.age.beats": true, "permission.Keeper.request": true,

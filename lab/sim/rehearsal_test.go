@@ -81,6 +81,28 @@ func TestSimFailoverTakesAsLongAsTheStatusSays(t *testing.T) {
 	})
 }
 
+// Both nodes forecast the time that a backup needs whose third voter is far away. Each delay is random, so not each round shows it.
+func TestSimForecastCountsAFarVoter(t *testing.T) {
+	eachSource(t, func(s stage) {
+		near, _ := s.Host("n1").Status()
+		longest := map[string]int64{"n1": 0, "n2": 0}
+		for _, node := range []string{"n1", "n2"} {
+			s.Delay(node, "w1", 250*time.Millisecond)
+			s.Delay("w1", node, 250*time.Millisecond)
+		}
+		for range 8 {
+			s.rehearses(1, nil)
+			for node := range longest {
+				far, _ := s.Host(node).Status()
+				longest[node] = max(longest[node], far.Failover.InMS)
+			}
+		}
+		if min(longest["n1"], longest["n2"]) <= near.Failover.InMS {
+			s.t.Errorf("%v: the forecasts are %v ms, and with a near voter %d", s.Shape, longest, near.Failover.InMS)
+		}
+	})
+}
+
 // Whoever is told yes is stopped, and whoever is told no is stopped too, to see that it was right.
 func TestSimOKToStop(t *testing.T) {
 	for _, c := range []struct {

@@ -24,6 +24,8 @@ type Chance struct {
 	By    arbiter.By // ByNothing: it could not
 	Text  string     // how it would hold, as in "by its lease", or else why it could not
 	After Window     // how long after the loss of the holder it would have the claim
+	// Lag is what slow answers would add to that on this node: the last round trip, times those that a takeover may wait for.
+	Lag time.Duration
 }
 
 // Window is the time within which something is expected.
