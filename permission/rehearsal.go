@@ -35,12 +35,13 @@ func (k *Keeper) Rehearse(now time.Time) (late string) {
 	return late
 }
 
-// answered notes an answer. A take waits for at most half of the hold time: see votes.overdue.
+// answered notes an answer, but no further copy of it. A take waits for at most half of the hold time: see votes.overdue.
 func (r *rehearsal) answered(now time.Time, a arbiter.Answer, hold time.Duration) {
-	if a.ID == r.id && now.Sub(r.asked) <= hold/2 {
-		r.waiting = slices.DeleteFunc(r.waiting, func(name string) bool { return name == a.From })
-		if len(r.waiting) == 0 {
-			r.took = now.Sub(r.asked)
-		}
+	i := slices.Index(r.waiting, a.From)
+	if a.ID != r.id || i < 0 || now.Sub(r.asked) > hold/2 {
+		return
+	}
+	if r.waiting = slices.Delete(r.waiting, i, i+1); len(r.waiting) == 0 {
+		r.took = now.Sub(r.asked)
 	}
 }
