@@ -33,7 +33,7 @@ func TestEverydayTable(t *testing.T) {
 	var out strings.Builder
 	err := command(&out).Run([]string{
 		"solovip", "lab", "run", "--everyday", "--binary", solovip, "--repeat", "1", "--window", "8s", "--system", "keepalived,lease",
-		"everyday-slow-witness-power", file,
+		"everyday-calm", "everyday-slow-witness-power", file, // a fault may come before the first reading of the status
 	})
 	if coder, ok := errors.AsType[cli.ExitCoder](err); !ok || coder.ExitCode() != 1 {
 		t.Errorf("%v, want exit status 1", err)
