@@ -42,7 +42,7 @@ func TestEverydayTable(t *testing.T) {
 	for _, row := range []string{
 		`everyday-slow-witness-power +` + some + ` / ` + figure + ` +` + some + ` / 0\.0`,
 		`unsafe +` + figure + ` / ` + some + ` +` + figure + ` / ` + some + ` FAIL`,
-		`status OK before any fault +- +\d+ of [1-9]`,
+		`status OK before any fault .* [1-9]\d* of \d+$`,
 	} {
 		if !regexp.MustCompile(`(?m)^` + row).MatchString(out.String()) {
 			t.Errorf("no row %s in:\n%s", row, out.String())
