@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -51,46 +52,49 @@ func TestWebhookAlert(t *testing.T) {
 	if want := hex.EncodeToString(mac.Sum(nil)); signature != want {
 		t.Errorf("signature %s, want %s", signature, want)
 	}
-	if answer = http.StatusInternalServerError; post() == nil {
-		t.Error("the chat refused it, and the script reports success")
+	for _, answer = range []int{http.StatusInternalServerError, http.StatusPermanentRedirect} {
+		if post() == nil {
+			t.Errorf("the chat has answered %d, and the script reports success", answer)
+		}
 	}
 }
 
-// TestPagerDutyAlert: whoever is on call is called once for an incident, even if several members tell it, and the end resolves it.
+// TestPagerDutyAlert: whoever is on call is called once for each verdict, even if several members tell it, and the end resolves all.
 func TestPagerDutyAlert(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(key, []byte("k3y\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var body []byte
-	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { body, _ = io.ReadAll(r.Body) }))
-	defer service.Close()
-	for _, c := range []struct{ member, verdict, want string }{
-		{"lb01", "down", "trigger critical edge: DOWN: web on lb01: nginx.service does not run: \"exit status 1\" \\ $(reboot)"},
-		{"w1", "degraded", "trigger warning edge: DOWN: web on lb01: nginx.service does not run: \"exit status 1\" \\ $(reboot)"},
-		{"lb02", "ok", "resolve critical edge: OK: the incident is over"},
-	} {
-		text := incident
-		if c.verdict == "ok" {
-			text = "edge: OK: the incident is over"
-		}
-		cmd := exec.CommandContext(t.Context(), "alerts/pagerduty.sh", key, service.URL)
-		cmd.Env = append(os.Environ(), "SOLOVIP_TEXT="+text, "SOLOVIP_VERDICT="+c.verdict, `SOLOVIP_JSON={"cluster":"edge","member":"`+c.member+`","verdict":"`+c.verdict+`"}`)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+	var calls []string
+	open := map[string]bool{}
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var got struct {
 			Key     string `json:"routing_key"`
 			Action  string `json:"event_action"`
 			Same    string `json:"dedup_key"`
 			Payload struct{ Summary, Source, Severity string }
 		}
-		if err := json.Unmarshal(body, &got); err != nil {
-			t.Fatalf("%v: %s", err, body)
+		switch err := json.NewDecoder(r.Body).Decode(&got); {
+		case err != nil || got.Key != "k3y":
+			w.WriteHeader(http.StatusBadRequest)
+		case got.Action == "resolve":
+			delete(open, got.Same)
+		case !open[got.Same]:
+			open[got.Same], calls = true, append(calls, got.Payload.Source+" "+got.Payload.Severity+" "+got.Payload.Summary)
 		}
-		if is := got.Action + " " + got.Payload.Severity + " " + got.Payload.Summary; is != c.want || got.Key != "k3y" || got.Same != "solovip edge" || got.Payload.Source != c.member {
-			t.Errorf("the service got %s", body)
+	}))
+	defer service.Close()
+	for _, c := range [][2]string{{"w1", "degraded"}, {"lb01", "degraded"}, {"lb01", "down"}, {"w1", "down"}, {"lb02", "two holders"}, {"lb02", "ok"}} {
+		cmd := exec.CommandContext(t.Context(), "alerts/pagerduty.sh", key, service.URL)
+		cmd.Env = append(os.Environ(), "SOLOVIP_TEXT="+incident, `SOLOVIP_JSON={"cluster":"edge","member":"`+c[0]+`","verdict":"`+c[1]+`"}`)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
 		}
+	}
+	service.Close()
+	const summary = "edge: DOWN: web on lb01: nginx.service does not run: \"exit status 1\" \\ $(reboot)"
+	if want := []string{"w1 warning " + summary, "lb01 critical " + summary, "lb02 critical " + summary}; !slices.Equal(calls, want) || len(open) > 0 {
+		t.Errorf("the calls are %q, and %v are still open", calls, open)
 	}
 }
 

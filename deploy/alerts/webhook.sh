@@ -15,5 +15,10 @@ body=$(jq -cn --arg text "$SOLOVIP_TEXT" '{text: $text}')
 if [ $# -gt 1 ]; then
     signature=$(printf %s "$body" | openssl dgst -sha256 -hmac "$(cat "$2")" -r | cut -d ' ' -f 1)
 fi
-curl --fail --silent --show-error --max-time 20 --output /dev/null \
-    --header 'Content-Type: application/json' --header "X-Solovip-Signature: ${signature:-none}" --data-binary "$body" "$1"
+status=$(curl --silent --show-error --max-time 20 --output /dev/null --write-out '%{http_code}' \
+    --header 'Content-Type: application/json' --header "X-Solovip-Signature: ${signature:-none}" --data-binary "$body" "$1")
+# A redirect has delivered nothing.
+case $status in
+2??) ;;
+*) echo "the service answers with status $status" >&2 && exit 1 ;;
+esac
