@@ -37,7 +37,8 @@ groups:
           summary: "No backup would serve if a holder in cluster {{ $labels.cluster }} failed."
           runbook_url: https://github.com/solovip/solovip/blob/main/docs/operations.md#what-is-broken
       - alert: SolovipFlapping
-        expr: max by (cluster, claim) (increase(solovip_instance_master_total[15m])) > 2
+        # Three takes. increase() extrapolates, so two give a little more than 2.
+        expr: max by (cluster, claim) (increase(solovip_instance_master_total[15m])) > 2.5
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.claim }} in cluster {{ $labels.cluster }} keeps moving from node to node."

@@ -106,3 +106,10 @@ tests:
             exp_annotations:
               summary: "Nobody holds any claim in cluster edge: its addresses are down."
               runbook_url: https://github.com/solovip/solovip/blob/main/docs/operations.md#nobody-holds-the-address
+
+  - name: two takes, as in a drill, are no flapping
+    interval: 13s
+    input_series:
+      - {series: 'solovip_instance_master_total{job="solovip", instance="lb02:9650", cluster="edge", claim="web", vrrp_instance="web"}', values: 0x100 1x20 2x100}
+    alert_rule_test:
+      - {alertname: SolovipFlapping, eval_time: 35m, exp_alerts: []}
