@@ -7,6 +7,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"github.com/google/nftables/xt"
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -18,7 +19,10 @@ type Filter struct {
 }
 
 // Finder finds filters. The zero Finder is ready for use, by one goroutine.
-type Finder struct{ conn *nftables.Conn }
+type Finder struct {
+	conn *nftables.Conn
+	raw  *netlink.Conn // the socket of conn
+}
 
 // families are the families of tables that can have a filter, by their names in nft.
 var families = map[nftables.TableFamily]string{ //nolint:gochecknoglobals // a table
@@ -28,7 +32,8 @@ var families = map[nftables.TableFamily]string{ //nolint:gochecknoglobals // a t
 // Find returns the filters at the hooks prerouting and input.
 func (f *Finder) Find() (all []Filter, err error) {
 	if f.conn == nil {
-		if f.conn, err = nftables.New(nftables.AsLasting()); err != nil {
+		keep := nftables.WithSockOptions(func(raw *netlink.Conn) error { f.raw = raw; return nil })
+		if f.conn, err = nftables.New(nftables.AsLasting(), keep); err != nil {
 			return nil, fmt.Errorf("open nftables: %w", err)
 		}
 	}
@@ -37,7 +42,7 @@ func (f *Finder) Find() (all []Filter, err error) {
 		if families[c.Table.Family] == "" || c.Hooknum == nil || *c.Hooknum != *nftables.ChainHookPrerouting && *c.Hooknum != *nftables.ChainHookInput {
 			continue
 		}
-		rules, unread := f.conn.GetRules(c.Table, c)
+		rules, unread := rulesOf(f.raw, c)
 		err = errors.Join(err, unread)
 		for _, r := range rules {
 			if found, is := filterOf(c, r); is {
