@@ -78,6 +78,7 @@ func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 			case err == nil:
 				ended++
 			case errors.Is(err, unix.ENOENT): // it has just ended
+			case errors.Is(err, unix.EOPNOTSUPP) && c.state != unix.BPF_TCP_ESTABLISHED: // before Linux 6.0: its program has closed it
 			case errors.Is(err, unix.EOPNOTSUPP):
 				return ended, fmt.Errorf("end connections: %w", errors.ErrUnsupported)
 			default:

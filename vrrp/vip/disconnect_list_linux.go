@@ -23,6 +23,7 @@ const (
 // connection is a socket of this host: its family, and its struct inet_diag_sockid.
 type connection struct {
 	family byte
+	state  byte
 	id     [sockIDBytes]byte
 }
 
@@ -46,7 +47,7 @@ func listConnections(ctx context.Context, fd int, addrs []netip.Addr, found chan
 					}
 				} else if len(m.Data) >= sockIDAt+sockIDBytes && isOneOf(addrs, family, m.Data[sockIDAt:]) {
 					select {
-					case found <- connection{family, [sockIDBytes]byte(m.Data[sockIDAt:])}:
+					case found <- connection{family, m.Data[1], [sockIDBytes]byte(m.Data[sockIDAt:])}:
 					case <-ctx.Done():
 						return nil
 					}
