@@ -31,6 +31,7 @@ func genhashCommand() *cli.Command {
 			&cli.StringFlag{Name: "protocol", Aliases: []string{"P"}, Usage: "`VERSION` of HTTP: 1.0, 1.0c, 1.1, or 2 with -S", Value: "1.0"},
 			&cli.UintFlag{Name: "timeout", Aliases: []string{"t"}, Usage: "`SECONDS` that it may take", Value: 5},
 			&cli.UintFlag{Name: "fwmark", Aliases: []string{"m"}, Usage: "`MARK` of the packets"},
+			&cli.BoolFlag{Name: "fail", Usage: "exit with 1 unless the status of the page is 2xx, for a vrrp_script"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print the header and the body too"},
 		},
 		Action: func(c *cli.Context) error {
@@ -48,6 +49,9 @@ func genhashCommand() *cli.Command {
 				err = printPage(c.App.Writer, page)
 			}
 			_, last := fmt.Fprintf(c.App.Writer, "%s\n", page.Digest)
+			if c.Bool("fail") && page.Status/100 != 2 {
+				last = fmt.Errorf("the server answers %q", page.StatusText)
+			}
 			return errors.Join(err, last)
 		},
 	}

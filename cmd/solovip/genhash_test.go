@@ -90,3 +90,19 @@ func TestGenhashRefuses(t *testing.T) {
 		t.Errorf("exit %d, %q %q", code, &out, &errOut)
 	}
 }
+
+func TestGenhashFailsOnlyIfAsked(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/sick" {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	defer server.Close()
+	_, port, _ := strings.Cut(server.Listener.Addr().String(), ":")
+	for flags, want := range map[string]int{"-u /sick": 0, "-u /sick --fail": 1, "-u /well --fail": 0} {
+		var out bytes.Buffer
+		if code := run(t.Context(), strings.Fields("solovip genhash -s 127.0.0.1 -p "+port+" "+flags), &out, &out); code != want {
+			t.Errorf("%s: exit %d, want %d: %s", flags, code, want, &out)
+		}
+	}
+}

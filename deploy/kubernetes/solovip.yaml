@@ -16,9 +16,9 @@ data:
         key_file /etc/solovip/mesh.key
     }
 
-    # Fails if the API server of this host does not answer. The image has no shell and no curl.
+    # Fails if the API server of this host does not answer with 2xx. The image has no shell and no curl.
     vrrp_script api_server {
-        script "/usr/bin/solovip genhash -S -s 127.0.0.1 -p 6443 -u /livez -t 2"
+        script "/usr/bin/solovip genhash --fail -S -s 127.0.0.1 -p 6443 -u /livez -t 2"
         interval 3
         fall 2
         rise 2
