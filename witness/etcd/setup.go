@@ -208,6 +208,9 @@ func (s Setup) Run(ctx context.Context) error {
 	} else if (h.Whole || h.Long) && !s.Compacts {
 		s.Say("NOTE: this etcd keeps its old revisions so far. If nobody compacts it, one pair of nodes fills it in five weeks: " + Compaction)
 	}
+	if s.Compacts && (s.Enable || !off) {
+		s.Say("NOTE: with authentication, releases of etcd since March 2026 let only root compact. There `compact on` does nothing: start etcd with --auto-compaction-retention=1h")
+	}
 	if off && !s.Enable {
 		s.Say("NOTE: authentication is off: whoever reaches this etcd can take every claim. --enable-auth turns it on, for all who use this etcd")
 	}
