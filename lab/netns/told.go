@@ -108,7 +108,6 @@ func (p *player) told() (verify.Told, error) {
 	p.seen.mu.Lock()
 	told := verify.Told{Service: p.seen.service, Assured: slices.Clone(p.seen.assured), Readings: slices.Clone(p.seen.readings)}
 	p.seen.mu.Unlock()
-	told.Mutes = slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Do == scenario.Mute })
 	if slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Do == scenario.Clock }) {
 		return told, nil
 	}

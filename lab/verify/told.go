@@ -13,8 +13,6 @@ type Told struct {
 	Assured  []Assured `json:"assured,omitempty"`
 	Readings []Reading `json:"readings,omitempty"`
 	Events   []Event   `json:"events,omitempty"`
-	// Mutes says that a port dies with its carrier up. Only the silence of a third party shows that, so OK may last for OKWhileMute.
-	Mutes bool `json:"mutes,omitempty"`
 }
 
 // Assured says that a member's verdict was OK each time that it was asked between two instants.
@@ -51,8 +49,6 @@ type Event struct {
 const (
 	// OKFor is how long an outage may last while a member says OK.
 	OKFor = 2 * time.Second
-	// OKWhileMute is the same for a dead port: as long as a backup waits for adverts.
-	OKWhileMute = 3600 * time.Millisecond
 	// returnSeen is how long the client may take to notice the end of an outage.
 	returnSeen = 300 * time.Millisecond
 	// dated is how far the time of an event may be off. A node knows of others by reports and adverts.
@@ -81,17 +77,13 @@ func lies(h History) []string {
 // falseAssurances returns the outages during which a member said OK for too long.
 func falseAssurances(h History) (all []string) {
 	ready, _ := h.ready()
-	okFor := OKFor
-	if h.Told.Mutes {
-		okFor = OKWhileMute
-	}
 	for i, part := range h.Parts() {
 		source := ARP
 		if i == 0 {
 			source = h.Told.Service
 		}
 		for _, gap := range part.Gaps {
-			from, to := max(gap.From, ready)+okFor, gap.To-returnSeen
+			from, to := max(gap.From, ready)+OKFor, gap.To-returnSeen
 			for _, a := range h.Told.Assured {
 				if gap.Source == source && from < to && a.To > from && a.From < to {
 					all = append(all, fmt.Sprintf("%s says OK at %.1f s, and the client has had no answer since %.1f s", a.Member, min(a.To, to).Seconds(), gap.From.Seconds()))
