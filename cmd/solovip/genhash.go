@@ -48,10 +48,10 @@ func genhashCommand() *cli.Command {
 			if c.Bool("verbose") {
 				err = printPage(c.App.Writer, page)
 			}
-			_, last := fmt.Fprintf(c.App.Writer, "%s\n", page.Digest)
 			if c.Bool("fail") && page.Status/100 != 2 {
-				last = fmt.Errorf("the server answers %q", page.StatusText)
+				return errors.Join(err, fmt.Errorf("%v answers %q for %s: see the log of that server", checker.Target, page.StatusText, c.String("url")))
 			}
+			_, last := fmt.Fprintf(c.App.Writer, "%s\n", page.Digest)
 			return errors.Join(err, last)
 		},
 	}
