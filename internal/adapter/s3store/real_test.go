@@ -2,6 +2,7 @@ package s3store_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // program returns the command for one of the stores that lab/outside.sh installs.
@@ -88,6 +90,15 @@ func TestRealSeaweedFSIsHonest(t *testing.T) {
 	}
 	serve(t, program(t, "weed", args...))
 	s := created(t, at.String())
+	// For about 20 s after its start it takes plain writes, but holds conditional ones up.
+	other := open(t, config.Bucket{URL: "http://" + at.String() + "/votes/other"})
+	starting, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	for other.Do(starting, bucket.Operation{ID: 1, Write: &bucket.Record{Node: "n1"}}).Err != nil {
+		if !wait.Pause(starting, bucket.WriteEvery) {
+			t.Fatal("the store takes no conditional write")
+		}
+	}
 	if err := s.Race(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
