@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	askEvery = time.Second
-	askFor   = 500 * time.Millisecond // three questions fit into that
+	// askEvery is so short that the status shows a dead port within 2 s.
+	askEvery = 400 * time.Millisecond
+	askFor   = 300 * time.Millisecond // two questions begin within that
 	// inARow is how many rounds have to end alike before a target counts as answering, or as silent.
 	inARow = 3
 	// lookEvery is after how many rounds the routes are looked at again.
-	lookEvery = 30
+	lookEvery = 75
 )
 
 // linkTest asks the third parties on the links.
