@@ -80,7 +80,7 @@ func (p *player) step(ctx context.Context, step scenario.Step) (met bool, err er
 		}
 		p.seen.mark(kind, step.Host, step.String())
 	case scenario.Kill, scenario.Freeze, scenario.KillWorker, scenario.FreezeWorker, scenario.KillGuardian, scenario.EndService, scenario.HangService, scenario.BreakService, scenario.FlushRules, scenario.Assign, scenario.Fill, scenario.PowerOff, scenario.Unplug, scenario.Cut, scenario.Drop, scenario.Wipe, scenario.Forge,
-		scenario.DeleteInterface, scenario.RenameInterface, scenario.LoseAddresses, scenario.ChangeAddress, scenario.LinkDown, scenario.Flap, scenario.SlowDisk, scenario.Load, scenario.Block, scenario.Clock,
+		scenario.DeleteInterface, scenario.RenameInterface, scenario.LoseAddresses, scenario.ChangeAddress, scenario.LinkDown, scenario.Flap, scenario.SlowDisk, scenario.Load, scenario.Reclaim, scenario.Block, scenario.Clock,
 		scenario.Mute, scenario.SwitchOff, scenario.SlowLink:
 		kills := slices.Contains([]scenario.Verb{scenario.Kill, scenario.KillWorker, scenario.FreezeWorker, scenario.PowerOff}, step.Do) && p.net.hosts[step.Host].runs()
 		p.seen.note(verify.Mark{At: p.seen.now(), Kind: verify.Fault, Node: step.Host, Text: step.String(), Kills: kills})
@@ -161,7 +161,7 @@ func (p *player) change(ctx context.Context, step scenario.Step) error {
 		return p.rewire(h, step)
 	case scenario.Wipe:
 		return h.wipe()
-	case scenario.Forge, scenario.Flap, scenario.Load, scenario.SlowDisk, scenario.MendDisk, scenario.StartService:
+	case scenario.Forge, scenario.Flap, scenario.Load, scenario.Reclaim, scenario.SlowDisk, scenario.MendDisk, scenario.StartService:
 		return p.trouble(ctx, h, step)
 	case scenario.Clock:
 		return vm.MoveClock(step.For)
@@ -223,6 +223,10 @@ func (p *player) trouble(ctx context.Context, h *host, step scenario.Step) error
 	}
 	if step.Do == scenario.Load {
 		p.load(ctx, h, step.For)
+		return nil
+	}
+	if step.Do == scenario.Reclaim {
+		p.reclaim(ctx, h, step.For)
 		return nil
 	}
 	if step.Do == scenario.StartService {
@@ -291,6 +295,9 @@ func (p *player) start(only string) error {
 				continue
 			}
 			if err := p.boot(h); err != nil {
+				return err
+			}
+			if err := p.ownProgram(h, argv); err != nil {
 				return err
 			}
 			p.seen.running(h.Name, true)

@@ -68,6 +68,7 @@ func each(step string, hosts ...string) string {
 func hostFaults() []kind {
 	const boot = "power-on w1; power-on n2"
 	stall, mend := each("slow-disk %s 1h", "n1", "n2", "w1"), each("mend-disk %s", "n1", "n2", "w1")
+	short := each("reclaim-memory %s for 25s", "n1", "n2", "w1")
 	return []kind{
 		{"calm", "nothing happens", lasts},
 		{"reboot-holder", "the holder reboots in order", shut("n1") + lasts + "power-on n1"},
@@ -85,6 +86,8 @@ func hostFaults() []kind {
 		{"disks-stall", "writes hang on all three hosts", stall + lasts + mend},
 		{"disks-stall-power", "writes hang on all three hosts, and the holder loses power", stall + holderDies + mend},
 		{"disks-full-power", "the disks of both nodes are full, and the holder loses power", "fill-disk n1; fill-disk n2" + holderDies + "mend-disk n1; mend-disk n2"},
+		{"memory-short", "all three hosts are short of memory", short + lasts},
+		{"memory-short-power", "all three hosts are short of memory, and the holder loses power", short + holderDies},
 		{"service-fails", "the holder's service is killed, and repaired later", "kill-service n1" + lasts + "start-service n1"},
 	}
 }

@@ -43,7 +43,7 @@ func stepForms() map[Verb]form {
 		Drop: "drop HOST [SHARE of] TRAFFIC [WAY] [with PEER]", Allow: "allow HOST",
 		Mute: "mute HOST [LINK] [WAY]", Unmute: "unmute HOST", SwitchOff: "switch-off [LINK]", SwitchOn: "switch-on [LINK]",
 		SlowLink: "slow-link HOST TIME", MendLink: "mend-link HOST", StartService: "start-service NODE",
-		Forge: "forge HOST for TIME", Load: "load HOST for TIME", Lead: "lead ETCD",
+		Forge: "forge HOST for TIME", Load: "load HOST for TIME", Reclaim: "reclaim-memory HOST for TIME", Lead: "lead ETCD",
 		Handover: "handover NODE [of CLAIM] [to PEER]", StandbyOn: "standby-on NODE", StandbyOff: "standby-off NODE",
 		FenceNow: "fence-now NODE [of CLAIM]", FenceClear: "fence-clear NODE", TakeOver: "take-over NODE",
 		Take: "take NODE [of CLAIM]", MemberAdd: "member-add NODE PEER", MemberRemove: "member-remove NODE PEER",

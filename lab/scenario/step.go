@@ -58,18 +58,19 @@ const (
 	RegainAddress   Verb = "regain-address"   // Host's own address returns
 	ChangeAddress   Verb = "change-address"   // Host's own address is replaced by Addr, as by a new DHCP lease
 
-	Flap      Verb = "flap"      // Host's switch port loses and regains its carrier, again and again for the time For
-	SlowDisk  Verb = "slow-disk" // every write of Host's daemon takes For longer to reach the disk
-	MendDisk  Verb = "mend-disk" // ends SlowDisk and Fill
-	Load      Verb = "load"      // for the time For Host sends many requests to the VIP; the next steps do not wait
-	Wipe      Verb = "wipe"      // remove the state that Host's daemon keeps over restarts; the daemon must have ended
-	Forge     Verb = "forge"     // Host sends adverts of the highest priority, one every 100 ms for the time For
-	Lead      Verb = "lead"      // make Host the leader of the etcd
-	Await     Verb = "await"     // wait until Event has lasted for For without a break, but at most Within
-	Clock     Verb = "clock"     // the wall clock jumps by For; all hosts share it
-	MarkReady Verb = "ready"     // from now on silence counts
-	Hold      Verb = "hold"      // let the fault last For
-	Phase     Verb = "phase"     // wait up to For, as the run's seed says: the next step meets daemons in any phase
+	Flap      Verb = "flap"           // Host's switch port loses and regains its carrier, again and again for the time For
+	SlowDisk  Verb = "slow-disk"      // every write of Host's daemon takes For longer to reach the disk
+	MendDisk  Verb = "mend-disk"      // ends SlowDisk and Fill
+	Load      Verb = "load"           // for the time For Host sends many requests to the VIP; the next steps do not wait
+	Reclaim   Verb = "reclaim-memory" // for the time For Host's daemons lose each page that is not locked; the next steps do not wait
+	Wipe      Verb = "wipe"           // remove the state that Host's daemon keeps over restarts; the daemon must have ended
+	Forge     Verb = "forge"          // Host sends adverts of the highest priority, one every 100 ms for the time For
+	Lead      Verb = "lead"           // make Host the leader of the etcd
+	Await     Verb = "await"          // wait until Event has lasted for For without a break, but at most Within
+	Clock     Verb = "clock"          // the wall clock jumps by For; all hosts share it
+	MarkReady Verb = "ready"          // from now on silence counts
+	Hold      Verb = "hold"           // let the fault last For
+	Phase     Verb = "phase"          // wait up to For, as the run's seed says: the next step meets daemons in any phase
 
 	Handover     Verb = "handover"      // an operator on Host: give the claim to Peer; without Peer the node chooses
 	StandbyOn    Verb = "standby-on"    // an operator on Host: give away what the node holds, and take nothing
@@ -192,7 +193,7 @@ func (s Step) String() string {
 		return "power on " + s.Host
 	case Unplug, Plug, LinkDown, LinkUp, Flap, DeleteInterface, MakeInterface, RenameInterface, RegainName, LoseAddresses, RegainAddress, ChangeAddress:
 		return s.cable()
-	case SlowDisk, MendDisk, Load, Edit, Reload, Install, StartService, SlowLink, MendLink, Mute, Unmute, SwitchOff, SwitchOn:
+	case SlowDisk, MendDisk, Load, Reclaim, Edit, Reload, Install, StartService, SlowLink, MendLink, Mute, Unmute, SwitchOff, SwitchOn:
 		return s.upkeep()
 	case Cut, Join:
 		return fmt.Sprintf("%s %s and %s at the switch", s.Do, s.Host, s.Peer)
@@ -333,6 +334,7 @@ func (s Step) upkeep() string {
 		SlowDisk:     fmt.Sprintf("the disk of %s takes %v longer for each write", s.Host, s.For),
 		MendDisk:     "the disk of " + s.Host + " is as before",
 		Load:         fmt.Sprintf("%s asks the service as often as it can for %v", s.Host, s.For),
+		Reclaim:      fmt.Sprintf("%s is short of memory for %v", s.Host, s.For),
 		Edit:         fmt.Sprintf("on %s: %q in the configuration becomes %q", s.Host, s.Old, s.New),
 		Reload:       "on " + s.Host + ": reload the configuration",
 		Install:      fmt.Sprintf("install %s on %s", cmp.Or(string(s.System), "the system under test"), s.Host),

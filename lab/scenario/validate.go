@@ -168,7 +168,7 @@ func (s Scenario) validateStep(step Step) error {
 		return need(step.Host != "" && step.Addr.Is4(), "a host and an IPv4 address")
 	case Edit:
 		return need(step.Host != "" && step.Old != "", "a host and what to replace")
-	case Forge, Flap, SlowDisk, SlowLink, Load:
+	case Forge, Flap, SlowDisk, SlowLink, Load, Reclaim:
 		return need(step.Host != "" && step.For > 0, "a host and a length")
 	case Cut, Join, Unblock, MemberAdd, MemberRemove:
 		return need(step.Host != "" && step.Peer != "" && step.Host != step.Peer, "a host and a peer")
