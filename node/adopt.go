@@ -49,7 +49,7 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 			return nil, fmt.Errorf("claim %s is on its way in or out", c.cfg.Name)
 		case len(c.sharing.without) > 0: // the next run would add them
 			return nil, fmt.Errorf("claim %s is held without %s; give all nodes the same instances and groups first", c.cfg.Name, strings.Join(c.sharing.without, " and "))
-		case c.cfg.Guarded && c.services.held.state != guardsOn:
+		case c.cfg.Guarded && !c.services.Held.Up():
 			return nil, fmt.Errorf("the guarded services of claim %s are not all running", c.cfg.Name)
 		}
 		var err error
@@ -95,7 +95,7 @@ func (c *claim) adopt(now time.Time, k Kept) {
 	c.token, c.given.ordered = k.Token, false // an earlier release may have taken it back, and left the note of the handover
 	c.permission.Adopt(k.Token, k.Promised, k.Lasts)
 	if c.cfg.Guarded {
-		c.services.held.state = guardsOn
+		c.services.Held.Adopt()
 	}
 	n.silent = true
 	defer func() { n.silent = false }()
@@ -114,7 +114,6 @@ func (c *claim) adopt(now time.Time, k Kept) {
 		in.drive(now, vrrp.Grant{})
 	}
 	if c.cfg.Guarded {
-		c.services.held.state, c.services.held.goesOn = guardsStarting, true // they run already: StartGuards finds them and begins to watch them
-		n.emit(StartGuards{Claim: c.cfg.Name, Token: c.token, Until: c.verdict.Until})
+		c.services.order(c.services.Held.Resume(), false)
 	}
 }

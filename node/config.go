@@ -107,6 +107,8 @@ type ClaimConfig struct {
 	// GuardTries is how many times in a row the guarded services may fail to start, or end by themselves, before this
 	// node gives the claim up to another one; 0: it never does.
 	GuardTries int
+	// GuardTimed says that a guard has a start_timeout. Otherwise a restart is cut short while another node is ready.
+	GuardTimed bool
 	Stateful   Stateful
 	// Version changes whenever something about the claim changes that only the daemon knows, such as
 	// commands. A reload then replaces the claim.

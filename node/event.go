@@ -202,9 +202,11 @@ type (
 		On     bool
 		Stray  bool // the services run, but this node has not started them; the other fields say nothing then
 		Err    error
-		Doubt  bool   // a health check has failed with Err, but not often enough to count; without Err it passes again
-		Before bool   // with On and Err: the guard that has failed, or its role, comes before the address
-		Unseen string // after a start: the names of the guards that cannot see whether their services run
+		Doubt  bool // a health check has failed with Err, but not often enough to count; without Err it passes again
+		// With Doubt and Err: Unknown says that the driver cannot tell whether they run, Hangs that their status command is the cause.
+		Unknown, Hangs bool
+		Before         bool   // with On and Err: the guard that has failed, or its role, comes before the address
+		Unseen         string // after a start: the names of the guards that cannot see whether their services run
 	}
 )
 

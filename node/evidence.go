@@ -145,7 +145,7 @@ func (s sight) unable() arbiter.Reason {
 	if why := s.n.fencings.bans(s.cfg.Name); why != "" {
 		return arbiter.Because(arbiter.ReasonFenced, why)
 	}
-	if s.cfg.Guarded && !s.is(Held) && !s.services.pause.holder && s.early(s.services.pause.until) {
+	if s.cfg.Guarded && !s.is(Held) && !s.services.pause.holder && s.early(s.services.PausedUntil) {
 		return arbiter.Because(arbiter.ReasonManual, "its guarded services are paused here, until `solovip guard resume "+shellword.Quote(s.cfg.Name)+"`")
 	}
 	if why := s.services.succession.bars(s); why.Code != "" {

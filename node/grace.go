@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/service"
 )
 
 // grace is the time that a holder gives its guarded services to stop in order. It lasts as long as the permission, which the holder
@@ -14,15 +15,25 @@ type grace struct {
 	cut   time.Time // when it ends at the latest, because this node must not hold the claim any more; zero: it may
 }
 
+// begin notes a stop. One that repeats a stop that has failed keeps the end of that one's grace, which the watchdog goes by.
+func (g *grace) begin(now time.Time, permitted, repeats bool) {
+	if g.began = (time.Time{}); !repeats {
+		*g = grace{}
+	}
+	if permitted {
+		g.began = now
+	}
+}
+
 // slowAfter is how long a stop takes before the status calls it an outage.
 const slowAfter = time.Second
 
 // watchGrace renews the permission for an orderly stop that is under way, and hurries the stop when that has ended.
 func (s *services) watchGrace(now time.Time) {
-	g, c := &s.held.grace, s.c
+	g, c := &s.grace, s.c
 	// The other nodes may not know the times that a reload has just set, or the stop may still go by longer ones.
 	retimed := !s.retimed.IsZero() && g.began.Sub(s.retimed) <= c.n.cfg.Timing.Wait
-	if s.held.state != guardsStopping || g.began.IsZero() || c.cfg.GuardKill == 0 && !retimed {
+	if s.Held.State() != service.Stopping || g.began.IsZero() || c.cfg.GuardKill == 0 && !retimed {
 		return
 	}
 	if g.cut.IsZero() && !c.at(now).undisputed() {

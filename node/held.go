@@ -121,6 +121,8 @@ func (h *held) bid(now time.Time, c *claim, r arbiter.Request) (why string) {
 		return "whether this node's own take at the witness has succeeded is unknown, so it could not promise the claim to another node"
 	case c.cfg.Guarded && !c.at(now).guardsMayStart():
 		return "the guarded services of the holder before may still be stopping"
+	case c.unstoppable() != "":
+		return c.unstoppable()
 	case h.bidder.From != r.From:
 		return h.bidder.From + " asks for it too, and comes first" // otherwise the claim would move twice
 	}

@@ -49,7 +49,7 @@ type tenure struct {
 	record  occupant  // the first sight of a record that names another holder
 	how     tenureEnd // how the last holding ended in this run
 	start   uint64    // the incarnation of the holder, if that is another node
-	service service
+	service serviceRun
 	why     string    // why the last holder does not hold it any more
 	both    string    // another node that holds the claim together with this one
 	met     time.Time // when another station was last seen with an address of the claim, which is held here; zero: that is over
@@ -155,7 +155,7 @@ func (h *history) look(now time.Time, claims []*claim) {
 			h.vacate(now, c, t, now)
 		case holder == t.holder && h.goesOn(now, c, t, token):
 			if !t.gone.IsZero() && t.service.failed == "" && !t.service.down.IsZero() { // it was only not heard for a moment
-				t.service = service{on: holder}
+				t.service = serviceRun{on: holder}
 			}
 			t.token, t.sign, t.gone, t.let = token, later(t.sign, sign), time.Time{}, false // another source may be older
 			if p := h.n.peers.by[holder]; p != nil {

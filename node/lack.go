@@ -93,7 +93,7 @@ func (c *claim) handsOverForLack(now time.Time) bool {
 
 // mayHandOver reports whether the holder may move the claim on its own, and the successor would get it.
 func (c *claim) mayHandOver(now time.Time) bool {
-	return c.services.pause.until.IsZero() && !c.permission.Doubtful() && !c.permission.Behind(now)
+	return c.services.PausedUntil.IsZero() && c.unstoppable() == "" && !c.permission.Doubtful() && !c.permission.Behind(now)
 }
 
 // leavesForLack returns the holder that this node does not preempt because of what it lacks itself; empty: there is none. It does

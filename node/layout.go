@@ -110,7 +110,7 @@ func (s sight) has() (all []string) {
 	if s.holds() || s.is(Leaving) {
 		all = append(left(s.cfg.addresses(), s.sharing.without), s.sharing.removed...)
 	}
-	if s.services.held.state != guardsOff {
+	if s.services.Held.MayRun() {
 		all = append(all, s.cfg.services()...)
 	}
 	return all
@@ -127,7 +127,7 @@ func (s sight) servedElsewhere() (may bool, why string) {
 		if !s.n.reports.other(s.now, p) {
 			continue
 		}
-		runs := s.services.held.state != guardsOff
+		runs := s.services.Held.MayRun()
 		if !runs && p.quiet() {
 			may = true
 		}

@@ -65,7 +65,7 @@ func (l *leaving) settle(now time.Time, c *claim) {
 		}
 	}
 	s := &c.services
-	if !l.off || s.held.state != guardsOff || c.cfg.GuardedAlways && c.n.fencings.open[c.cfg.Name] != nil && s.always.state != guardsOff {
+	if !l.off || s.Held.MayRun() || c.cfg.GuardedAlways && c.n.fencings.open[c.cfg.Name] != nil && s.Always.MayRun() {
 		return
 	}
 	c.release(now, l.farewell)

@@ -231,7 +231,7 @@ func (n *Node) applyResult(now time.Time, ev Event) {
 		}
 	case RejoinDone:
 		if c := n.claims[ev.Claim]; c != nil {
-			c.services.succession.rejoin.done(now, &c.services.succession, ev.Err)
+			c.services.succession.rejoined(now, ev.Err)
 		}
 	case AddressesProbed:
 		if c := n.claims[ev.Claim]; c != nil {

@@ -79,6 +79,9 @@ func (o order) handover(ev Handover) (text string, err error) {
 	if c.permission.Doubtful() {
 		return "", fmt.Errorf("the witness is silent, and whether it has %s under this node's name is in doubt: nobody else could take it; try again once the witness answers", ev.Claim)
 	}
+	if why := c.unstoppable(); why != "" {
+		return "", fmt.Errorf("%s stays on this node, because %s; `solovip fence now %s` kills them and moves it", ev.Claim, why, shellword.Quote(ev.Claim))
+	}
 	to := ev.To
 	if to == "" {
 		to = c.at(o.now).successor()

@@ -22,10 +22,8 @@ type PauseGuards struct {
 
 func (PauseGuards) event() {}
 
-// pause is an operator's pause of a claim's guarded services.
+// pause is what an operator's pause of the guarded services means for their claim.
 type pause struct {
-	until  time.Time // zero: there is none
-	failed []*guards // those that have ended or failed meanwhile: they are started again afterwards
 	// checks has what scripts and processes said when the pause began. They usually check the paused service, so a held claim
 	// goes by these values. nil: the claim follows its trackers.
 	checks trackers
@@ -69,16 +67,16 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return "", o.noClaim(ev.Name)
 	case !c.cfg.Guarded && !c.cfg.GuardedAlways:
 		return "", fmt.Errorf("%s has no guarded services", c.cfg.Name)
-	case ev.For == 0 && c.services.illFor > 0 && !c.is(Held) && c.services.pause.until.IsZero():
-		c.services.ill.until, c.services.illFor = o.now, 0
+	case ev.For == 0 && c.services.Ill.Length > 0 && !c.is(Held) && c.services.PausedUntil.IsZero():
+		c.services.Ill.Until, c.services.Ill.Length = o.now, 0
 		if why := c.at(o.now).unfit().Text; why != "" {
 			return fmt.Sprintf("this node takes %s %s", c.cfg.Name, again), nil
 		}
 		return fmt.Sprintf("this node takes %s again as if its guarded services had not failed", c.cfg.Name), nil
-	case ev.For == 0 && c.services.pause.until.IsZero():
+	case ev.For == 0 && c.services.PausedUntil.IsZero():
 		return "", fmt.Errorf("the guarded services of %s are not paused", c.cfg.Name)
 	case ev.For == 0:
-		c.services.pause.until = o.now
+		c.services.PausedUntil = o.now
 		return fmt.Sprintf("the guarded services of %s are looked after again", c.cfg.Name), nil
 	case ev.For < 0 || ev.For > MaxPause:
 		return "", fmt.Errorf("a pause lasts at most %v", MaxPause)
@@ -91,7 +89,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		}
 		return "", fmt.Errorf("the guarded services of %s run on %s: pause them there", c.cfg.Name, holder)
 	}
-	c.services.pause.until, c.services.pause.holder = o.now.Add(ev.For), c.is(Held)
+	c.services.PausedUntil, c.services.pause.holder = o.now.Add(ev.For), c.is(Held)
 	if c.is(Held) && c.services.pause.checks == nil {
 		c.services.pause.checks = maps.Clone(o.n.tracked)
 		maps.DeleteFunc(c.services.pause.checks, func(t Tracker, _ int) bool { return !t.pausable() })
@@ -103,41 +101,20 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 	return fmt.Sprintf("the guarded services of %s are paused for %v: this node neither starts nor stops them while it holds the claim", c.cfg.Name, ev.For), nil
 }
 
-// pauses reports whether a failure of the services does not matter now, and remembers it until they run again.
-func (s *services) pauses(now time.Time, g *guards, ev GuardsDone) bool {
-	if !now.Before(s.pause.until) || !ev.On || g.state != guardsOn && g.state != guardsFailed {
-		return false
-	}
-	if ev.Err == nil { // the operator has started them
-		if g.state == guardsFailed {
-			g.state, g.on = guardsOn, now
-		}
-		s.pause.failed = slices.DeleteFunc(s.pause.failed, func(o *guards) bool { return o == g })
-	} else if !slices.Contains(s.pause.failed, g) {
-		s.pause.failed = append(s.pause.failed, g)
-	}
-	return true
-}
-
 // endPause ends the pause when it is over, or when the claim leaves this node: its services must not stay behind then.
-// Services that have ended meanwhile are started again; those that run are not touched by that.
 func (s *services) endPause(now time.Time) {
 	p := &s.pause
-	p.holder = !p.until.IsZero() && (p.holder || s.c.is(Held))
+	p.holder = !s.PausedUntil.IsZero() && (p.holder || s.c.is(Held))
 	leaves := s.c.cfg.Guarded && p.holder && !s.c.is(Held)
-	if p.checks != nil && (!s.c.is(Held) || !now.Before(p.until)) {
+	if p.checks != nil && (!s.c.is(Held) || !s.Paused(now)) {
 		p.checks = nil
 		s.c.n.trackClaim(now, s.c)
 		s.c.again(now)
 	}
-	if p.until.IsZero() || !leaves && s.c.early(now, p.until) {
+	if s.PausedUntil.IsZero() || !leaves && s.c.early(now, s.PausedUntil) {
 		return
 	}
-	for _, g := range p.failed {
-		if g.state == guardsOn && !leaves {
-			g.state, g.retry = guardsOff, time.Time{}
-		}
-	}
+	s.EndPause(!leaves)
 	s.c.n.tell(Info, s.c.cfg.Name, "the pause of the guarded services is over", "")
 	*p = pause{}
 }

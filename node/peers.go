@@ -204,7 +204,7 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 			permission.ReleasedFormer(n.keeper, r)
 		}
 	case r.Kind == arbiter.RequestHolds:
-		a.Token, a.Yes, a.Guards = c.permission.Known(), c.holds(), c.services.held.state != guardsOff
+		a.Token, a.Yes, a.Guards = c.permission.Known(), c.holds(), c.services.Held.MayRun()
 		a.Takes = c.is(Storing)
 	case r.Kind == arbiter.RequestPromise:
 		c.permission.Promise(now, r, c.priority()) // Promise sends the answer

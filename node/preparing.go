@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/service"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -15,7 +16,7 @@ func (*preparing) is() Phase { return Adding }
 
 // prepare begins to put the claim in place, now that its token is stored.
 func (c *claim) prepare(now time.Time) {
-	c.services.ill.until = time.Time{} // else it would hand services that work to the first node that is ready again
+	c.services.Ill.Until = time.Time{} // else it would hand services that work to the first node that is ready again
 	if !c.comesEarly() {
 		c.add(now)
 		return
@@ -36,7 +37,7 @@ func (*preparing) settle(now time.Time, c *claim) {
 		c.permission.Renew(now, c.token, c.priority())
 		c.again(renewBy(now, c))
 	}
-	if s := &c.services; s.held.state == guardsPrepared && s.succession.recorded(now) {
+	if s := &c.services; s.Held.State() == service.Prepared && s.succession.recorded(now) {
 		c.add(now)
 	}
 }
@@ -67,5 +68,5 @@ func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early && Lagging(c.n) 
 
 // serves reports whether this node has the claim, and its guarded services should run.
 func (c *claim) serves() bool {
-	return c.is(Held) || c.prepares() || c.is(Adding) && c.services.held.state != guardsOff
+	return c.is(Held) || c.prepares() || c.is(Adding) && c.services.Held.MayRun()
 }

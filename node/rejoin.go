@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/succession"
 )
 
 type (
@@ -35,51 +34,37 @@ func (RejoinDone) event()    {}
 func (ClearGuard) event()    {}
 func (ExcludeOthers) event() {}
 
-// rejoin is how a node that stays out returns by its guard's command.
-type rejoin struct {
-	runs  bool
-	upTo  succession.Mark // the record that was known when the command began: a later one is not cleared by it
-	pause time.Duration   // after the last failure; it doubles with each
-	next  time.Time
-	why   string // of the last failure
-}
-
-// rejoinAtLatest is the longest pause between two tries.
-const rejoinAtLatest = 30 * time.Second
-
-// settle runs the command while another node runs the service, so that there is one to follow.
-func (r *rejoin) settle(now time.Time, l *line) {
+// rejoin has the command run while another node runs the service, so that there is one to follow.
+func (l *line) rejoin(now time.Time) {
 	c, last := l.c, l.last()
-	if r.runs || !c.cfg.Stateful.Rejoin || !l.keepsOut() {
+	if c.services.Rejoin.Runs() || !c.cfg.Stateful.Rejoin || !l.keepsOut() {
 		return
 	}
-	if r.upTo != last.At {
-		*r = rejoin{upTo: last.At}
+	if l.rejoinsUpTo != last.At {
+		l.rejoinsUpTo = last.At
+		c.services.Rejoin.Forget()
 	}
 	holder := c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.Guards })
-	busy := !c.is(Idle) || c.services.held.state != guardsOff || c.n.stopping || c.n.fencings.open[c.cfg.Name] != nil
-	if holder != last.Node || busy || c.early(now, c.services.pause.until) || c.early(now, r.next) {
+	if holder != last.Node || !c.is(Idle) || c.n.stopping || c.n.fencings.open[c.cfg.Name] != nil {
 		return
 	}
-	r.runs = true
-	c.n.emit(Rejoin{Claim: c.cfg.Name, Guard: l.guard(), Holder: holder})
+	run, again := c.services.StepRejoin(now)
+	if c.again(again); run {
+		c.n.emit(Rejoin{Claim: c.cfg.Name, Guard: l.guard(), Holder: holder})
+	}
 }
 
-// done handles the command's result.
-func (r *rejoin) done(now time.Time, l *line, err error) {
+// rejoined handles the command's result.
+func (l *line) rejoined(now time.Time, err error) {
 	c := l.c
-	if !r.runs {
+	if !c.services.Rejoin.Runs() {
 		return // it belongs to a claim that a reload has replaced
 	}
-	r.runs, c.services.always.added = false, true // the command may have left the service stopped
-	if err != nil {
-		r.pause = min(max(2*r.pause, retryEvery), rejoinAtLatest)
-		r.next, r.why = now.Add(r.pause), err.Error()
+	if c.services.Rejoined(now, err); err != nil {
 		tellFailure(c.n, c.cfg.Name, "this node has not rejoined yet", err)
 		return
 	}
-	c.n.keeper.Runs.Clear(l.guard(), r.upTo)
-	if r.why = ""; !l.keepsOut() {
+	if c.n.keeper.Runs.Clear(l.guard(), l.rejoinsUpTo); !l.keepsOut() {
 		c.n.tell(Info, c.cfg.Name, "this node has rejoined", "the rejoin command of "+l.guard()+" has succeeded")
 	}
 }

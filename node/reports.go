@@ -166,7 +166,7 @@ func (r *reviewed) problems(now time.Time, n *Node, find func() []health.Problem
 func (s sight) report() arbiter.ClaimReport {
 	why := s.barred()
 	r := arbiter.ClaimReport{
-		Claim: s.cfg.Name, State: s.state().String(), Holds: s.holds(), Guards: s.services.held.state != guardsOff,
+		Claim: s.cfg.Name, State: s.state().String(), Holds: s.holds(), Guards: s.services.Held.MayRun(),
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
 		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
 		Lacks: s.lacks(), Lowered: s.lowered(),

@@ -7,7 +7,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// RoleSeen says which role the services of a claim have on this host. It comes twice a second while this node has not promoted them.
+// RoleSeen says which role the services of a claim have on this host. It comes at each check while this node has not promoted them.
 type RoleSeen struct {
 	Claim string
 	Role  arbiter.Role
@@ -37,7 +37,7 @@ func (r *roles) see(now time.Time, role arbiter.Role) {
 
 // settle notes whether the claim is held.
 func (r *roles) settle(now time.Time) {
-	if r.c.services.held.state != guardsOff {
+	if r.c.services.Held.MayRun() {
 		r.seen, r.served = arbiter.RoleUnknown, true
 	}
 	if r.c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Guards }) != "" && r.c.services.succession.last().Node != "" {
@@ -49,7 +49,7 @@ func (r *roles) settle(now time.Time) {
 // may be about to take the claim.
 func (r *roles) spares(s sight) bool {
 	switch line := &s.services.succession; {
-	case r.seen != arbiter.RolePrimary || s.services.held.state != guardsOff:
+	case r.seen != arbiter.RolePrimary || s.services.Held.MayRun():
 		return false
 	case line.last().Node == "":
 		return true
@@ -70,7 +70,7 @@ func (r *roles) reported(s sight) arbiter.Role {
 // bars says why this node must leave the claim to others; zero: it need not.
 func (r *roles) bars(s sight) arbiter.Reason {
 	guard, last := s.cfg.Stateful.Guard, s.services.succession.last().Node
-	if !s.cfg.Stateful.Roles || s.services.held.state != guardsOff {
+	if !s.cfg.Stateful.Roles || s.services.Held.MayRun() {
 		return arbiter.Reason{}
 	}
 	other := s.peerThat(func(c arbiter.ClaimReport) bool { return c.Role == arbiter.RolePrimary })
@@ -80,7 +80,7 @@ func (r *roles) bars(s sight) arbiter.Reason {
 	case other != "" && !primary && (s.is(Idle) || r.seen == arbiter.RoleStandby):
 		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("this node leaves %s to its primary on %s", guard, other))
 	case !s.is(Idle) || primary || last == s.n.cfg.Name:
-	case s.services.always.state != guardsOn:
+	case !s.services.Always.Up():
 		return arbiter.Because(arbiter.ReasonOther, guard+" does not run here")
 	case last == "":
 		return r.firstRun(s)

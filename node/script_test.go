@@ -355,7 +355,7 @@ func (s *scriptRun) events() {
 func (s *scriptRun) show() {
 	for _, name := range s.w.node.claimNames() {
 		c := s.w.node.claims[name]
-		fmt.Fprintf(&s.text, "%7.3f = %s: %v, %v, %s: %s\n", seconds(s.w.now), name, c.phase.is(), c.state(), c.services.held.state, s.book.coded(c.verdict.Why))
+		fmt.Fprintf(&s.text, "%7.3f = %s: %v, %v, %s: %s\n", seconds(s.w.now), name, c.phase.is(), c.state(), c.services.Held.State(), s.book.coded(c.verdict.Why))
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// service is what the history knows of a claim's guarded services.
-type service struct {
+// serviceRun is what the history knows of a claim's guarded services.
+type serviceRun struct {
 	on     string    // the node on which they run; empty: none is known to
 	down   time.Time // since when they have run nowhere; zero: that is not known
 	failed string    // the holder on which they have failed since they last ran
@@ -22,13 +22,13 @@ type service struct {
 
 // condition returns whether the claim's guarded services run on this node as its holder.
 func (s sight) condition() arbiter.Condition {
-	only, always := &s.services.held, &s.services.always
+	only, always := &s.services.Held, &s.services.Always
 	switch {
 	case !s.is(Held) || !s.cfg.Guarded && !s.cfg.GuardedAlways:
 		return arbiter.NotServing
-	case always.failed > 0 && always.state != guardsOn, len(s.services.pause.failed) > 0, only.why != "" && only.state != guardsOn && !only.goesOn:
+	case always.Why() != "" && !always.Up(), s.services.Missed(), only.Why() != "" && !only.Serves():
 		return arbiter.Failing
-	case s.cfg.Guarded && only.state != guardsOn && !only.goesOn:
+	case s.cfg.Guarded && !only.Serves():
 		return arbiter.NotServing
 	}
 	return arbiter.Serving
@@ -37,7 +37,7 @@ func (s sight) condition() arbiter.Condition {
 // conditionOn returns the same for any holder, and why its services fail.
 func (s sight) conditionOn(holder string) (is arbiter.Condition, why string) {
 	if holder == s.n.cfg.Name {
-		return s.condition(), cmp.Or(s.services.held.why, s.services.always.why)
+		return s.condition(), cmp.Or(s.services.Held.Why(), s.services.Always.Why())
 	}
 	p := s.n.peers.by[holder]
 	if p == nil {
@@ -63,7 +63,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	switch p := h.n.peers.by[t.holder]; {
 	case t.holder == h.n.cfg.Name:
 	case p == nil || p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // it does not tell of its services
-		*v = service{}
+		*v = serviceRun{}
 		return
 	case !p.heard(now, h.n.keeper.Fresh()): // its last report says nothing about now
 		v.unsure = v.unsure || v.on != t.holder
@@ -88,7 +88,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 		} else if t.holder == h.n.cfg.Name && shownSince(c).Equal(c.since) {
 			h.add(now, e)
 		}
-		*v = service{on: t.holder}
+		*v = serviceRun{on: t.holder}
 	}
 }
 
@@ -101,7 +101,7 @@ func (n *Node) missesNodes(now time.Time) bool {
 }
 
 // ends notes that the services run nowhere any more, as far as this node can tell.
-func (v *service) ends(at time.Time, unsure bool) {
+func (v *serviceRun) ends(at time.Time, unsure bool) {
 	if v.on != "" {
 		v.on, v.down = "", at
 	}

@@ -8,18 +8,19 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/service"
 	"github.com/solovip/solovip/status"
 )
 
 // servicesOf returns the state of the claim's guarded services for the status.
 func (s sight) servicesOf() status.Services {
 	var is status.Services
-	if only := &s.services.held; s.cfg.Guarded {
-		is.Guards, is.Strays = only.state.String(), only.strays
+	if only := &s.services.Held; s.cfg.Guarded {
+		is.Guards, is.Strays = only.State().String(), only.Strays()
 		switch {
-		case only.state == guardsOn && only.unseen != "":
-			is.Guards, is.Unseen = status.GuardsUnseen+": "+unseenWhy(only.unseen), true
-		case s.is(Held) && only.state == guardsOff && s.services.told != "":
+		case only.State() == service.Running && only.Unseen() != "":
+			is.Guards, is.Unseen = status.GuardsUnseen+": "+unseenWhy(only.Unseen()), true
+		case s.is(Held) && !only.MayRun() && s.services.told != "":
 			is.Guards += ": " + s.services.told
 		case s.servicesWait():
 			left := s.services.from.Sub(s.now)
@@ -31,12 +32,12 @@ func (s sight) servicesOf() status.Services {
 		is.LastRan, is.StaysOut = line.last().Node, line.keepsOut()
 		is.Undecided = s.successionFacts().Problem == diagnose.ServiceUnsure
 	}
-	if is.Role = string(s.services.roles.seen); s.cfg.Stateful.Roles && s.services.held.state == guardsOn {
+	if is.Role = string(s.services.roles.seen); s.cfg.Stateful.Roles && s.services.Held.Up() {
 		is.Role = string(arbiter.RolePrimary)
 	}
-	if s.early(s.services.pause.until) {
-		is.PausedMS = s.services.pause.until.Sub(s.now).Milliseconds()
-		if len(s.services.pause.failed) > 0 {
+	if s.early(s.services.PausedUntil) {
+		is.PausedMS = s.services.PausedUntil.Sub(s.now).Milliseconds()
+		if s.services.Missed() {
 			is.Guards, is.Unseen = "ended while paused", false
 		}
 	}
@@ -74,22 +75,22 @@ func called(c ClaimConfig) string {
 
 // serviceFacts returns what is wrong with the guarded services.
 func (s sight) serviceFacts() diagnose.Services {
-	only, always := &s.services.held, &s.services.always
+	only, always := &s.services.Held, &s.services.Always
 	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
 		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
-	down := s.cfg.Guarded && s.serves() && only.state != guardsOn
-	if f := s.successionFacts(); f.Problem != (diagnose.Row{}) && !s.early(s.services.pause.until) {
+	down := s.cfg.Guarded && s.serves() && !only.Up()
+	if f := s.successionFacts(); f.Problem != (diagnose.Row{}) && !s.early(s.services.PausedUntil) {
 		return f
 	}
-	fails := s.cfg.GuardedAlways && (always.state == guardsFailed || always.state == guardsStuck)
-	switch paused := s.early(s.services.pause.until); {
+	fails := s.cfg.GuardedAlways && (always.State() == service.Failed || always.State() == service.Unstopped)
+	switch paused := s.early(s.services.PausedUntil); {
 	case !s.cfg.Guarded && !s.cfg.GuardedAlways:
-	case paused && (down || s.is(Held) && len(s.services.pause.failed) > 0):
+	case paused && (down || s.is(Held) && s.services.Missed()):
 		return is(diagnose.ServicePausedDown, "", "")
 	case paused:
 		return is(diagnose.ServicePaused, "", "")
-	case down && (only.state == guardsStarting || only.state == guardsPrepared) && only.why == "":
+	case down && s.comesUp() && only.Why() == "":
 		return is(diagnose.ServiceStarting, called(s.cfg), "")
 	case s.servicesWait():
 		f := is(diagnose.ServiceWaiting, called(s.cfg), cmp.Or(s.services.told, s.startsWhen()))
@@ -97,26 +98,49 @@ func (s sight) serviceFacts() diagnose.Services {
 			f.Problem = diagnose.ServiceDown
 		}
 		return f
-	case down && only.state == guardsOff && s.services.told != "":
+	case down && !only.MayRun() && s.services.told != "":
 		return is(diagnose.ServiceDown, called(s.cfg), s.services.told)
 	case down:
-		return is(diagnose.ServiceDown, called(s.cfg), cmp.Or(only.why, only.state.String()))
-	case s.is(Leaving) && only.state != guardsOff && !s.early(s.since.Add(slowAfter)):
+		return is(diagnose.ServiceDown, called(s.cfg), s.whyDown())
+	case s.is(Leaving) && only.MayRun() && !s.early(s.since.Add(slowAfter)):
 		return is(diagnose.ServiceStopping, called(s.cfg), cmp.Or(s.goesTo(), "another node"))
 	case fails && s.is(Held):
-		return is(diagnose.ServiceAlwaysDown, "", always.why)
-	case s.is(Held) && only.doubt+always.doubt != "":
-		return is(diagnose.ServiceDoubted, called(s.cfg), cmp.Or(only.doubt, always.doubt))
+		return is(diagnose.ServiceAlwaysDown, "", always.Why())
+	case s.is(Held) && only.Doubt()+always.Doubt() != "":
+		return is(diagnose.ServiceDoubted, called(s.cfg), cmp.Or(only.Doubt(), always.Doubt()))
+	case s.is(Held) && only.Blind()+always.Blind() != "":
+		return is(diagnose.ServiceUnknown, called(s.cfg), cmp.Or(only.Blind(), always.Blind()))
+	case only.Blind()+always.Blind() != "":
+		return is(diagnose.ServiceUnknownOnBackup, called(s.cfg), cmp.Or(only.Blind(), always.Blind()))
 	case fails:
-		return is(diagnose.ServiceDownOnBackup, "", always.why)
+		return is(diagnose.ServiceDownOnBackup, "", always.Why())
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:
 		return is(diagnose.ServiceRecovering, "", again)
-	case s.services.illFor > 0 && !s.is(Held) && (s.cfg.Guarded || !always.steady(s.now)): // until they have run well here, or an operator says that they would
-		return is(diagnose.ServiceFailedBefore, "", s.services.ill.why.Text)
+	case s.services.Ill.Length > 0 && !s.is(Held) && (s.cfg.Guarded || !always.Steady(s.now)): // until they have run well here, or an operator says that they would
+		return is(diagnose.ServiceFailedBefore, "", s.services.Ill.Why)
 	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
 		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}
 	return diagnose.Services{}
+}
+
+// comesUp reports whether the holder's services are being started. With roles that begins with the server.
+func (s sight) comesUp() bool {
+	only, always := s.services.Held.State(), &s.services.Always
+	server := s.cfg.Stateful.Roles && only == service.Stopped && always.State() == service.Starting && always.Why() == "" && !s.servicesWait()
+	return only == service.Starting || only == service.Prepared || server
+}
+
+// whyDown says why the holder's services do not run.
+func (s sight) whyDown() string {
+	only, always := &s.services.Held, &s.services.Always
+	switch {
+	case only.State() == service.Unstopped && only.Why() != "":
+		return only.Why() + "; it stays on this node, because it " + only.State().String()
+	case s.cfg.Stateful.Roles && !always.Up() && always.Why() != "":
+		return always.Why()
+	}
+	return cmp.Or(only.Why(), only.State().String())
 }
 
 // successionFacts returns why the record of who last ran the service keeps this node from running it.
@@ -126,8 +150,8 @@ func (s sight) successionFacts() diagnose.Services {
 	switch why, unread := line.waits(s); {
 	case line.keepsOut() && s.peerThat(willing) == "":
 		f.Problem, f.Detail = diagnose.ServiceOrphaned, line.whyOut()
-	case line.keepsOut() && line.rejoin.why != "":
-		f.Problem, f.Detail = diagnose.ServiceRejoinFails, line.rejoin.why
+	case line.keepsOut() && s.services.Rejoin.Why() != "":
+		f.Problem, f.Detail = diagnose.ServiceRejoinFails, s.services.Rejoin.Why()
 	case line.keepsOut() && s.cfg.Stateful.Rejoin:
 		f.Problem, f.Detail = diagnose.ServiceRejoins, line.whyOut()
 	case line.keepsOut():

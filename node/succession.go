@@ -30,7 +30,8 @@ type line struct {
 	tenancy
 	chosen bool // an operator has chosen this node for the first promotion
 	out    bool // the log says that this node stays out
-	rejoin rejoin
+	// rejoinsUpTo is the record that was known when the rejoin command began. A later one is not cleared by it.
+	rejoinsUpTo succession.Mark
 }
 
 // tenancy is the part of a line that ends with the holding.
@@ -74,7 +75,7 @@ func (l *line) bars(s sight) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonSucceeded, l.whyOut()+": it stays out until its rejoin command has succeeded")
 	case l.keepsOut():
 		return arbiter.Because(arbiter.ReasonSucceeded, fmt.Sprintf("%s: it stays out until `solovip guard clear %s`", l.whyOut(), l.guard()))
-	case l.rejoin.runs:
+	case s.services.Rejoin.Runs():
 		return arbiter.Because(arbiter.ReasonOther, "the rejoin command of "+l.guard()+" still runs")
 	case s.is(Idle) && Lagging(s.n) != "":
 		return arbiter.Because(arbiter.ReasonOther, l.unsupported())
@@ -160,7 +161,7 @@ func (l *line) settle(now time.Time) {
 			c.n.tell(Warning, c.cfg.Name, "this node stays out: its data may be stale", l.whyOut())
 		}
 	}
-	l.rejoin.settle(now, l)
+	l.rejoin(now)
 }
 
 func (l *line) respond(r Respond) {

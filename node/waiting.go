@@ -122,7 +122,7 @@ func (s *services) wait(now time.Time) bool {
 
 // servicesWait reports whether the claim is held here, and its services wait for those of an earlier holder.
 func (s sight) servicesWait() bool {
-	return s.cfg.Guarded && s.serves() && s.services.held.state == guardsOff && !s.guardsMayStart()
+	return s.cfg.Guarded && s.serves() && !s.services.Held.MayRun() && !s.guardsMayStart()
 }
 
 // startsWhen says when the wait ends, and for whom it is.

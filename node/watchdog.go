@@ -174,17 +174,17 @@ func (w *watchdog) limit() time.Time {
 
 // mayLive returns until when the machine may run because of the claim; zero: no limit.
 func (w *watchdog) mayLive(c *claim) time.Time {
-	running := c.cfg.Guarded && c.services.held.state != guardsOff
+	running := c.cfg.Guarded && c.services.Held.MayRun()
 	held := c.is(Adding, Held)
 	kept, left := w.n.kept.Kept[c.cfg.Name]
 	switch {
 	case left && w.n.started.IsZero() && c.cfg.Guarded && w.n.keeper.Needed():
 		return kept.Until().Add(c.cfg.GuardLimit + w.n.cfg.Timing.Late) // the services still run, and this node has not adopted them yet
 	case running && w.n.keeper.Needed():
-		return later(c.armed, c.services.held.grace.until).Add(c.cfg.GuardLimit + w.n.cfg.Timing.Late)
+		return later(c.armed, c.services.grace.until).Add(c.cfg.GuardLimit + w.n.cfg.Timing.Late)
 	case running && !held:
 		// No other node waits for these services, but if they cannot be stopped, the reset stops them.
-		return later(c.since, c.services.held.grace.until).Add(c.cfg.GuardLimit + w.timeout/2)
+		return later(c.since, c.services.grace.until).Add(c.cfg.GuardLimit + w.timeout/2)
 	case held && w.n.keeper.Needed():
 		return c.armed.Add(w.timeout) // the gate silences the addresses
 	}
@@ -254,7 +254,7 @@ func (n *Node) Clear() bool {
 		return false // a previous run has left something in place
 	}
 	for _, c := range n.claims {
-		if c.is(Adding, Held, Leaving) || c.services.held.state != guardsOff {
+		if c.is(Adding, Held, Leaving) || c.services.Held.MayRun() {
 			return false
 		}
 	}

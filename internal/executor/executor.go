@@ -21,6 +21,7 @@ type Config struct {
 	Journal Journal
 	// Before and After are acquired before and after the addresses of a claim, each in its order. All are released in the reverse order.
 	Before, After []Resource
+	Services      Services
 	Followers     []Follower
 	Effects       Effects
 	Log           *slog.Logger
@@ -168,10 +169,15 @@ func (x *Executor) do(actions []node.Action) {
 	case node.Moved:
 		x.Claims.moved(a)
 		x.unblocked = x.unblocked || x.Claims.Reloading()
+	case node.StartGuards:
+		x.start(a)
+	case node.StopGuards:
+		x.Services.Stop(a)
+	case node.HurryGuards:
+		x.Services.Hurry(a)
+	case node.Rejoin:
+		x.Services.Rejoin(a)
 	default:
-		if start, is := a.(node.StartGuards); is && !start.Always {
-			x.Journal.Settle(start.Claim)
-		}
 		x.stopped = x.stopped || is[node.Stopped](a)
 		if result := x.Effects.Do(a); result != nil {
 			x.Post(result)

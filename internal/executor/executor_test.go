@@ -31,7 +31,7 @@ type host struct {
 func newHost(s *settings.Settings) *host {
 	h := &host{now: time.Unix(100, 0), known: map[string]bool{}}
 	h.Executor = executor.New(executor.Config{
-		Node: &h.node, Claims: conftest.Claims(s), Clock: parts{h}, Gate: parts{h}, Placer: parts{h}, Journal: parts{h}, Effects: parts{h},
+		Node: &h.node, Claims: conftest.Claims(s), Clock: parts{h}, Gate: parts{h}, Placer: parts{h}, Journal: parts{h}, Services: parts{h}, Effects: parts{h},
 		Before: []executor.Resource{resource{h: h, name: "first"}}, After: []executor.Resource{resource{h: h, name: "last"}},
 	})
 	for name := range s.Claims {
@@ -92,6 +92,11 @@ func (p parts) Do(a node.Action) node.Event {
 	return nil
 }
 
+func (p parts) Start(node.StartGuards) { _ = p.h.call("start") }
+func (p parts) Stop(node.StopGuards)   { _ = p.h.call("stop") }
+func (parts) Hurry(node.HurryGuards)   {}
+func (parts) Rejoin(node.Rejoin)       {}
+
 type resource struct {
 	executor.Untimed
 	h    *host
@@ -129,6 +134,7 @@ func TestOrderOfEffects(t *testing.T) {
 	take := func(claim string) []node.Action {
 		return []node.Action{node.ArmGate{Claim: claim, Until: until}, node.AddAddresses{Claim: claim, Until: until}, node.Announce{Instance: claim}}
 	}
+	serve := node.StartGuards{Claim: "A", Until: until}
 	release := []node.Action{node.ShutGate{Claim: "A"}, node.RemoveAddresses{Claim: "A"}}
 	for _, c := range []struct {
 		name           string
@@ -147,6 +153,10 @@ func TestOrderOfEffects(t *testing.T) {
 		{"a resource fails", take("A")[:2], map[string]error{"+first": refused}, "", "record, arm 1, +first", "failed"},
 		{"frozen before the addresses", take("A")[:2], nil, "+first", "record, arm 1, +first", "failed"},
 		{"frozen during the last resource", take("A")[:2], nil, "+last", "record, arm 1, +first, add, +last", "failed"},
+		{"services", append(take("A")[:2], serve), nil, "", "record, arm 1, +first, add, +last, start", "ok"},
+		{"no services without addresses", append(take("A")[:2], serve), map[string]error{"record": refused}, "", "record", "failed failed"},
+		{"services before the address", []node.Action{node.StartGuards{Claim: "A", Until: until, Before: true}}, nil, "", "start", ""},
+		{"frozen before the services", append(take("A"), serve), nil, "node.Announce", "record, arm 1, +first, add, +last, node.Announce", "ok"},
 		{"a release", release, nil, "", "shut, -last, remove, unguard, -first, forget", "ok"},
 		{"an address stays", release, map[string]error{"remove": refused}, "", "shut, -last, remove", "failed"},
 		{"a release takes longer", release, map[string]error{"?last": executor.ErrPending}, "", "shut, -last, remove, unguard, -first, forget", ""},

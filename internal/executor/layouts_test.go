@@ -75,21 +75,21 @@ func (f *reloaded) End(s executor.Scope) {
 func (*reloaded) Reload() {}
 
 func (f *reloaded) Do(a node.Action) node.Event {
-	switch a := a.(type) {
-	case node.SendAdvert:
-		if !f.sockets[a.Instance] {
-			f.t.Errorf("%s sends without a socket", a.Instance)
-		}
-	case node.StartGuards:
-		if f.serves != "" && f.serves != a.Claim {
-			f.t.Errorf("%s starts the service that %s has not stopped", a.Claim, f.serves)
-		}
-		f.serves, f.results = a.Claim, append(f.results, node.GuardsDone{Claim: a.Claim, On: true})
-	case node.StopGuards:
-		f.results = append(f.results, node.GuardsDone{Claim: a.Claim})
-	default: // it concerns neither
+	if a, is := a.(node.SendAdvert); is && !f.sockets[a.Instance] {
+		f.t.Errorf("%s sends without a socket", a.Instance)
 	}
 	return nil
+}
+
+func (f *reloaded) Start(a node.StartGuards) {
+	if f.serves != "" && f.serves != a.Claim {
+		f.t.Errorf("%s starts the service that %s has not stopped", a.Claim, f.serves)
+	}
+	f.serves, f.results = a.Claim, append(f.results, node.GuardsDone{Claim: a.Claim, On: true})
+}
+
+func (f *reloaded) Stop(a node.StopGuards) {
+	f.results = append(f.results, node.GuardsDone{Claim: a.Claim})
 }
 
 // pass lets some time pass, in which the oldest start or stop ends.
@@ -118,7 +118,7 @@ func TestRandomReloads(t *testing.T) {
 			t.Fatal(err)
 		}
 		h.Executor = executor.New(executor.Config{
-			Node: n, Claims: conftest.Claims(s), Clock: f, Placer: f, Journal: f, Effects: f, Followers: []executor.Follower{f},
+			Node: n, Claims: conftest.Claims(s), Clock: f, Placer: f, Journal: f, Services: f, Effects: f, Followers: []executor.Follower{f},
 		})
 		h.Post(node.Start{})
 		for range 8 {

@@ -16,10 +16,10 @@ import (
 func (h *host) connect(cfg node.Config) {
 	claims, m := executor.NewClaims(), machine{h}
 	claims.Use(&settings.Settings{Node: cfg, Claims: map[string]settings.Claim{claimName: {Instances: []string{claimName}}}})
-	h.exec = executor.New(executor.Config{Node: h.node, Claims: claims, Clock: m, Gate: m, Placer: m, Journal: m, Effects: h})
+	h.exec = executor.New(executor.Config{Node: h.node, Claims: claims, Clock: m, Gate: m, Placer: m, Journal: m, Services: m, Effects: h})
 }
 
-// machine is the Clock, Gate, Placer and Journal of a host's executor. It knows one claim with one address, and never fails.
+// machine is the Clock, Gate, Placer, Journal and Services of a host's executor. It knows one claim with one address, and never fails.
 type machine struct{ h *host }
 
 func (m machine) Now() time.Time  { return m.h.now() }

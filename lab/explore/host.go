@@ -75,7 +75,6 @@ const (
 
 var (
 	errLost = errors.New("no reply from the witness")
-	errLate = errors.New("the permission has ended meanwhile")
 )
 
 func (h *host) name() string { return memberName(h.number) }

@@ -40,10 +40,6 @@ func (h *host) Do(a node.Action) node.Event {
 	switch a := a.(type) {
 	case node.StoreToken, node.StoreLeft, node.StoreMembers, node.StoreWitness, node.WriteFencing:
 		h.later(latency, a)
-	case node.StartGuards:
-		h.startGuard(a)
-	case node.StopGuards:
-		h.later(guardLimit-latency, node.GuardsDone{Claim: a.Claim})
 	case node.AskWitness:
 		h.asked = append(h.asked, a.Operation.ID)
 		h.later(a.Operation.Timeout, timeout(a.Operation.ID))
@@ -97,21 +93,26 @@ func (h *host) stored(a node.Action) {
 	}
 }
 
-func (h *host) startGuard(a node.StartGuards) {
-	w := h.world
-	done := node.GuardsDone{Claim: a.Claim, On: true}
-	if !h.now().Before(a.Until) {
-		done.Err = errLate
-	} else {
-		w.note("%s starts the service of %s with token %d", h.name(), a.Claim, a.Token)
-		h.guard = guard{on: true}
-		if a.Token != h.token {
-			h.token = a.Token
-			w.check.Took(w.age(), a.Claim, h.name(), a.Token, h.told)
-		}
+// Start starts the service.
+func (m machine) Start(a node.StartGuards) {
+	h, w := m.h, m.h.world
+	w.note("%s starts the service of %s with token %d", h.name(), a.Claim, a.Token)
+	h.guard = guard{on: true}
+	if a.Token != h.token {
+		h.token = a.Token
+		w.check.Took(w.age(), a.Claim, h.name(), a.Token, h.told)
 	}
-	h.later(latency, done)
+	h.later(latency, node.GuardsDone{Claim: a.Claim, On: true})
 }
+
+// Stop stops it as late as it may.
+func (m machine) Stop(a node.StopGuards) {
+	m.h.later(guardLimit-latency, node.GuardsDone{Claim: a.Claim})
+}
+
+func (machine) Hurry(node.HurryGuards) {}
+
+func (machine) Rejoin(node.Rejoin) {}
 
 // say sends the node's messages to the other members.
 func (h *host) say(a node.Action) {

@@ -77,7 +77,7 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/waiting.go", " && s.c.offer.token >= s.c.permission.Highest()", ""},
 	}, "node.TestOfferDoesNotCountAfterAHigherBid"},
 	{"a start of services has no deadline", sim.OneGuard, []Edit{
-		{"node/guards.go", "Until: c.verdict.Until, Before: c.prepares", "Before: c.prepares"},
+		{"node/services.go", "Until: c.verdict.Until, Before: step", "Before: step"},
 	}, "node.TestServicesKnowTheirTimes"},
 	{"nobody waits for a stop that begins late", sim.OneGuard, []Edit{
 		{"node/claim.go", "return c.GuardLimit + c.GuardLate", "return c.GuardLimit"},

@@ -61,7 +61,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"internal/executor/addresses.go", "		return err\n", "		off = c.Settings.Addresses\n"},
 	}, "internal/executor.TestOrderOfEffects"},
 	{"the claim is released before the guard has stopped", sim.GuardsFirst, []Edit{
-		{"node/leaving.go", "if !l.off || s.held.state != guardsOff ||", "if !l.off ||"},
+		{"node/leaving.go", "if !l.off || s.Held.MayRun() ||", "if !l.off ||"},
 	}, ""},
 	{"a token is used again after the witness was wiped", sim.TokensGrow, []Edit{
 		{"witness/lease.go", "token := max(rec.Record.Token, w.floor) + 1", "token := rec.Record.Token + 1"},
@@ -108,7 +108,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/grace.go", "if g.until = end.at; !c.early(now, g.until) {", "if g.until = end.at.Add(time.Minute); !c.early(now, g.until) {"},
 	}, ""},
 	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
-		{"node/guards.go", "g.state, g.retry, g.why = guardsFailed, now, ev.Err.Error()", "g.state, g.retry, g.why = guardsOff, now.Add(retryEvery), ev.Err.Error()"},
+		{"internal/core/service/machine.go", "	m.backOff(now)\n	if m.state, m.why = Failed,", "	if m.backOff(now); outcome == Ended {\n		m.state = Stopped\n		return outcome\n	}\n	if m.state, m.why = Failed,"},
 	}, ""},
 	{"the witness's word on an address is for one name of its claim alone", sim.OneHolder, []Edit{
 		{"witness/things.go", "return c.Record, true", "return c.Record, false"},
@@ -117,7 +117,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"permission/things.go", "return g.to, other", "return \"\", other"},
 	}, "permission.TestOneAddressIsPromisedOnce"},
 	{"the address is added while the promotion runs", sim.ReadyFirst, []Edit{
-		{"node/preparing.go", "s.held.state == guardsPrepared &&", "s.held.state != guardsOff &&"},
+		{"node/preparing.go", "s.Held.State() == service.Prepared &&", "s.Held.State() != service.Stopped &&"},
 	}, "TestSimDatabase"},
 	{"the first promotion does not wait to hear the other nodes", sim.OneGuard, []Edit{
 		{"node/roles.go", "case r.seen == arbiter.RolePrimary || s.services.succession.chosen:", "case r.seen != arbiter.RoleUnknown:"},

@@ -20,7 +20,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/vacancy.go", "v.from = now.Add(desertedAfter)", "v.from = now.Add(time.Hour)"},
 	}, "node.TestBackupAsksWhenNobodyHolds"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
-		{"node/guards.go", "!s.early(s.services.retry) {", "false {"},
+		{"node/fitness.go", "!s.early(s.services.Ill.Retry) {", "false {"},
 	}, "TestSimRepairedNodeDoesNotStayOut"},
 	{"a node's own late write ends its series", sim.Live, []Edit{
 		{"internal/bucket/pacer.go", "own >= 0 && o.Record.Node == p.Node", "own >= 0 && false"},

@@ -29,7 +29,7 @@ func (d *daemon) connect(s *settings.Settings) {
 	w := watcher{daemon: d}
 	d.exec = executor.New(executor.Config{
 		Node: w, Claims: claims, Clock: bootClock{h}, Gate: gate{h}, Placer: d.placer, Journal: journal{d},
-		After: []executor.Resource{w}, Followers: []executor.Follower{w}, Effects: d, Log: log,
+		After: []executor.Resource{w}, Followers: []executor.Follower{w}, Services: driver{d}, Effects: d, Log: log,
 	})
 	d.configurePlacer()
 }

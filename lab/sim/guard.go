@@ -45,23 +45,15 @@ const (
 var (
 	errGuardEnded = errors.New("it has ended by itself")
 	errGuardStuck = errors.New("it cannot be shown to be stopped")
-	errTooLate    = errors.New("the permission has ended meanwhile")
 )
 
-// guard carries out an action that concerns guarded services.
-func (d *daemon) guard(a node.Action) {
-	switch a := a.(type) {
-	case node.StartGuards:
-		d.startGuards(a)
-	case node.StopGuards:
-		d.stopGuards(a)
-	case node.HurryGuards:
-		d.hurryGuards(a)
-	case node.AskPower:
-		d.askPower(a.Peer)
-	default: // it does not
-	}
-}
+// driver is the [executor.Services] of a daemon.
+type driver struct{ *daemon }
+
+func (d driver) Start(a node.StartGuards) { d.startGuards(a) }
+func (d driver) Stop(a node.StopGuards)   { d.stopGuards(a) }
+func (d driver) Hurry(a node.HurryGuards) { d.hurryGuards(a) }
+func (d driver) Rejoin(a node.Rejoin)     { rejoin(d.daemon, a) }
 
 // startGuards starts a claim's services. They count as running from the beginning.
 func (d *daemon) startGuards(a node.StartGuards) {
@@ -70,10 +62,6 @@ func (d *daemon) startGuards(a node.StartGuards) {
 		h.world.Check.Served(h.world.Now, a.Claim, h.Name, d.fenced[claim] != "")
 		h.world.report()
 		d.after(h.world.upTo(guardStart), func() { d.step(node.GuardsDone{Claim: a.Claim, Always: true, On: true}) })
-		return
-	}
-	if !a.Until.IsZero() && !h.boot().Before(a.Until) {
-		d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errTooLate})
 		return
 	}
 	g := &h.guards[claim]

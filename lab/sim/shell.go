@@ -38,10 +38,8 @@ func (d *daemon) Do(a node.Action) node.Event {
 		d.persist(a)
 	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreMembers, node.StoreRuns:
 		d.persist(a)
-	case node.StartGuards, node.StopGuards, node.HurryGuards, node.AskPower:
-		d.guard(a)
-	case node.Rejoin:
-		rejoin(d, a)
+	case node.AskPower:
+		d.askPower(a.Peer)
 	case node.AskWitness:
 		d.askWitness(a.Operation)
 	case node.AskBucket:
@@ -68,7 +66,8 @@ func (d *daemon) Do(a node.Action) node.Event {
 	case node.SendAdvert, node.Publish, node.Question, node.Reply:
 		d.say(a)
 	case node.Announce, node.Notify, node.OpenWatchdog, node.PetWatchdog:
-	case node.Begin, node.End, node.Moved, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.ProbeAddresses:
+	case node.Begin, node.End, node.Moved, node.ArmGate, node.ShutGate, node.AddAddresses, node.RemoveAddresses, node.ProbeAddresses,
+		node.StartGuards, node.StopGuards, node.HurryGuards, node.Rejoin:
 		// The executor has carried these out.
 	}
 	return nil

@@ -84,6 +84,7 @@ func (d *daemon) connect(commands *operator.Commands) {
 		Journal:   hostnet.Journal{Host: d.host, Token: d.records.Store.Token},
 		Before:    []executor.Resource{&d.host.NoAccept, d.host.Resets},
 		After:     []executor.Resource{hostnet.Routes{Host: d.host}, &d.notifier.Scripts, announcer},
+		Services:  d.guards,
 		Followers: []executor.Follower{d.sockets, d.notifier, d.prober, d.host, d.guards},
 		Effects:   effects{d, announcer, power.NewAgents(d.bg, d.claims), commands},
 	})

@@ -47,14 +47,6 @@ func (d effects) Do(a node.Action) node.Event {
 		return d.watchdog.Open(a)
 	case node.PetWatchdog:
 		return d.watchdog.Pet(a)
-	case node.StartGuards:
-		d.guards.Start(a)
-	case node.StopGuards:
-		d.guards.Stop(a)
-	case node.HurryGuards:
-		d.guards.Hurry(a)
-	case node.Rejoin:
-		d.guards.Rejoin(a)
 	case node.Notify:
 		d.notifier.Notify(a)
 	case node.Respond:

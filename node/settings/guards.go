@@ -24,7 +24,7 @@ func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 		if tries := g.Restarts + 1; tries > 0 && (c.GuardTries == 0 || tries < c.GuardTries) {
 			c.GuardTries = tries // all are restarted together, so the smallest number counts
 		}
-		if g.Always || g.HasRoles() {
+		if c.GuardTimed = c.GuardTimed || g.Given.Start; g.Always || g.HasRoles() {
 			c.GuardedAlways = true
 			set.Always = append(set.Always, one)
 		}

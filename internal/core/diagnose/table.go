@@ -21,24 +21,26 @@ const (
 //
 //nolint:gochecknoglobals // a table
 var (
-	ServicePaused       = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator, so nobody looks after them", "solovip guard resume {claim}"}
-	ServicePausedDown   = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and do not run", "solovip guard resume {claim}"}
-	ServiceDown         = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
-	ServiceStarting     = Row{health.Service, health.Down, "{1} is being started", "{3}"}
-	ServiceWaiting      = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
-	ServiceStopping     = Row{health.Service, health.Down, "it is still stopping {1}, and only then {2} takes the address", "{3}"}
-	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
-	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
-	ServiceRecovering   = Row{health.SpareService, health.Degraded, "its guarded services have failed here, and it takes the claim {2}", watch}
-	ServiceStaysOut     = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "when it has the holder's data: solovip guard clear {1}"}
-	ServiceRejoins      = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
-	ServiceOrphaned     = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "bring the node with the newest data back; only if that is lost for good: solovip guard clear {1}"}
-	ServiceUnpromoted   = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
-	ServiceRejoinFails  = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
-	ServiceUnsure       = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
-	ServiceDoubted      = Row{health.Service, health.Degraded, "{2}", "{3}"}
-	ServiceNotUpgraded  = Row{health.Version, health.Degraded, "its guards cannot use before_address, roles or stay_out while {1} runs an earlier release", "install this release on {1}"}
-	ServiceFailedBefore = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the claim ({2})", "{3}; when it is repaired: solovip guard resume {claim}"}
+	ServicePaused          = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator, so nobody looks after them", "solovip guard resume {claim}"}
+	ServicePausedDown      = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and do not run", "solovip guard resume {claim}"}
+	ServiceDown            = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
+	ServiceStarting        = Row{health.Service, health.Down, "{1} is being started", "{3}"}
+	ServiceWaiting         = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
+	ServiceStopping        = Row{health.Service, health.Down, "it is still stopping {1}, and only then {2} takes the address", "{3}"}
+	ServiceAlwaysDown      = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
+	ServiceDownOnBackup    = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
+	ServiceRecovering      = Row{health.SpareService, health.Degraded, "its guarded services have failed here, and it takes the claim {2}", watch}
+	ServiceStaysOut        = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "when it has the holder's data: solovip guard clear {1}"}
+	ServiceRejoins         = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
+	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "bring the node with the newest data back; only if that is lost for good: solovip guard clear {1}"}
+	ServiceUnpromoted      = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
+	ServiceRejoinFails     = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
+	ServiceUnsure          = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
+	ServiceDoubted         = Row{health.Service, health.Degraded, "{2}", "{3}"}
+	ServiceUnknown         = Row{health.Service, health.Degraded, "solovip cannot tell whether {1} runs ({2}). It stays on this node until a stop can be verified", "{3}"}
+	ServiceUnknownOnBackup = Row{health.SpareService, health.Degraded, "a takeover would fail here, because solovip cannot tell whether {1} runs ({2})", "{3}"}
+	ServiceNotUpgraded     = Row{health.Version, health.Degraded, "its guards cannot use before_address, roles or stay_out while {1} runs an earlier release", "install this release on {1}"}
+	ServiceFailedBefore    = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the claim ({2})", "{3}; when it is repaired: solovip guard resume {claim}"}
 )
 
 // All other problems, by the file that has their rules.

@@ -1,0 +1,15 @@
+// Package service decides what is done next to the guarded services of a claim. It is the only place that decides on a start, a stop or a
+// rejoin, so no two of them work against each other.
+//
+// A [Machine] stands for services that start and stop together. It takes what their driver has seen ([Machine.Observe]), compares that
+// with a [Goal], and returns at most one [Step]. A [Group] has the two machines of a claim, and the rules between them.
+//
+//	Stopped > Starting > (Prepared > Starting >) Running <> Unknown
+//	   ^         v                                  v          v
+//	   |       Failed  <----------------------------+          |
+//	   |         v                                             |
+//	   +----- Stopping <> Unstopped        (from each state) <-+
+//
+// The package knows no claim, no permission and no kind of service. Package node turns the first two into the goal, and package
+// fencing/guard has the drivers. Start reading at Machine.
+package service

@@ -1,0 +1,106 @@
+package service
+
+import (
+	"fmt"
+
+	"github.com/solovip/solovip/status"
+)
+
+// State is how far services are on their way up or down.
+type State uint8
+
+// The states. In all but the first the services may run.
+const (
+	Stopped   State = iota // verified
+	Starting               // or being promoted
+	Running                // and healthy
+	Stopping               // or being demoted
+	Failed                 // one did not start or has ended: all are stopped, and then started again
+	Unstopped              // their stop could not be verified
+	Prepared               // only those that come before the address run
+	Unknown                // they ran, and now their driver cannot tell
+)
+
+// String returns the state as the status shows it.
+func (s State) String() string {
+	names := [...]string{"stopped", "starting", status.GuardsRunning, status.GuardsStopping, "failed", "cannot be shown to be stopped", "starting", "unknown"}
+	if int(s) < len(names) {
+		return names[s]
+	}
+	return fmt.Sprintf("State(%d)", uint8(s))
+}
+
+// Goal is what is wanted of services at one instant.
+type Goal struct {
+	Run    bool // they may run
+	Wait   bool // with Run: none is started yet
+	Before bool // with Run: only those are started that come before the address
+	// KeepEarly says that a restart leaves those alone that come before the address.
+	KeepEarly bool
+	Kill      bool // without Run: they get no time to stop
+	Permitted bool // a stop that is no kill may take its time
+	Backup    bool // this node holds the claim, and a healthy node would take it
+}
+
+// Verb is what a Step does.
+type Verb uint8
+
+// The verbs.
+const (
+	Nothing Verb = iota
+	Start
+	Stop
+)
+
+// Step is an order for the driver. The fields are those of node.StartGuards and node.StopGuards.
+type Step struct {
+	Do                             Verb
+	Before, After, Kill, Permitted bool
+}
+
+// Sign is a kind of thing that a driver has seen.
+type Sign uint8
+
+// The signs.
+const (
+	Up      Sign = iota // a start has succeeded, or all run again
+	Broken              // a start has failed, or a service has ended or is not healthy
+	Down                // a stop is verified
+	NotDown             // a stop is not
+	Stray               // they run, and this node has not started them
+	Doubt               // a health check has failed, which does not count yet. During a start: they are up, but not ready
+	Blind               // the driver cannot tell whether they run
+	Mute                // the same, because the service's status command hangs. That may end with the service
+	Clear               // the end of Doubt, Blind and Mute
+	overdue             // they have been up but not ready for too long
+)
+
+// Observation is what a driver has seen.
+type Observation struct {
+	Sign   Sign
+	Why    string // with a sign of trouble
+	Unseen string // with Up: the guards that cannot see their services
+}
+
+// Outcome is what an observation has changed.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Unchanged  Outcome = iota
+	Started            // all of them
+	Ended              // by themselves, or they are not healthy
+	NotStarted         // their start has failed
+	NotStopped         // they cannot be shown to be stopped
+	Lost               // their state has become unknown
+	Abandoned          // they are stopped, because their state was unknown for too long. Another node should run them
+	FirstStray         // somebody else has started them, for the first time
+)
+
+// Rules are the settings of a claim's services.
+type Rules struct {
+	Tries int  // how many failures in a row make this node give the claim up; 0: it never does
+	Roles bool // those that run on every node are promoted on the holder
+	Early bool // some come before the address
+	Timed bool // the file sets a start_timeout
+}
