@@ -31,7 +31,7 @@ write_files:
           start "/etc/solovip/scripts/floating-ip.sh assign"
           stop "/etc/solovip/scripts/floating-ip.sh release"
           status "/etc/solovip/scripts/floating-ip.sh status"
-          health_interval 5
+          health_interval 10
           stop_timeout 5
       }
   # For the API of Hetzner Cloud: see the script.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +23,9 @@ var (
 	// errNoStatus means that only a status command could tell the state.
 	errNoStatus = errors.New("there is no status command to tell")
 
+	// errHangs wraps the error of a status command that has not ended in time.
+	errHangs = errors.New("status command")
+
 	// errNoStop is used as the result of the stop command if there is none.
 	errNoStop = errors.New("there is no stop command")
 
@@ -31,9 +35,10 @@ var (
 
 // commands runs a service by start, stop and status commands.
 type commands struct {
-	cfg  tuned
-	file string
-	out  *output
+	cfg   tuned
+	file  string
+	out   *output
+	cages *cages
 
 	// mu guards the fields below.
 	mu         sync.Mutex
@@ -52,8 +57,8 @@ type commands struct {
 	wg         sync.WaitGroup
 }
 
-func newCommands(cfg tuned, file string, rec *record) *commands {
-	c := &commands{cfg: cfg, file: file, out: newOutput(cfg.Logger), closing: make(chan struct{})}
+func newCommands(cfg tuned, file string, rec *record, cages *cages) *commands {
+	c := &commands{cfg: cfg, file: file, cages: cages, out: newOutput(cfg.Logger), closing: make(chan struct{})}
 	if rec != nil {
 		c.remember(rec)
 		if r, err := openOutput(outputOf(file)); err == nil { // else somebody else has started the service
@@ -144,7 +149,29 @@ func (c *commands) unseen() bool {
 	return !c.tellable() && err == nil && len(members) == 0
 }
 
+// hasProcesses reports whether processes of the service are seen to live.
+func (c *commands) hasProcesses() bool {
+	members, _, _, _ := c.look() // an error shows in the state
+	return len(members) > 0
+}
+
 func (c *commands) state(ctx context.Context) (State, error) {
+	state, err := c.ownState(ctx)
+	running, unknown := c.cages.look(ctx)
+	switch {
+	case state == Running:
+	case len(running) > 0 && state == Stopped:
+		return Running, fmt.Errorf("%w: the container %s", errPartly, strings.Join(running, ", "))
+	case len(running) > 0 && errors.Is(err, errNoStatus):
+		return Running, nil
+	case unknown != nil:
+		return Unknown, unknown
+	}
+	return state, err
+}
+
+// ownState is state without the containers.
+func (c *commands) ownState(ctx context.Context) (State, error) {
 	members, doubtful, at, err := c.look()
 	switch {
 	case err != nil:
@@ -183,6 +210,8 @@ func (c *commands) status(ctx context.Context) (State, error) {
 func stateBy(err error) (State, error) {
 	code, ok := exitCode(err)
 	switch {
+	case !ok && errors.Is(err, context.DeadlineExceeded):
+		return Unknown, fmt.Errorf("%w: %w", errHangs, err)
 	case !ok:
 		return Unknown, fmt.Errorf("status command: %w", err)
 	case code == 0:
@@ -274,7 +303,7 @@ func (c *commands) awaitUp(ctx context.Context) error {
 	done := c.child.done
 	idle := time.NewTicker(defaultStart)
 	defer idle.Stop()
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
+	for pause := 10 * time.Millisecond; ; pause = c.nextLook(pause, 250*time.Millisecond) {
 		if c.tells(ctx) {
 			return c.up(ctx)
 		}
@@ -302,6 +331,14 @@ func (c *commands) awaitUp(ctx context.Context) error {
 		}
 		next.Stop()
 	}
+}
+
+// nextLook returns the pause after the next look at a service that starts or stops. Looks that run no command come at least so often.
+func (c *commands) nextLook(last, longest time.Duration) time.Duration {
+	if c.cfg.Status.isSet() {
+		return c.cfg.paced(last)
+	}
+	return min(2*last, longest)
 }
 
 // hasDied reports whether nothing is left that could bring the service up. With a status command another program may do that.

@@ -1,30 +1,25 @@
 package guard
 
 import (
-	"bytes"
-	"context"
-	"errors"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 // containers are what one command of a unit has an engine run. The engine keeps them outside of the unit's control group, and
-// they outlive the command, so the engine is asked.
+// they outlive the command: see [cages].
 type containers struct {
 	engine []string // its program with the options, for a project up to the word "up"
 	names  []string // none: a project of compose
+	after  []string // for a project: the rest of the command, from that word on
 	dir    string
 	env    []string
 }
 
 // findContainers notes the containers that a member starts.
 func (s *service) findContainers(m member) {
-	env := property[[]string](m.properties, "Environment")
+	env := m.environment()
 	for _, kind := range []string{"ExecStartPre", "ExecStart", "ExecStartPost"} {
 		for _, args := range m.commands(kind) {
 			found, is := containersOf(strings.Fields(expand(strings.Join(args, " "), env)))
@@ -49,10 +44,41 @@ func (s *service) findContainers(m member) {
 	}
 }
 
+// environment returns the variables that the unit sets. Of its files, only lines of the form NAME=VALUE are understood.
+func (m member) environment() []string {
+	env := slices.Clone(property[[]string](m.properties, "Environment"))
+	for _, file := range property[[][]any](m.properties, "EnvironmentFiles") {
+		name, _ := file[0].(string)
+		text, _ := os.ReadFile(name) // if it is needed, the unit does not start either
+		for line := range strings.Lines(string(text)) {
+			if name, value, is := strings.Cut(strings.TrimSpace(line), "="); is && !strings.ContainsAny(name, "#; \t") {
+				env = append(env, name+"="+strings.Trim(value, `"'`))
+			}
+		}
+	}
+	return env
+}
+
+// containers returns what the start command or the agent has an engine run.
+func (c Config) containers() []containers {
+	if !c.isAgent() {
+		found, is := containersOf(strings.Fields(strings.Join(c.Start.Args, " ")))
+		if found.dir, found.env = "/", c.Env; !is || found.nameless() {
+			return nil
+		}
+		return []containers{found}
+	}
+	if engine := filepath.Base(c.Start.Args[0]); engine == "docker" || engine == "podman" {
+		name := expand("$OCF_RESKEY_name", append([]string{"OCF_RESKEY_name=" + expand("$OCF_RESOURCE_INSTANCE", c.Env)}, c.Env...))
+		return []containers{{engine: []string{engine}, names: []string{name}}}
+	}
+	return nil
+}
+
 // expand replaces the variables that env has, and leaves the others.
 func expand(text string, env []string) string {
 	return os.Expand(text, func(name string) string {
-		for _, v := range env {
+		for _, v := range slices.Backward(env) {
 			if value, is := strings.CutPrefix(v, name+"="); is {
 				return value
 			}
@@ -82,6 +108,9 @@ func containersOf(words []string) (containers, bool) {
 		return containers{}, false
 	}
 	c := containers{engine: slices.DeleteFunc(slices.Clone(words[:verb]), func(w string) bool { return w == "container" })}
+	if c.project() {
+		c.after = words[verb:]
+	}
 	for i := verb + 1; i < len(words) && !c.project(); i++ {
 		name, joined := strings.CutPrefix(words[i], "--name=")
 		switch {
@@ -106,51 +135,4 @@ func (c containers) project() bool {
 func (c containers) nameless() bool {
 	unknown := func(w string) bool { return strings.Contains(w, "$") }
 	return len(c.names) == 0 && !c.project() || slices.ContainsFunc(slices.Concat(c.engine, c.names), unknown)
-}
-
-// running returns the names of those that run. An error means that this is unknown.
-func (c containers) running(ctx context.Context) ([]string, error) {
-	if c.project() {
-		out, err := c.ask(ctx, "ps", "--services", "--filter", "status=running")
-		return strings.Fields(out), err
-	}
-	out, err := c.ask(ctx, "ps", "--no-trunc", "--format", "{{.ID}} {{.Names}}")
-	listed := strings.FieldsFunc(out, func(r rune) bool { return strings.ContainsRune(" ,\n", r) })
-	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool {
-		const shortID = 12
-		return !slices.ContainsFunc(listed, func(l string) bool {
-			return l == name || len(name) >= shortID && len(l) == 64 && strings.HasPrefix(l, name)
-		})
-	}), err
-}
-
-// ask runs a command of the engine and returns its output.
-func (c containers) ask(ctx context.Context, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, c.engine[0], slices.Concat(c.engine[1:], args)...) //nolint:gosec // the unit runs the same program
-	cmd.Dir, cmd.Env, cmd.WaitDelay = c.dir, append(os.Environ(), c.env...), killLimit
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // with its plug-in, which holds the output open
-	out, err := cmd.Output()
-	if failed := new(exec.ExitError); errors.As(err, &failed) {
-		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(failed.Stderr))
-	}
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", filepath.Base(c.engine[0]), args[0], err)
-	}
-	return string(out), nil
-}
-
-// inContainers returns the names of the service's containers that run. With a verb, "stop" or "kill", it has the engine end them,
-// and the caller checks the effect.
-func (s *service) inContainers(ctx context.Context, verb string) ([]string, error) {
-	var all []string
-	var errs []error
-	for _, c := range s.containers {
-		names, err := c.running(ctx)
-		all, errs = append(all, names...), append(errs, err)
-		if verb != "" && len(names) > 0 {
-			_, _ = c.ask(ctx, append([]string{verb}, names...)...)
-		}
-	}
-	return all, errors.Join(errs...)
 }

@@ -46,3 +46,21 @@ func FuzzContainersOf(f *testing.F) {
 		}
 	})
 }
+
+func TestServicesThatComposeStarts(t *testing.T) {
+	var project []container
+	for service, needs := range map[string]string{"web": "db:service_started:false", "db": "", "tools": ""} {
+		var one container
+		one.Config.Labels = map[string]string{"com.docker.compose.service": service, "com.docker.compose.depends_on": needs}
+		project = append(project, one)
+	}
+	for line, want := range map[string]string{
+		"up -d": "[db new web]", "up -d web": "[web db]", "up --no-deps web": "[web]", "up new": "[new]", "up tools": "[tools]",
+		"up --exit-code-from web": "[db new web]", "up -d >/dev/null": "[db new web]",
+	} {
+		c, _ := containersOf(strings.Fields("docker compose " + line))
+		if got := fmt.Sprint(c.services([]string{"db", "new", "web"}, project)); got != want {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}

@@ -16,6 +16,7 @@
 //     for processes that can no longer be tracked.
 //
 // With a unit, its member units, its containers and the processes that outlive it belong to the service too: see members.go.
+// Containers are watched and killed by their cgroups: see cages_linux.go.
 //
 // An OCF resource agent is a service with commands whose exit codes mean more: see agent_linux.go. A service with roles has a second
 // guard, which promotes and demotes it: see role_linux.go.

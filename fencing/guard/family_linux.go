@@ -40,13 +40,15 @@ type family struct {
 	mark   string
 	known  map[int]uint64 // the start times of members seen so far, by process ID
 	group  cgroup         // its processes are members too
+	strays []process      // descendants outside of both that a kill has found, such as the containers of Podman
 }
 
 // look returns the living members, and the processes that may be members. After an error there may be more.
 func (f *family) look() (members, doubtful []process, err error) {
 	members, groupErr := f.grouped()
 	session, doubtful, err := f.session()
-	for _, p := range session {
+	f.strays = slices.DeleteFunc(f.strays, process.ended)
+	for _, p := range slices.Concat(session, f.strays) {
 		if !slices.ContainsFunc(members, func(o process) bool { return o.pid == p.pid }) {
 			members = append(members, p)
 		}
@@ -122,10 +124,30 @@ func (f *family) kill() error {
 		case late:
 			return fmt.Errorf("process %d is still there %v after SIGKILL", members[0].pid, killLimit)
 		}
+		strays := descendants(members) // while their parents live
+		f.strays = append(f.strays, strays...)
 		f.group.kill()
-		f.signal(members, unix.SIGKILL)
+		f.signal(append(members, strays...), unix.SIGKILL)
 		wait.Pause(context.Background(), pause)
 	}
+}
+
+// descendants returns the processes that descend from these, and are not among them.
+func descendants(of []process) (found []process) {
+	all, _ := processes() // an error shows again when the stop is verified
+	is := map[int]bool{}
+	for _, p := range of {
+		is[p.pid] = true
+	}
+	for before := -1; len(found) > before; {
+		before = len(found)
+		for _, p := range all {
+			if is[p.parent] && !is[p.pid] && !p.dead {
+				found, is[p.pid] = append(found, p), true
+			}
+		}
+	}
+	return found
 }
 
 // signal signals the leader's process group as a whole, so that no process can escape by forking, and all

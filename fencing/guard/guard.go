@@ -88,7 +88,8 @@ type Config struct {
 	// the guard and must neither block nor call the guard. It may be nil.
 	Exited func(error)
 
-	// Doubted is called by Watch when the health check fails, before that counts, and with nil when it passes again. It may be nil.
+	// Doubted is called when the health check fails before that counts, also during a start, and with nil when it passes again. Watch
+	// calls it with an [UnknownError] if it cannot tell whether the service runs. It may be nil.
 	Doubted func(error)
 
 	Stateful Stateful
@@ -141,6 +142,8 @@ type Guard struct {
 	cfg    tuned
 	driver driver
 	out    *output // for the health command
+	cages  *cages
+	glance glance
 
 	health atomic.Pointer[healthCheck] // counts instead of the same fields of cfg
 
@@ -182,16 +185,17 @@ func adopt(given Config, rec *record) (*Guard, error) {
 		return nil, fmt.Errorf("guard %s: there is no connection to systemd", given.Name)
 	}
 	g, file := blank(given), runFile(given.RunDir, given.Name)
+	g.cages = newCages(file, given.containers())
 	switch {
 	case given.Systemd != "":
-		u := &unit{cfg: g.cfg, file: file, out: g.out}
+		u := &unit{cfg: g.cfg, file: file, out: g.out, cages: g.cages}
 		if g.driver = u; rec != nil {
 			u.groups.recall(given.Systemd, file)
 		}
 	case given.isAgent():
-		g.driver = agent{newCommands(g.cfg, file, rec)}
+		g.driver = agent{newCommands(g.cfg, file, rec, g.cages)}
 	default:
-		g.driver = newCommands(g.cfg, file, rec)
+		g.driver = newCommands(g.cfg, file, rec, g.cages)
 	}
 	return g, nil
 }
@@ -202,7 +206,7 @@ func blank(given Config) *Guard {
 	cfg.fill()
 	cfg.Logger = cfg.Logger.With("guard", cfg.Name)
 	cfg.times.Store(timesOf(given))
-	g := &Guard{name: cfg.Name, out: newOutput(cfg.Logger), turn: make(chan struct{}, 1)}
+	g := &Guard{name: cfg.Name, out: newOutput(cfg.Logger), cages: new(cages), turn: make(chan struct{}, 1)}
 	if given.Exited != nil {
 		cfg.Exited = func(how error) {
 			if !g.excused() {
@@ -286,9 +290,11 @@ func (g *Guard) Start(ctx context.Context, env []string) error {
 	ctx, cancel := g.cfg.times.Load().toStart().within(ctx)
 	defer cancel()
 	g.byHand.Store(false)
+	g.cages.rest()
 	if err := g.driver.start(ctx, env); err != nil {
 		return fmt.Errorf("guard %s did not start, because %w", g.name, err)
 	}
+	g.follow(ctx)
 	if err := g.awaitHealth(ctx); err != nil {
 		return errors.Join(fmt.Errorf("guard %s did not start, because %w", g.name, err), abort(ctx, g.driver))
 	}
@@ -339,6 +345,7 @@ func (g *Guard) Running(ctx context.Context) (State, error) {
 // Close ends the goroutines of the guard and leaves the service as it is. The pipe for the service's output is closed.
 func (g *Guard) Close() {
 	g.driver.close()
+	g.cages.rest()
 	g.out.close()
 }
 
@@ -365,6 +372,7 @@ func (g *Guard) begin(ctx context.Context, r rank) (context.Context, func(), err
 	g.current, g.cut = r, cut
 	g.mu.Unlock()
 	return ctx, func() {
+		g.glance.forget()
 		g.mu.Lock()
 		g.current, g.cut = idle, nil
 		g.mu.Unlock()

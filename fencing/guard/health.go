@@ -62,48 +62,75 @@ func (s *Set) Tune(all []Config) {
 
 // Watch monitors a running service every HealthInterval. It returns an error when the service has ended or is
 // unhealthy, or the error of ctx when that ends. An unknown state, for example because systemd does not
-// answer, is not an error. Watch does not change anything.
+// answer, is not an error: see Config.Doubted. Watch does not change anything.
 func (g *Guard) Watch(ctx context.Context) error {
-	health := g.health.Load()
-	tick := time.NewTicker(health.interval)
+	w := watch{Guard: g, by: g.health.Load()}
+	tick := time.NewTicker(w.by.interval)
 	defer tick.Stop()
-	for failed := 0; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-health.replaced:
-			if failed > 0 {
-				g.doubt(nil)
-			}
-			health, failed = g.health.Load(), 0
-			tick.Reset(health.interval)
-			continue
+		case <-w.by.replaced:
+			w.tell(nil)
+			w = watch{Guard: g, by: g.health.Load()}
+			tick.Reset(w.by.interval)
 		case <-tick.C:
-		}
-		if g.excused() {
-			continue
-		}
-		if g.ended(ctx) && !g.excused() {
-			return fmt.Errorf("guard %s has ended", g.name)
-		}
-		err := g.healthy(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err == nil, g.excused(), health != g.health.Load(): // a check that was replaced meanwhile does not count
-			if failed > 0 {
-				g.doubt(nil)
+			if err := w.check(ctx); err != nil {
+				return err
 			}
-			failed = 0
-			continue
-		case errors.Is(err, errDemoted), errors.Is(err, ocf.NotRunning): // there is no doubt to wait out
-			return fmt.Errorf("guard %s is not healthy, because %w", g.name, err)
 		}
-		if failed++; failed >= health.fall {
-			return fmt.Errorf("guard %s is not healthy, %d times in a row, because %w", g.name, failed, err)
-		}
-		g.doubt(fmt.Errorf("guard %s is not healthy, because %w", g.name, err))
 	}
+}
+
+// watch is what Watch remembers between two checks.
+type watch struct {
+	*Guard
+	by      *healthCheck
+	failed  int // health checks in a row
+	blind   wait.BackOff
+	unknown error // why the state is unknown, once that has been so often enough
+	doubted bool
+}
+
+// check makes one check. An error ends the watch.
+func (w *watch) check(ctx context.Context) error {
+	if w.excused() {
+		w.tell(nil)
+		return nil
+	}
+	if w.blind.Due(time.Now()) {
+		ended, unknown := w.ended(ctx)
+		if ended && !w.excused() {
+			return fmt.Errorf("guard %s has ended", w.name)
+		}
+		if w.blind.Note(time.Now(), unknown != nil); unknown == nil || w.blind.Failures() >= w.by.fall {
+			w.unknown = unknown
+		}
+	}
+	switch err := w.healthy(ctx); {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil, w.excused(), w.by != w.health.Load(): // a check that was replaced meanwhile does not count
+		w.failed = 0
+		w.tell(w.unknown)
+	case errors.Is(err, errDemoted), errors.Is(err, ocf.NotRunning): // there is no doubt to wait out
+		return fmt.Errorf("guard %s is not healthy, because %w", w.name, err)
+	case w.failed+1 >= w.by.fall:
+		return fmt.Errorf("guard %s is not healthy, %d times in a row, because %w", w.name, w.failed+1, err)
+	default:
+		w.failed++
+		w.tell(fmt.Errorf("guard %s is not healthy, because %w", w.name, err))
+	}
+	return nil
+}
+
+// tell reports a doubt, or with nil its end.
+func (w *watch) tell(doubt error) {
+	if doubt != nil || w.doubted {
+		w.doubt(doubt)
+	}
+	w.doubted = doubt != nil
 }
 
 func (g *Guard) doubt(err error) {
@@ -114,11 +141,15 @@ func (g *Guard) doubt(err error) {
 
 // Await waits until the service runs and is healthy, whoever has started it. It returns an error only when ctx ends.
 func (g *Guard) Await(ctx context.Context) error {
+	var blind wait.BackOff
 	for wait.Pause(ctx, g.health.Load().interval) {
+		if !blind.Due(time.Now()) {
+			continue
+		}
 		look, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 		s, err := g.driver.state(look)
 		cancel()
-		if s == Running && !errors.Is(err, errPartly) && g.healthy(ctx) == nil {
+		if blind.Note(time.Now(), g.unknown(s, err) != nil); s == Running && !errors.Is(err, errPartly) && g.healthy(ctx) == nil {
 			g.byHand.Store(errors.Is(err, errOutside))
 			return nil
 		}
@@ -126,15 +157,23 @@ func (g *Guard) Await(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// ended reports whether the service is verified to have ended.
-func (g *Guard) ended(ctx context.Context) bool {
-	if g.driver.watched() {
-		return false // Exited reports its end
+// ended reports whether the service is verified to have ended, or returns why that is unknown.
+func (g *Guard) ended(ctx context.Context) (ended bool, unknown error) {
+	if g.driver.watched() { // Exited reports its end
+		g.follow(ctx)
+		return false, nil
 	}
+	ctx, cancel := limit{"health_timeout", g.health.Load().timeout}.within(ctx)
+	defer cancel()
+	s, err := g.recentState(ctx)
+	return s == Stopped || errors.Is(err, errPartly) || errors.Is(err, errOutside) && !g.byHand.Load(), g.unknown(s, err)
+}
+
+// follow finds the service's new containers, so that a kill knows them without asking.
+func (g *Guard) follow(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, g.health.Load().timeout)
 	defer cancel()
-	s, err := g.driver.state(ctx) // the reason for an unknown state does not matter here
-	return s == Stopped || errors.Is(err, errPartly) || errors.Is(err, errOutside) && !g.byHand.Load()
+	_, _ = g.cages.look(ctx) // a kill looks again
 }
 
 // healthy runs the driver's own check and the health command. It returns nil if there is neither.
@@ -167,13 +206,18 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 		ctx, cancel = u.toStart().within(ctx)
 		defer cancel()
 	}
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, g.health.Load().interval) {
+	w := watch{Guard: g}
+	for pause := g.cfg.paced(0); ; pause = g.cfg.paced(pause) {
 		err := g.healthy(ctx)
 		if err == nil {
+			w.tell(nil)
 			return nil
 		}
-		if g.ended(ctx) || errors.Is(err, ocf.NotRunning) {
+		if ended, _ := g.ended(ctx); ended || errors.Is(err, ocf.NotRunning) {
 			return fmt.Errorf("it has ended before it was healthy, and %w", err)
+		}
+		if ctx.Err() == nil {
+			w.tell(fmt.Errorf("guard %s is up, but not healthy, because %w", g.name, err))
 		}
 		if !wait.Pause(ctx, pause) {
 			return fmt.Errorf("it is up, but not healthy, and %w; %w", context.Cause(ctx), err)

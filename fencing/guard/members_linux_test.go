@@ -21,14 +21,14 @@ const serve = `trap 'touch /run/$1.asked; while [ -e /run/slow ]; do sleep 0.02;
 echo $$ >/run/$1.new; mv /run/$1.new /run/$1.pid; while :; do sleep 0.02; done
 `
 
-// engine stands in for Docker. As there, a container is no relative of the command that starts it, and only its main process gets SIGTERM.
+// engine stands in for an engine on another host, whose containers have no cgroup here. lab/stories has the real ones.
 const engine = `#!/bin/sh
 [ ! -e /run/engine-down ] || { echo "Cannot connect to the Docker daemon" >&2; exit 1; }
 case $1 in
 run) systemd-run -q --collect -p DefaultDependencies=no -p KillMode=mixed --unit=box /bin/sh /run/serve box; until [ -e /run/box.pid ]; do sleep 0.02; done ;;
 ps) [ "$(systemctl show -P MainPID box)" = 0 ] || echo "0123 box" ;;
-stop) systemctl stop box ;;
-kill) systemctl kill --signal=KILL box ;;
+container) echo '[{"Id": "0123", "Name": "/box", "State": {"Status": "running"}}]' ;;
+stop) [ "$2" != -t ] || systemctl kill --signal=KILL box; systemctl stop box ;;
 esac
 `
 

@@ -157,6 +157,7 @@ func Changed(cfg Config) bool {
 func forget(file string) error {
 	_ = os.Remove(outputOf(file)) // there may be none
 	_ = os.Remove(groupsOf(file))
+	_ = os.Remove(cagesOf(file))
 	if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("remove the run file: %w", err)
 	}

@@ -135,7 +135,7 @@ func (r *role) change(ctx context.Context, what string, c Command, to State) err
 	if said, err := runSaying(ctx, r.cfg.Logger, what, c.Args, r.cfg.timed(ctx, r.env(), 0)); err != nil {
 		return fmt.Errorf("its %s command has failed (%w)", what, explain(ctx, r.cfg.inWords(err), said))
 	}
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
+	for pause := r.cfg.paced(0); ; pause = r.cfg.paced(pause) {
 		s, err := r.state(ctx)
 		if s == to && err == nil {
 			return nil
@@ -159,18 +159,40 @@ func (r *role) start(ctx context.Context, env []string) error {
 	if err := os.WriteFile(r.mark, nil, 0o600); err != nil {
 		return err
 	}
+	if s, err := r.awaitRole(ctx); s != Stopped {
+		return err
+	}
 	if r.cfg.times.Load().start == NoLimit { // a unit limits its own start, but nothing would limit the command
 		var cancel context.CancelFunc
 		ctx, cancel = limit{"start_timeout", Patience}.within(ctx)
 		defer cancel()
 	}
-	if s, err := r.asked(ctx); s == Running {
-		return err
-	}
 	r.midway = true
 	err := r.change(ctx, ocf.Promote, r.cfg.Stateful.Promote, Running)
 	r.midway = err != nil
 	return err
+}
+
+// awaitRole waits until the service says which role it has. A database says nothing during its recovery, and could not be promoted.
+func (r *role) awaitRole(ctx context.Context) (State, error) {
+	doubted := false
+	for pause := r.cfg.paced(0); ; pause = r.cfg.paced(pause) {
+		once, cancel := limit{"the time for an answer", Patience}.within(ctx)
+		s, err := r.asked(once)
+		cancel()
+		if r.cfg.Doubted != nil && ctx.Err() == nil && (doubted || s == Unknown) {
+			r.cfg.Doubted(err)
+		}
+		if doubted = true; s != Unknown {
+			return s, err
+		}
+		if of, _ := r.service.driver.state(ctx); of == Stopped {
+			return Unknown, fmt.Errorf("it has ended before it said its role (%w)", err)
+		}
+		if !wait.Pause(ctx, pause) {
+			return Unknown, fmt.Errorf("it does not say its role (%w), and %w", err, context.Cause(ctx))
+		}
+	}
 }
 
 // stop demotes the service, and kills it unless that is verified in time.
@@ -202,7 +224,7 @@ func (r *role) demoted(ctx context.Context) bool {
 	return s == Stopped
 }
 
-// stopService is the demotion of a service that has no other. Its own guard may be restarting it, and nothing but a kill interrupts that.
+// stopService is the demotion of a service that has no other. Its own guard may be stopping it, and nothing but a kill interrupts that.
 func (r *role) stopService(ctx context.Context, l limit) error {
 	if !r.midway && r.demoted(ctx) {
 		return unmark(r.mark)

@@ -38,7 +38,11 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 		return c.finish()
 	}
 	c.cfg.Logger.Warn("guarded service does not stop; killing it", "stop_command", stopErr, "why", context.Cause(ctx))
-	return c.verify(stopErr, c.killFamily())
+	killErr := c.killFamily()
+	short, cancel = c.cfg.times.Load().toKill().within(context.Background())
+	defer cancel()
+	_ = c.cages.end(short, true) // the effect is checked next
+	return c.verify(stopErr, killErr)
 }
 
 // stoppedAlready checks the state before the stop command runs. The check gets only a part of the time, so
@@ -108,13 +112,16 @@ func cannotRun(code int) bool { return code == 126 || code == 127 }
 
 // awaitStopped waits until the service is verified to be stopped, or ctx ends.
 func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	for pause := 5 * time.Millisecond; ; pause = c.nextLook(pause, 200*time.Millisecond) {
 		s, err := c.state(ctx)
 		if shown(c, s, err, stopErr) {
 			return true
 		}
 		if stopErr != nil && (errors.Is(err, errNoStatus) || c.cfg.isAgent()) {
 			return false // nothing can ever prove it
+		}
+		if s == Running && err == nil && c.hasProcesses() {
+			pause = min(pause, 200*time.Millisecond) // no command is run while they live
 		}
 		if !wait.Pause(ctx, pause) {
 			return false
@@ -136,6 +143,7 @@ func (c *commands) kill(ctx context.Context) error {
 	killErr := c.killFamily()
 	ctx, cancel := c.cfg.times.Load().toKill().within(ctx)
 	defer cancel()
+	_ = c.cages.end(ctx, true) // the stop command would wait for them; the effect is checked below
 	stopErr := errNoStop
 	if c.cfg.Stop.isSet() && !gone(ctx, c) {
 		if stopErr = c.runStop(ctx); stopErr == nil {
@@ -156,6 +164,7 @@ func gone(ctx context.Context, c *commands) bool {
 }
 
 func (c *commands) killFamily() error {
+	c.cages.strike()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	errs := []error{c.recover()}

@@ -20,7 +20,7 @@ const Patience = 90 * time.Second
 var ErrStopFollows = errors.New("the service is being stopped")
 
 // times are the timeouts of a guard. They never change: Tune replaces them.
-type times struct{ start, stop, grace time.Duration }
+type times struct{ start, stop, grace, interval time.Duration }
 
 // tuned is the configuration of a guard with its present timeouts. They count instead of the fields of Config.
 type tuned struct {
@@ -30,7 +30,14 @@ type tuned struct {
 
 func timesOf(cfg Config) *times {
 	cfg.fill()
-	return &times{start: cfg.StartTimeout, stop: cfg.StopTimeout, grace: cfg.Grace}
+	return &times{start: cfg.StartTimeout, stop: cfg.StopTimeout, grace: cfg.Grace, interval: cfg.HealthInterval}
+}
+
+// paced returns the pause after the next run of a user's command, while a start or stop waits for its result. It grows from the last
+// one to health_interval, because the command may cost a request to a cloud.
+func (c tuned) paced(last time.Duration) time.Duration {
+	const first = 20 * time.Millisecond
+	return min(max(2*last, first), c.times.Load().interval)
 }
 
 // limit is a timeout with the keyword that sets it. As an error it says that this time is over.

@@ -21,7 +21,7 @@ import (
 // of a unit that has ended, and makes a new one.
 const sweepEvery = 5 * time.Millisecond
 
-// sweeper keeps the cgroups of a unit empty.
+// sweeper keeps cgroups empty.
 type sweeper struct {
 	mu     sync.Mutex // guards the fields below
 	stop   func()     // ends the sweeping, and waits for that; nil: it does not sweep
@@ -30,6 +30,7 @@ type sweeper struct {
 
 // strike kills all known processes of the service, and goes on emptying its cgroups until the sweeper rests. It needs only the kernel.
 func (u *unit) strike() {
+	u.cages.strike()
 	groups := u.groups.known()
 	// The processes that have left the cgroups are found by their parents, so these have to live. But a read in /proc can hang.
 	looked, done := context.WithTimeout(context.Background(), u.cfg.times.Load().stop/4)
@@ -42,12 +43,12 @@ func (u *unit) strike() {
 	}()
 	<-looked.Done()
 	u.sweeper.sweep(groups, true)
-	u.sweeper.begin(&u.groups)
+	u.sweeper.begin(func() { u.sweeper.sweep(u.groups.known(), false) })
 	killAll(slices.DeleteFunc(<-found, stopsAUnit))
 }
 
 // begin sweeps from now on.
-func (s *sweeper) begin(groups *unitGroups) {
+func (s *sweeper) begin(sweep func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stop != nil {
@@ -57,13 +58,19 @@ func (s *sweeper) begin(groups *unitGroups) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for wait.Pause(ctx, sweepEvery) {
-			s.sweep(groups.known(), false)
+			sweep()
 		}
 	})
 	s.stop = func() {
 		cancel()
 		running.Wait()
 	}
+}
+
+func (s *sweeper) sweeps() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stop != nil
 }
 
 // rest ends the sweeping. No process is killed after it has returned.

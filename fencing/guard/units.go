@@ -32,9 +32,9 @@ type Units interface { //nolint:interfacebloat // everything that is needed from
 // replace is the job mode: a new job replaces a queued one.
 const replace = "replace"
 
-// surveyEvery is how often the members of a service are looked up anew while it is only watched. Its engine is asked as often while
-// all its units are stopped.
-const surveyEvery = 5 * time.Second
+// surveyEvery is how often the members of a service are looked up anew while it is only watched.
+// calmSurveyEvery is the same for a single unit in which nothing has changed.
+const surveyEvery, calmSurveyEvery = 5 * time.Second, time.Minute
 
 // errPartly means that something of the service runs, but not the service as it was started.
 var errPartly = errors.New("only a part of it runs")
@@ -47,6 +47,7 @@ type unit struct {
 	out       *output // for the status command
 	offspring offspring
 	groups    unitGroups
+	cages     *cages
 	sweeper   sweeper
 	unstopped []string // members whose stop has failed, if nothing else can show whether it has worked
 
@@ -54,7 +55,7 @@ type unit struct {
 	given   []string   // the environment of the last start; only commands get it, the unit does not
 	service *service   // nil: systemd has not been asked yet
 	signs   signs
-	engines bool // containers ran when the engines were last asked
+	calm    calm
 }
 
 // signs are what has shown after the start that the service runs, beside the state of a guarded unit that needs no process.
@@ -130,6 +131,7 @@ func (u *unit) survey(ctx context.Context, c Units, age time.Duration) (s *servi
 	if err := u.groups.note(s, u.cfg.Systemd, u.file); err != nil {
 		u.cfg.Logger.Warn("the cgroups of a guarded unit are not saved: after a crash of solovip, only systemd could find its members", "unit", u.cfg.Systemd, "err", err)
 	}
+	u.cages.use(s.containers)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.service = s
@@ -137,9 +139,22 @@ func (u *unit) survey(ctx context.Context, c Units, age time.Duration) (s *servi
 }
 
 func (u *unit) state(ctx context.Context) (State, error) {
-	state := Unknown
+	state, age := Unknown, surveyEvery
+	var next calm
+	u.mu.Lock()
+	if u.calm.state == Running && u.calm.disturbed() {
+		age = 0 // a member may have been restarted
+	} else if !u.calm.at.IsZero() && len(u.calm.of.members) == 1 {
+		age = calmSurveyEvery
+	}
+	u.mu.Unlock()
+	defer func() {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.calm = next
+	}()
 	err := u.with(ctx, func(c Units) error {
-		s, fresh, err := u.survey(ctx, c, surveyEvery)
+		s, fresh, err := u.survey(ctx, c, age)
 		if err != nil {
 			return err
 		}
@@ -154,38 +169,58 @@ func (u *unit) state(ctx context.Context) (State, error) {
 		case len(all.up()) > 0:
 			state, err = Running, fmt.Errorf("%w: %s", errPartly, strings.Join(all.up(), ", "))
 		default:
-			state, err = u.remains(ctx, c, s, fresh)
+			state, err = u.remains(ctx, c, s)
+		}
+		if err == nil {
+			next = u.calmOf(s, all, state)
 		}
 		return err
 	})
 	return state, err
 }
 
-// whole returns errPartly if the guarded unit is active, but what showed after the start that the service runs is gone.
+// whole returns errPartly if the guarded unit is active, but what showed after the start that the service runs is gone. Any other error
+// means that this is unknown.
 func (u *unit) whole(ctx context.Context, s *service, all states) error {
 	u.mu.Lock()
 	signs := u.signs
 	u.mu.Unlock()
 	gone := without(signs.members, all.up())
-	if len(signs.containers) > 0 {
-		running, err := s.inContainers(ctx, "")
-		if err != nil {
-			return err
-		}
-		gone = append(gone, without(signs.containers, running)...)
-	}
 	if signs.processes && !u.offspring.alive() {
 		if left, err := u.offspring.look(s); err == nil && len(left) == 0 {
 			gone = append(gone, "its last process")
 		}
 	}
+	var unknown error
+	if len(gone) == 0 && all[0].ActiveState == "active" {
+		var state State
+		if state, unknown = u.status(ctx); state == Stopped && u.cfg.Status.isSet() {
+			return fmt.Errorf("%w: the status command says that it has ended", errPartly)
+		}
+		ended, err := u.endedContainers(ctx, s)
+		gone, unknown = ended, errors.Join(unknown, err)
+	}
 	if len(gone) > 0 {
 		return fmt.Errorf("%w: %s has ended", errPartly, strings.Join(gone, ", "))
 	}
-	if state, _ := u.status(ctx); state == Stopped && u.cfg.Status.isSet() && all[0].ActiveState == "active" {
-		return fmt.Errorf("%w: the status command says that it has ended", errPartly)
+	return unknown
+}
+
+// endedContainers returns the containers that have run since the start, and should still. A unit that has a main process and no project
+// ends with its container.
+func (u *unit) endedContainers(ctx context.Context, s *service) ([]string, error) {
+	running, unknown := u.cages.look(ctx)
+	if u.cfg.Status.isSet() || !s.root().hollow() && !slices.ContainsFunc(s.containers, containers.project) {
+		return nil, nil
 	}
-	return nil
+	u.mu.Lock()
+	u.signs.containers = append(without(u.signs.containers, running), running...)
+	ran := u.signs.containers
+	u.mu.Unlock()
+	if unknown != nil && len(u.cages.groups()) == 0 {
+		return nil, unknown // only the engine's word could tell
+	}
+	return u.cages.ended(ctx, ran, running)
 }
 
 // without returns the names that are not among others.
@@ -193,9 +228,8 @@ func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
-// remains returns the state of a service all of whose units are stopped. The engines are asked only with fresh, or if they have
-// had something running.
-func (u *unit) remains(ctx context.Context, c Units, s *service, fresh bool) (State, error) {
+// remains returns the state of a service all of whose units are stopped.
+func (u *unit) remains(ctx context.Context, c Units, s *service) (State, error) {
 	left, err := s.grouped()
 	if err != nil {
 		return Unknown, err
@@ -208,19 +242,10 @@ func (u *unit) remains(ctx context.Context, c Units, s *service, fresh bool) (St
 	} else if p.pid != 0 {
 		return Running, errOutside
 	}
-	u.mu.Lock()
-	ask := fresh || u.engines || len(u.signs.containers) > 0
-	u.mu.Unlock()
-	if ask {
-		running, err := s.inContainers(ctx, "")
-		u.mu.Lock()
-		u.engines = len(running) > 0
-		u.mu.Unlock()
-		if len(running) > 0 {
-			return Running, fmt.Errorf("%w: the container %s", errPartly, strings.Join(running, ", "))
-		} else if err != nil {
-			return Unknown, err
-		}
+	if running, err := u.cages.look(ctx); len(running) > 0 {
+		return Running, fmt.Errorf("%w: the container %s", errPartly, strings.Join(running, ", "))
+	} else if err != nil {
+		return Unknown, err
 	}
 	state, err := u.status(ctx)
 	if state == Running {
@@ -235,6 +260,23 @@ func (u *unit) status(ctx context.Context) (State, error) {
 		return Stopped, nil
 	}
 	return stateBy(run(ctx, u.cfg.Status.Args, u.env(), func(r *os.File) { u.out.follow(r, "status", slog.LevelDebug) }))
+}
+
+// awaited is status for a start or stop that waits. Between two runs of the command it returns the last result.
+func (u *unit) awaited(ctx context.Context, last *pacedAnswer) (State, error) {
+	if !u.cfg.Status.isSet() || time.Since(last.at) >= last.pause {
+		last.state, last.err = u.status(ctx)
+		last.at, last.pause = time.Now(), u.cfg.paced(last.pause)
+	}
+	return last.state, last.err
+}
+
+// pacedAnswer is the last result of a status command, and how long it counts.
+type pacedAnswer struct {
+	state State
+	err   error
+	at    time.Time
+	pause time.Duration
 }
 
 // UnitName returns what systemd itself calls a unit that may have been given by an alias.

@@ -12,7 +12,7 @@ import (
 func (u *unit) start(ctx context.Context, env []string) error {
 	u.sweeper.forget()
 	u.mu.Lock()
-	u.given, u.signs = env, signs{}
+	u.given, u.signs, u.calm = env, signs{}, calm{}
 	u.mu.Unlock()
 	rec, err := newRecord(u.cfg, nil)
 	if err != nil {
@@ -36,6 +36,9 @@ func (u *unit) start(ctx context.Context, env []string) error {
 func (u *unit) bringUp(ctx context.Context, c Units) error {
 	s, _, err := u.survey(ctx, c, 0)
 	if err != nil {
+		return err
+	}
+	if err := u.cages.hangs(ctx, NoLimit); err != nil { // the unit might wait for it without end
 		return err
 	}
 	if all, err := s.look(ctx, c); err == nil && len(all.up()) == 0 { // else its port may be in use
@@ -98,13 +101,14 @@ func (u *unit) findSigns(ctx context.Context, before *service) error {
 	ctx, cancel := u.toStart().within(ctx)
 	defer cancel()
 	var found signs
+	var said pacedAnswer
 	err = u.poll(ctx, s, func(_ Units, all states) error {
 		processes, err := u.offspring.look(s, s.sessionsSince(before)...)
 		if err != nil || !s.root().hollow() {
 			return err
 		}
 		if u.cfg.Status.isSet() {
-			if state, err := u.status(ctx); state != Running {
+			if state, err := u.awaited(ctx, &said); state != Running {
 				return errors.Join(fmt.Errorf("%w for the status command, which says %v", errNotYet, state), err)
 			}
 			return nil
@@ -112,15 +116,19 @@ func (u *unit) findSigns(ctx context.Context, before *service) error {
 		if s.root().umbrella() && len(all.up()) == 1 && !slices.ContainsFunc(s.root().units("Wants", "Requires"), isService) {
 			return fmt.Errorf("%s only stands for other units, and has started none; enable them, or guard one of them", u.cfg.Systemd)
 		}
+		found.members = nil
 		for i, m := range s.members {
 			if !m.hollow() && isUp(all[i]) && !strings.HasSuffix(m.name, ".timer") {
 				found.members = append(found.members, m.name)
 			}
 		}
-		if found.containers, err = s.inContainers(ctx, ""); err != nil {
+		if found.containers, err = u.cages.started(ctx); err != nil {
 			return err
 		}
 		others := len(found.members)+len(found.containers) > 0
+		if !others && len(s.containers) > 0 {
+			return fmt.Errorf("no container of %s runs after its start", u.cfg.Systemd)
+		}
 		found.processes, found.unseen = !others && len(processes) > 0, !others && len(processes) == 0
 		return nil
 	})

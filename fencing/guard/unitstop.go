@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -56,6 +55,8 @@ type ending struct {
 	before states    // of the members, when it began; nil: unknown
 	asked  time.Time // when what has outlived the units was first looked for; zero: not yet
 	warned []int     // the processes that have got SIGTERM
+	alone  bool      // the containers have got it, because their engine hangs
+	said   pacedAnswer
 }
 
 // end stops the service, and waits until that is verified.
@@ -65,6 +66,7 @@ func (u *unit) end(ctx context.Context, force bool) error {
 		return err
 	}
 	err := u.poll(ctx, e.s, func(c Units, all states) error {
+		e.withoutEngine(ctx, c, all)
 		if err := e.units(ctx, c, all); err != nil {
 			return err
 		}
@@ -81,7 +83,7 @@ func (u *unit) end(ctx context.Context, force bool) error {
 	u.sweeper.forget()
 	u.groups.forget()
 	u.mu.Lock()
-	u.signs = signs{}
+	u.signs, u.calm = signs{}, calm{}
 	u.mu.Unlock()
 	return forget(u.file)
 }
@@ -90,6 +92,11 @@ func (u *unit) end(ctx context.Context, force bool) error {
 func (e *ending) begin(ctx context.Context, c Units) (err error) {
 	if e.s, _, err = e.survey(ctx, c, 0); err != nil {
 		return err
+	}
+	if !e.cages.none() {
+		if e.cages.inquire(); e.force {
+			e.cages.strike() // also those that the answer names: ExecStop= would wait for them
+		}
 	}
 	e.before, _ = e.s.look(ctx, c)        // the stop is tried anyway
 	processes, _ := e.offspring.look(e.s) // while their parents live; an error shows again when the stop is verified
@@ -105,10 +112,30 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 		return fmt.Errorf("stop %s: %w", e.cfg.Systemd, err)
 	}
 	e.killUnits(ctx, c) // in case one was restarted in between
-	if e.force {
-		_, _ = e.s.inContainers(ctx, "kill") // ExecStop= would wait for them; the effect is checked later
-	}
 	return nil
+}
+
+// withoutEngine ends the containers if their engine hangs, and then the commands of the units, which wait for that engine.
+func (e *ending) withoutEngine(ctx context.Context, c Units, all states) {
+	switch mute := e.cages.muteFor(); {
+	case mute < engineSlow:
+		return
+	case mute >= engineLimit || e.force:
+		e.cages.strike()
+	case !e.alone:
+		e.alone = true
+		e.cfg.Logger.Warn("the container engine does not answer; stopping the containers without it", "unit", e.cfg.Systemd)
+		e.cages.terminate()
+	}
+	if running, unsure, err := e.cages.scan(); len(running) > 0 || unsure || err != nil {
+		return
+	}
+	e.cages.strike() // the engine may start them again when it wakes
+	for _, one := range all {
+		if one.ActiveState == "deactivating" {
+			c.KillUnitContext(ctx, one.Name, int32(unix.SIGKILL)) // the effect is checked in the next round
+		}
+	}
 }
 
 // killUnits has systemd kill the members that are their processes. A passive one is ended only by its ExecStop=, which has to run.
@@ -163,18 +190,18 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 	if p.pid != 0 {
 		left = append(left, e.offspring.adopt(p))
 	}
-	first, verb := e.asked.IsZero(), "stop"
+	first := e.asked.IsZero()
 	if first {
 		e.asked = time.Now()
 	}
 	if first && len(left) > 0 {
 		e.cfg.Logger.Warn("processes of a guarded service run outside of its active units; stopping them", "unit", e.cfg.Systemd, "pid", left[0].pid, "processes", len(left))
 	}
-	switch {
-	case e.force, time.Since(e.asked) > e.s.root().timeout("TimeoutStopUSec"):
+	patience := e.s.root().timeout("TimeoutStopUSec")
+	kills := e.force || time.Since(e.asked) > patience
+	if kills {
 		killAll(left)
-		verb = "kill"
-	default:
+	} else {
 		for _, p := range eldest(left) { // a child that its parent leaves behind has its turn then
 			if !slices.Contains(e.warned, p.pid) {
 				e.warned = append(e.warned, p.pid)
@@ -182,19 +209,18 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 			}
 		}
 	}
-	running, err := e.s.inContainers(ctx, verb)
-	if _, never := os.Stat(e.file); errors.Is(never, os.ErrNotExist) && len(e.before.up()) == 0 {
-		err = nil // at boot the engine may not run yet, and nobody has started the unit
+	short, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := e.cages.end(short, kills); err != nil {
+		return err
 	}
-	state, statusErr := e.status(ctx)
-	switch {
-	case len(left) > 0:
+	if len(left) > 0 {
 		return fmt.Errorf("%w for %d processes that have outlived %s", errNotYet, len(left), e.cfg.Systemd)
-	case len(running) > 0:
-		return fmt.Errorf("%w for the container %s", errNotYet, strings.Join(running, ", "))
-	case err != nil || statusErr != nil:
-		return errors.Join(err, statusErr)
-	case state != Stopped && verb == "kill" && !e.force:
+	}
+	switch state, err := e.awaited(ctx, &e.said); {
+	case err != nil:
+		return err
+	case state != Stopped && kills && !e.force:
 		return errors.New("the status command says that it still runs")
 	case state != Stopped:
 		return fmt.Errorf("%w for the status command, which says that it runs", errNotYet)

@@ -145,7 +145,7 @@ func (d *daemon) unfit(err error) error {
 func (d *daemon) start(socket net.Listener) {
 	d.notifier.Resume(d.recovery.Left != nil)
 	d.leftOut = sync.OnceFunc(d.guards.KeepStopped(d.claims.Settings().LeftOut()))
-	commands := operator.New(d.bg)
+	commands := operator.New(d.bg, d.guards.Stoppable)
 	d.connect(commands)
 	d.monitor = monitor.Start(d.bg, d.claims, d.opt.shared(), monitor.Parts{
 		Node: d.node, Host: d.host, Lacks: hostcheck.New(d.claims, d.host), Sockets: d.sockets, Cluster: d.cluster, Records: d.records, Trackers: d.trackers, FIFOs: d.notifier.FIFOs, Reloads: &d.loader.Outcome,

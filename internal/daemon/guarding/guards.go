@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"sync"
 
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/holding"
@@ -18,13 +19,14 @@ import (
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-// Guards has the guarded services of all claims. It is an [executor.Follower]. Only the daemon's loop may use it.
+// Guards has the guarded services of all claims. It is an [executor.Follower], and its [executor.Services]. Only the daemon's loop may use it.
 type Guards struct {
 	bg      *background.Group
 	claims  *executor.Claims
 	runDir  string
 	record  func(claim string, guards []string) error // in the run state
 	byClaim map[string]*services
+	changes sync.Mutex // held while byClaim changes, and by Stoppable
 }
 
 // New returns Guards that know no service yet. record lists the guards of a held claim in the run state.
@@ -35,8 +37,11 @@ func New(bg *background.Group, claims *executor.Claims, runDir string, record fu
 // Begin creates the drivers of a claim's services.
 func (gs *Guards) Begin(s executor.Scope) {
 	if c := s.Claim; s.Whole {
-		gs.byClaim[c.Name] = gs.open(c.Name, c.Settings)
-		gs.watchStrays(c.Name, gs.byClaim[c.Name])
+		g := gs.open(c.Name, c.Settings)
+		gs.watchStrays(c.Name, g)
+		gs.changes.Lock()
+		defer gs.changes.Unlock()
+		gs.byClaim[c.Name] = g
 	}
 }
 
@@ -44,6 +49,8 @@ func (gs *Guards) Begin(s executor.Scope) {
 func (gs *Guards) End(s executor.Scope) {
 	if s.Whole {
 		go gs.byClaim[s.Claim.Name].close() // it may have to wait for a command
+		gs.changes.Lock()
+		defer gs.changes.Unlock()
 		delete(gs.byClaim, s.Claim.Name)
 	}
 }
@@ -73,7 +80,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 				// Not in the guard's own goroutine: it must not wait for the loop.
 				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
 			}
-			cfg.Doubted = func(err error) { gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, Doubt: true, Err: err}) }
+			cfg.Doubted = func(err error) { gs.bg.Post(doubt(claim, always, err)) }
 			if always || !cfg.Stateful.HasRoles() {
 				return guard.New(cfg)
 			}
@@ -87,7 +94,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 	failed = errors.Join(failed, g.only.Grow(set.Guards, open(false)))
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.err, g.strayEvery = failed, strayPause(set.Guards)
+	g.err = failed
 }
 
 // Reload gives the claims the guards that a reload has added, and the guards their present health checks and timeouts.
@@ -103,8 +110,6 @@ func (gs *Guards) Reload() {
 		}
 	}
 }
-
-var errTooLate = errors.New("the permission has ended meanwhile")
 
 var errEnded = errors.New("exit status 0")
 
@@ -127,7 +132,7 @@ func (gs *Guards) Start(a node.StartGuards) {
 		}
 		err := broken
 		if err == nil && executor.Late(a.Until, boottime.Now()) {
-			err = errTooLate
+			err = executor.ErrTooLate // it has waited for the step before it
 		}
 		if err == nil {
 			err = set.Start(ctx, env)
@@ -165,6 +170,12 @@ func (gs *Guards) watchGuards(ctx context.Context, a node.StartGuards, set *guar
 // started returns the event that says whether the services of a start run.
 func started(a node.StartGuards, err error) node.GuardsDone {
 	return node.GuardsDone{Claim: a.Claim, Always: a.Always, On: true, Err: err, Before: errors.As(err, new(guard.EarlyError))}
+}
+
+// doubt returns the event for a sign of trouble, or with nil for its end.
+func doubt(claim string, always bool, err error) node.GuardsDone {
+	unknown, is := errors.AsType[guard.UnknownError](err)
+	return node.GuardsDone{Claim: claim, Always: always, Doubt: true, Err: err, Unknown: is, Hangs: unknown.Hangs}
 }
 
 // Stop stops the services in reverse order. It first cancels a start that is under way.

@@ -3,7 +3,6 @@ package guarding
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/node"
@@ -17,7 +16,6 @@ type services struct {
 	err         error                            // why a service could not be set up; then none can be started
 	turn        int                              // counts the starts and stops of the services in only
 	off         bool                             // the services in only are stopped, as far as this node knows
-	strayEvery  time.Duration                    // how often lookForStrays looks
 	endRejoin   context.CancelFunc               // kills the last rejoin command
 	stopLooking context.CancelFunc               // stops lookForStrays
 	cancel      map[bool]context.CancelCauseFunc // by kind (true: always): stops a start that is under way, and the monitoring that follows it

@@ -1,6 +1,7 @@
 package guarding
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -8,26 +9,14 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/internal/ocf"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
 
 // strayEvery is how often to check whether somebody else has started guarded services here, by hand or by a package
-// upgrade.
+// upgrade. A user's command is run less often: see [guard.Set.Glance].
 const strayEvery = 500 * time.Millisecond
-
-// strayPause returns that time for these guards. An agent is not asked more often than on the holder, because it may ask a cloud.
-func strayPause(all []guard.Config) time.Duration {
-	pause := strayEvery
-	for _, g := range all {
-		if ocf.IsEnv(g.Env) {
-			pause = max(pause, g.HealthInterval)
-		}
-	}
-	return pause
-}
 
 // watchStrays reports guarded services that run although the node has not started them, until g is closed.
 func (gs *Guards) watchStrays(claim string, g *services) {
@@ -41,37 +30,36 @@ func (gs *Guards) watchStrays(claim string, g *services) {
 	})
 }
 
-// lookForStrays also reports the role of services with roles.
+// lookForStrays also reports the role of services with roles, and services whose state is unknown.
 func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) {
-	for pause := strayEvery; wait.Pause(ctx, pause); {
+	for doubted := false; wait.Pause(ctx, strayEvery); {
 		g.mu.Lock()
 		turn, off := g.turn, g.off
-		pause = g.strayEvery
 		g.mu.Unlock()
 		if !off {
 			continue
 		}
 		roles := g.only.Where((*guard.Guard).IsRole, true)
-		promoted, others := stateOf(ctx, roles), stateOf(ctx, g.only.Where((*guard.Guard).IsRole, false))
+		promoted, noRole := roles.Glance(ctx)
+		others, unknown := g.only.Where((*guard.Guard).IsRole, false).Glance(ctx)
 		g.mu.Lock()
 		same := g.turn == turn
 		g.mu.Unlock()
-		if same && !roles.Empty() {
+		if !same {
+			continue
+		}
+		if !roles.Empty() {
 			role := [...]arbiter.Role{guard.Unknown: arbiter.RoleUnknown, guard.Running: arbiter.RolePrimary, guard.Stopped: arbiter.RoleStandby}[promoted]
 			gs.bg.Post(node.RoleSeen{Claim: claim, Role: role})
 		}
-		if same && (promoted == guard.Running || others == guard.Running) { // an unknown state is not reported
+		if unknown = cmp.Or(unknown, noRole); unknown != nil || doubted {
+			doubted = unknown != nil
+			gs.bg.Post(doubt(claim, false, unknown))
+		}
+		if promoted == guard.Running || others == guard.Running {
 			gs.bg.Post(node.GuardsDone{Claim: claim, Stray: true})
 		}
 	}
-}
-
-// stateOf returns whether one of the services runs.
-func stateOf(ctx context.Context, set *guard.Set) guard.State {
-	ctx, cancel := wait.Limit{Name: "the time to ask for its state", Time: 15 * time.Second}.Within(ctx) // a status command may be slow, or hang
-	defer cancel()
-	state, _ := set.Running(ctx)
-	return state
 }
 
 // StopLooking ends the search for services that others start. It is for a node that has stopped, and would not stop them.
@@ -113,8 +101,8 @@ func (gs *Guards) KeepStopped(claims map[string]settings.Claim) (end func()) {
 func (gs *Guards) stopWhileWaiting(ctx context.Context, claim string, set settings.Claim) {
 	g := gs.open(claim, set)
 	defer g.close()
-	for wait.Pause(ctx, strayPause(set.Guards)) {
-		if stateOf(ctx, g.only) == guard.Running {
+	for wait.Pause(ctx, strayEvery) {
+		if state, _ := g.only.Glance(ctx); state == guard.Running { // one that is unknown cannot be stopped either
 			gs.bg.Limited.Warn("guarded services run on a node that takes no part: they are stopped", "claim", claim)
 			if err := g.only.Stop(ctx); err != nil && ctx.Err() == nil {
 				gs.bg.Limited.Error("guarded services cannot be shown to be stopped", "claim", claim, "err", err)

@@ -30,13 +30,23 @@ func NameUnits(ctx context.Context, cfg *config.Config, log *slog.Logger) {
 }
 
 // SystemdUnits connects to systemd. Like systemctl it prefers systemd's own socket, which needs no D-Bus daemon but is only for root.
+// The connection ends with ctx, or when systemd leaves a call unanswered for callLimit.
 func SystemdUnits(ctx context.Context) (guard.Units, error) {
-	conn, err := dbus.NewSystemdConnectionContext(ctx)
-	if err != nil && ctx.Err() == nil {
-		conn, err = dbus.NewSystemConnectionContext(ctx)
+	ctx, end := context.WithCancelCause(ctx)
+	c := &systemd{ctx: ctx, end: end}
+	var err error
+	defer c.limit(&err)()
+	if c.Conn, err = dbus.NewSystemdConnectionContext(ctx); err != nil && ctx.Err() == nil {
+		c.Conn, err = dbus.NewSystemConnectionContext(ctx)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("connect to systemd: %w: is this host run by systemd?", err)
+	switch {
+	case err == nil:
+		return c, nil
+	case ctx.Err() != nil:
+		err = fmt.Errorf("systemd does not answer: %w", context.Cause(ctx))
+	default:
+		err = fmt.Errorf("%w: is this host run by systemd?", err)
 	}
-	return conn, nil
+	end(nil)
+	return nil, err
 }

@@ -13,15 +13,19 @@ import (
 
 // Commands has the commands that wait for the node's answer. It is safe for concurrent use.
 type Commands struct {
-	bg      *background.Group
-	mu      sync.Mutex // guards the fields below
-	last    uint64
-	waiting map[uint64]chan response
+	bg        *background.Group
+	stoppable Stoppable
+	mu        sync.Mutex // guards the fields below
+	last      uint64
+	waiting   map[uint64]chan response
 }
 
+// Stoppable returns an error if the guarded services of a claim, or without a name those of any, could not be shown to be stopped.
+type Stoppable func(ctx context.Context, claim string) error
+
 // New returns Commands of which none waits.
-func New(bg *background.Group) *Commands {
-	return &Commands{bg: bg, waiting: map[uint64]chan response{}}
+func New(bg *background.Group, stoppable Stoppable) *Commands {
+	return &Commands{bg: bg, stoppable: stoppable, waiting: map[uint64]chan response{}}
 }
 
 // Server returns a server for the control socket that has all commands.
@@ -50,11 +54,19 @@ type response struct {
 
 // handover gives a claim that this node holds to another node, or returns why it cannot.
 func (c *Commands) handover(ctx context.Context, claim, to string) (string, error) {
+	if err := c.stoppable(ctx, claim); err != nil {
+		return "", err
+	}
 	return c.command(ctx, func(id uint64) node.Event { return node.Handover{ID: id, Claim: claim, To: to} })
 }
 
 // standby turns standby on or off.
 func (c *Commands) standby(ctx context.Context, on bool) (string, error) {
+	if on {
+		if err := c.stoppable(ctx, ""); err != nil {
+			return "", err
+		}
+	}
 	return c.command(ctx, func(id uint64) node.Event { return node.Standby{ID: id, On: on} })
 }
 

@@ -1,0 +1,56 @@
+package guard
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// containerGroup matches the name of a container's cgroup, with systemd as the engine's manager of cgroups and without.
+var containerGroup = regexp.MustCompile(`^(?:docker-|nerdctl-|libpod-|libpod-payload-)?([0-9a-f]{64})(?:\.scope)?$`)
+
+// hostContainers returns the cgroups of all containers on this host by their IDs. It asks only the kernel.
+func hostContainers() (map[string]cgroup, error) {
+	all := map[string]cgroup{}
+	for _, root := range unitRoots() {
+		if is, _ := isCgroup(root); is { // without any, the engine's word counts
+			return all, containersBelow(root, all)
+		}
+	}
+	return all, nil
+}
+
+func containersBelow(dir string, all map[string]cgroup) error {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) {
+		return nil // it was removed meanwhile
+	}
+	for _, entry := range entries {
+		if !entry.IsDir() || strings.HasPrefix(entry.Name(), "kubepods") {
+			continue
+		}
+		const leaf = 2 // the links of a directory that has no others
+		var is unix.Stat_t
+		group := filepath.Join(dir, entry.Name())
+		if match := containerGroup.FindStringSubmatch(entry.Name()); match != nil {
+			all[match[1]] = cgroup(group)
+		} else if unix.Stat(group, &is) == nil && is.Nlink > leaf {
+			err = errors.Join(err, containersBelow(group, all))
+		}
+	}
+	return err
+}
+
+// processes returns the living processes of a container's cgroup.
+func (g cgroup) processes() ([]process, error) { return (&family{group: g}).grouped() }
+
+// empty reports whether the cgroup is shown to have no process.
+func (g cgroup) empty() bool {
+	left, err := g.processes()
+	return err == nil && len(left) == 0
+}

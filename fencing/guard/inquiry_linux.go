@@ -1,0 +1,142 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"time"
+)
+
+const (
+	// engineLimit is how long a question to an engine may take.
+	engineLimit = 10 * time.Second
+	// engineSlow is how long a stop waits for an engine's first answer, before it goes on without the engine.
+	engineSlow = 2 * time.Second
+	// engineEvery is how often a node that does not run the service makes sure that its engine does not hang.
+	engineEvery = 30 * time.Second
+)
+
+// errMute means that an engine hangs. One that is stopped gives another error at once.
+var errMute = errors.New("does not answer")
+
+// inquiry is one question to the engines. It goes on when its caller stops waiting, so that a slow engine is heard in the end.
+type inquiry struct {
+	done  chan struct{}
+	ended time.Time
+	err   error
+}
+
+// inquire returns the inquiry whose answer has not been read yet, or begins one.
+func (c *cages) inquire() *inquiry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if q := c.asking; q != nil && (q.ended.IsZero() || time.Since(q.ended) < engineSlow) {
+		return q
+	}
+	q, sources := &inquiry{done: make(chan struct{})}, c.sources
+	if c.asking, c.asked = q, time.Now(); c.mute.IsZero() && len(sources) > 0 {
+		c.mute = c.asked
+	}
+	go func() { // ends within engineLimit
+		err := c.list(sources)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		q.err, q.ended = err, time.Now()
+		close(q.done)
+	}()
+	return q
+}
+
+// ask waits for the answer to an inquiry.
+func (c *cages) ask(ctx context.Context) error {
+	q := c.inquire()
+	select {
+	case <-q.done:
+	case <-ctx.Done():
+		return fmt.Errorf("the container engine has not answered, and %w", context.Cause(ctx))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.asking == q {
+		c.asking = nil
+	}
+	return q.err
+}
+
+// list asks the engines which containers are the service's. All others that were there before are foreign.
+func (c *cages) list(sources []containers) error {
+	ctx, cancel := limit{"the time for an answer", engineLimit}.within(context.Background())
+	defer cancel()
+	before, err := hostContainers()
+	if err != nil {
+		return err
+	}
+	found := map[string]*cage{}
+	for i, s := range sources {
+		all, err := s.all(ctx)
+		if ctx.Err() != nil {
+			return fmt.Errorf("%s %w within %v", filepath.Base(s.program()[0]), errMute, engineLimit)
+		}
+		c.answered()
+		var own []container
+		if err == nil {
+			own, err = s.among(ctx, all)
+		}
+		if err != nil {
+			return err
+		}
+		for _, one := range own {
+			found[one.ID] = &cage{container: one, by: &sources[i]}
+		}
+	}
+	c.note(found, before)
+	return nil
+}
+
+func (c *cages) answered() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mute = time.Time{}
+}
+
+// note takes the engines' answer. A container stays the service's for as long as it runs, even if the files no longer have it.
+func (c *cages) note(found map[string]*cage, before map[string]cgroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, one := range found {
+		if one.group = before[id]; one.group == "" && c.own[id] != nil {
+			one.group = c.own[id].group
+		}
+	}
+	maps.DeleteFunc(c.own, func(_ string, one *cage) bool { return one.group == "" || one.group.empty() })
+	maps.Copy(c.own, found)
+	for id := range before {
+		c.foreign[id] = c.own[id] == nil
+	}
+}
+
+// muteFor returns for how long an engine has owed its first answer.
+func (c *cages) muteFor() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mute.IsZero() {
+		return 0
+	}
+	return time.Since(c.mute)
+}
+
+// hangs returns an error if an engine does not answer. It asks only if one has not before, or if the last question is older than age.
+func (c *cages) hangs(ctx context.Context, age time.Duration) error {
+	c.mu.Lock()
+	due := len(c.sources) > 0 && (!c.mute.IsZero() || time.Since(c.asked) >= age)
+	c.mu.Unlock()
+	if !due {
+		return nil
+	}
+	if err := c.ask(ctx); c.muteFor() > 0 {
+		return err
+	}
+	return nil // an engine that is stopped may be started with the service
+}

@@ -1,0 +1,112 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/internal/wait"
+)
+
+// UnknownError says why a guard cannot tell whether its service runs, although it should be able to.
+type UnknownError struct {
+	error
+	// Hangs says that the status command does not end, and that there is no health command. The service itself may hang.
+	Hangs bool
+}
+
+// Unwrap returns the cause.
+func (e UnknownError) Unwrap() error { return e.error }
+
+// unknown returns an UnknownError if that is what a driver's answer means. A guard that never sees its service has none, nor an
+// agent that cannot work until another guard has started.
+func (g *Guard) unknown(s State, err error) error {
+	if err == nil || s == Stopped || errors.Is(err, errPartly) || errors.Is(err, errOutside) || errors.Is(err, errNoStatus) || g.cfg.isAgent() && refuses(err) {
+		return nil
+	}
+	return UnknownError{fmt.Errorf("guard %s: %w", g.name, err), errors.Is(err, errHangs) && !g.health.Load().command.isSet()}
+}
+
+// glanceLimit is how long one answer of Glance may take. A status command may be slow, or hang.
+const glanceLimit = 15 * time.Second
+
+// glance is the last answer about a service that should be stopped.
+type glance struct {
+	mu      sync.Mutex // guards the fields below
+	turn    int        // counts the starts and stops
+	state   State
+	unknown error
+	next    time.Time
+	blind   wait.BackOff
+}
+
+// forget is called after a start or stop.
+func (l *glance) forget() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.turn, l.state, l.unknown, l.blind = l.turn+1, Stopped, nil, wait.BackOff{}
+}
+
+// Glance is Running for a node on which the services should be stopped, and may be called as often as the caller likes. A guard that
+// runs a command to find out does so only every HealthInterval, and less often while it gets no answer. The error has an [UnknownError] after
+// HealthFall such attempts.
+func (s *Set) Glance(ctx context.Context) (State, error) {
+	all := Stopped
+	var errs []error
+	for _, g := range s.all() {
+		one, err := g.glanced(ctx)
+		if errs = append(errs, err); one == Running || all == Stopped {
+			all = one
+		}
+	}
+	return all, errors.Join(errs...)
+}
+
+func (g *Guard) glanced(ctx context.Context) (State, error) {
+	l, health, began := &g.glance, g.health.Load(), time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if began.Before(l.next) || !l.blind.Due(began) {
+		return l.state, l.unknown
+	}
+	turn := l.turn
+	l.mu.Unlock()
+	ctx, cancel := limit{"the time to ask for its state", glanceLimit}.within(ctx)
+	defer cancel()
+	state, err := g.recentState(ctx)
+	if state == Stopped {
+		if err = g.cages.hangs(ctx, engineEvery); err != nil {
+			state = Unknown
+		}
+	}
+	unknown := g.unknown(state, err)
+	l.mu.Lock()
+	if g.cfg.Status.isSet() || g.IsRole() {
+		l.next = began.Add(health.interval)
+	}
+	if turn == l.turn {
+		if l.blind.Note(time.Now(), unknown != nil); unknown == nil || l.blind.Failures() >= health.fall {
+			l.unknown = unknown
+		}
+		l.state = state
+	}
+	return l.state, l.unknown
+}
+
+// Stoppable returns an error if a stop of the services could not be verified now. It asks each guard once.
+func (s *Set) Stoppable(ctx context.Context) error {
+	var errs []error
+	for _, g := range s.all() {
+		if g.IsRole() {
+			continue // a demotion that cannot be verified ends in a kill
+		}
+		state, err := g.driver.state(ctx)
+		if _, isUnit := g.driver.(*unit); err == nil && !isUnit { // a unit's containers are stopped without their engine
+			err = g.cages.hangs(ctx, 0)
+		}
+		errs = append(errs, g.unknown(state, err))
+	}
+	return errors.Join(errs...)
+}
