@@ -67,11 +67,14 @@ type Gate struct {
 // Open creates the tables inet and arp with the given name in the network namespace of the calling thread. If
 // tables of this name exist, their guarded VIPs stay guarded and are shut, and their hushed VIPs stay hushed.
 // Only one process at a time may use a name. Changes that others make to the tables are logged to log.
-func Open(table string, log *slog.Logger) (*Gate, error) {
+func Open(table string, log *slog.Logger) (*Gate, error) { return openLayout(newLayout(table), log) }
+
+func openLayout(l *layout, log *slog.Logger) (*Gate, error) {
+	table := l.tables[0].Name
 	if table == "" || len(table) > 64 || strings.Trim(table, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 		return nil, fmt.Errorf("open gate %q: a table's name is 1 to 64 of a-z, 0-9 and _", table)
 	}
-	g := &Gate{layout: newLayout(table), log: repeats.New(log, "found"), nudged: make(chan struct{}, 1), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
+	g := &Gate{layout: l, log: repeats.New(log, "found"), nudged: make(chan struct{}, 1), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
 	g.shared.members = map[netip.Addr]bool{}
 	if err := g.inherit(); err != nil {
 		return nil, fmt.Errorf("open gate %s: read the existing tables: %w", table, err)

@@ -28,7 +28,7 @@ func (h *Host) LockGate() (err error) {
 		h.gateLock, err = control.LockNetwork()
 	}
 	if err == nil && h.Gate == nil {
-		h.Gate, err = gate.Open(gateName, h.bg.Log)
+		h.Gate, err = gate.OpenSparingBridges(gateName, h.bg.Log)
 	}
 	return err
 }
