@@ -49,7 +49,7 @@ func settle(w Address, there []Entry, leading map[Address]bool, host func(Entry)
 		if host(e) {
 			continue
 		}
-		switch why := e.misfit(w, leading[e.Address]); {
+		switch why := e.misfit(w, leading[e.Address] && !hosts); {
 		case why != "" || hosts:
 			steps, found = append(steps, Step{Address: e.Address}), why
 		default:
@@ -82,19 +82,24 @@ func (e Entry) misfit(w Address, leads bool) string {
 }
 
 // leaders returns the entries that come before the first of the host's own addresses in their subnet. Linux uses the
-// first address of a subnet as source, and the next one when the first is removed. For IPv6 the order does not
-// matter: vip.Kernel makes the host use its own addresses.
+// first address of a subnet as source, and the next one when the first is removed. A /32 has no subnet, but the first address of an
+// interface is the source on its routes without a gateway. For IPv6 the order does not matter: vip.Kernel makes the host use its own addresses.
 func leaders(there []Entry, host func(Entry) bool) map[Address]bool {
 	leading, before, reached := map[Address]bool{}, map[Address][]Address{}, map[Address]bool{}
 	for _, e := range there {
-		switch subnet := (Address{Prefix: e.Prefix.Masked(), Interface: e.Interface}); {
-		case e.Prefix.Addr().Is6() || reached[subnet]:
+		subnet, single := Address{Prefix: e.Prefix.Masked(), Interface: e.Interface}, Address{Interface: e.Interface, Scope: e.plain().Scope}
+		switch {
+		case e.Prefix.Addr().Is6():
 		case host(e):
-			reached[subnet] = true
-			for _, a := range before[subnet] {
-				leading[a] = true
+			for _, among := range []Address{subnet, single} {
+				for _, a := range before[among] {
+					leading[a] = true
+				}
+				reached[among], before[among] = true, nil
 			}
-		default:
+		case e.Prefix.IsSingleIP() && !reached[single]: // the kernel sorts by scope first
+			before[single] = append(before[single], e.Address)
+		case !reached[subnet]:
 			before[subnet] = append(before[subnet], e.Address)
 		}
 	}

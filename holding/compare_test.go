@@ -61,6 +61,10 @@ func TestCompare(t *testing.T) {
 	}{
 		{name: "all is well", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, vip}},
 		{name: "taken off by somebody", want: addresses(vip), was: addresses(vip), there: []string{"!" + own}, on: addresses(vip), found: "it was gone"},
+		{
+			name: "a /32 comes first", want: addresses("10.0.0.100/32"), was: addresses("10.0.0.100/32"), there: []string{"10.0.0.100/32", "!" + own},
+			off: addresses("10.0.0.100/32"), on: addresses("10.0.0.100/32"), found: "before the host's own",
+		},
 		{name: "a reload adds one", want: addresses(vip, "10.0.0.101/24"), was: addresses(vip), there: []string{"!" + own, vip}, on: addresses("10.0.0.101/24")},
 		{name: "a reload removes one", want: addresses(vip), was: addresses(vip, "10.0.0.101/24"), there: []string{"!" + own, vip, "10.0.0.101/24"}, off: addresses("10.0.0.101/24")},
 		{

@@ -115,7 +115,7 @@ func (pl *Placer) behind(own holding.Address) []string {
 	var claims []string
 	for _, claim := range slices.Sorted(maps.Keys(pl.held)) {
 		if slices.ContainsFunc(pl.held[claim].addresses, func(a holding.Address) bool {
-			return a.Interface == own.Interface && a.Prefix.Masked() == own.Prefix.Masked()
+			return a.Interface == own.Interface && (a.Prefix.Masked() == own.Prefix.Masked() || a.Prefix.IsSingleIP() && a.Prefix.Addr().Is4() && own.Prefix.Addr().Is4())
 		}) {
 			claims = append(claims, claim)
 		}
