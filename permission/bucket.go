@@ -33,9 +33,9 @@ type Bucket struct {
 	took     time.Duration // how long that answer took
 	reads    failures
 	writes   failures
-	refused  bool // the last swap has had a conflict, and no read has shown why yet
-	slow     int  // how many operations in a row were slow
-	troubled bool // the operator was told that it cannot vote
+	refused  bool                        // the last swap has had a conflict, and no read has shown why yet
+	slow     struct{ reads, writes int } // how many of each in a row were slow
+	troubled bool                        // the operator was told that it cannot vote
 
 	offers map[string]offer // by claim: what the write under way asks for
 	told   told
@@ -206,7 +206,7 @@ func (b *Bucket) Trouble() error {
 func (b *Bucket) Troubled() bool { return b.troubled }
 
 // Slow reports whether the store's last answers came so late that a holder could lose its claims while it renews by them.
-func (b *Bucket) Slow() bool { return b.slow >= 2 }
+func (b *Bucket) Slow() bool { return max(b.slow.reads, b.slow.writes) >= 2 }
 
 // Answered returns when the store last answered; zero: never.
 func (b *Bucket) Answered() time.Time { return b.answered }
@@ -231,7 +231,7 @@ func (b *Bucket) need(now time.Time) (need bucket.Need) {
 		need.Probe = !r.Whole || r.Epoch != epoch || b.k.roll.kept.Bucket == b.pairing()
 		need.Soon = !r.Whole || r.Epoch != epoch || !need.Probe
 	}
-	if b.writes.count > 0 && b.barred() == nil { // only a write shows that they work again
+	if (b.writes.count > 0 || b.slow.writes > 0) && b.barred() == nil { // only a write shows that they work again
 		need.Probe, need.Soon = true, true
 	}
 	return need
@@ -300,8 +300,12 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	if r.Err != nil {
 		return
 	}
-	if b.answered, b.took, b.slow = now, now.Sub(out.Sent), b.slow+1; b.took <= bucket.Slow {
-		b.slow = 0
+	slow := &b.slow.reads
+	if out.Write != nil { // a quick read says nothing about writes
+		slow = &b.slow.writes
+	}
+	if b.answered, b.took, *slow = now, now.Sub(out.Sent), *slow+1; b.took <= bucket.Slow {
+		*slow = 0
 	}
 	switch {
 	case !out.Done:

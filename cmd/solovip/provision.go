@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -45,9 +46,10 @@ func initCommand() *cli.Command {
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
 			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the balancers reach this host (default: the one from which it reaches them)"},
 			&cli.BoolFlag{Name: "quorum", Usage: "a majority of all hosts decides who holds (mode quorum), instead of a lease of this host"},
+			&cli.Uint64Flag{Name: "mesh-port", Usage: "the TCP and UDP `PORT` of the mesh, if another program has the usual one", DefaultText: "7946"},
 			&cli.StringFlag{Name: "bucket", Usage: "the `URL` of a bucket that votes in place of a third host"},
 			&cli.StringFlag{Name: "bucket-credentials", Usage: "with --bucket: the `FILE` with aws_access_key_id and aws_secret_access_key"},
-			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: its `REGION` (default: the one in the URL, or us-east-1)"},
+			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: its `REGION` (default: the one in Amazon's URL, or us-east-1)"},
 			&cli.StringFlag{Name: "bucket-ca", Usage: "with --bucket: the `FILE` with the authority of the store's certificate (default: those of the host)"},
 		},
 		Action: provisioning(initCluster),
@@ -56,6 +58,11 @@ func initCommand() *cli.Command {
 
 func initCluster(c *cli.Context, h provision.Host) error {
 	opt := provision.InitOptions{Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), Name: c.String("name"), Address: c.String("address")}
+	port := c.Uint64("mesh-port")
+	if port > math.MaxUint16 || port == 0 && c.IsSet("mesh-port") || port == enrol.Port {
+		return cli.Exit(fmt.Sprintf("--mesh-port takes a port from 1 to 65535, but not %d, at which the balancers join", enrol.Port), exitUsage)
+	}
+	opt.MeshPort = uint16(port)
 	for _, text := range c.Args().Slice() {
 		m, err := member(text)
 		if err != nil {
@@ -75,7 +82,7 @@ func initCluster(c *cli.Context, h provision.Host) error {
 	case opt.Name != "" || opt.Address != "":
 		return cli.Exit("--name and --address are for a witness, and with --bucket there is none", exitUsage)
 	}
-	return h.InitPair(c.Context, opt.Cluster, opt.Nodes, b)
+	return h.InitPair(c.Context, opt, b)
 }
 
 func inviteCommand() *cli.Command {

@@ -14,12 +14,13 @@ import (
 
 // Options contains what a keepalived.conf does not say.
 type Options struct {
-	File    string          // full path of the keepalived.conf
-	Cluster string          // name of the cluster
-	Nodes   []config.Member // the balancers, including this host
-	Witness *config.Member  // a third host that runs `solovip witness`; nil: none
-	Quorum  bool            // the members decide by majority, without etcd and certificates
-	Include string          // the file that has the cluster and witness blocks already; empty: they are written
+	File     string          // full path of the keepalived.conf
+	Cluster  string          // name of the cluster
+	Nodes    []config.Member // the balancers, including this host
+	Witness  *config.Member  // a third host that runs `solovip witness`; nil: none
+	Quorum   bool            // the members decide by majority, without etcd and certificates
+	Include  string          // the file that has the cluster and witness blocks already; empty: they are written
+	MeshPort uint16          // 0: the default
 	// ReadFile reads scripts, to find the services that they start, stop and check.
 	ReadFile func(path string) ([]byte, error)
 }
@@ -106,6 +107,9 @@ func (w *writer) cluster() {
 	}
 	if w.Witness != nil {
 		w.line("    witness %s %s", w.Witness.Name, w.Witness.Addr)
+	}
+	if w.MeshPort != 0 {
+		w.line("    mesh_port %d", w.MeshPort)
 	}
 	w.line("    key_file /etc/solovip/mesh.key")
 	w.line("}")

@@ -34,10 +34,25 @@ func lie(format string, args ...any) Lie {
 
 // Race tests whether the store keeps the conditions of writes, with an object that has the tester's name. The error is a [Lie] if it does
 // not. Any other error means that nothing is known.
+//
+// Some stores compare If-Match with the ETag without its quotes. If only that form passes the test, all later writes use it.
 func (s *Store) Race(ctx context.Context, tester string) error {
 	ctx, cancel := context.WithTimeout(ctx, raceWithin)
 	defer cancel()
-	r := race{s, "test-" + tester}
+	r := race{Store: s, name: "test-" + tester}
+	err := r.run(ctx)
+	if r.unquoted = errors.Is(err, errRefusesAll); r.unquoted {
+		err = r.run(ctx)
+	}
+	if err == nil {
+		s.bare.Store(r.unquoted)
+	}
+	return err
+}
+
+var errRefusesAll = bucket.Trouble{Why: "the store refuses a write whose condition holds", Next: anotherStore}
+
+func (r race) run(ctx context.Context) error {
 	if err := r.empty(ctx); err != nil {
 		return err
 	}
@@ -59,7 +74,7 @@ func (s *Store) Race(ctx context.Context, tester string) error {
 		err = r.refused(ctx, last, "replaces a version of a deleted object")
 	}
 	if err != nil {
-		_ = s.remove(ctx, r.name) // the next race does it, too
+		_ = r.remove(ctx, r.name) // the next race does it, too
 	}
 	return err
 }
@@ -67,7 +82,8 @@ func (s *Store) Race(ctx context.Context, tester string) error {
 // race is the test of a store with one object.
 type race struct {
 	*Store
-	name string
+	name     string
+	unquoted bool
 }
 
 // patiently runs a step again if the store has throttled it.
@@ -92,11 +108,11 @@ func (r race) round(ctx context.Context, version string) (won string, err error)
 		var all sync.WaitGroup
 		for i := range racers {
 			texts[i] = []byte(rand.Text())
-			all.Go(func() { versions[i], errs[i] = r.swap(ctx, r.name, version, texts[i]) })
+			all.Go(func() { versions[i], errs[i] = r.swap(ctx, r.name, condition{version, r.unquoted}, texts[i]) })
 		}
 		all.Wait()
 		var winners []int
-		var failure error = bucket.Trouble{Why: "the store refuses a write whose condition holds", Next: anotherStore}
+		var failure error = errRefusesAll
 		for i, err := range errs {
 			if err == nil {
 				winners = append(winners, i)
@@ -128,7 +144,7 @@ func (r race) shows(ctx context.Context, version string, text []byte) error {
 // refused returns an error unless the store refuses to swap the version. does says what it has done otherwise.
 func (r race) refused(ctx context.Context, version, does string) error {
 	return patiently(ctx, func() error {
-		switch _, err := r.swap(ctx, r.name, version, []byte(rand.Text())); {
+		switch _, err := r.swap(ctx, r.name, condition{version, r.unquoted}, []byte(rand.Text())); {
 		case err == nil:
 			return lie("ignores the condition of a write, and %s", does)
 		case errors.Is(err, errConflict):

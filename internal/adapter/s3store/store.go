@@ -17,6 +17,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -41,6 +42,7 @@ type Store struct {
 	bucket, dir string
 	keys        recentKeys
 	dialer      *recent.Dialer
+	bare        atomic.Bool // If-Match has to be sent without quotes: see Race
 }
 
 // Open returns the store of a bucket block. It reads the block's files, and sends nothing.
@@ -73,6 +75,8 @@ func Open(b *config.Bucket, dialer *net.Dialer) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the url of the bucket: %w", err)
 	}
+	// Otherwise the client goes to another host of Amazon's than the URL has, which private endpoints and firewalls do not know.
+	s.core.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack."))
 	return s, nil
 }
 
@@ -113,7 +117,7 @@ func (s *Store) do(ctx context.Context, op bucket.Operation) bucket.Result {
 	}
 	text, err := op.Write.Encode()
 	if err == nil {
-		r.Object.Version, err = s.swap(ctx, voteName, op.If, text)
+		r.Object.Version, err = s.swap(ctx, voteName, condition{op.If, s.bare.Load()}, text)
 	}
 	if r.Conflict = errors.Is(err, errConflict); !r.Conflict {
 		r.Object.Record, r.Err = *op.Write, err
@@ -143,32 +147,42 @@ func (s *Store) read(ctx context.Context, name string) (text []byte, version str
 // errConflict says that the condition of a swap did not hold.
 var errConflict = errors.New("the object has another version")
 
-// swap replaces the version of an object, or creates the object if the version is empty. It returns the new version.
-func (s *Store) swap(ctx context.Context, name, version string, text []byte) (string, error) {
-	var only minio.PutObjectOptions
-	if version == "" {
+// condition is the version that a write replaces; empty: it creates the object.
+type condition struct {
+	version string
+	bare    bool // it is sent without quotes
+}
+
+func (c condition) options() (only minio.PutObjectOptions) {
+	if c.version == "" {
 		only.SetMatchETagExcept("*")
-	} else {
-		only.SetMatchETag(version)
+		return only
 	}
-	next, err := s.put(ctx, name, text, only)
+	if only.SetMatchETag(c.version); c.bare {
+		only.Header()["If-Match"][0] = c.version // the client has no setting for that, but shares the values of its headers
+	}
+	return only
+}
+
+// swap writes an object if the condition holds, and returns its new version.
+func (s *Store) swap(ctx context.Context, name string, only condition, text []byte) (string, error) {
+	next, err := s.put(ctx, name, text, only.options())
 	switch answer := minio.ToErrorResponse(err); {
-	case answer.StatusCode == http.StatusPreconditionFailed, answer.StatusCode == http.StatusConflict, answer.Code == minio.NoSuchKey && version != "":
+	case answer.StatusCode == http.StatusPreconditionFailed, answer.StatusCode == http.StatusConflict, answer.Code == minio.NoSuchKey && only.version != "":
 		s.transport.CloseIdleConnections() // MinIO refuses before it has read the request, and then resets the connection
 		return "", errConflict
 	case err != nil:
 		return "", explain(err)
-	case next == "":
+	case next.ETag == "":
 		return "", errNoVersion
 	}
-	return next, nil
+	return next.ETag, nil
 }
 
-func (s *Store) put(ctx context.Context, name string, text []byte, opt minio.PutObjectOptions) (version string, err error) {
+func (s *Store) put(ctx context.Context, name string, text []byte, opt minio.PutObjectOptions) (minio.UploadInfo, error) {
 	sum := sha256.Sum256(text)
 	opt.DisableContentSha256 = true // one signature for all, which every store understands, instead of one for each chunk
-	info, err := s.core.PutObject(ctx, s.bucket, path.Join(s.dir, name), bytes.NewReader(text), int64(len(text)), "", hex.EncodeToString(sum[:]), opt)
-	return info.ETag, err
+	return s.core.PutObject(ctx, s.bucket, path.Join(s.dir, name), bytes.NewReader(text), int64(len(text)), "", hex.EncodeToString(sum[:]), opt)
 }
 
 func (s *Store) remove(ctx context.Context, name string) error {

@@ -178,3 +178,12 @@ func FuzzKeys(f *testing.F) {
 		}
 	})
 }
+
+func TestAStoreThatWantsABareETag(t *testing.T) {
+	t.Parallel()
+	s := open(t, config.Bucket{URL: tiny(t, tinystore.Conduct{Bare: true})})
+	if err := s.Race(t.Context(), "n1"); err != nil {
+		t.Fatal(err)
+	}
+	swaps(t, s)
+}

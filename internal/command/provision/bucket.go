@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
@@ -19,7 +20,8 @@ import (
 
 // InitPair creates a cluster of two nodes with a bucket, and prints a token for them. It changes nothing on this host, which may be any
 // that reaches the store.
-func (h Host) InitPair(ctx context.Context, name string, nodes []config.Member, b config.Bucket) (err error) {
+func (h Host) InitPair(ctx context.Context, opt InitOptions, b config.Bucket) (err error) {
+	name, nodes := opt.Cluster, opt.Nodes
 	if len(nodes) != 2 {
 		return UsageError{errors.New("a bucket is for two balancers: three or more decide among themselves, with `mode quorum`")}
 	}
@@ -27,7 +29,7 @@ func (h Host) InitPair(ctx context.Context, name string, nodes []config.Member, 
 		return UsageError{fmt.Errorf("--bucket: %w", err)}
 	}
 	b.URL += "/solovip-" + name + "-" + strings.ToLower(rand.Text()[:8]) // no other pair has it
-	cluster := &config.Cluster{Name: name, Nodes: nodes}
+	cluster := &config.Cluster{Name: name, Nodes: nodes, MeshPort: opt.MeshPort}
 	if _, report := h.site(drafts{h.conf(): h.pairConf(cluster, &b)}); report.HasErrors() {
 		return UsageError{errors.New(report.Errors()[0].Text)}
 	}
@@ -38,7 +40,7 @@ func (h Host) InitPair(ctx context.Context, name string, nodes []config.Member, 
 	if err != nil {
 		return err
 	}
-	h.progress("TCP and UDP port 7946 have to be open between the balancers.")
+	h.progress("TCP and UDP port %d have to be open between the balancers.", opt.meshPort())
 	return h.invitePair(ctx, cluster, &b, mesh.OneKey(key).Text())
 }
 
@@ -49,8 +51,22 @@ func (h Host) TestBucket(ctx context.Context, b *config.Bucket) error {
 		return err
 	}
 	defer store.Close()
-	if err := store.Race(ctx, "setup-"+strings.ToLower(rand.Text()[:8])); err != nil {
+	tester := "setup-" + strings.ToLower(rand.Text()[:8])
+	if err := store.Race(ctx, tester); err != nil {
 		return withRemedy(err)
+	}
+	habits, err := store.Measure(ctx, tester)
+	switch took := habits.Write.Round(10 * time.Millisecond); {
+	case err != nil:
+		return withRemedy(err)
+	case took >= bucket.Timeout:
+		return fmt.Errorf("the store is too slow: a write takes %v, and a node gives up after %v.\nnext: use a store that answers within %v", took, bucket.Timeout, bucket.Slow)
+	case took > bucket.Slow:
+		h.progress("The store is slow: a write takes %v. Above %v a node that holds alone may lose its VIPs. Use a store that is nearer.", took, bucket.Slow)
+	}
+	if habits.Versions {
+		h.progress("The bucket keeps old versions, and a node that holds alone writes 86,400 a day. Some stores refuse writes after 50,000. " +
+			"Turn versioning off, or add a lifecycle rule that deletes noncurrent versions after a day.")
 	}
 	if strings.HasPrefix(b.URL, "http://") {
 		h.progress("The connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold. Use https:// if the store has it.")

@@ -27,7 +27,12 @@ type InitOptions struct {
 	Nodes         []config.Member // the balancers, at least one
 	Quorum        bool            // mode quorum instead of lease
 	Name, Address string          // of this host; empty: its host name, and its source address towards the first node
+	MeshPort      uint16          // 0: the usual one
 }
+
+const usualMeshPort = 7946
+
+func (opt InitOptions) meshPort() uint16 { return cmp.Or(opt.MeshPort, usualMeshPort) }
 
 // Init creates a cluster with this host as its witness, and prints a token for the balancers. On a host that is a
 // witness already it adds the cluster to the others.
@@ -50,7 +55,7 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 	if err != nil {
 		return UsageError{err}
 	}
-	blocks := upgrade.Cluster(upgrade.Options{Cluster: opt.Cluster, Nodes: opt.Nodes, Quorum: opt.Quorum, Witness: &self})
+	blocks := upgrade.Cluster(upgrade.Options{Cluster: opt.Cluster, Nodes: opt.Nodes, MeshPort: opt.MeshPort, Quorum: opt.Quorum, Witness: &self})
 	conf := config.Keep([]byte("# The members of the cluster. The balancers have these blocks as cluster.conf.\n\n" + blocks))
 	if err := h.checkServed(drafts{h.conf(): conf}, opt.Cluster); err != nil {
 		return UsageError{err}
@@ -81,7 +86,7 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 		}
 	}
 	h.progress("%s is the witness of the cluster %s. Its configuration is %s.\n"+
-		"These ports have to be open: TCP and UDP 7946 between all hosts, TCP 2379 and %d from the balancers to this host.", self.Name, opt.Cluster, h.conf(), enrol.Port)
+		"These ports have to be open: TCP and UDP %d between all hosts, TCP 2379 and %d from the balancers to this host.", self.Name, opt.Cluster, h.conf(), opt.meshPort(), enrol.Port)
 	return nil
 }
 
@@ -170,7 +175,7 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 		return nil, err
 	}
 	// Quorum omits the witness block: the site has one already if its mode needs it.
-	block := upgrade.Cluster(upgrade.Options{Cluster: opt.Cluster, Nodes: opt.Nodes, Quorum: true, Witness: &site.Clusters[0].Witnesses[0]})
+	block := upgrade.Cluster(upgrade.Options{Cluster: opt.Cluster, Nodes: opt.Nodes, MeshPort: opt.MeshPort, Quorum: true, Witness: &site.Clusters[0].Witnesses[0]})
 	files := drafts{conf: config.Keep([]byte(strings.ReplaceAll(block, "/etc/solovip/mesh.key", key)))}
 	if d.checkServed(files, opt.Cluster) == nil {
 		return files, nil // its directory is included already

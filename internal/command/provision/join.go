@@ -2,6 +2,7 @@ package provision
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,6 +67,9 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	mode := j.runningMode(ctx)
 	j.runs = mode != ""
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
+	if err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx)); err != nil {
+		return err
+	}
 	moves := !standalone && (!sameCluster || opt.Ticket == nil && differs(h.ca(), j.got.CA))
 	if moves {
 		if err := j.confirmMove(ctx); err != nil {
@@ -82,7 +86,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return h.report("%s", j.copyAdvice())
 	}
 	if others := j.inOtherCluster(ctx); !j.runs && len(others) > 0 {
-		return fmt.Errorf("nothing was started: solovip runs on %s and is not heard in this cluster. If it has just started, run this again in some seconds. Else it may hold an address for another cluster: run this there first, then again here", strings.Join(others, " and "))
+		return fmt.Errorf("nothing was started: the mesh port %d answers on %s, which is not heard in this cluster. If solovip has just started there, run this again in some seconds. Else it may hold an address for another cluster: run this there first, then again here", j.cfg.Cluster.MeshPort, strings.Join(others, " and "))
 	}
 	switch {
 	case standalone:
@@ -269,24 +273,6 @@ func checkWitnessReachable(ctx context.Context, cfg *config.Config) error {
 		last = fmt.Errorf("nothing was started: the witness cannot be reached from here, and without it this node would hold nothing. Open that port there, and run this again: %w", err)
 	}
 	return last
-}
-
-// checkPeerCanHold returns an error if a start would leave the addresses without a holder: this host holds one now, and
-// no other balancer has joined yet.
-func (j joiner) checkPeerCanHold(ctx context.Context) error {
-	var vips []config.Address
-	for _, in := range j.cfg.Instances {
-		vips = append(vips, in.Addresses...)
-	}
-	held := slices.IndexFunc(vips, func(v config.Address) bool { return isLocal(v.Prefix.Addr()) })
-	if running := j.runs || systemctl(ctx, "--quiet", "is-active", "keepalived.service") == nil; !running || held < 0 {
-		return nil
-	}
-	_, others := j.probePeers(ctx)
-	if len(others) < len(j.cfg.Cluster.Nodes)-1 {
-		return nil
-	}
-	return fmt.Errorf("this host holds %v now, and no other balancer answers at TCP port %d: join %s first, with the same token, then run this again. If it has joined, open that port between the balancers", vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
 }
 
 // switchUnits disables keepalived and the units that guards start, and enables solovip, restarting it if it runs.

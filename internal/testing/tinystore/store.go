@@ -30,8 +30,10 @@ const (
 
 // Conduct is how a Store behaves.
 type Conduct struct {
-	Away time.Duration // the time of a request and its answer
-	Lie  Lie
+	Away     time.Duration // the time of a request and its answer
+	Lie      Lie
+	Bare     bool // If-Match has to be without quotes
+	Versions bool // the answers say that old versions are kept
 	// Status and Code are the answer to each request; 0: it is served.
 	Status int
 	Code   string
@@ -77,6 +79,12 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a := answer{status: c.Status, code: c.Code}
+	if match := r.Header.Get("If-Match"); c.Bare && match != "" {
+		r.Header.Set("If-Match", `"`+match+`"`)
+	}
+	if c.Versions {
+		w.Header().Set("X-Amz-Version-Id", "1")
+	}
 	if a.status == 0 {
 		a = s.serve(r, body, c.Lie)
 	}

@@ -1,0 +1,134 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+func keepalivedRuns(ctx context.Context) bool {
+	return systemctl(ctx, "--quiet", "is-active", "keepalived.service") == nil
+}
+
+// checkMeshPort returns an error if another program has the mesh port here, as Docker Swarm and MetalLB do.
+func (j joiner) checkMeshPort(ctx context.Context) error {
+	i := slices.IndexFunc(j.cfg.Cluster.Nodes, func(m config.Member) bool { return m.Name == j.got.Name })
+	if _, err := j.opt.Status(ctx); j.runs || err == nil || i < 0 {
+		return nil // solovip has it
+	}
+	port := j.cfg.Cluster.MeshPort
+	if !taken(ctx, netip.AddrPortFrom(j.cfg.Cluster.Nodes[i].Addr, port)) {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: another program has the mesh port %[1]d on this host; `ss -lntup sport = %[1]d` names it. "+
+		"If no balancer has joined yet, remove the cluster's file on the witness's host, if there is one, and run `solovip init --mesh-port %[2]d ...` again. "+
+		"Otherwise free the port, or set mesh_port in the cluster block of all members", port, max(port, enrol.Port)+1)
+}
+
+// taken reports whether a program listens at the address, by TCP or UDP.
+func taken(ctx context.Context, at netip.AddrPort) bool {
+	var listen net.ListenConfig
+	tcp, tcpErr := listen.Listen(ctx, "tcp", at.String())
+	if tcpErr == nil {
+		_ = tcp.Close() // nobody has connected
+	}
+	udp, udpErr := listen.ListenPacket(ctx, "udp", at.String())
+	if udpErr == nil {
+		_ = udp.Close()
+	}
+	return errors.Is(errors.Join(tcpErr, udpErr), syscall.EADDRINUSE)
+}
+
+// checkNothingIsLost returns an error if the keepalived that a join would stop serves something that the new configuration lacks.
+func (j joiner) checkNothingIsLost(ctx context.Context) error {
+	if j.runs || !keepalivedRuns(ctx) {
+		return nil
+	}
+	old, _ := LoadForAnyHost(j.opt.KeepalivedConf, config.Options{}) // keepalived runs with what is sound in it
+	if lost := lacking(old, j.cfg); len(lost) > 0 {
+		return fmt.Errorf("nothing was changed: keepalived serves %[1]s by %[2]s, and %[3]s lacks that. Add it there, or remove %[3]s: then solovip goes on with %[2]s",
+			strings.Join(lost, ", "), j.opt.KeepalivedConf, j.conf())
+	}
+	return nil
+}
+
+// lacking returns the VIPs and virtual servers that only the old configuration has.
+func lacking(old, next *config.Config) (names []string) {
+	if old == nil {
+		return nil
+	}
+	for _, a := range vipsOf(old) {
+		if !slices.ContainsFunc(vipsOf(next), func(o config.Address) bool { return o.Prefix.Addr() == a.Prefix.Addr() }) {
+			names = append(names, a.Prefix.Addr().String())
+		}
+	}
+	for _, v := range old.Virtual.Servers {
+		if !slices.ContainsFunc(next.Virtual.Servers, func(o virtual.Server) bool { return o.Name == v.Name }) {
+			names = append(names, "the virtual server "+v.Name)
+		}
+	}
+	return names
+}
+
+func vipsOf(cfg *config.Config) (all []config.Address) {
+	for _, in := range cfg.Instances {
+		all = slices.Concat(all, in.Addresses, in.Excluded)
+	}
+	return all
+}
+
+// checkPeerCanHold returns an error if a start would leave the addresses without a holder: this host holds one now, no other balancer
+// has joined yet, and none holds a VIP. In a split brain, and in a pair in which each holds a VIP, either may go first.
+func (j joiner) checkPeerCanHold(ctx context.Context) error {
+	vips := vipsOf(j.cfg)
+	held := slices.IndexFunc(vips, func(v config.Address) bool { return isLocal(v.Prefix.Addr()) })
+	if held < 0 || !j.runs && !keepalivedRuns(ctx) {
+		return nil
+	}
+	_, others := j.probePeers(ctx)
+	if len(others) < len(j.cfg.Cluster.Nodes)-1 || heldElsewhere(ctx, j.cfg) {
+		return nil
+	}
+	return fmt.Errorf("this host holds %v now, and no other balancer answers at TCP port %d: join %s first, with the same token, then run this again. If it has joined, open that port between the balancers. "+
+		"If it says the same, stop keepalived on one of the two", vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
+}
+
+// heldElsewhere reports whether another station answers for the first VIP of some instance.
+func heldElsewhere(ctx context.Context, cfg *config.Config) bool {
+	kernel, err := vip.Open()
+	if err != nil {
+		return false
+	}
+	defer kernel.Close()
+	type link struct {
+		name string
+		six  bool
+	}
+	firsts := map[link][]netip.Addr{}
+	for _, in := range cfg.Instances {
+		if len(in.Addresses) > 0 {
+			a := in.Addresses[0].Prefix.Addr()
+			on := link{in.Interface, a.Is6()}
+			firsts[on] = append(firsts[on], a)
+		}
+	}
+	for on, addrs := range firsts {
+		asking, cancel := context.WithTimeout(ctx, time.Second)
+		stations, _ := kernel.Probe(asking, on.name, addrs[:min(len(addrs), vip.ProbeAtOnce)]...) // without an answer nobody is known to hold it
+		if cancel(); len(stations) > 0 {
+			return true
+		}
+	}
+	return false
+}
