@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/service"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
@@ -49,7 +50,7 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 			return nil, fmt.Errorf("claim %s is on its way in or out", c.cfg.Name)
 		case len(c.sharing.without) > 0: // the next run would add them
 			return nil, fmt.Errorf("claim %s is held without %s; give all nodes the same instances and groups first", c.cfg.Name, strings.Join(c.sharing.without, " and "))
-		case c.cfg.Guarded && !c.services.Held.Up():
+		case c.cfg.Guarded && c.services.Held.State() != service.Running:
 			return nil, fmt.Errorf("the guarded services of claim %s are not all running", c.cfg.Name)
 		}
 		var err error

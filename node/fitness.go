@@ -13,6 +13,8 @@ func (s sight) unfit() arbiter.Reason {
 		if why = s.services.Ill.Why; !s.early(s.services.Ill.Retry) {
 			better = s.servedWell
 		}
+	case s.is(Idle) && !s.cfg.Stateful.Roles && s.services.Held.Blind() != "": // a server may only be in its recovery
+		why = s.services.Held.Blind()
 	case !s.failsAlways():
 	case !a.Up():
 		why = a.Why()

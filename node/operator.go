@@ -91,6 +91,9 @@ func (o order) handover(ev Handover) (text string, err error) {
 	if to == "" && len(o.n.peers.nodes) > 0 {
 		return "", fmt.Errorf("no other node is ready to take %s: `solovip status` shows what each one says", ev.Claim)
 	}
+	if p := o.n.peers.by[to]; p != nil && p.report.Rehearsal.Failed != "" {
+		return "", fmt.Errorf("a takeover would fail on %s, because %s; repair that, or move it anyway by `solovip standby on`", to, p.report.Rehearsal.Failed)
+	}
 	c.given.ordered = true
 	c.letGo(o.now, farewell{to: to, why: "an operator hands it over", planned: true}, "")
 	if to == "" {

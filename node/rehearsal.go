@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/internal/core/diagnose"
 )
 
-// A node tests what a takeover would need while nothing is wrong. That binds nobody and starts nothing. No decision depends on it.
+// A node tests what a takeover would need while nothing is wrong. That binds nobody and starts nothing. No failover depends on it.
 
 type (
 	// Rehearse makes the node ask its voters. It has to come every RehearseEvery, and names the checks that apply to this host.
@@ -96,9 +96,23 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 			oldest = last.at
 		}
 	}
+	if c := n.blindClaim(); c != nil {
+		why := fmt.Sprintf("solovip cannot tell whether %s runs (%s)", called(c.cfg), c.services.Held.Blind())
+		failed = diagnose.Failure{Why: why, Next: "journalctl -u solovip"}
+	}
 	if iface, why := n.deadLink(now); why != "" {
 		failed = diagnose.Failure{Why: why, Next: "see to the cable and the switch port of " + iface, Link: true}
 	}
 	sum.At, sum.Failed = oldest.UnixMilli(), failed.Why
 	return sum, failed
+}
+
+// blindClaim returns a claim whose services should be stopped here, and whose driver cannot tell; nil: there is none. Their start would fail.
+func (n *Node) blindClaim() *claim {
+	for _, c := range n.inOrder() {
+		if c.cfg.Guarded && c.is(Idle) && c.services.Held.Blind() != "" {
+			return c
+		}
+	}
+	return nil
 }

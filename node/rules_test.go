@@ -64,6 +64,8 @@ func (r *rules) event(ev Event) {
 		c := r.claim(ev.Claim)
 		switch {
 		case ev.Always:
+		case ev.Doubt:
+			c.broken = ev.Hangs
 		case ev.On:
 			c.broken = ev.Err != nil
 		case ev.Err == nil:

@@ -39,6 +39,7 @@ import (
 //	                           members (for any claim)
 //	witness up | down | wipe | another     wipe: it has lost its data; another: it is an empty one of another etcd cluster
 //	record CLAIM HOLDER TOKEN [GUARD]  changes the claim's record at the witness to that, unreleased; GUARD: guard limit
+//	unknown [hangs]            the driver cannot tell whether the guarded services run
 //	ended [always]             a guarded service has ended by itself
 //	mended [always]            an operator has started it again
 //	fail | slow | works EFFECT [TEXT | D]   store, add, remove, start, stop, reference, watchdog
@@ -191,6 +192,8 @@ func (s *scriptRun) command(line string) error {
 	case "works":
 		delete(w.fails, arg(1))
 		delete(w.slow, arg(1))
+	case "unknown":
+		w.step(GuardsDone{Claim: w.cfg.Claims[0].Name, Doubt: true, Unknown: true, Hangs: arg(1) == "hangs", Err: errors.New("no answer")})
 	case "ended":
 		w.step(GuardsDone{Claim: w.cfg.Claims[0].Name, Always: arg(1) == "always", On: true, Err: errors.New("guard web has ended")})
 	case "mended":

@@ -110,8 +110,8 @@ func (s sight) serviceFacts() diagnose.Services {
 		return is(diagnose.ServiceDoubted, called(s.cfg), cmp.Or(only.Doubt(), always.Doubt()))
 	case s.is(Held) && only.Blind()+always.Blind() != "":
 		return is(diagnose.ServiceUnknown, called(s.cfg), cmp.Or(only.Blind(), always.Blind()))
-	case only.Blind()+always.Blind() != "":
-		return is(diagnose.ServiceUnknownOnBackup, called(s.cfg), cmp.Or(only.Blind(), always.Blind()))
+	case always.Blind() != "":
+		return is(diagnose.ServiceUnknownOnBackup, "", always.Blind())
 	case fails:
 		return is(diagnose.ServiceDownOnBackup, "", always.Why())
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:

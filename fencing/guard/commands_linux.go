@@ -200,6 +200,8 @@ func (c *commands) wasStopped() bool {
 
 // status runs the status command.
 func (c *commands) status(ctx context.Context) (State, error) {
+	ctx, cancel := c.cfg.times.Load().toAnswer().within(ctx)
+	defer cancel()
 	if c.cfg.isAgent() {
 		return agent{c}.monitored(ctx)
 	}

@@ -86,12 +86,16 @@ func (g *Guard) Watch(ctx context.Context) error {
 // watch is what Watch remembers between two checks.
 type watch struct {
 	*Guard
-	by      *healthCheck
-	failed  int // health checks in a row
-	blind   wait.BackOff
-	unknown error // why the state is unknown, once that has been so often enough
-	doubted bool
+	by       *healthCheck
+	failed   int // health checks in a row
+	blind    wait.BackOff
+	unknown  error // why the state is unknown, once that has been so often enough
+	doubted  bool
+	patience time.Duration // for the status command, once it has been too slow for health_timeout
 }
+
+// slowStatus is how long a status command may take before it counts as hanging, unless health_timeout is longer.
+const slowStatus = 5 * time.Second
 
 // check makes one check. An error ends the watch.
 func (w *watch) check(ctx context.Context) error {
@@ -100,9 +104,12 @@ func (w *watch) check(ctx context.Context) error {
 		return nil
 	}
 	if w.blind.Due(time.Now()) {
-		ended, unknown := w.ended(ctx)
-		if ended && !w.excused() {
-			return fmt.Errorf("guard %s has ended", w.name)
+		end, unknown := w.ended(ctx, max(w.by.timeout, w.patience))
+		if end != nil && !w.excused() {
+			return end
+		}
+		if slow, _ := errors.AsType[UnknownError](unknown); slow.Hangs {
+			w.patience = slowStatus
 		}
 		if w.blind.Note(time.Now(), unknown != nil); unknown == nil || w.blind.Failures() >= w.by.fall {
 			w.unknown = unknown
@@ -157,16 +164,32 @@ func (g *Guard) Await(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// ended reports whether the service is verified to have ended, or returns why that is unknown.
-func (g *Guard) ended(ctx context.Context) (ended bool, unknown error) {
+// ended returns an error if the service is verified to have ended, or else why that is unknown. It waits so long for an answer.
+func (g *Guard) ended(ctx context.Context, patience time.Duration) (end, unknown error) {
+	ctx, cancel := limit{"health_timeout", patience}.within(ctx)
+	defer cancel()
 	if g.driver.watched() { // Exited reports its end
 		g.follow(ctx)
-		return false, nil
+		return nil, g.unverifiable(ctx)
 	}
-	ctx, cancel := limit{"health_timeout", g.health.Load().timeout}.within(ctx)
-	defer cancel()
-	s, err := g.recentState(ctx)
-	return s == Stopped || errors.Is(err, errPartly) || errors.Is(err, errOutside) && !g.byHand.Load(), g.unknown(s, err)
+	switch s, err := g.recentState(ctx); {
+	case s == Stopped:
+		return fmt.Errorf("guard %s has ended", g.name), nil
+	case errors.Is(err, errPartly), errors.Is(err, errOutside) && !g.byHand.Load():
+		return fmt.Errorf("guard %s has ended, as %w", g.name, err), nil
+	case err == nil:
+		return nil, g.unverifiable(ctx)
+	default:
+		return nil, g.unknown(s, err)
+	}
+}
+
+// unverifiable runs the status command of a service whose processes show that it runs. Without its answer a stop could not be verified.
+func (g *Guard) unverifiable(ctx context.Context) error {
+	if c, is := g.driver.(*commands); is && c.cfg.Status.isSet() && c.hasProcesses() {
+		return g.unknown(c.status(ctx))
+	}
+	return nil
 }
 
 // follow finds the service's new containers, so that a kill knows them without asking.
@@ -213,7 +236,7 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 			w.tell(nil)
 			return nil
 		}
-		if ended, _ := g.ended(ctx); ended || errors.Is(err, ocf.NotRunning) {
+		if end, _ := g.ended(ctx, g.health.Load().timeout); end != nil || errors.Is(err, ocf.NotRunning) {
 			return fmt.Errorf("it has ended before it was healthy, and %w", err)
 		}
 		if ctx.Err() == nil {

@@ -37,7 +37,11 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 	if c.awaitStopped(short, stopErr) || ctx.Err() == nil && remind(c, stopErr) && c.awaitStopped(ctx, stopErr) {
 		return c.finish()
 	}
-	c.cfg.Logger.Warn("guarded service does not stop; killing it", "stop_command", stopErr, "why", context.Cause(ctx))
+	if c.cfg.Status.isSet() && !c.hasProcesses() {
+		c.cfg.Logger.Warn("the status command does not show the guarded service as stopped", "stop_command", stopErr, "why", context.Cause(ctx))
+	} else {
+		c.cfg.Logger.Warn("guarded service does not stop; killing it", "stop_command", stopErr, "why", context.Cause(ctx))
+	}
 	killErr := c.killFamily()
 	short, cancel = c.cfg.times.Load().toKill().within(context.Background())
 	defer cancel()

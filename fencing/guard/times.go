@@ -20,7 +20,7 @@ const Patience = 90 * time.Second
 var ErrStopFollows = errors.New("the service is being stopped")
 
 // times are the timeouts of a guard. They never change: Tune replaces them.
-type times struct{ start, stop, grace, interval time.Duration }
+type times struct{ start, stop, grace, interval, answer time.Duration }
 
 // tuned is the configuration of a guard with its present timeouts. They count instead of the fields of Config.
 type tuned struct {
@@ -30,7 +30,7 @@ type tuned struct {
 
 func timesOf(cfg Config) *times {
 	cfg.fill()
-	return &times{start: cfg.StartTimeout, stop: cfg.StopTimeout, grace: cfg.Grace, interval: cfg.HealthInterval}
+	return &times{start: cfg.StartTimeout, stop: cfg.StopTimeout, grace: cfg.Grace, interval: cfg.HealthInterval, answer: max(cfg.HealthTimeout, longestAnswer)}
 }
 
 // paced returns the pause after the next run of a user's command, while a start or stop waits for its result. It grows from the last
@@ -54,6 +54,11 @@ func (limit) Unwrap() error { return context.DeadlineExceeded }
 func (l limit) within(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, l.time, l)
 }
+
+// longestAnswer is how long one run of a status command may take in any case, unless health_timeout is longer.
+const longestAnswer = 15 * time.Second
+
+func (t *times) toAnswer() limit { return limit{"the time to ask for its state", t.answer} }
 
 func (t *times) toStart() limit { return limit{"start_timeout", t.start} }
 

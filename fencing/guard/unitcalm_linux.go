@@ -12,7 +12,7 @@ import (
 // changed: the main processes still live, or the cgroups are still empty.
 
 // calmFor is how long an answer of systemd counts in that way. A systemd that hangs is noticed after it.
-const calmFor = 10 * time.Second
+const calmFor = 20 * time.Second
 
 // calm is an answer of systemd that the kernel can confirm.
 type calm struct {

@@ -259,6 +259,8 @@ func (u *unit) status(ctx context.Context) (State, error) {
 	if !u.cfg.Status.isSet() {
 		return Stopped, nil
 	}
+	ctx, cancel := u.cfg.times.Load().toAnswer().within(ctx)
+	defer cancel()
 	return stateBy(run(ctx, u.cfg.Status.Args, u.env(), func(r *os.File) { u.out.follow(r, "status", slog.LevelDebug) }))
 }
 

@@ -29,9 +29,6 @@ func (g *Guard) unknown(s State, err error) error {
 	return UnknownError{fmt.Errorf("guard %s: %w", g.name, err), errors.Is(err, errHangs) && !g.health.Load().command.isSet()}
 }
 
-// glanceLimit is how long one answer of Glance may take. A status command may be slow, or hang.
-const glanceLimit = 15 * time.Second
-
 // glance is the last answer about a service that should be stopped.
 type glance struct {
 	mu      sync.Mutex // guards the fields below
@@ -73,7 +70,7 @@ func (g *Guard) glanced(ctx context.Context) (State, error) {
 	}
 	turn := l.turn
 	l.mu.Unlock()
-	ctx, cancel := limit{"the time to ask for its state", glanceLimit}.within(ctx)
+	ctx, cancel := g.cfg.times.Load().toAnswer().within(ctx)
 	defer cancel()
 	state, err := g.recentState(ctx)
 	if state == Stopped {
@@ -95,18 +92,15 @@ func (g *Guard) glanced(ctx context.Context) (State, error) {
 	return l.state, l.unknown
 }
 
-// Stoppable returns an error if a stop of the services could not be verified now. It asks each guard once.
+// Stoppable returns an error if systemd does not answer about a guarded unit. Its stop could then not be verified. It runs no user's command.
 func (s *Set) Stoppable(ctx context.Context) error {
-	var errs []error
 	for _, g := range s.all() {
-		if g.IsRole() {
-			continue // a demotion that cannot be verified ends in a kill
+		if u, is := g.driver.(*unit); is {
+			return u.with(ctx, func(c Units) error {
+				_, err := c.ListUnitsByNamesContext(ctx, []string{u.cfg.Systemd})
+				return err
+			})
 		}
-		state, err := g.driver.state(ctx)
-		if _, isUnit := g.driver.(*unit); err == nil && !isUnit { // a unit's containers are stopped without their engine
-			err = g.cages.hangs(ctx, 0)
-		}
-		errs = append(errs, g.unknown(state, err))
 	}
-	return errors.Join(errs...)
+	return nil
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/solovip/solovip/internal/await"
 )
 
-// A status command that cannot tell is reported, and keeps a handover from beginning.
+// A status command that cannot tell is reported, also while a process shows that the service runs.
 func TestUnknownIsReported(t *testing.T) {
+	t.Parallel()
 	for trouble, hangs := range map[string]bool{"exit 4": false, "sleep 1000": true} {
 		dir, doubts := t.TempDir(), make(chan error, 1000)
 		g, err := New(Config{
-			Name: "ip", RunDir: dir, Start: sh("touch %s/up", dir), Stop: sh("rm %s/up", dir), Status: sh("cd %s; [ ! -e blind ] || %s; test -e up", dir, trouble),
+			Name: "ip", RunDir: dir, Start: sh("touch %s/up; %s", dir, map[bool]string{false: "exec sleep 1000"}[hangs]), Stop: sh("rm %s/up", dir), Status: sh("cd %s; [ ! -e blind ] || %s; test -e up", dir, trouble),
 			StartTimeout: await.Patience, HealthInterval: often, HealthTimeout: time.Second, Doubted: func(err error) { doubts <- err },
 		})
 		check(t, err)
 		check(t, g.Start(t.Context(), nil))
-		check(t, NewSet(g).Stoppable(t.Context()))
 		check(t, os.WriteFile(filepath.Join(dir, "blind"), nil, 0o600))
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
@@ -29,13 +29,11 @@ func TestUnknownIsReported(t *testing.T) {
 		if unknown, is := errors.AsType[UnknownError](<-doubts); !is || unknown.Hangs != hangs {
 			t.Errorf("%s: the doubt is %+v", trouble, unknown)
 		}
-		short, stop := context.WithTimeout(ctx, time.Second)
-		wantError(t, NewSet(g).Stoppable(short), "status command")
-		stop()
 		check(t, os.Remove(filepath.Join(dir, "blind")))
 		await.That(t, "the doubt ends", func() bool { return <-doubts == nil })
 		cancel()
 		wantError(t, <-ended, context.Canceled.Error())
+		check(t, g.Kill(t.Context()))
 		g.Close()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -194,4 +195,28 @@ func BenchmarkIdleGuards(b *testing.B) {
 		b.ReportMetric(withBackup-backup, "backup-cpu-%")
 	}
 	b.ReportMetric(0, "ns/op")
+}
+
+// While systemd hangs on the holder, nginx serves on. A handover could not finish, so it does not begin.
+func TestSystemdHangs(t *testing.T) {
+	t.Parallel()
+	s := newWebSite(t, firstGuard)
+	s.begin()
+	signal := func(sig syscall.Signal) {
+		if err := syscall.Kill(s.node("n1").pid, sig); err != nil {
+			t.Fatal(err)
+		}
+	}
+	signal(syscall.SIGSTOP)
+	t.Cleanup(func() { signal(syscall.SIGCONT) })
+	if said, err := s.node("n1").solovip("handover", "VI_1", "--yes"); err == nil || !strings.Contains(said, "could not verify a stop") {
+		t.Errorf("the handover says: %v: %s", err, said)
+	}
+	s.await("the status says so", func() bool {
+		said, _ := s.node("n1").solovip("status") // the exit code is the verdict
+		return strings.Contains(said, "DEGRADED: VI_1 on n1: solovip cannot tell whether nginx.service runs")
+	})
+	s.awaitServed("systemd hangs", "n1")
+	signal(syscall.SIGCONT)
+	s.awaitReady()
 }

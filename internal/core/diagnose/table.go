@@ -38,7 +38,7 @@ var (
 	ServiceUnsure          = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
 	ServiceDoubted         = Row{health.Service, health.Degraded, "{2}", "{3}"}
 	ServiceUnknown         = Row{health.Service, health.Degraded, "solovip cannot tell whether {1} runs ({2}). It stays on this node until a stop can be verified", "{3}"}
-	ServiceUnknownOnBackup = Row{health.SpareService, health.Degraded, "a takeover would fail here, because solovip cannot tell whether {1} runs ({2})", "{3}"}
+	ServiceUnknownOnBackup = Row{health.SpareService, health.Degraded, "solovip cannot tell whether a guarded service runs here ({2})", "{3}"}
 	ServiceNotUpgraded     = Row{health.Version, health.Degraded, "its guards cannot use before_address, roles or stay_out while {1} runs an earlier release", "install this release on {1}"}
 	ServiceFailedBefore    = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the claim ({2})", "{3}; when it is repaired: solovip guard resume {claim}"}
 )

@@ -12,10 +12,10 @@ import (
 	"github.com/solovip/solovip/internal/wait"
 )
 
-// Stoppable returns an error if a handover of the claim could not finish, because the stop of its services could not be verified now.
+// Stoppable returns an error if a handover of the claim could not finish, because systemd hangs. The node learns that only at the next check.
 // Without a name it looks at all claims whose services run here. Any goroutine may call it.
 func (gs *Guards) Stoppable(ctx context.Context, claim string) error {
-	ctx, cancel := wait.Limit{Name: "the time to ask for its state", Time: 3 * time.Second}.Within(ctx) // the operator's command waits
+	ctx, cancel := wait.Limit{Name: "the time to ask systemd", Time: 1500 * time.Millisecond}.Within(ctx) // the operator's command has 2 s
 	defer cancel()
 	gs.changes.Lock()
 	all := maps.Clone(gs.byClaim)

@@ -32,13 +32,18 @@ func (gs *Guards) watchStrays(claim string, g *services) {
 
 // lookForStrays also reports the role of services with roles, and services whose state is unknown.
 func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) {
-	for doubted := false; wait.Pause(ctx, strayEvery); {
+	for doubted, last := false, 0; wait.Pause(ctx, strayEvery); {
 		g.mu.Lock()
 		turn, off := g.turn, g.off
 		g.mu.Unlock()
 		if !off {
+			if doubted { // that doubt may have reached the node after the start
+				gs.bg.Post(doubt(claim, false, nil))
+			}
+			doubted = false
 			continue
 		}
+		doubted, last = doubted || turn != last, turn // a doubt of the last holding may have come after the stop
 		roles := g.only.Where((*guard.Guard).IsRole, true)
 		promoted, noRole := roles.Glance(ctx)
 		others, unknown := g.only.Where((*guard.Guard).IsRole, false).Glance(ctx)
