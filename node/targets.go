@@ -51,12 +51,17 @@ func reaches(r *arbiter.Report, t Target) bool {
 	return slices.Contains(r.Answering, t.Address) && !slices.Contains(r.Silent, t.Address)
 }
 
-// deadLink returns a target that has fallen silent here and answers another node, in words; empty: there is none.
+// deadLink returns a target that has fallen silent here and answers another node, in words; empty: there is none. A port that receives
+// nothing silences that node, too. Its reports still go out, so they have to say it.
 func (n *Node) deadLink(now time.Time) (iface, why string) {
 	for _, t := range n.targets {
 		for _, name := range n.peers.nodes {
-			if p := n.peers.by[name]; t.State == TargetSilent && reaches(&p.report, t) && p.heard(now, n.keeper.Fresh()) {
+			switch p := n.peers.by[name]; {
+			case t.State != TargetSilent || !reaches(&p.report, t):
+			case p.heard(now, n.keeper.Fresh()):
 				return t.Interface, t.inWords(name)
+			case p.seen.Sub(t.Answered).Abs() < n.keeper.Fresh() && !p.report.Leaving:
+				return t.Interface, fmt.Sprintf("%v has stopped answering on %s, and %s has fallen silent at the same time", t.Address.WithZone(""), t.Interface, name)
 			}
 		}
 	}

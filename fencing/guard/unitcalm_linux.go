@@ -11,8 +11,9 @@ import (
 // A question to systemd costs a hundred times as much as a look at the kernel. So between two questions the kernel shows that nothing has
 // changed: the main processes still live, or the cgroups are still empty.
 
-// calmFor is how long an answer of systemd counts in that way. A systemd that hangs is noticed after it.
-const calmFor = 20 * time.Second
+// calmFor is how long an answer of systemd counts in that way. A systemd that hangs is noticed after it. The question about a stopped
+// unit is rarer, because systemd has to read its files.
+const calmFor, stoppedFor = 20 * time.Second, time.Minute
 
 // calm is an answer of systemd that the kernel can confirm.
 type calm struct {
@@ -45,7 +46,10 @@ func (u *unit) calmOf(s *service, all states, state State) calm {
 }
 
 // lasts reports whether the kernel confirms the answer, if that is recent.
-func (c calm) lasts() bool { return time.Since(c.at) < calmFor && !c.disturbed() }
+func (c calm) lasts() bool {
+	age := time.Since(c.at)
+	return (age < calmFor || age < stoppedFor && c.state == Stopped && len(c.of.members) == 1) && !c.disturbed()
+}
 
 // disturbed reports whether the kernel shows a change since the answer.
 func (c calm) disturbed() bool {

@@ -20,7 +20,7 @@ import (
 // The hosts share one kernel, so none can run short of memory alone. The lab does to a host's processes what the kernel then would: it
 // takes their pages away, and they have to read them from the disk again.
 
-const reclaimEvery = 100 * time.Millisecond
+const reclaimEvery = 500 * time.Millisecond
 
 // reclaims reports whether a host of the scenario runs short of memory. Its files then have to be on a disk.
 func reclaims(s scenario.Scenario) bool {

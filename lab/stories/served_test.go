@@ -26,14 +26,15 @@ func (s servingSite) page(addr string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// awaitServed waits until one of these nodes serves the VIP, and returns it. No node may say OK for long while nobody serves.
-func (s servingSite) awaitServed(after string, by ...string) (name string) {
+// awaitServed waits until one of these nodes serves the VIP. No node may say OK for long while nobody serves.
+func (s servingSite) awaitServed(after string, by ...string) {
 	s.t.Helper()
 	const notices = 6 * time.Second // a check, and a peer's silence
 	served := time.Now()
 	s.await(strings.Join(by, " or ")+" serves after "+after, func() bool {
 		asked := time.Now()
-		if name = s.page(s.vip); name != "" {
+		name := s.page(s.vip)
+		if name != "" {
 			served = time.Now()
 		} else if asked.Sub(served) > notices {
 			for _, node := range by {
@@ -44,7 +45,6 @@ func (s servingSite) awaitServed(after string, by ...string) (name string) {
 		}
 		return slices.Contains(by, name)
 	})
-	return name
 }
 
 // neverTwice fails the test if the web servers of both nodes ever run at the same time.

@@ -234,13 +234,11 @@ func (m *Machine) wentDown(now time.Time, o Observation) Outcome {
 }
 
 func (m *Machine) doubted(now time.Time, o Observation) Outcome {
-	switch {
-	case o.Sign == Clear:
+	if o.Sign != m.doubt.Sign {
+		m.doubt.since = now
+	}
+	if m.doubt.Observation = o; o.Sign == Clear {
 		m.doubt = doubt{}
-	case o.Sign == m.doubt.Sign:
-		m.doubt.Why = o.Why
-	default:
-		m.doubt = doubt{o, now}
 	}
 	switch blind := m.Blind() != ""; {
 	case blind && m.state == Running:

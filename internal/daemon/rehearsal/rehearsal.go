@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing/gate"
@@ -65,6 +66,8 @@ func (r *Rehearser) Follow(s *settings.Settings) {
 
 // run makes the checks until the daemon ends. One that hangs lets the others grow old, too, and the node reports that.
 func (r *Rehearser) run(g *gate.Gate) {
+	var unitsDue time.Time
+	var unitsOf *plan
 	for first := true; first || wait.Pause(r.bg.Ctx, node.RehearseEvery); first = false {
 		p := r.plan.Load()
 		if r.bg.Post(node.Rehearse{Checks: p.checks}); first {
@@ -73,11 +76,17 @@ func (r *Rehearser) run(g *gate.Gate) {
 		if g != nil {
 			r.bg.Post(node.Rehearsed{Check: arbiter.CheckGate, Err: g.Rehearse(), Next: "solovip fence selftest"})
 		}
-		if len(p.units) > 0 {
-			r.bg.Post(checkUnits(r.bg.Ctx, p.units))
+		if len(p.units) > 0 && (p != unitsOf || time.Now().After(unitsDue)) {
+			result := checkUnits(r.bg.Ctx, p.units)
+			if r.bg.Post(result); result.Err == nil {
+				unitsDue, unitsOf = time.Now().Add(unitsRest), p
+			}
 		}
 	}
 }
+
+// unitsRest lets the units skip two rounds after a good result. systemd reads the files of an inactive unit at each question.
+const unitsRest = 5 * node.RehearseEvery / 2
 
 // checkUnits asks systemd whether it could start the units.
 func checkUnits(ctx context.Context, units []string) node.Rehearsed {
