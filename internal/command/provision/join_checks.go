@@ -32,7 +32,7 @@ func (j joiner) checkMeshPort(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("nothing was changed: another program has the mesh port %[1]d on this host; `ss -lntup sport = %[1]d` names it. "+
-		"If no balancer has joined yet, remove the cluster's file on the witness's host, if there is one, and run `solovip init --mesh-port %[2]d ...` again. "+
+		"If no balancer has joined yet, remove the cluster's file on the witness's host, if there is one, and run `solovip init` again with --mesh-port %[2]d. "+
 		"Otherwise free the port, or set mesh_port in the cluster block of all members", port, max(port, enrol.Port)+1)
 }
 
