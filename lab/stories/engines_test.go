@@ -103,9 +103,9 @@ func TestEngineDocker(t *testing.T) {
 	}
 	s := newEngineSite(t, e)
 	s.shell("n2", "cd /srv/app; docker compose up -d tools")
-	server := s.shell("n1", "pgrep -fx '"+inContainer+"'")
+	server := s.shell("n1", "pgrep -ofx '"+inContainer+"'")
 	s.shell("n1", `touch /proc/$(docker inspect -f '{{.State.Pid}}' app-job-1)/root/done; docker wait app-job-1`)
-	s.b.never(3*time.Second, "the end of the job restarts the web server", func() bool { return s.shell("n1", "pgrep -fx '"+inContainer+"' || true") != server })
+	s.b.never(3*time.Second, "the end of the job restarts the web server", func() bool { return s.shell("n1", "pgrep -ofx '"+inContainer+"' || true") != server })
 
 	s.shell("n1", "systemctl stop docker.socket docker")
 	s.awaitServed("the engine was stopped", "n1")
