@@ -269,5 +269,5 @@ func (s *services) failed(now time.Time, m *service.Machine, early bool) (gaveUp
 // lets go in an orderly way. In plain VRRP the time does not grow, because it is not known whether there is another node.
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, "giving the claim up: its guarded services fail here", m.Why())
-	s.GiveUp(now, m, s.c.n.cfg.Mode.Consults())
+	s.GiveUp(now, m.Why(), s.c.n.cfg.Mode.Consults())
 }

@@ -95,16 +95,12 @@ func (m *Machine) busy() bool { return m.state == Stopping || m.state == Startin
 
 // GiveUp notes that this node leaves the claim to others, because the services fail here. The time becomes much longer with each failure,
 // if grows is set. Otherwise a preferred node that cannot serve would interrupt the service again and again.
-func (g *Group) GiveUp(now time.Time, m *Machine, grows bool) {
+func (g *Group) GiveUp(now time.Time, why string, grows bool) {
 	b := &g.Ill
 	if b.Length = min(max(illAtLeast, 4*b.Length), illAtMost); !grows {
 		b.Length = illAtLeast
 	}
-	retry := b.Length / retrySooner
-	if m.repairs { // they have run here. Those that start nowhere move the claim less and less often
-		retry = min(retry, illAtLeast)
-	}
-	b.Why, b.Until, b.Retry = m.why, now.Add(b.Length), now.Add(retry)
+	b.Why, b.Until, b.Retry = why, now.Add(b.Length), now.Add(min(b.Length/retrySooner, illAtLeast))
 	g.Held.failures = 0
 }
 

@@ -156,20 +156,3 @@ func TestServerAndRoleTakeTurns(t *testing.T) {
 		t.Errorf("only %d promotions were played", promotions)
 	}
 }
-
-// A service that starts on no node moves the claim less and less often. One that has run here is soon tried again.
-func TestMovesBackOff(t *testing.T) {
-	for ran, want := range map[bool]time.Duration{false: 225 * time.Second, true: 30 * time.Second} {
-		b := running(t, service.Rules{Tries: 1})
-		if b.see(service.Broken); !ran {
-			b.goal.Run = false
-			b.want(service.Stop)
-		}
-		for range 10 {
-			b.GiveUp(b.now, &b.Held, true)
-		}
-		if got := b.Ill.Retry.Sub(b.now); got != want {
-			t.Errorf("it has run: %t; the next try is after %v, want %v", ran, got, want)
-		}
-	}
-}
