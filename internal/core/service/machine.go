@@ -181,12 +181,13 @@ func (m *Machine) Observe(now time.Time, o Observation) Outcome {
 
 func (m *Machine) cameUp(now time.Time, unseen string) Outcome {
 	m.begun.goesOn = false
-	// After a long pause an operator may have started them. Otherwise a restart is about to begin.
-	mended := m.state == Failed && !m.begun.partial && m.retry.After(now.Add(retryAtLeast))
 	switch {
+	case m.state == Failed && m.retry.After(now.Add(retryAtLeast)):
+		// An operator may have mended and started them. But it may also be the late result of the start that has failed.
+		m.retry = now
 	case m.state == Starting && m.begun.partial:
 		m.state, m.doubt = Prepared, doubt{}
-	case m.state == Starting, mended:
+	case m.state == Starting:
 		m.state, m.since, m.unseen, m.doubt, m.repairs = Running, now, unseen, doubt{}, false
 		return Started
 	}

@@ -101,8 +101,8 @@ func TestRetriesBackOff(t *testing.T) {
 		t.Errorf("the pauses are %v", pauses)
 	}
 	b.see(service.Broken)
-	if b.see(service.Up) != service.Started {
-		t.Error("a start by hand during a long pause does not count")
+	if b.see(service.Up); b.restart() != 0 {
+		t.Error("a start by hand does not end a long pause")
 	}
 }
 
