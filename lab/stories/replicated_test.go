@@ -103,22 +103,30 @@ func TestPostgreSQLAfterABlackout(t *testing.T) {
 }
 
 // TestPostgreSQLAfterAnAcceptedLoss promotes a stale node on an operator's word. The other one returns with the same timeline, and would
-// seem to follow. It has to stay out until it is cloned, as the sample's page says.
+// seem to follow. It has to stay out with its own rows until it is cloned, as the sample's page says.
 func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
 	t.Parallel()
 	s := newReplicatedSite(t)
 	s.fails("a power failure", "n2", func() { s.pullPlug("n1") })
+	s.query("n2", "create table only_here as select 'kept' as word")
+	s.query("n2", "checkpoint")
 	s.pullPlug("n2")
 	s.powerOn("n1")
 	s.await("n1 stays out", func() bool { c := s.claim("n1"); return c.StaysOut && c.Role == "standby" })
 	s.must("n1", "guard", "clear", "db", "--yes")
 	s.writer.awaitWrite(siteWait)
 	s.writer.forget()
+	s.query("n1", "create table filler as select generate_series(1, 5000)") // WAL at the place of n2's checkpoint
 	s.powerOn("n2")
 	s.await("n2 says that it cannot rejoin", func() bool {
 		return slices.ContainsFunc(s.snapshot("n2").Problems, func(p health.Problem) bool { return strings.Contains(p.Text, "primaries of one timeline") })
 	})
-	s.node("n2").must("sh", "-ec", `solovip guard pause db; systemctl stop postgresql@15-main
+	s.node("n2").must("sh", "-ec", "solovip guard pause db; systemctl restart postgresql@15-main") // a start needs its own WAL
+	s.await("n2 still has its own rows", func() bool {
+		said, _ := s.node("n2").in("setpriv", "--reuid=postgres", "psql", "-XAtc", "select word from only_here") // it may be starting
+		return strings.Contains(said, "kept")
+	})
+	s.node("n2").must("sh", "-ec", `systemctl stop postgresql@15-main
 /etc/solovip/scripts/postgresql 15-main clone "$0"; solovip guard resume db`, s.addr("n1"))
 	s.awaitReady()
 	s.primary = "n1"
