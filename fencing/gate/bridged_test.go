@@ -17,8 +17,9 @@ import (
 const hypervisor = `echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables
 ip link add br0 up type bridge; ip link set h0 master br0; ip address flush dev h0; ip address add 10.9.0.1/24 dev br0
 nsenter --net=$0 ip address add 10.9.0.100/24 dev c0; nsenter --net=$0 ip neighbour flush all nud permanent
-unshare --net sh -ec 'ip link add g0 up type veth peer name tap0 netns $0; nsenter -t $0 -n ip link set tap0 up master br0
-ip address add 10.9.0.60/24 dev g0; busybox ping -c 1 -W $1 10.9.0.100 || busybox ping -c 1 -W $1 10.9.0.100' $$ $1`
+unshare --net bash -ec 'ip link add g0 up type veth peer name tap0 netns $0; nsenter -t $0 -n ip link set tap0 up master br0
+ip address add 10.9.0.60/24 dev g0; busybox ping -c 1 -W $1 10.9.0.100 || busybox ping -c 1 -W $1 10.9.0.100' $$ $1
+exit # otherwise the shell would become its last command, and $$ would be the guest`
 
 // A shut gate does not cut the host's guests off from the next holder. Without the rules for bridges it does.
 func TestGuestsReachTheNextHolder(t *testing.T) {
@@ -34,7 +35,7 @@ func TestGuestsReachTheNextHolder(t *testing.T) {
 			defer g.drop()
 			check(t, g.Guard([]netip.Addr{vip}))
 			client := "/proc/" + strconv.Itoa(os.Getpid()) + "/fd/" + strconv.Itoa(int(l.client))
-			out, err := exec.CommandContext(t.Context(), "sh", "-ec", hypervisor, client, seconds).CombinedOutput()
+			out, err := exec.CommandContext(t.Context(), "bash", "-ec", hypervisor, client, seconds).CombinedOutput() // busybox's sh would run its own ip
 			if (err == nil) != (seconds == "20") || !bytes.Contains(out, []byte("packets transmitted")) {
 				t.Errorf("%v: %s", err, out)
 			}
