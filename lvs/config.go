@@ -20,6 +20,8 @@ type Config struct {
 	OnStop   OnStop
 	// InitNotifies also runs notify_up for servers that are up from the start.
 	InitNotifies bool
+	// ExpireNoDest turns on the kernel's setting of that name: see State. Otherwise the setting is left as it was found.
+	ExpireNoDest bool
 	// Overrides are the overrides that were stored by a previous run.
 	Overrides []StoredOverride
 	// Verdicts are those of a previous run that has left its table in the kernel. Only New uses them.

@@ -47,6 +47,8 @@ type (
 	Flush struct{}
 	// SetTimeouts sets the timeouts of connections. A timeout of 0 is not changed.
 	SetTimeouts struct{ Timeouts Timeouts }
+	// SetExpireNoDest sets State.ExpireNoDest.
+	SetExpireNoDest struct{ On bool }
 	// SetDaemon restarts the sync daemon of a role with new settings. If Daemon is nil, it is only stopped.
 	SetDaemon struct {
 		Role   Role
@@ -62,6 +64,7 @@ func (EditDestination) step()   {}
 func (DeleteDestination) step() {}
 func (Flush) step()             {}
 func (SetTimeouts) step()       {}
+func (SetExpireNoDest) step()   {}
 func (SetDaemon) step()         {}
 
 // String describes the step.
@@ -95,6 +98,9 @@ func (Flush) String() string { return "delete all services" }
 func (s SetTimeouts) String() string { return "set timeouts " + s.Timeouts.String() }
 
 // String describes the step.
+func (s SetExpireNoDest) String() string { return fmt.Sprintf("set expire_nodest_conn to %t", s.On) }
+
+// String describes the step.
 func (s SetDaemon) String() string {
 	if s.Daemon == nil {
 		return fmt.Sprintf("stop sync daemon %s", s.Role)
@@ -117,7 +123,7 @@ func ServiceOf(s Step) (ServiceKey, bool) {
 		return s.Key, true
 	case DeleteDestination:
 		return s.Key, true
-	case Flush, SetTimeouts, SetDaemon:
+	case Flush, SetTimeouts, SetExpireNoDest, SetDaemon:
 	}
 	return ServiceKey{}, false
 }

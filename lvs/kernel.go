@@ -15,6 +15,7 @@ type kernel struct {
 	ours     map[ServiceKey]bool // all services that were ever wanted and may still exist
 	daemons  [2]bool             // by Role: we have started a sync daemon
 	restore  Timeouts            // the original values of the timeouts that we have changed
+	expires  bool                // we have turned ExpireNoDest on
 	foreign  []ServiceKey        // services of others
 	flushed  bool                // the state was read at least once, and Config.Flush has been carried out
 	refused  map[ServiceKey]bool // wanted services that the kernel did not have after a failed change
@@ -54,7 +55,7 @@ func (b *Balancer) kernelRead(now time.Time, ev Kernel) {
 		}
 	}
 	k.flushed = true
-	read := State{Table: make(Table), Timeouts: ev.State.Timeouts, Daemons: ev.State.Daemons}
+	read := State{Table: make(Table), Timeouts: ev.State.Timeouts, Daemons: ev.State.Daemons, ExpireNoDest: ev.State.ExpireNoDest}
 	k.foreign = nil
 	for _, key := range ev.State.Table.Keys() {
 		if k.ours[key] {
@@ -142,6 +143,8 @@ func (b *Balancer) bring(steps []Step) {
 		case SetTimeouts:
 			k.restore = k.restore.or(k.state.Timeouts.where(s.Timeouts))
 			k.state.Timeouts = s.Timeouts.or(k.state.Timeouts)
+		case SetExpireNoDest:
+			k.state.ExpireNoDest, k.expires = s.On, s.On
 		case AddService, EditService, DeleteService, AddDestination, EditDestination, DeleteDestination, Flush:
 		}
 	}
@@ -159,6 +162,9 @@ func (b *Balancer) lastSteps() []Step {
 	}
 	if b.kernel.restore != (Timeouts{}) {
 		steps = append(steps, SetTimeouts{b.kernel.restore})
+	}
+	if b.kernel.expires {
+		steps = append(steps, SetExpireNoDest{On: false})
 	}
 	if b.cfg.OnStop == FlushAll {
 		return append(steps, Flush{})

@@ -59,7 +59,7 @@ func effect(o Override) string {
 	case NoOverride:
 		return "checks and configuration apply again"
 	case Drain:
-		return "no new connections; existing ones continue"
+		return "weight 0 (connections, UDP flows and persistent clients stay with it)"
 	case OverrideWeight:
 		return fmt.Sprintf("weight %d while it is up", o.Weight)
 	case Disable:

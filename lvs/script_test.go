@@ -17,7 +17,7 @@ import (
 //
 //	server NAME ADDR... [quorum N] [hysteresis N] [sorry ADDR] [sorry_inhibit] [omega] [ha_suspend]
 //	real ADDR [weight N] [inhibit] [slow D] [DR] [check ID | alpha ID | prompt ID | dynamic ID | file ID]...
-//	global [flush] [on_stop each|services|all] [sync IF [INSTANCE]] [init_notifies]
+//	global [flush] [on_stop each|services|all] [sync IF [INSTANCE]] [init_notifies] [expire]
 //
 // The commands are described at world.command.
 func TestScripts(t *testing.T) {
@@ -90,6 +90,8 @@ func scripted(c *Config, f []string) {
 			switch next() {
 			case "flush":
 				c.Flush = true
+			case "expire":
+				c.ExpireNoDest = true
 			case "init_notifies":
 				c.InitNotifies = true
 			case "on_stop":

@@ -2,7 +2,6 @@ package lvs
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -65,6 +64,10 @@ type CheckStatus struct {
 type Connections struct {
 	Active   uint32 `json:"active"`   // established
 	Inactive uint32 `json:"inactive"` // in all other states
+	// Flows are those of Inactive that may go on sending: all of a service for UDP or for a firewall mark.
+	Flows uint32 `json:"flows,omitempty"`
+	// Persistent is the number of clients that persistence still ties to the destination.
+	Persistent uint32 `json:"persistent,omitempty"`
 	Traffic
 }
 
@@ -82,6 +85,8 @@ type Traffic struct {
 func (c *Connections) add(o Connections) {
 	c.Active += o.Active
 	c.Inactive += o.Inactive
+	c.Flows += o.Flows
+	c.Persistent += o.Persistent
 	c.Total += o.Total
 	c.PacketsIn += o.PacketsIn
 	c.PacketsOut += o.PacketsOut
@@ -108,34 +113,6 @@ func (b *Balancer) Snapshot(now time.Time, count Count) Snapshot {
 		out.Servers = append(out.Servers, b.serverStatus(now, s, count))
 	}
 	return out
-}
-
-// Outage is why clients of virtual servers are not served as configured.
-type Outage struct {
-	Why     string   `json:"why"`
-	Servers []string `json:"servers"` // the names of those that serve nobody; empty: the kernel balances, but not as configured
-}
-
-// Outages returns why virtual servers serve nobody: the kernel does not have them, or they have lost their quorum and there is
-// no sorry server.
-func (b *Balancer) Outages() []Outage {
-	few, refused := Outage{Why: "too few real servers work"}, Outage{Why: b.kernel.trouble(), Servers: []string{}}
-	for _, s := range b.servers {
-		switch {
-		case slices.ContainsFunc(s.cfg.Keys, b.kernel.lacks):
-			refused.Servers = append(refused.Servers, s.cfg.Name)
-		case !s.quorum && s.cfg.Sorry == nil && !b.suspended(s):
-			few.Servers = append(few.Servers, s.cfg.Name)
-		}
-	}
-	all := []Outage{} // null in JSON would break scripts
-	if refused.Why != "" {
-		all = append(all, refused)
-	}
-	if len(few.Servers) > 0 {
-		all = append(all, few)
-	}
-	return all
 }
 
 func (b *Balancer) serverStatus(now time.Time, s *server, count Count) ServerStatus {
@@ -175,6 +152,9 @@ func (b *Balancer) realStatus(now time.Time, r *real, count Count) RealStatus {
 		if c, known := count(key, addr); known {
 			if st.Connections == nil {
 				st.Connections = &Connections{}
+			}
+			if key.Protocol == UDP || key.FWMark != 0 {
+				c.Flows = c.Inactive
 			}
 			st.Connections.add(c)
 		}

@@ -12,6 +12,8 @@ type State struct {
 	Table    Table
 	Timeouts Timeouts
 	Daemons  [2]*Daemon // by Role; nil: not running
+	// ExpireNoDest is net.ipv4.vs.expire_nodest_conn: the kernel forgets the connections of a destination that has left the table.
+	ExpireNoDest bool
 }
 
 // Timeouts are the times after which IPVS drops idle connections, in whole seconds. In a wanted state, 0
@@ -104,6 +106,9 @@ func diffRest(kernel, wanted State, ours [2]bool) []Step {
 	k, w := kernel.Timeouts, wanted.Timeouts
 	if differs(k.TCP, w.TCP) || differs(k.TCPFin, w.TCPFin) || differs(k.UDP, w.UDP) {
 		steps = append(steps, SetTimeouts{w})
+	}
+	if kernel.ExpireNoDest != wanted.ExpireNoDest {
+		steps = append(steps, SetExpireNoDest{wanted.ExpireNoDest})
 	}
 	return steps
 }

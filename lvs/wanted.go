@@ -17,6 +17,7 @@ func (b *Balancer) want(now time.Time, changed []*server) {
 		b.wantServer(now, s)
 	}
 	b.wanted.Timeouts, b.wanted.Daemons = b.cfg.Timeouts.or(b.kernel.restore), b.wantDaemons()
+	b.wanted.ExpireNoDest = b.cfg.ExpireNoDest || k.state.ExpireNoDest && !k.expires
 	if !k.known {
 		return // the answer to ReadKernel leads here again
 	}

@@ -117,6 +117,8 @@ func (w *world) carryOut(steps []Step) {
 			w.kernel.Daemons[s.Role] = s.Daemon
 		case SetTimeouts:
 			w.kernel.Timeouts = s.Timeouts.or(w.kernel.Timeouts)
+		case SetExpireNoDest:
+			w.kernel.ExpireNoDest = s.On
 		case AddService, EditService, DeleteService, AddDestination, EditDestination, DeleteDestination, Flush:
 		}
 	}
@@ -258,7 +260,7 @@ func (w *world) show() {
 		}
 	}
 	for _, o := range w.b.Outages() {
-		line("unserved=%v (%s)", o.Servers, o.Why)
+		line("%s=%v (%s)", map[bool]string{false: "unserved", true: "below quorum"}[o.Partly], o.Servers, o.Why)
 	}
 	line("known=%t repairs=%d foreign=%v trouble=%q", snap.Known, snap.Repairs, snap.Foreign, snap.Trouble)
 }
@@ -326,7 +328,7 @@ func (t Table) apply(s Step) error {
 		})
 	case Flush:
 		clear(t)
-	case SetTimeouts, SetDaemon:
+	case SetTimeouts, SetExpireNoDest, SetDaemon:
 	}
 	return nil
 }

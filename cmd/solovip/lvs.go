@@ -22,7 +22,7 @@ func lvsCommand() *cli.Command {
 		Name: "lvs",
 		Subcommands: []*cli.Command{
 			lvsListCommand(),
-			lvsOperateCommand("drain", lvs.Drain),
+			lvsDrainCommand(),
 			lvsWeightCommand(),
 			lvsOperateCommand("disable", lvs.Disable),
 			lvsOperateCommand("enable", lvs.NoOverride),
@@ -81,18 +81,26 @@ func lvsWeightCommand() *cli.Command {
 	}
 }
 
+// realServerOf reads a real server from the command line. Port 0 means all its ports.
+func realServerOf(word string) (netip.AddrPort, error) {
+	if addr, err := netip.ParseAddrPort(word); err == nil {
+		return addr, nil
+	}
+	addr, err := netip.ParseAddr(word)
+	if err != nil {
+		return netip.AddrPort{}, cli.Exit(fmt.Sprintf("%q is no real server: write ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT", word), exitUsage)
+	}
+	return netip.AddrPortFrom(addr, 0), nil
+}
+
 // sayOf sends the node the operator's override for the real server on the command line.
 func sayOf(c *cli.Context, o lvs.Override) error {
-	said := control.OperateRequest{Server: c.String("server"), Override: o}
 	word := c.Args().First()
-	var err error
-	if said.Real, err = netip.ParseAddrPort(word); err != nil {
-		addr, err := netip.ParseAddr(word)
-		if err != nil {
-			return cli.Exit(fmt.Sprintf("%q is no real server: write ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT", word), exitUsage)
-		}
-		said.Real = netip.AddrPortFrom(addr, 0)
+	addr, err := realServerOf(word)
+	if err != nil {
+		return err
 	}
+	said := control.OperateRequest{Server: c.String("server"), Real: addr, Override: o}
 	if o.Kind == lvs.Disable {
 		if err := confirm(c, word+" is removed from the IPVS table, and its connections end."); err != nil {
 			return err

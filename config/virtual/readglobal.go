@@ -43,6 +43,8 @@ func (l *loader) readGlobal(block *syntax.Node) {
 					l.Warn(args[0], "write VS, or nothing", "lvs_flush_on_stop takes no %s: it is ignored", quote(args[0].Text))
 				}
 			}
+		case "lvs_expire_nodest_conn":
+			l.Switch(&g.ExpireNoDest, n)
 		case "lvs_timeouts":
 			l.readTimeouts(n)
 		case "lvs_sync_daemon":

@@ -17,6 +17,7 @@ type Global struct {
 	Sync           *SyncDaemon // lvs_sync_daemon; nil: none
 	LogAllFailures bool        // checker_log_all_failures: the default of log_all_failures
 	InitNotifies   bool        // rs_init_notifies: run notify_up at startup as well
+	ExpireNoDest   bool        `json:",omitempty"` // lvs_expire_nodest_conn: end the connections of a server that leaves the table
 }
 
 // FlushOnStop says what to remove from the kernel's table on shutdown.

@@ -138,7 +138,19 @@ func connections(c *lvs.Connections) string {
 	if c == nil {
 		return "-"
 	}
-	return fmt.Sprintf("%d active, %d inactive", c.Active, c.Inactive)
+	var parts []string
+	if c.Flows == 0 || c.Active > 0 || c.Inactive > c.Flows {
+		parts = append(parts, fmt.Sprintf("%d active, %d inactive", c.Active, c.Inactive-c.Flows))
+	}
+	if c.Flows == 1 {
+		parts = append(parts, "1 flow")
+	} else if c.Flows > 1 {
+		parts = append(parts, fmt.Sprintf("%d flows", c.Flows))
+	}
+	if c.Persistent > 0 {
+		parts = append(parts, fmt.Sprintf("%d persistent", c.Persistent))
+	}
+	return strings.Join(parts, ", ")
 }
 
 func override(r lvs.RealStatus) string {

@@ -95,7 +95,7 @@ func (k *kernel) connections(ctx context.Context) lvs.Count {
 	}
 	return func(key lvs.ServiceKey, addr netip.AddrPort) (lvs.Connections, bool) {
 		c, there := all[ipvs.Key{Service: key, Addr: addr}]
-		return lvs.Connections{Active: c.Active, Inactive: c.Inactive, Traffic: c.Traffic}, there
+		return lvs.Connections{Active: c.Active, Inactive: c.Inactive, Persistent: c.Persistent, Traffic: c.Traffic}, there
 	}
 }
 

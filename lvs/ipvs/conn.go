@@ -246,6 +246,8 @@ func (c *Conn) carryOut(step lvs.Step) error {
 		return c.by(answerLimit, func(h *moby.Handle) error {
 			return h.SetConfig(&moby.Config{TimeoutTCP: s.Timeouts.TCP, TimeoutTCPFin: s.Timeouts.TCPFin, TimeoutUDP: s.Timeouts.UDP})
 		})
+	case lvs.SetExpireNoDest:
+		return c.setExpireNoDest(s.On)
 	case lvs.SetDaemon:
 		return c.setDaemon(s)
 	}

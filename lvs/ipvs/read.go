@@ -31,7 +31,7 @@ func (c *Conn) Read() (lvs.State, error) {
 	if err != nil {
 		return lvs.State{Table: make(lvs.Table)}, err
 	}
-	state := lvs.State{Table: table}
+	state := lvs.State{Table: table, ExpireNoDest: c.expiresNoDest()}
 	if state.Daemons, err = c.daemons(); err != nil {
 		return state, fmt.Errorf("list the sync daemons of IPVS: %w", err)
 	}

@@ -60,6 +60,7 @@ func New(cfg *config.Config) Settings {
 		FIFOs: cfg.Global.FIFOs, Mail: cfg.Global.Mail, Process: cfg.Process, Whole: cfg.Whole(),
 		LVS: lvs.Config{
 			Timeouts: lvs.Timeouts(cfg.Virtual.Global.Timeouts), Flush: cfg.Virtual.Global.Flush, InitNotifies: cfg.Virtual.Global.InitNotifies,
+			ExpireNoDest: cfg.Virtual.Global.ExpireNoDest,
 		},
 	}
 	switch cfg.Virtual.Global.FlushOnStop {

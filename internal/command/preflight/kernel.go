@@ -27,7 +27,7 @@ func checkKernel(s *settings.Settings) []config.Finding {
 			found = append(found, checked(s.Config.Cluster.Pos, hostnet.GateError(s.Node.Mode, err), ""))
 		}
 	}
-	return slices.Concat(found, checkRules(s.Config), checkControlGroups(s.Config))
+	return slices.Concat(found, checkRules(s.Config), checkControlGroups(s.Config), checkFlows(s.Config.Virtual, hostExpiresFlows()))
 }
 
 // checkRelease warns of what a kernel of this release ignores, or was never meant to do. Neither can be tried.

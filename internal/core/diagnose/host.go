@@ -93,6 +93,8 @@ func (h Host) Problems() []health.Problem {
 		switch {
 		case len(o.Servers) == 0:
 			all.add(misbalanced, subject{}, o.Why)
+		case o.Partly:
+			all.add(belowQuorum, subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
 		case h.Holds:
 			all.add(unserved.at(health.Down), subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
 		default:

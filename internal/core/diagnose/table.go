@@ -132,4 +132,5 @@ var (
 	portFails       = Row{health.Unwatched, health.Degraded, "nothing is served at {about} ({1})", "ss -ltnp; then correct the configuration, and reload"}
 	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
 	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
+	belowQuorum     = Row{health.Balancing, health.Degraded, "virtual server {1} has lost its quorum: {2}", "solovip lvs list"}
 )

@@ -18,12 +18,15 @@ type balancing struct {
 // balancingEvery is the time between two questions to that process.
 const balancingEvery = 2 * time.Second
 
+// silentAfter is how many questions in a row may stay without an answer, as while the guardian replaces that process.
+const silentAfter = 4
+
 // watch asks until ctx ends. A host without virtual servers has nobody to ask.
-func (b *balancing) watch(ctx context.Context, runDir string) {
-	look := time.NewTicker(balancingEvery)
+func (b *balancing) watch(ctx context.Context, runDir string, every time.Duration) {
+	look := time.NewTicker(every)
 	defer look.Stop()
 	socket := control.SocketPath(control.LVSDir(runDir))
-	for {
+	for missed := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -33,15 +36,21 @@ func (b *balancing) watch(ctx context.Context, runDir string) {
 			b.outages.Store(nil)
 			continue
 		}
-		client, err := control.DialLVS(runDir)
-		if err != nil {
-			b.outages.Store(nil) // the guardian starts it again, and logs why it ended
-			continue
-		}
-		if all, err := client.Outages(ctx); err == nil {
+		if all, err := askOutages(ctx, runDir); err == nil {
+			missed = 0
 			b.outages.Store(&all)
+		} else if missed++; missed >= silentAfter {
+			b.outages.Store(&[]lvs.Outage{{Why: "the worker for virtual servers does not answer, so nothing checks the real servers"}})
 		}
 	}
+}
+
+func askOutages(ctx context.Context, runDir string) ([]lvs.Outage, error) {
+	client, err := control.DialLVS(runDir)
+	if err != nil {
+		return nil, err
+	}
+	return client.Outages(ctx)
 }
 
 // current returns the outages that were reported last.

@@ -2,8 +2,10 @@ package monitor
 
 import (
 	"context"
+	"os"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
@@ -29,7 +31,7 @@ func TestUnservedVirtualServers(t *testing.T) {
 	server := control.Server{Outages: func() []lvs.Outage { return *outages.Load() }}
 	go func() { ended <- server.Serve(ctx, socket) }()
 	var b balancing
-	go b.watch(ctx, dir)
+	go b.watch(t.Context(), dir, 10*time.Millisecond)
 	problems := func(holds bool) []health.Problem { return diagnose.Host{Outages: b.current(), Holds: holds}.Problems() }
 	says := func(holds bool, level health.Verdict, text string) {
 		t.Helper()
@@ -46,10 +48,16 @@ func TestUnservedVirtualServers(t *testing.T) {
 	says(true, health.Down, "nobody serves virtual server web (the kernel has no IPVS)")
 	tell(lvs.Outage{Why: "no such interface"}) // of the sync daemon
 	says(true, health.Degraded, "the kernel does not balance as configured (no such interface)")
+	tell(lvs.Outage{Why: "the sorry server gets the connections", Servers: []string{"web"}, Partly: true})
+	says(true, health.Degraded, "virtual server web has lost its quorum: the sorry server gets the connections")
 	tell()
 	await.That(t, "the end of the problem", func() bool { return len(problems(true)) == 0 })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
+	if err := os.WriteFile(control.SocketPath(control.LVSDir(dir)), nil, 0o600); err != nil { // as a worker leaves it that was killed
+		t.Fatal(err)
+	}
+	says(true, health.Degraded, "the kernel does not balance as configured (the worker for virtual servers does not answer, so nothing checks the real servers)")
 }

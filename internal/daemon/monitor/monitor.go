@@ -75,7 +75,7 @@ func Start(bg *background.Group, claims *executor.Claims, opt member.Options, pa
 	bg.Go(func() { m.metrics.Run(bg.Ctx) })
 	bg.Go(func() { m.api.Run(bg.Ctx) })
 	bg.Go(func() { m.alerts.Run(bg.Ctx, m.aroundNode) })
-	bg.Go(func() { m.balancing.watch(bg.Ctx, opt.RunDir) })
+	bg.Go(func() { m.balancing.watch(bg.Ctx, opt.RunDir, balancingEvery) })
 	return m
 }
 

@@ -25,10 +25,13 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	h := diagnose.Host{
 		CertificateFile: m.Cluster.Expiry.File, ReloadError: m.Reloads.Why, ReloadRemedy: m.Reloads.Next, TakeOverError: m.Reloads.StayWhy,
 		ARPFilter: m.Host.Links.Filtered(), Ports: slices.Concat(m.metrics.Status(), m.api.Status()),
-		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent(), m.Cluster.History.Problems()), Outages: m.balancing.current(), Holds: m.holds(),
+		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent(), m.Cluster.History.Problems()), Holds: m.holds(),
 	}
 	h.Lacks, h.Altnames, h.Filters = m.Lacks.All(), m.Lacks.Altnames, m.filters()
 	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0
+	if len(s.Config.Virtual.Servers) > 0 { // a worker that was killed leaves its socket
+		h.Outages = m.balancing.current()
+	}
 	if m.Host.OwnAddrLost {
 		h.LostAddress = s.Self.Addr
 	}

@@ -1,0 +1,39 @@
+package preflight
+
+import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/virtual"
+)
+
+// hostExpiresFlows reports whether this host has net.ipv4.vs.expire_nodest_conn on.
+func hostExpiresFlows() bool {
+	text, err := os.ReadFile("/proc/sys/net/ipv4/vs/expire_nodest_conn")
+	return err == nil && string(text) != "0\n"
+}
+
+// checkFlows warns once for each cause by which a UDP flow would stay with a real server whose checks fail.
+func checkFlows(cfg virtual.Config, hostExpires bool) []config.Finding {
+	var found []config.Finding
+	warn := func(stays func(virtual.RealServer) bool, cause, remedy string) {
+		i := slices.IndexFunc(cfg.Servers, func(v virtual.Server) bool {
+			return v.Protocol == virtual.UDP && !v.OnePacket &&
+				slices.ContainsFunc(v.RealServers, func(r virtual.RealServer) bool { return len(r.Checkers) > 0 && stays(r) })
+		})
+		if i >= 0 {
+			found = append(found, config.Finding{
+				Pos: cfg.Servers[i].Pos, Severity: config.Warning, Remedy: remedy,
+				Text: fmt.Sprintf("%sa UDP flow to %s stays with a dead real server for as long as its client sends", cause, cfg.Servers[i].Name),
+			})
+		}
+	}
+	if !hostExpires && !cfg.Global.ExpireNoDest {
+		warn(func(r virtual.RealServer) bool { return !r.Inhibit }, "", "write lvs_expire_nodest_conn in global_defs, or ops in the virtual_server")
+	}
+	warn(func(r virtual.RealServer) bool { return r.Inhibit }, "with inhibit_on_failure ",
+		"remove inhibit_on_failure and write lvs_expire_nodest_conn in global_defs, or write ops in the virtual_server")
+	return found
+}
