@@ -25,8 +25,7 @@ type Balancer struct {
 	started bool
 	stopped bool
 
-	servers   []*server // in the order of the file
-	users     map[CheckID][]*real
+	servers   []*server                // in the order of the file
 	byService map[ServiceKey][]*server // the virtual servers that have a service, in the order of the file
 	checks    map[CheckID]*check
 	here      map[netip.Addr]bool
@@ -53,6 +52,7 @@ type overrideKey struct {
 
 // check is the state of a check.
 type check struct {
+	users   []*real // none: the configuration no longer has it
 	prompt  bool
 	running bool
 	known   bool // there was at least one result
@@ -91,7 +91,11 @@ func (b *Balancer) configure(cfg Config) {
 	for _, s := range b.servers {
 		before[s.cfg.Name] = s
 	}
-	b.cfg, b.servers, b.users = cfg, nil, make(map[CheckID][]*real, cfg.reals())
+	b.cfg, b.servers = cfg, nil
+	for _, c := range b.checks {
+		clear(c.users)
+		c.users = c.users[:0]
+	}
 	b.growing, b.byService = make(map[*real]bool), make(map[ServiceKey][]*server)
 	b.followed = make(map[netip.Addr]bool)
 	for _, v := range cfg.Servers {
@@ -105,11 +109,13 @@ func (b *Balancer) configure(cfg Config) {
 			} else {
 				r.inherited = nil
 			}
-			for _, c := range r.cfg.Checks {
-				b.users[c.ID] = append(b.users[c.ID], r)
-				if b.checks[c.ID] == nil {
-					b.checks[c.ID] = &check{prompt: c.Prompt}
+			for _, use := range r.cfg.Checks {
+				c := b.checks[use.ID]
+				if c == nil {
+					c = &check{prompt: use.Prompt}
+					b.checks[use.ID] = c
 				}
+				c.users = append(c.users, r)
 			}
 		}
 		for _, k := range v.Keys {
@@ -238,8 +244,8 @@ func (b *Balancer) reconfigure(now time.Time, cfg Config) {
 		}
 	}
 	b.runChecks()
-	for id := range b.checks {
-		if len(b.users[id]) == 0 {
+	for id, c := range b.checks {
+		if len(c.users) == 0 {
 			delete(b.checks, id) // runChecks has already stopped it
 		}
 	}
@@ -261,7 +267,7 @@ func (b *Balancer) checked(now time.Time, r Result) {
 	if was.known == c.known && was.up == c.up && was.adjust == c.adjust && was.unmade == c.unmade {
 		return
 	}
-	for _, u := range b.users[r.Check] {
+	for _, u := range c.users {
 		b.judge(now, u)
 	}
 }
@@ -293,7 +299,7 @@ func (b *Balancer) runChecks() {
 	}
 	var stop, start []CheckID
 	for id, c := range b.checks {
-		want := slices.ContainsFunc(b.users[id], func(r *real) bool { return !b.suspended(r.server) })
+		want := slices.ContainsFunc(c.users, func(r *real) bool { return !b.suspended(r.server) })
 		if c.running && !want {
 			stop = append(stop, id)
 		} else if want && !c.running {
@@ -307,7 +313,7 @@ func (b *Balancer) runChecks() {
 		b.emit(StopCheck{id})
 	}
 	for _, id := range start {
-		b.emit(StartCheck{Check: id, Resumes: b.checks[id].resumes(id, b.users[id])})
+		b.emit(StartCheck{Check: id, Resumes: b.checks[id].resumes(id)})
 	}
 }
 

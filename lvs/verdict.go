@@ -103,6 +103,6 @@ func (r *real) inherit(former formerVerdict) {
 }
 
 // resumes reports whether an inherited verdict waits for the first result of a check.
-func (c *check) resumes(id CheckID, users []*real) bool {
-	return !c.known && slices.ContainsFunc(users, func(r *real) bool { return r.unproven || r.inherited[id].Kind != Keep })
+func (c *check) resumes(id CheckID) bool {
+	return !c.known && slices.ContainsFunc(c.users, func(r *real) bool { return r.unproven || r.inherited[id].Kind != Keep })
 }

@@ -41,6 +41,8 @@ type lexer struct {
 	absent string // see Tree.Missing
 
 	circles int // number of definitions that use themselves, and of files that include themselves
+
+	spans slab[span]
 }
 
 // next returns the next line that is neither empty nor a directive of the lexer.

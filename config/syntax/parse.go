@@ -245,6 +245,10 @@ type parser struct {
 
 	surplus  int // number of } without an open block
 	unopened int // number of { that are still to be found missing
+
+	nodes   slab[Node]
+	words   slab[Word]
+	scratch []Word
 }
 
 // cut is a statement before which a } is missing. Until the next }, keepalived loses what follows.
@@ -336,7 +340,10 @@ func (p *parser) undefined(t text, i, end int) {
 
 // statement adds one statement. block means that its { follows immediately.
 func (p *parser) statement(t text, block bool) {
-	n := &Node{line: t, Words: splitWords(t)}
+	p.scratch = splitWords(p.scratch[:0], t)
+	n := &p.nodes.take(1)[0]
+	n.line, n.Words = t, p.words.take(len(p.scratch))
+	copy(n.Words, p.scratch)
 	if i := len(n.Words) - 1; i > 0 && n.Words[i].Open && n.Words[i].Text == "" { // a quote too many does no harm
 		n.Words = n.Words[:i]
 		n.line = t.slice(0, len(t.s)-1).trim()

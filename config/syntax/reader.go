@@ -257,7 +257,9 @@ func splitsWell(statement string) bool {
 // Single quotes have no effect. A statement loses its comment a second time: see [lexer.uncommented].
 func (l *lexer) clean(src *source, raw string, pos Pos) (t text, end int) {
 	if raw != "" && !strings.ContainsFunc(raw, special) { // most lines; a large site has 200,000
-		return text{s: raw, spans: []span{{pos: pos}}}, len(raw)
+		t = text{s: raw, spans: l.spans.take(1)}
+		t.spans[0].pos = pos
+		return t, len(raw)
 	}
 	b := builder{pos: pos}
 	var odd []oddity

@@ -8,8 +8,8 @@ import (
 
 // splitWords splits a statement as keepalived does for most keywords. A word ends at a blank or a double quote,
 // and text in double quotes is one word. Single quotes and backslashes are normal characters.
-func splitWords(t text) []Word {
-	var out []Word
+// It appends the words to out.
+func splitWords(out []Word, t text) []Word {
 	glued := false
 	for i := 0; i < len(t.s); {
 		if isBlank(t.s[i]) {
@@ -37,9 +37,6 @@ func splitWords(t text) []Word {
 			w.Text = t.s[start:i]
 		}
 		w.Width = max(utf8.RuneCountInString(t.s[start:i]), 1)
-		if out == nil {
-			out = make([]Word, 0, 1+min(strings.Count(t.s[i:], " "), 3)) // a Word is large
-		}
 		out = append(out, w)
 		glued = true
 	}

@@ -17,3 +17,20 @@ func TestThrift(t *testing.T) {
 		}
 	}
 }
+
+// TestSpree: it outranks Thrift until the last one is done.
+func TestSpree(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(usualGrowth))
+	t.Setenv("GOGC", "")
+	first, second := Spree(), Spree()
+	Thrift()
+	for _, step := range []struct {
+		done func()
+		want int
+	}{{first, spreeGrowth}, {second, thriftyGrowth}} {
+		step.done()
+		if got := debug.SetGCPercent(usualGrowth); got != step.want {
+			t.Errorf("the heap may grow by %d %%, want %d", got, step.want)
+		}
+	}
+}

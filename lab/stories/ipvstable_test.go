@@ -169,6 +169,7 @@ const servedGloballyToo = "global_defs/lvs_notify_fifo_script root/SSL SSL/certi
 const servedElsewhere = `
 lab/stories TestVMMailOfServersAsKeepalived = global_defs/smtp_alert_checker virtual_server/smtp_alert real_server/smtp_alert
 lab/stories TestNetNamespace = global_defs/checker_priority global_defs/checker_cpu_affinity
+lab/stories TestVMDrainWaits = global_defs/lvs_expire_nodest_conn
 lab/stories TestVMNamespaceOfIPVS = root/net_namespace_ipvs global_defs/net_namespace_ipvs
 lvs/settings TestVMKeepalivedAgreesInTime = global_defs/lvs_flush global_defs/lvs_flush_on_stop global_defs/lvs_flush_onstop
 checks/runner TestVMServersSeeNoDifference = HTTP_GET/fast_recovery

@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/internal/lanes"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/mail"
+	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/repeats"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/lvs/settings"
@@ -199,6 +200,7 @@ func (e fileError) Error() string {
 // read reads the configuration. It runs beside the loop, because a configuration with
 // thousands of servers takes a while.
 func (d *daemon) read(context.Context) (settings.Settings, error) {
+	defer own.Spree()()
 	cfg, _ := config.Load(d.opt.File, config.Options{ConfigID: d.opt.ConfigID, Keepalived: d.opt.Keepalived})
 	if cfg.Start() != nil {
 		return settings.Settings{}, fileError{file: d.opt.File, idle: len(cfg.Virtual.Servers) == 0}

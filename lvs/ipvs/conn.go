@@ -23,10 +23,8 @@ import (
 )
 
 const (
-	// answerLimit is the timeout of a request, including all its answers.
+	// answerLimit is the timeout of a request by moby/ipvs, including all its answers.
 	answerLimit = 5 * time.Second
-	// stopLimit is the timeout for stopping a sync daemon, which the kernel may never answer.
-	stopLimit = time.Second
 	// loadLimit is the timeout for loading the kernel module.
 	loadLimit = 10 * time.Second
 )
@@ -41,7 +39,9 @@ type Conn struct {
 	family    int // number of the generic netlink family of IPVS
 	// Both are nil after a request without an answer. The next request opens them again.
 	handle *moby.Handle
-	own    *nl.SocketHandle
+	own    *socket
+
+	listed []lvs.Destination // is reused for each service, so that the table has no spare capacity
 }
 
 // Config contains the options of Open.
@@ -149,12 +149,12 @@ func (c *Conn) connect() error {
 	if err != nil {
 		return fmt.Errorf("open a netlink socket: %w", hint(err))
 	}
-	own, err := nl.GetNetlinkSocketAt(namespace, netns.None(), unix.NETLINK_GENERIC)
+	own, err := openSocket(namespace, c.family)
 	if err != nil {
 		handle.Close()
 		return fmt.Errorf("open a netlink socket: %w", hint(err))
 	}
-	c.handle, c.own = handle, &nl.SocketHandle{Socket: own}
+	c.handle, c.own = handle, own
 	return nil
 }
 
@@ -162,7 +162,7 @@ func (c *Conn) connect() error {
 func (c *Conn) Close() {
 	if c.handle != nil {
 		c.handle.Close()
-		c.own.Close()
+		c.own.close()
 		c.handle, c.own = nil, nil
 	}
 }
@@ -185,27 +185,23 @@ func (c *Conn) by(limit time.Duration, f func(h *moby.Handle) error) error {
 	return err
 }
 
-// ask sends one of our own requests and returns the answers.
-func (c *Conn) ask(flags int, r message) ([][]byte, error) {
+// ask sends one of our own requests, and calls each with the attributes inside typ of each answer.
+func (c *Conn) ask(flags uint16, r message, typ uint16, each func(attributes) error) error {
 	if err := c.connect(); err != nil {
-		return nil, err
+		return err
 	}
-	limit := answerLimit
-	if r[0] == cmdDelDaemon {
-		limit = stopLimit
-	}
-	timeout := unix.NsecToTimeval(limit.Nanoseconds())
-	if err := c.own.Socket.SetReceiveTimeout(&timeout); err != nil {
-		return nil, err
-	}
-	m := nl.NewNetlinkRequest(c.family, flags)
-	m.Sockets = map[int]*nl.SocketHandle{unix.NETLINK_GENERIC: c.own}
-	m.AddRawData(r)
-	answers, err := m.Execute(unix.NETLINK_GENERIC, 0)
-	if errors.Is(err, syscall.EAGAIN) {
-		err = fmt.Errorf("the kernel does not answer: %w", os.ErrDeadlineExceeded)
-	}
-	return answers, hint(err)
+	return hint(c.own.exchange(flags, r, func(answer []byte) error {
+		a, err := nested(answer, typ)
+		if err != nil {
+			return err
+		}
+		return each(a)
+	}))
+}
+
+// tell sends one of our own requests that has no answer but its success.
+func (c *Conn) tell(r message) error {
+	return c.ask(unix.NLM_F_ACK, r, 0, func(attributes) error { return errGarbled })
 }
 
 // Apply carries out the steps. If a step for a service fails, the later steps for that service are skipped, but not
@@ -235,11 +231,11 @@ func (c *Conn) carryOut(step lvs.Step) error {
 	case lvs.DeleteService:
 		return gone(c.by(answerLimit, func(h *moby.Handle) error { return h.DelService(toService(s.Key, lvs.Service{})) }))
 	case lvs.AddDestination:
-		return c.destination(cmdNewDest, (*moby.Handle).NewDestination, s.Key, s.Destination)
+		return c.tell(request(cmdNewDest).key(s.Key).destination(s.Destination))
 	case lvs.EditDestination:
-		return c.destination(cmdSetDest, (*moby.Handle).UpdateDestination, s.Key, s.Destination)
+		return c.tell(request(cmdSetDest).key(s.Key).destination(s.Destination))
 	case lvs.DeleteDestination:
-		return gone(c.destination(cmdDelDest, (*moby.Handle).DelDestination, s.Key, lvs.Destination{Addr: s.Addr}))
+		return gone(c.tell(request(cmdDelDest).key(s.Key).destination(lvs.Destination{Addr: s.Addr})))
 	case lvs.Flush:
 		return c.by(answerLimit, (*moby.Handle).Flush)
 	case lvs.SetTimeouts:
@@ -254,27 +250,17 @@ func (c *Conn) carryOut(step lvs.Step) error {
 	panic("ipvs: unknown step")
 }
 
-// destination changes a destination. It uses moby/ipvs if that supports all its settings, else a message of our own.
-func (c *Conn) destination(command uint8, f func(*moby.Handle, *moby.Service, *moby.Destination) error, key lvs.ServiceKey, d lvs.Destination) error {
-	if plain(key, d) {
-		return c.by(answerLimit, func(h *moby.Handle) error { return f(h, toService(key, lvs.Service{}), toDestination(d)) })
-	}
-	_, err := c.ask(unix.NLM_F_ACK, request(command).key(key).destination(d))
-	return err
-}
-
 // setDaemon stops the sync daemon of a role, and starts a new one if wanted. The settings of
 // a running daemon cannot be changed.
 func (c *Conn) setDaemon(s lvs.SetDaemon) error {
-	_, err := c.ask(unix.NLM_F_ACK, request(cmdDelDaemon).daemon(s.Role, nil))
+	err := c.tell(request(cmdDelDaemon).daemon(s.Role, nil))
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = c.stopped(s.Role)
 	}
 	if err = gone(err); err != nil || s.Daemon == nil {
 		return err
 	}
-	_, err = c.ask(unix.NLM_F_ACK, request(cmdNewDaemon).daemon(s.Role, s.Daemon))
-	return err
+	return c.tell(request(cmdNewDaemon).daemon(s.Role, s.Daemon))
 }
 
 // stopped checks whether a sync daemon has ended although the kernel did not answer the request to stop it.

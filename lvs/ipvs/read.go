@@ -3,7 +3,6 @@ package ipvs
 import (
 	"fmt"
 	"net/netip"
-	"slices"
 
 	moby "github.com/moby/ipvs"
 	"golang.org/x/sys/unix"
@@ -72,7 +71,7 @@ func (c *Conn) table(count func(Key, Connections)) (lvs.Table, error) {
 			}
 		}
 		e := lvs.Entry{Service: service}
-		if e.Destinations, err = c.destinations(key, s, count); err != nil {
+		if e.Destinations, err = c.destinations(key, count); err != nil {
 			return nil, fmt.Errorf("list the destinations of %s: %w", key, err)
 		}
 		table[key] = e
@@ -81,95 +80,39 @@ func (c *Conn) table(count func(Key, Connections)) (lvs.Table, error) {
 }
 
 // destinations lists the destinations of a service.
-func (c *Conn) destinations(key lvs.ServiceKey, of *moby.Service, count func(Key, Connections)) ([]lvs.Destination, error) {
-	var found []*moby.Destination
-	err := c.by(answerLimit, func(h *moby.Handle) (err error) {
-		found, err = h.GetDestinations(of)
+func (c *Conn) destinations(key lvs.ServiceKey, count func(Key, Connections)) ([]lvs.Destination, error) {
+	c.listed = c.listed[:0]
+	err := c.ask(unix.NLM_F_DUMP, request(cmdGetDest).key(key), attrDest, func(a attributes) error {
+		d, connections, err := getDestination(a)
+		if err == nil {
+			count(Key{key, d.Addr}, connections)
+			c.listed = append(c.listed, d)
+		}
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	var rests map[netip.AddrPort]rest // what moby/ipvs does not read; only some services need it
-	out := slices.Grow([]lvs.Destination(nil), len(found))
-	for _, f := range found {
-		d, connections, err := fromDestination(f)
-		if err != nil {
-			return nil, err
-		}
-		tunnel := d.Forwarding.Method == lvs.TUN
-		if rests == nil && (tunnel || of.Flags&flagPersistent != 0) {
-			if rests, err = c.rests(key); err != nil {
-				return nil, err
-			}
-		}
-		r, there := rests[d.Addr] // it may have been deleted since
-		if tunnel && there {
-			d.Forwarding = r.tunnel
-		}
-		connections.Persistent = r.persistent
-		count(Key{key, d.Addr}, connections)
-		out = append(out, d)
-	}
-	return out, nil
+	return append([]lvs.Destination(nil), c.listed...), err
 }
 
 // engine returns the persistence engine of a service, which moby/ipvs does not read. It is empty if the
 // service was deleted since.
-func (c *Conn) engine(key lvs.ServiceKey) (string, error) {
-	answers, err := c.ask(0, request(cmdGetService).key(key))
-	if err != nil {
-		return "", gone(err)
-	}
-	if len(answers) == 0 {
-		return "", errNothing
-	}
-	s, err := nested(answers[0], attrService)
-	if err != nil {
-		return "", err
-	}
-	return unix.ByteSliceToString(s[svcEngine]), nil
-}
-
-// rests returns those values of a service's destinations that moby/ipvs does not read.
-func (c *Conn) rests(key lvs.ServiceKey) (map[netip.AddrPort]rest, error) {
-	answers, err := c.ask(unix.NLM_F_DUMP, request(cmdGetDest).key(key))
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[netip.AddrPort]rest)
-	for _, a := range answers {
-		d, err := nested(a, attrDest)
-		if err != nil {
-			return nil, err
-		}
-		addr, r, err := getRest(d)
-		if err != nil {
-			return nil, err
-		}
-		out[addr] = r
-	}
-	return out, nil
+func (c *Conn) engine(key lvs.ServiceKey) (name string, err error) {
+	err = c.ask(unix.NLM_F_ACK, request(cmdGetService).key(key), attrService, func(a attributes) error {
+		name = unix.ByteSliceToString(a[svcEngine])
+		return nil
+	})
+	return name, gone(err)
 }
 
 // daemons lists the sync daemons.
 func (c *Conn) daemons() (out [2]*lvs.Daemon, err error) {
-	answers, err := c.ask(unix.NLM_F_DUMP, request(cmdGetDaemon))
-	if err != nil {
-		return out, err
-	}
-	for _, a := range answers {
-		attrs, err := nested(a, attrDaemon)
-		if err != nil {
-			return out, err
+	err = c.ask(unix.NLM_F_DUMP, request(cmdGetDaemon), attrDaemon, func(a attributes) error {
+		role, daemon, err := getDaemon(a)
+		if err == nil {
+			out[role] = &daemon
 		}
-		role, daemon, err := getDaemon(attrs)
-		if err != nil {
-			return out, err
-		}
-		out[role] = &daemon
-	}
-	return out, nil
+		return err
+	})
+	return out, err
 }
 
 // timeouts reads the timeouts.

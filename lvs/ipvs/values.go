@@ -114,37 +114,3 @@ func granularity(six bool, mask uint32) uint32 {
 func swapped(n uint32) uint32 {
 	return binary.NativeEndian.Uint32(binary.BigEndian.AppendUint32(nil, n))
 }
-
-// plain reports whether moby/ipvs supports all settings of a destination. It does not support an address
-// family other than that of the service, nor a tunnel other than ipip.
-func plain(k lvs.ServiceKey, d lvs.Destination) bool {
-	return d.Addr.Addr().Is6() == k.IPv6 && d.Forwarding == lvs.Forwarding{Method: d.Forwarding.Method}
-}
-
-// toDestination converts a plain destination for moby/ipvs.
-func toDestination(d lvs.Destination) *moby.Destination {
-	return &moby.Destination{
-		AddressFamily: family(d.Addr.Addr().Is6()), Address: d.Addr.Addr().AsSlice(), Port: d.Addr.Port(), Weight: d.Weight,
-		ConnectionFlags: methods[d.Forwarding.Method], UpperThreshold: d.Upper, LowerThreshold: d.Lower,
-	}
-}
-
-// fromDestination converts a destination and its numbers of connections from moby/ipvs. The values that
-// moby/ipvs does not read are in rest.
-func fromDestination(m *moby.Destination) (lvs.Destination, Connections, error) {
-	addr, err := addrPort(m.Address, m.Port)
-	out := lvs.Destination{Addr: addr, Weight: m.Weight, Upper: m.UpperThreshold, Lower: m.LowerThreshold}
-	out.Forwarding.Method = lvs.Local // also used for bypass, which cannot be configured
-	for method, number := range methods {
-		if m.ConnectionFlags&moby.ConnectionFlagFwdMask == number {
-			out.Forwarding.Method = lvs.Method(method)
-		}
-	}
-	return out, Connections{
-		Active: uint32(m.ActiveConnections), Inactive: uint32(m.InactiveConnections),
-		Traffic: lvs.Traffic{
-			Total: uint64(m.Stats.Connections), PacketsIn: uint64(m.Stats.PacketsIn), PacketsOut: uint64(m.Stats.PacketsOut),
-			BytesIn: m.Stats.BytesIn, BytesOut: m.Stats.BytesOut,
-		},
-	}, err
-}

@@ -1,10 +1,12 @@
 package ipvs
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -12,7 +14,7 @@ import (
 	"github.com/solovip/solovip/lvs"
 )
 
-// This file contains the messages that moby/ipvs does not support. The names follow the kernel's
+// This file contains the messages for destinations and sync daemons, which moby/ipvs supports only in part. The names follow the kernel's
 // linux/ip_vs.h, which documents their meaning.
 
 // Commands of the netlink family of IPVS.
@@ -52,11 +54,23 @@ const (
 	destWeight     = 4
 	destUpper      = 5
 	destLower      = 6
+	destActive     = 7
+	destInactive   = 8
 	destPersistent = 9
 	destFamily     = 11
+	destStats      = 12
 	destTunType    = 13
 	destTunPort    = 14
 	destTunFlags   = 15
+)
+
+// Attributes of the counters of a destination.
+const (
+	statsConnections = iota + 1
+	statsPacketsIn
+	statsPacketsOut
+	statsBytesIn
+	statsBytesOut
 )
 
 // Attributes of a sync daemon.
@@ -74,8 +88,13 @@ const (
 // message is a request to the kernel, to which attributes are appended.
 type message []byte //nolint:recvcheck // whole parts are chained as with append; single attributes are added in place
 
+// longestRequest is the size of one with a destination and its tunnel.
+const longestRequest = 148
+
 // request returns a message without attributes: the header of generic netlink, for version 1 of the family.
-func request(command uint8) message { return message{command, 1, 0, 0} }
+func request(command uint8) message {
+	return append(make(message, 0, longestRequest), command, 1, 0, 0)
+}
 
 // key appends the attributes that identify a service.
 func (m message) key(k lvs.ServiceKey) message {
@@ -177,18 +196,20 @@ var (
 	errGarbled = errors.New("the kernel's answer is garbled")
 )
 
-// attributes are the attributes of an answer, by type.
-type attributes map[uint16][]byte
+// attributes are the attributes of an answer, by type; nil: it is missing. Types that only newer kernels have are left out.
+type attributes [destTunFlags + 1][]byte
 
 // parse parses attributes.
 func parse(b []byte) (attributes, error) {
-	out := make(attributes)
+	var out attributes
 	for len(b) >= unix.SizeofRtAttr {
 		n, typ := int(binary.NativeEndian.Uint16(b)), binary.NativeEndian.Uint16(b[2:])
 		if n < unix.SizeofRtAttr || n > len(b) {
-			return nil, errGarbled
+			return out, errGarbled
 		}
-		out[typ&^unix.NLA_F_NESTED] = b[unix.SizeofRtAttr:n]
+		if typ &^= unix.NLA_F_NESTED; int(typ) < len(out) {
+			out[typ] = b[unix.SizeofRtAttr:n]
+		}
 		const align = unix.RTA_ALIGNTO - 1
 		b = b[min((n+align)&^align, len(b)):]
 	}
@@ -197,22 +218,15 @@ func parse(b []byte) (attributes, error) {
 
 // nested parses the attributes inside an attribute of an answer.
 func nested(answer []byte, typ uint16) (attributes, error) {
-	if len(answer) < nl.SizeofGenlmsg {
-		return nil, errNothing
+	outer, err := parse(answer[min(nl.SizeofGenlmsg, len(answer)):])
+	if err != nil || outer[typ] == nil {
+		return attributes{}, cmp.Or(err, errNothing)
 	}
-	outer, err := parse(answer[nl.SizeofGenlmsg:])
-	if err != nil {
-		return nil, err
-	}
-	within, ok := outer[typ]
-	if !ok {
-		return nil, errNothing
-	}
-	return parse(within)
+	return parse(outer[typ])
 }
 
 // number returns a number of one, two or four bytes, or 0 if the attribute is missing.
-func (a attributes) number(typ uint16) uint32 {
+func (a *attributes) number(typ uint16) uint32 {
 	switch b := a[typ]; len(b) {
 	case 1:
 		return uint32(b[0])
@@ -225,34 +239,48 @@ func (a attributes) number(typ uint16) uint32 {
 }
 
 // port returns a port in network byte order, or 0 if the attribute is missing.
-func (a attributes) port(typ uint16) uint16 {
+func (a *attributes) port(typ uint16) uint16 {
 	if len(a[typ]) != 2 {
 		return 0
 	}
 	return binary.BigEndian.Uint16(a[typ])
 }
 
-// rest contains the values of a destination that moby/ipvs does not read.
-type rest struct {
-	tunnel     lvs.Forwarding // only valid if the method is TUN
-	persistent uint32
+// counter returns a number of eight bytes, or 0 if the attribute is missing.
+func (a *attributes) counter(typ uint16) uint64 {
+	if len(a[typ]) != 8 {
+		return 0
+	}
+	return binary.NativeEndian.Uint64(a[typ])
 }
 
-// getRest returns the address of a destination and its rest.
-func getRest(a attributes) (netip.AddrPort, rest, error) {
+// getDestination parses a destination with its counters.
+func getDestination(a attributes) (lvs.Destination, Connections, error) {
 	n := 4
 	if a.number(destFamily) == unix.AF_INET6 {
 		n = 16
 	}
-	if len(a[destAddr]) < n {
-		return netip.AddrPort{}, rest{}, errGarbled
+	stats, err := parse(a[destStats])
+	if err != nil || len(a[destAddr]) < n {
+		return lvs.Destination{}, Connections{}, errGarbled
 	}
 	addr, _ := netip.AddrFromSlice(a[destAddr][:n]) // the length is always valid
-	return netip.AddrPortFrom(addr, a.port(destPort)), rest{
-		tunnel: lvs.Forwarding{
-			Method: lvs.TUN, Tunnel: lvs.Tunnel(a.number(destTunType)), Port: a.port(destTunPort), Checksum: lvs.Checksum(a.number(destTunFlags)),
+	d := lvs.Destination{
+		Addr: netip.AddrPortFrom(addr, a.port(destPort)), Weight: int(a.number(destWeight)), Upper: a.number(destUpper), Lower: a.number(destLower),
+		Forwarding: lvs.Forwarding{Method: lvs.Local}, // also used for bypass, which cannot be configured
+	}
+	if method := slices.Index(methods[:], a.number(destMethod)); method >= 0 {
+		d.Forwarding.Method = lvs.Method(method)
+	}
+	if f := &d.Forwarding; f.Method == lvs.TUN {
+		f.Tunnel, f.Port, f.Checksum = lvs.Tunnel(a.number(destTunType)), a.port(destTunPort), lvs.Checksum(a.number(destTunFlags))
+	}
+	return d, Connections{
+		Active: a.number(destActive), Inactive: a.number(destInactive), Persistent: a.number(destPersistent),
+		Traffic: lvs.Traffic{
+			Total: stats.counter(statsConnections), PacketsIn: stats.counter(statsPacketsIn), PacketsOut: stats.counter(statsPacketsOut),
+			BytesIn: stats.counter(statsBytesIn), BytesOut: stats.counter(statsBytesOut),
 		},
-		persistent: a.number(destPersistent),
 	}, nil
 }
 

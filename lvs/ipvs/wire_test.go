@@ -61,43 +61,18 @@ func TestServicesComeBack(t *testing.T) {
 	}
 }
 
-// TestDestinationsComeBack: the same for destinations, by our own messages and, if they are plain, by moby/ipvs.
+// TestDestinationsComeBack: the same for destinations, by our own messages.
 func TestDestinationsComeBack(t *testing.T) {
 	for _, dest := range destinations() {
-		m := toDestination(dest)
-		m.ActiveConnections, m.InactiveConnections = 3, 4
-		got, connections, err := fromDestination(m)
-		a := answer(t, attrDest, request(1).destination(dest))
-		addr, rest, restErr := getRest(a)
-		if key := (lvs.ServiceKey{FWMark: 1, IPv6: dest.Addr.Addr().Is6()}); !plain(key, dest) {
-			got.Forwarding = rest.tunnel
+		if got, _, err := getDestination(answer(t, attrDest, request(1).destination(dest))); err != nil || got != dest {
+			t.Errorf("%s came back as %s, %v", dest, got, err)
 		}
-		if err != nil || restErr != nil || got != dest || addr != dest.Addr || connections != (Connections{Active: 3, Inactive: 4}) {
-			t.Errorf("%s came back as %s, %s %v, %v, %v", dest, got, addr, connections, err, restErr)
-		}
-		fields := map[uint16]uint32{destMethod: m.ConnectionFlags, destWeight: uint32(dest.Weight), destUpper: dest.Upper, destLower: dest.Lower}
-		for typ, want := range fields {
-			if a.number(typ) != want {
-				t.Errorf("%s: attribute %d is %d, want %d", dest, typ, a.number(typ), want)
-			}
-		}
-	}
-}
-
-// TestPlain checks which destinations are supported by moby/ipvs.
-func TestPlain(t *testing.T) {
-	var got []bool
-	for _, dest := range destinations() {
-		got = append(got, plain(lvs.ServiceKey{FWMark: 1}, dest))
-	}
-	if diff := cmp.Diff([]bool{true, true, true, false, false}, got); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
 	}
 }
 
 // TestBypass: a forwarding method that cannot be configured is read as Local.
 func TestBypass(t *testing.T) {
-	got, _, err := fromDestination(&moby.Destination{Address: []byte{10, 9, 0, 1}, ConnectionFlags: moby.ConnFwdBypass})
+	got, _, err := getDestination(attributes{destAddr: {10, 9, 0, 1}, destMethod: binary.NativeEndian.AppendUint32(nil, moby.ConnFwdBypass)})
 	if err != nil || got.Forwarding.Method != lvs.Local {
 		t.Errorf("%s, %v", got, err)
 	}
@@ -119,9 +94,9 @@ func TestUnknownTunnel(t *testing.T) {
 	strange := lvs.Destination{
 		Addr: netip.MustParseAddrPort("10.9.0.1:80"), Forwarding: lvs.Forwarding{Method: lvs.TUN, Tunnel: 9, Checksum: 8}, Weight: 1,
 	}
-	_, got, err := getRest(answer(t, attrDest, request(1).destination(strange)))
-	if want := "TUN type 9 checksum 8"; err != nil || got.tunnel.String() != want {
-		t.Errorf("read %q, %v; want %q", got.tunnel, err, want)
+	got, _, err := getDestination(answer(t, attrDest, request(1).destination(strange)))
+	if want := "TUN type 9 checksum 8"; err != nil || got.Forwarding.String() != want {
+		t.Errorf("read %q, %v; want %q", got.Forwarding, err, want)
 	}
 }
 
@@ -209,7 +184,7 @@ func FuzzAnswers(f *testing.F) {
 		for typ := range uint16(4) {
 			a, err := nested(data, typ)
 			if err == nil {
-				_, _, _ = getRest(a)
+				_, _, _ = getDestination(a)
 				_, _, _ = getDaemon(a)
 			}
 		}

@@ -2,8 +2,9 @@ package settings
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
-	"fmt"
+	"strconv"
 
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/lvs"
@@ -13,11 +14,12 @@ import (
 // same ID, wherever they are configured. Alpha is not included, because it belongs to the real server.
 func ID(c virtual.Checker) lvs.CheckID {
 	c.Alpha = false
-	text, err := json.Marshal(c) // it omits positions in the configuration file
+	text, err := json.Marshal(&c) // it omits positions in the configuration file
 	if err != nil {
 		panic("settings: a checker without a JSON form: " + err.Error())
 	}
 	// JSON omits the port of Bind if there is no address.
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", c.Check.Keyword(), text, c.Bind.Port()))
-	return lvs.CheckID(fmt.Sprintf("%s %s #%x", c.Check.Keyword(), about(c), sum[:4]))
+	hashed := append(append(make([]byte, 0, 512), c.Check.Keyword()...), ' ')
+	sum := sha256.Sum256(strconv.AppendUint(append(append(hashed, text...), ' '), uint64(c.Bind.Port()), 10))
+	return lvs.CheckID(c.Check.Keyword() + " " + about(c) + " #" + hex.EncodeToString(sum[:4]))
 }

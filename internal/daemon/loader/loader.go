@@ -76,6 +76,7 @@ type Configuration struct {
 
 // readConfig reads the configuration and logs its findings.
 func (l *Loader) readConfig(from fs.FS) (*config.Config, error) {
+	defer own.Spree()()
 	cfg, report := config.Load(l.opt.File, config.Options{ConfigID: l.opt.ConfigID, FS: from, Running: l.parts.Host.Linked(), Keepalived: l.opt.Keepalived})
 	member.LogFindings(l.bg.Log, report)
 	if err := cfg.Start(); err != nil {
