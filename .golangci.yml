@@ -114,6 +114,7 @@ linters:
             - bytes
             - cmp
             - container/heap
+            - crypto/hmac
             - crypto/sha256
             - embed
             - encoding/binary

@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp"
 )
 
 // Config is a complete configuration, checked and with defaults filled in.
@@ -34,6 +35,7 @@ type Config struct {
 	API          *API           // nil: the API is served on the control socket alone
 	Guards       []Guard
 	Fencing      Fencing
+	KeyFiles     []string `json:"-"` // the files that were read for keys of auth_hmac
 	Defects
 }
 
@@ -106,9 +108,10 @@ type Instance struct {
 	Version      int           // 2 or 3
 	NoPreempt    bool
 	PreemptDelay time.Duration
-	AuthPass     string     // authentication, at most 8 bytes; empty: none
-	AuthAH       bool       // auth_type AH: AuthPass is the key of IPsec AH and is not sent in adverts
-	UnicastSrc   netip.Addr // unicast_src_ip; zero: the interface's primary address
+	AuthPass     string        // authentication, at most 8 bytes; empty: none
+	AuthAH       bool          // auth_type AH: AuthPass is the key of IPsec AH and is not sent in adverts
+	Signing      *vrrp.Signing `json:",omitempty"` // auth_hmac; nil: adverts are not signed
+	UnicastSrc   netip.Addr    // unicast_src_ip; zero: the interface's primary address
 	UnicastPeers []netip.Addr
 	McastSrc     netip.Addr
 	McastGroup   netip.Addr

@@ -148,5 +148,6 @@ func (in *Instance) restrain(why string) {
 // complete reports whether the instance has what no node can do without. keepalived ends, or drops the instance.
 func (in *Instance) complete() bool {
 	password := in.AuthPass != "" && in.Version == 2 && slices.ContainsFunc(in.Addresses, func(a Address) bool { return a.Prefix.Addr().Is6() })
-	return in.VRID != 0 && (in.Interface != "" || len(in.UnicastPeers) > 0) && in.Interface != loopback && !password
+	keyless := in.Signing != nil && in.Signing.Active == 0
+	return !keyless && in.VRID != 0 && (in.Interface != "" || len(in.UnicastPeers) > 0) && in.Interface != loopback && !password
 }

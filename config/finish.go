@@ -19,10 +19,12 @@ func (l *loader) finishInstances() {
 	l.cfg.Instances = slices.Grow(l.cfg.Instances, len(l.drafts))
 	l.reserveNames()
 	for _, d := range l.drafts {
+		l.dropAuthentication(d)
 		l.finishStrict(d)
 		l.finishElection(d)
 		l.finishVersion(d)
 		l.finishTransport(d)
+		l.finishSigning(d)
 		l.finishAddresses(d)
 		l.finishVMAC(d)
 		l.finishIPVLAN(d)
@@ -183,6 +185,9 @@ func (l *loader) finishAddresses(d *draft) {
 	most := maxAdvertised
 	if d.family.Is6() {
 		most = maxAdvertised6
+		if d.Signing != nil {
+			most = maxSigned6
+		}
 	}
 	if len(d.Addresses) > most {
 		d.Excluded = slices.Concat(d.Addresses[most:], d.Excluded)

@@ -32,6 +32,7 @@ type draft struct {
 	tracks   tracks
 	vmac     vmac
 	strict   strict
+	signing  signing
 	conduct  map[string]bool // the BOOLs given in the instance itself
 }
 
@@ -237,6 +238,8 @@ func (l *loader) readTransport(d *draft, n *syntax.Node) bool {
 		if on, ok := l.Boolean(n); ok {
 			d.SkipAddrs = on
 		}
+	case "auth_hmac":
+		l.readSigning(d, n)
 	case "authentication":
 		d.auth = n.Head()
 		for _, c := range l.Good(n) {

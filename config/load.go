@@ -45,7 +45,7 @@ type Options struct {
 	FS fs.FS
 	// Dir is the absolute directory for relative file names; default: the working directory.
 	Dir string
-	// Getenv looks up ${_ENV NAME}; default: os.LookupEnv.
+	// Getenv looks up ${_ENV NAME}; default: os.LookupEnv, and for CREDENTIALS_DIRECTORY else that of the running unit.
 	Getenv func(name string) (string, bool)
 	// Random returns the value of ${_RANDOM}, a number from lo to hi; default: a random one.
 	Random func(lo, hi int) int
@@ -76,6 +76,9 @@ type Options struct {
 func (o Options) filled() Options {
 	if o.Hostname == "" {
 		o.Hostname, _ = os.Hostname() // without a host name router_id stays empty
+	}
+	if o.Getenv == nil {
+		o.Getenv = o.lookupEnv
 	}
 	if o.Program == nil {
 		o.Program = lookPrograms()
@@ -149,7 +152,7 @@ func loadTree(path string, opt Options) (*loader, *syntax.Tree) {
 	l := &loader{
 		Reader: reading.New(report, opt.host()), opt: opt, cfg: &Config{Defects: Defects{Unfinished: tree.Unfinished, Missing: tree.Missing}}, uneven: tree.Uneven,
 		conduct: make(map[string]bool), scripts: make(map[string]bool), unranked: make(map[*syntax.Node]int), iproute2: iproute2(),
-		idle: make(map[string][]syntax.Word), strange: make(map[string]int), draftOf: make(map[string]*draft),
+		idle: make(map[string][]syntax.Word), strange: make(map[string]int), draftOf: make(map[string]*draft), keyFiles: make(map[string]keyFile),
 	}
 	secrets, arguments := tree.Secrets(), tree.Arguments(mayBeCommand)
 	tree.Nodes = l.dropRepeated(tree.Nodes)
@@ -245,6 +248,8 @@ type loader struct {
 	leases    bool              // there is a witness block
 	fencing   *syntax.Node      // the fencing block
 	gate      syntax.Word       // the value of its gate
+
+	keyFiles map[string]keyFile // by path
 
 	strange map[string]int           // the unknown keywords: how often each was found
 	idle    map[string][]syntax.Word // keywords without effect, by their note in the table

@@ -85,7 +85,7 @@ var addressLists = []string{"virtual_ipaddress", "virtual_ipaddress_excluded", "
 //
 //nolint:gochecknoglobals // a table
 var agreed = []string{
-	"version", "vrrp_version", "advert_int", "authentication", "auth_type", "auth_pass", "virtual_router_id", "strict_mode", "vrrp_strict",
+	"version", "vrrp_version", "advert_int", "authentication", "auth_type", "auth_pass", "auth_hmac", "virtual_router_id", "strict_mode", "vrrp_strict",
 	"unicast_src_ip", "unicast_peer", "mcast_src_ip", "mcast_dst_ip", "vrrp_mcast_group4", "vrrp_mcast_group6",
 	"old_unicast_checksum", "skip_check_adv_addr", "vrrp_skip_check_adv_addr",
 }
@@ -93,7 +93,7 @@ var agreed = []string{
 // harmless reports whether no address, peer or server is lost if keepalived ignores a statement with that keyword.
 func harmless(keyword string) bool {
 	in := homes(keyword)
-	if len(in) == 0 || slices.Contains(addressLists, keyword) || isCommand(keyword) && !strings.HasPrefix(keyword, "notify") {
+	if len(in) == 0 || keyword == "auth_hmac" || slices.Contains(addressLists, keyword) || isCommand(keyword) && !strings.HasPrefix(keyword, "notify") {
 		return false
 	}
 	if in[0] != "vrrp_instance" && slices.ContainsFunc(in, func(section string) bool {

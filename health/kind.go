@@ -35,12 +35,13 @@ const (
 	FIFO         Kind = "fifo"         // nobody reads a notify FIFO
 	Balancing    Kind = "balancing"    // a virtual server serves nobody
 	Unwatched    Kind = "unwatched"    // people or their programs are not told how the cluster stands
+	Clock        Kind = "clock"        // the clocks of two nodes differ too much for signed adverts, or soon will
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	return []Kind{
 		TwoHold, Station, NoHolder, Service, CheckFails, Mode, Word, Members, Disk, Witness, Watchdog, Version, Unheard, FilesDiffer, NoSpare,
-		Fault, Check, SpareService, Standby, Fenced, Paused, Reload, Program, Certificate, Ledger, Network, FIFO, Balancing, Unwatched,
+		Fault, Check, SpareService, Standby, Fenced, Paused, Reload, Program, Certificate, Ledger, Network, FIFO, Balancing, Unwatched, Clock,
 	}
 }

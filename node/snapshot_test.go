@@ -466,7 +466,7 @@ func TestEveryProblemIsNamed(t *testing.T) {
 	}
 	for _, kind := range health.Kinds() {
 		commands, core := scenes[kind]
-		if slices.Contains([]health.Kind{health.Reload, health.Program, health.Certificate, health.Network, health.FIFO, health.Balancing, health.Unwatched, health.TwoHold, health.Ledger}, kind) {
+		if slices.Contains([]health.Kind{health.Reload, health.Program, health.Certificate, health.Network, health.FIFO, health.Balancing, health.Unwatched, health.Clock, health.TwoHold, health.Ledger}, kind) {
 			continue // the daemon's own; two holders in status.TestMeet; the disk is full before the ledger cannot be written
 		}
 		if !core {

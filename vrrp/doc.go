@@ -7,6 +7,8 @@
 // alone that this node may hold a virtual address. Package vrrp/rawip has the sockets, vrrp/vip the addresses and
 // gratuitous ARP, and arbiter the permission; package node combines them.
 //
+// A Signer signs and verifies adverts as auth_hmac of keepalived 2.4.3 does. It stands between the machine and the socket.
+//
 // Start reading at Machine.Step. An event and the time go in, and ordered actions come out. Deadline says when the
 // next Tick is due:
 //

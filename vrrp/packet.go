@@ -187,7 +187,19 @@ func (p Packet) wireInterval() (uint16, error) {
 // receiver has to reject by RFC 9568 and RFC 3768 sections 7.1, with ErrShort, ErrVersion, ErrType, ErrLength,
 // ErrChecksum, ErrAuth, ErrInterval or ErrAddress. Machine checks what depends on the configuration. Like
 // keepalived, Parse rejects extra bytes at the end; the RFCs only require that nothing is missing.
-func Parse(b []byte, src, dst netip.Addr) (Packet, error) {
+func Parse(b []byte, src, dst netip.Addr) (Packet, error) { return parse(b, b, src, dst) }
+
+// messageLen returns how long the message is that begins with this header.
+func messageLen(b []byte, src netip.Addr) int {
+	n := headerLen + int(b[3])*src.BitLen()/8
+	if Version(b[0]>>4) == V2 && src.Is4() {
+		n += authLen
+	}
+	return n
+}
+
+// parse parses the message b, whose checksum covers summed.
+func parse(b, summed []byte, src, dst netip.Addr) (Packet, error) {
 	if len(b) < headerLen {
 		return Packet{}, fmt.Errorf("%w: %d bytes", ErrShort, len(b))
 	}
@@ -206,14 +218,10 @@ func Parse(b []byte, src, dst netip.Addr) (Packet, error) {
 		return Packet{}, fmt.Errorf("%w: type %d", ErrType, t)
 	}
 	count, addrLen := int(b[3]), src.BitLen()/8
-	want := headerLen + count*addrLen
-	if p.Version == V2 && src.Is4() {
-		want += authLen
-	}
-	if len(b) != want {
+	if want := messageLen(b, src); len(b) != want {
 		return Packet{}, fmt.Errorf("%w: %d bytes, want %d for %d", ErrLength, len(b), want, count)
 	}
-	if err := verify(&p, b, src, dst); err != nil {
+	if err := verify(&p, summed, src, dst); err != nil {
 		return Packet{}, err
 	}
 	if err := parseHeader(&p, b, src.Is6()); err != nil {

@@ -89,6 +89,8 @@ cluster c {
 const beside = `
 authentication/auth_type = auth_pass 1111
 authentication/auth_pass = auth_type PASS
+auth_hmac/key = key 1 a-made-up-key-of-at-least-32-bytes
+auth_hmac/active_key = active_key 1
 cluster/node = node a 192.0.2.1 | node b 192.0.2.2
 cluster/insecure = ! | node a 192.0.2.1 | node b 192.0.2.2
 global_defs/startup_script_timeout = startup_script /bin/true

@@ -372,10 +372,14 @@ func (l *lexer) value(src *source, t text, i int, name, args string) ([]text, bo
 		variable := strings.Trim(args, blanks)
 		v, ok := l.opt.Getenv(variable)
 		if !ok || strings.ContainsAny(v, "\n\x00") {
+			remedy := "set it for the daemon, for instance by Environment= in its unit"
+			if variable == "CREDENTIALS_DIRECTORY" {
+				remedy = "give the daemon's unit a LoadCredential= line; while that unit is stopped, set the variable for this command"
+			}
 			l.report.Add(Finding{
 				Pos: pos, Via: via, Width: len(name) + len(args) + 3,
 				Text:   fmt.Sprintf("environment variable %q is not set", variable),
-				Remedy: "set it for the daemon, for instance by Environment= in its unit",
+				Remedy: remedy,
 			})
 			v = ""
 		}

@@ -72,13 +72,31 @@ func (s *secrets) add(n *Node, block string) {
 	case len(n.Words) == 0:
 	case strings.HasPrefix(block, "auth") && block != "auth_hmac", strings.HasPrefix(keyword, "auth") && !n.Block:
 		n.authSecrets(&s.words)
-	case before, block == "auth_hmac" && strings.HasPrefix(keyword, "key"), inPlaceOfFile(block, keyword), n.failedDefinition(block):
+	case block == "auth_hmac", keyword == "key" && len(n.Words) > 2, strings.HasPrefix(keyword, "auth_hmac"):
+		n.keySecrets(&s.words)
+	case before, inPlaceOfFile(block, keyword), n.failedDefinition(block):
 		s.words = append(s.words, n.Args()...)
 	}
 	for _, c := range n.Children {
 		s.add(c, keyword)
 	}
 }
+
+// keyless matches the words of auth_hmac that are no secret. Any other word may be a key, even in the place of a keyword.
+var keyless = Pattern(`^(?:auth_hmac|key|active_key|mode|anti_replay|time_window|enforce|permissive|receive-only|time|monotonic|\d{1,4}|file:/.*)$`) //nolint:gochecknoglobals // a pattern
+
+// keySecrets adds the secrets of a statement of auth_hmac.
+func (n *Node) keySecrets(out *[]Word) {
+	setting := slices.Contains([]string{"mode", "anti_replay", "time_window"}, n.Keyword())
+	for _, w := range n.Words {
+		if !keyless().MatchString(w.Text) && (!setting || len(w.Text) > len("receive-only")) { // a misspelled value is shown
+			*out = append(*out, w)
+		}
+	}
+}
+
+// keyStart matches a line up to a key of auth_hmac, even if it could not be split into words. Its group says that a file has the key.
+var keyStart = Pattern(`\bkey\W+\d+(\s+"?file:[/$])?|\bhex:`) //nolint:gochecknoglobals // a pattern
 
 // failedDefinition reports whether a statement was probably meant as $NAME=VALUE. Nothing tells what the value is for.
 func (n *Node) failedDefinition(block string) bool {
@@ -137,6 +155,9 @@ func (r *Report) Hide(secrets []Word) {
 		hideIn(f)
 		from, ok := start[Pos{File: f.Pos.File, Line: f.Pos.Line}]
 		if at := secretWords().FindStringIndex(f.Line); at != nil && (!ok || at[1] < from) {
+			from, ok = at[1], true
+		}
+		if at := keyStart().FindStringSubmatchIndex(f.Line); at != nil && at[2] < 0 && (!ok || at[1] < from) {
 			from, ok = at[1], true
 		}
 		if !ok || from > len(f.Line) {

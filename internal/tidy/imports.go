@@ -73,7 +73,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
 	{"config/virtual", "config/reading config/syntax"},
-	{"config", "arbiter config/reading config/syntax config/virtual holding internal/host/ internal/nearest internal/ocf internal/own internal/processes internal/script"}, // knows the limits of a report, checks who may change a script, and has routes in the form of holding
+	{"config", "arbiter config/reading config/syntax config/virtual holding internal/host/ internal/nearest internal/ocf internal/own internal/processes internal/script vrrp"}, // knows the limits of a report, checks who may change a script, and has routes and keys in the form of holding and vrrp
 	{"config/upgrade", "config config/reading config/syntax"},
 	{"status/dump", "config config/reading holding status vrrp"},
 	{"lvs/settings", "config config/reading config/virtual lvs"},

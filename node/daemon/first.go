@@ -37,6 +37,7 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 		limit = releaseWithin // nobody holds the claims of the previous run, and others wait for their release
 	}
 	if d.recovery.Left != nil {
+		d.sockets.Resume(d.recovery.Left.Sequences)
 		for _, t := range d.trackers.Resume(d.recovery.Left) {
 			d.step(t)
 			delete(waiting, node.Tracked{Tracker: t.Tracker})

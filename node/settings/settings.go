@@ -45,6 +45,8 @@ type Instance struct {
 	Socket     rawip.Config
 	Links      []holding.Link // interfaces that have its virtual MAC address
 	Near       speaker.Near   // from whom adverts are accepted
+	Signing    *vrrp.Signing  // nil: they are not signed. A reload changes it in place
+	Interval   time.Duration  // between two adverts
 	Addresses  []vip.Address
 	Elsewhere  []vip.Address // addresses on interfaces without adverts: they are announced from time to time
 	GARP, GNA  time.Duration // pause between two gratuitous ARP messages, or neighbour advertisements, on one interface
@@ -311,6 +313,7 @@ func instance(in config.Instance, global config.Global) Instance {
 		GARP: in.GARP.Interval, GNA: in.GARP.NAInterval,
 		Links:   in.Links,
 		Near:    near(in),
+		Signing: in.Signing, Interval: in.AdvertInt,
 		Scripts: scripts(in.Notify), Priorities: in.NotifyPriority,
 		Owner: in.Priority == vrrp.PriorityOwner || in.WasOwner,
 	}

@@ -35,6 +35,7 @@ type Config struct {
 	Socket rawip.Config
 	Ears   *Ears // shared by all speakers of the host
 	Near   Near
+	Signer *Signer // nil: adverts are not signed
 	// Conflict returns why the instance must not send, whatever the state of its interface; empty: it may.
 	Conflict func() string
 	// Yields says that the instance cannot send while it hears another master and its own adverts do not leave this host: there is
@@ -99,7 +100,7 @@ func (e *Ears) Ready(socket rawip.Config) State {
 
 // Open returns a Speaker, which can send at once if the host allows it. Ears.Run keeps its connection up.
 func Open(cfg Config) *Speaker {
-	cfg.Socket.Used = &cfg.Ears.used
+	cfg.Socket.Used, cfg.Signer = &cfg.Ears.used, cmp.Or(cfg.Signer, &Signer{})
 	s := &Speaker{Config: cfg, told: cfg.Known}
 	if s.conn = s.join(func(v *voice) bool { return cfg.Known == State{Source: v.Source()} }); s.conn != nil {
 		s.Look() // the host may have changed since the voice was last checked
@@ -309,17 +310,17 @@ type hearing struct {
 	s      *Speaker
 	last   rawip.Datagram // the next one is usually the same, and then is not parsed again
 	packet vrrp.Packet    // what last contains
+	counts bool           // last was accepted
 }
 
 func (h *hearing) parse(dg rawip.Datagram) (vrrp.Packet, error) {
 	if dg.Source == h.last.Source && dg.Destination == h.last.Destination && bytes.Equal(dg.Payload, h.last.Payload) {
 		return h.packet, nil
 	}
-	p, err := vrrp.Parse(dg.Payload, dg.Source, dg.Destination)
+	p, err := vrrp.ParseSigned(dg.Payload, dg.Source, dg.Destination)
 	if err == nil {
 		dg.Payload = append(h.last.Payload[:0], dg.Payload...)
-		h.last, h.packet = dg, p
-		h.s.Socket.Reached(dg.Destination)
+		h.last, h.packet, h.counts = dg, p, false
 	}
 	return p, err
 }
@@ -339,6 +340,13 @@ func (h *hearing) hear(dg rawip.Datagram) {
 	if err != nil {
 		s.Log.Debug("advert dropped", "from", dg.Source, "err", err)
 		return
+	}
+	if !s.Signer.accepts(dg) {
+		return
+	}
+	if !h.counts {
+		h.counts = true
+		s.Socket.Reached(dg.Destination)
 	}
 	if dg.Forged {
 		p.AuthData = [8]byte{1} // an invalid password: the node reports it once
@@ -427,8 +435,9 @@ func (s *Speaker) Send(p vrrp.Packet) error {
 		return rawip.ErrInterface
 	}
 	var errs []error
+	seal := s.Signer.sign()
 	for _, to := range sender.Destinations() {
-		b, err := p.Append(s.packet[:0], sender.Source(), to)
+		b, err := seal.Append(s.packet[:0], p, sender.Source(), to)
 		if err == nil {
 			err = sender.Send(b, to)
 		}

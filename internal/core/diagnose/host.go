@@ -25,6 +25,8 @@ type Host struct {
 	TakeOverError             string        // why the former program still runs
 	NewerRecord               error         // about a record of a newer release at the witness
 	Missing                   []status.Missing
+	Signatures                []Signature
+	ByAdverts                 bool // only adverts keep two nodes from holding: mode vrrp
 	Gaps
 	ARPFilter bool // arp_filter hides addresses with use_vmac
 	FIFOs     []status.FIFO
@@ -73,7 +75,7 @@ func (h Host) Problems() []health.Problem {
 	if h.NewerRecord != nil {
 		all.add(newerRecord, subject{about: "witness"}, h.NewerRecord.Error())
 	}
-	all = append(all, h.problems()...)
+	all = slices.Concat(all, h.signatures(), h.problems())
 	for _, m := range h.Missing {
 		all.add(routeMissing, subject{"", m.Claim, m.What}, m.Why)
 	}

@@ -7,14 +7,15 @@ import (
 
 // Phrases that several rows share.
 const (
-	watch     = "solovip status --watch: it should end by itself within seconds"
-	wait      = "solovip status --watch: it ends by itself when that time is over"
-	sameFiles = "make the configurations the same, then: systemctl reload solovip"
-	checkFile = "solovip config check; correct the configuration, then: systemctl reload solovip"
-	noLeases  = "there is no automatic failover until it is back"
-	nobody    = "nobody is known to hold it"
-	modeText  = "its file sets mode {1}, and the members have agreed on {2}"
-	sameNames = ", so the two configurations have different instances or groups"
+	watch         = "solovip status --watch: it should end by itself within seconds"
+	wait          = "solovip status --watch: it ends by itself when that time is over"
+	sameFiles     = "make the configurations the same, then: systemctl reload solovip"
+	checkFile     = "solovip config check; correct the configuration, then: systemctl reload solovip"
+	compareClocks = "timedatectl, here and on {about}; then have both clocks set by NTP"
+	noLeases      = "there is no automatic failover until it is back"
+	nobody        = "nobody is known to hold it"
+	modeText      = "its file sets mode {1}, and the members have agreed on {2}"
+	sameNames     = ", so the two configurations have different instances or groups"
 )
 
 // The problems of guarded services. {1} is Services.Names, {2} Services.Detail, and {3} the command that shows their state.
@@ -115,6 +116,11 @@ var (
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
 	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}, because {2}", "solovip fence why {claim}"}
 	noFailover  = Row{health.NoSpare, health.Degraded, "a failover would not work, because {1}", "solovip fence why {claim}"}
+
+	// For signatures.go.
+	signatureDiffers = Row{health.FilesDiffer, health.Degraded, "adverts of {about} are discarded here, because {1}", "compare auth_hmac and its keys here and on {about}, then: systemctl reload solovip"}
+	clockDiffers     = Row{health.Clock, health.Degraded, signatureDiffers.text, compareClocks}
+	clockDrifts      = Row{health.Clock, health.Degraded, "adverts of {about} may soon be discarded here, because {1}", compareClocks}
 
 	// For host.go.
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}

@@ -31,13 +31,16 @@ type Sockets struct {
 	claims    *executor.Claims
 	host      *hostnet.Host
 	open      map[string]*speaker.Speaker // by instance
+	signers   map[string]*speaker.Signer  // the same
 	networks  networks
 	strangers context.CancelFunc // stops the work of logStrangers
 }
 
 // New returns Sockets of which none is open.
 func New(bg *background.Group, claims *executor.Claims, host *hostnet.Host) *Sockets {
-	return &Sockets{Receiver: speaker.NewEars(), bg: bg, claims: claims, host: host, open: map[string]*speaker.Speaker{}}
+	return &Sockets{
+		Receiver: speaker.NewEars(), bg: bg, claims: claims, host: host, open: map[string]*speaker.Speaker{}, signers: map[string]*speaker.Signer{},
+	}
 }
 
 // Begin opens the sockets of instances.
@@ -62,6 +65,7 @@ func (*Sockets) Reload() {}
 
 // Configure applies the present settings to what is not a socket of an instance.
 func (so *Sockets) Configure() {
+	so.useKeys()
 	so.logStrangers()
 	so.tellAddresses()
 	so.tellNetworks()
@@ -148,7 +152,10 @@ func (so *Sockets) openAdverts(name string) {
 	// Where members send adverts from their addresses in the mesh, any other sender may follow another list of members.
 	knocks := so.Mesh != nil && (!set.Speaks.Source.IsValid() || set.Speaks.Source == so.claims.Settings().Self.Addr)
 	var last atomic.Pointer[node.Event] // the next advert is usually the same, and then needs no memory
+	signer := so.signer(name)
+	signer.Use(set.Signing)
 	so.open[name] = speaker.Open(speaker.Config{
+		Signer: signer,
 		Socket: socket, Ears: so.Receiver, Known: set.Speaks, Log: log, Near: set.Near, Yields: so.claims.Settings().Node.Mode == arbiter.ModeVRRP,
 		Conflict: func() string { return so.host.Placer.Conflict(name) },
 		Tell: func(s speaker.State) {

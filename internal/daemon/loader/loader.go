@@ -178,7 +178,7 @@ func (l *Loader) KeepCopy(r Configuration) {
 		if r.Config.Process.SaveDir == "" {
 			return
 		}
-		if err := r.read.Write(filepath.Join(r.Config.Process.SaveDir, time.Now().Format("2006-01-02T15.04.05.000"))); err != nil {
+		if err := r.read.Write(filepath.Join(r.Config.Process.SaveDir, time.Now().Format("2006-01-02T15.04.05.000")), r.Config.KeyFiles...); err != nil {
 			l.bg.Log.Warn("the configuration cannot be saved in config_save_dir", "err", err)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 )
@@ -82,8 +83,8 @@ func (k *keptFile) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write replaces a directory with what was read.
-func (f *Files) Write(dir string) error {
+// Write replaces a directory with what was read, except for some files, which are given by their full paths.
+func (f *Files) Write(dir string, except ...string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	next := dir + ".new"
@@ -91,6 +92,9 @@ func (f *Files) Write(dir string) error {
 		return err
 	}
 	for name, text := range f.kept {
+		if slices.Contains(except, "/"+name) {
+			continue
+		}
 		path := filepath.Join(next, filepath.FromSlash(name))
 		err := os.MkdirAll(filepath.Dir(path), 0o700)
 		if err == nil {

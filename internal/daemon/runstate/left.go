@@ -9,14 +9,16 @@ import (
 	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp"
 )
 
 // Left is what a run has left in place.
 type Left = restart.Left
 
-// handedOver is the file for Left.HandedOver.
+// handedOver is the file for the fields of Left that the run state has no place for.
 type handedOver struct {
-	Claims []string `json:"claims"`
+	Claims    []string                 `json:"claims"`
+	Sequences map[string]vrrp.Sequence `json:"sequences,omitempty"`
 }
 
 func (r *State) handedOverFile() string {
@@ -25,7 +27,7 @@ func (r *State) handedOverFile() string {
 
 // Leave records that a successor may adopt what is held, and with which tokens.
 func (r *State) Leave(now time.Time, s *settings.Settings, kept map[string]node.Kept, left *Left) error {
-	if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver}, 0o600); err != nil && len(left.HandedOver) > 0 {
+	if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver, left.Sequences}, 0o600); err != nil && len(left.HandedOver) > 0 {
 		return err
 	}
 	left.Hand(now, s, kept, r.Data.Claims)
@@ -47,6 +49,6 @@ func (r *State) Take() (*Left, error) {
 	if left == nil {
 		return nil, nil
 	}
-	r.Data.Left, left.HandedOver = nil, given.Claims
+	r.Data.Left, left.HandedOver, left.Sequences = nil, given.Claims, given.Sequences
 	return left, r.Write()
 }

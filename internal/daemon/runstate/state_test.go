@@ -22,6 +22,7 @@ import (
 	"github.com/solovip/solovip/internal/testing/conftest"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -246,5 +247,16 @@ func TestHandoverIsLeftInAFileOfItsOwn(t *testing.T) {
 		if err := r.Leave(boottime.Now(), &settings.Settings{}, nil, &Left{}); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// A sequence has 64 bits, and the next program needs each of them.
+func TestSequencesAreLeft(t *testing.T) {
+	dir, given := t.TempDir(), map[string]vrrp.Sequence{"VI_1": 1<<63 + 1}
+	if err := opened(t, dir).Leave(boottime.Now(), &settings.Settings{}, nil, &Left{Sequences: given}); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := opened(t, dir).Take(); err != nil || left == nil || !reflect.DeepEqual(left.Sequences, given) {
+		t.Errorf("left: %+v, %v", left, err)
 	}
 }

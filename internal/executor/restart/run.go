@@ -6,6 +6,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -30,6 +31,8 @@ type Left struct {
 	Files     map[string]int       `json:"files,omitempty"`     // by path: the last number of each tracked file
 	// HandedOver is as in node.Restored. It has a file of its own, because release 0.2.0 refuses further fields.
 	HandedOver []string `json:"-"`
+	// Sequences are those of each instance's last signed advert. They are in the same file.
+	Sequences map[string]vrrp.Sequence `json:"-"`
 }
 
 // LeftClaim is the permission for one claim. Times are counted from the boot.

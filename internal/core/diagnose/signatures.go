@@ -1,0 +1,37 @@
+package diagnose
+
+import (
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// Signature is what is wrong with the signatures of adverts that arrive for a claim.
+type Signature struct {
+	Claim string
+	vrrp.Trouble
+}
+
+// signatures returns the problems with signed adverts. Where only adverts keep nodes apart, dropping them makes two holders.
+func (h Host) signatures() (all problems) {
+	for _, s := range h.Signatures[:min(len(h.Signatures), maxLocal)] {
+		r, dropped := signatureDiffers, true
+		switch s.Flaw {
+		case vrrp.FlawUnsigned, vrrp.FlawSigned, vrrp.FlawAlgorithm, vrrp.FlawStranger, vrrp.FlawUnknownKey, vrrp.FlawWrongKey:
+		case vrrp.FlawAhead, vrrp.FlawBehind:
+			r = clockDiffers
+		case vrrp.FlawRepeated:
+			r = clockDiffers.remedy(compareClocks + "; if the one of {about} was set back, here: systemctl reload solovip")
+		case vrrp.FlawGains, vrrp.FlawLoses:
+			r, dropped = clockDrifts, false
+		}
+		if dropped && h.ByAdverts {
+			r = r.at(health.Unsafe)
+		}
+		p := r.of(subject{claim: s.Claim, about: s.Source.String()}, s.Why())
+		if dropped {
+			p.Explains = health.Unheard // they do arrive
+		}
+		all = append(all, p)
+	}
+	return all
+}
