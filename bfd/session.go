@@ -1,6 +1,7 @@
 package bfd
 
 import (
+	"cmp"
 	"errors"
 	"time"
 )
@@ -15,7 +16,7 @@ type Config struct {
 	Passive       bool          // sends nothing until the neighbour does (RFC 5880 section 6.1)
 }
 
-// Event is an input of a session: Heard, Tick or Stop.
+// Event is an input of a session: Heard, Tick, Retime or Stop.
 //
 //sumtype:decl
 type Event interface{ event() }
@@ -25,13 +26,16 @@ type (
 	Heard struct{ Packet Packet }
 	// Tick says that time has passed.
 	Tick struct{}
+	// Retime changes the settings, except for the discriminator. The state stays. Settings that New refuses change nothing.
+	Retime struct{ Config Config }
 	// Stop ends the session, and tells the neighbour that this is intended.
 	Stop struct{}
 )
 
-func (Heard) event() {}
-func (Tick) event()  {}
-func (Stop) event()  {}
+func (Heard) event()  {}
+func (Tick) event()   {}
+func (Retime) event() {}
+func (Stop) event()   {}
 
 // Action is something that a session wants done: Send or Changed.
 //
@@ -61,6 +65,9 @@ type Session struct {
 	diag   Diag
 	began  time.Time
 	polled bool // the neighbour has not confirmed the latest change of our interval yet
+	again  bool // it was changed while polled: the next confirmation may be for the change before
+	// While a Retime of a session that is Up is not confirmed, the neighbour may go by the intervals before it; otherwise they are 0.
+	formerTx, formerRx time.Duration
 
 	remote  Packet    // the neighbour's last packet; zero: none, or too long ago
 	heardAt time.Time // when it arrived
@@ -104,6 +111,8 @@ func (s *Session) Step(now time.Time, ev Event) []Action {
 			return s.become(AdminDown, Disabled)
 		}
 		return append(s.become(AdminDown, Disabled), s.send(now, false))
+	case Retime:
+		return s.retime(now, ev.Config)
 	case Tick:
 	}
 	var actions []Action
@@ -123,7 +132,9 @@ func (s *Session) Step(now time.Time, ev Event) []Action {
 func (s *Session) hear(now time.Time, p Packet) []Action {
 	s.remote, s.heardAt = p, now
 	if p.Final {
-		s.polled = false
+		if s.polled, s.again = s.again, false; !s.polled {
+			s.formerTx, s.formerRx = 0, 0
+		}
 	}
 	var actions []Action
 	if next := s.next(p.State); next == Down && s.state != Down {
@@ -137,6 +148,33 @@ func (s *Session) hear(now time.Time, p Packet) []Action {
 	}
 	return actions
 }
+
+// retime announces other intervals by a poll (RFC 5880 section 6.8.3). Until the neighbour confirms them, the session sends no
+// slower, and gives up no sooner, than before.
+func (s *Session) retime(now time.Time, cfg Config) []Action {
+	cfg.Discriminator = s.cfg.Discriminator
+	next, err := New(cfg, now)
+	if err != nil || next.cfg == s.cfg {
+		return nil
+	}
+	if s.state == Up {
+		s.formerTx, s.formerRx = s.actualTx(), s.actualRx()
+	}
+	s.cfg, s.polled, s.again = next.cfg, true, s.polled
+	if s.sendAt().IsZero() {
+		return nil
+	}
+	return []Action{s.send(now, false)}
+}
+
+// Polling reports whether the neighbour has yet to confirm our intervals.
+func (s *Session) Polling() bool { return s.polled }
+
+// actualTx returns the interval at which we send, if the neighbour allows it.
+func (s *Session) actualTx() time.Duration { return min(s.minTx(), cmp.Or(s.formerTx, s.minTx())) }
+
+// actualRx returns the interval that we have to allow the neighbour.
+func (s *Session) actualRx() time.Duration { return max(s.cfg.MinRx, s.formerRx) }
 
 // next returns the new state for a given state of the neighbour (RFC 5880 section 6.2).
 func (s *Session) next(remote State) State {
@@ -156,7 +194,7 @@ func (s *Session) next(remote State) State {
 // become is the only place where the state changes. The interval may change with it, which the neighbour has to confirm.
 func (s *Session) become(state State, diag Diag) []Action {
 	before := s.minTx()
-	s.state, s.diag = state, diag
+	s.state, s.diag, s.formerTx, s.formerRx = state, diag, 0, 0
 	s.polled = s.polled || s.minTx() != before
 	return []Action{Changed{state, diag}}
 }
@@ -177,7 +215,7 @@ func (s *Session) lostAt() time.Time {
 	if !s.hears() || s.state == AdminDown {
 		return time.Time{}
 	}
-	return s.heardAt.Add(time.Duration(s.remote.Multiplier) * max(s.cfg.MinRx, s.remote.MinTx))
+	return s.heardAt.Add(time.Duration(s.remote.Multiplier) * max(s.actualRx(), s.remote.MinTx))
 }
 
 // sendAt returns when the next periodic packet is due (RFC 5880 section 6.8.7); zero: there is none.
@@ -191,7 +229,7 @@ func (s *Session) sendAt() time.Time {
 	case s.sentAt.IsZero():
 		return s.began
 	}
-	interval := max(s.minTx(), s.remote.MinRx)
+	interval := max(s.actualTx(), s.remote.MinRx)
 	return s.sentAt.Add(interval - time.Duration(int64(interval)*s.jitter/1000))
 }
 

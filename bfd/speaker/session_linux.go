@@ -1,6 +1,7 @@
 package speaker
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -15,6 +16,8 @@ import (
 type session struct {
 	Config
 	machine    *bfd.Session // nil: the sockets are not open
+	kept       *Kept        // what the machine goes on with when they are opened; nil: it begins anew
+	replaced   bool         // another session has taken its place
 	receiver   *receiver
 	sender     *sender
 	trouble    error         // why they cannot be opened, or why the last packet was not sent
@@ -33,11 +36,17 @@ func (s *Speaker) open(one *session) error {
 	for cfg.Discriminator == 0 || slices.ContainsFunc(s.sessions, taken) {
 		cfg.Discriminator = rand.Uint32() //nolint:gosec // who guesses it still has to send from the neighbour's address
 	}
-	machine, err := bfd.New(cfg, time.Now())
+	var kept Kept
+	if one.kept != nil && time.Now().Before(one.freshUntil) { // later the neighbour has given it up
+		kept = *one.kept
+	}
+	kept.Session.Mine = cmp.Or(kept.Session.Mine, cfg.Discriminator)
+	cfg.Discriminator = kept.Session.Mine
+	machine, err := bfd.Resume(cfg, kept.Session, time.Now())
 	if err != nil {
 		return err
 	}
-	sender, err := openSender(one.Config)
+	sender, err := openSender(one.Config, kept.SourcePort)
 	if err != nil {
 		return err
 	}
@@ -74,6 +83,9 @@ func (s *Speaker) tick(one *session) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if one.replaced {
+		return
+	}
 	if one.machine == nil {
 		before := one.trouble
 		if one.trouble = s.open(one); one.trouble != nil {
@@ -86,8 +98,8 @@ func (s *Speaker) tick(one *session) {
 	s.act(one, bfd.Tick{})
 }
 
-// look returns the state of a session, and how long its goroutine may sleep unless it is woken.
-func (s *Speaker) look(one *session) (State, time.Duration) {
+// look returns the state of a session, and how long its goroutine may sleep unless it is woken; false: it was replaced.
+func (s *Speaker) look(one *session) (State, time.Duration, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -101,7 +113,7 @@ func (s *Speaker) look(one *session) (State, time.Duration) {
 		next = one.freshUntil
 	}
 	one.wakeAt = next
-	return one.stands(now), max(next.Sub(now), 0)
+	return one.stands(now), max(next.Sub(now), 0), !one.replaced
 }
 
 // stands returns the state of a session, with the most likely reason if it is not up.

@@ -34,8 +34,8 @@ type sender struct {
 	to   netip.AddrPort
 }
 
-// openSender opens a socket on a free port of the range.
-func openSender(cfg Config) (*sender, error) {
+// openSender opens a socket on a free port of the range. It tries the given one first, unless that is 0.
+func openSender(cfg Config, port uint16) (*sender, error) {
 	network, source := "udp4", cfg.Source
 	if cfg.Neighbor.Is6() {
 		network = "udp6"
@@ -48,23 +48,29 @@ func openSender(cfg Config) (*sender, error) {
 	var conn *net.UDPConn
 	err := error(unix.EADDRINUSE)
 	for tries := 0; tries < 100 && errors.Is(err, unix.EADDRINUSE); tries++ {
-		port := uint16(firstSource + rand.IntN(lastSource-firstSource+1)) //nolint:gosec // any free port will do
+		if tries > 0 || port == 0 {
+			port = uint16(firstSource + rand.IntN(lastSource-firstSource+1)) //nolint:gosec // any free port will do
+		}
 		conn, err = net.ListenUDP(network, net.UDPAddrFromAddrPort(netip.AddrPortFrom(source, port)))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open a socket for BFD packets to %v: %w", cfg.Neighbor, err)
 	}
-	if cfg.Neighbor.Is6() {
-		p := ipv6.NewConn(conn)
-		err = errors.Join(p.SetHopLimit(cfg.TTL), p.SetTrafficClass(internetworkControl))
-	} else {
-		p := ipv4.NewConn(conn)
-		err = errors.Join(p.SetTTL(cfg.TTL), p.SetTOS(internetworkControl))
-	}
-	if err != nil {
+	s := &sender{conn, netip.AddrPortFrom(cfg.Neighbor, cfg.Port)}
+	if err = s.setHeader(cfg.TTL); err != nil {
 		return nil, fmt.Errorf("set the TTL of BFD packets to %v: %w", cfg.Neighbor, errors.Join(err, conn.Close()))
 	}
-	return &sender{conn, netip.AddrPortFrom(cfg.Neighbor, cfg.Port)}, nil
+	return s, nil
+}
+
+// setHeader sets the TTL and the type of service of the packets.
+func (s *sender) setHeader(ttl int) error {
+	if s.to.Addr().Is6() {
+		p := ipv6.NewConn(s.conn)
+		return errors.Join(p.SetHopLimit(ttl), p.SetTrafficClass(internetworkControl))
+	}
+	p := ipv4.NewConn(s.conn)
+	return errors.Join(p.SetTTL(ttl), p.SetTOS(internetworkControl))
 }
 
 // send sends a packet, or gives up at once.

@@ -50,6 +50,7 @@ type Speaker struct {
 
 	mu        sync.Mutex // guards the fields below, and the sessions
 	sessions  []*session
+	kept      []Kept // of the previous process
 	receivers map[receiverAt]*receiver
 }
 
@@ -68,7 +69,14 @@ const (
 // Run runs a session until ctx ends, and then tells the neighbour that it has ended. It calls tell from this
 // goroutine: first with the initial state, then when Up or New changes, but not when only the reason does.
 func (s *Speaker) Run(ctx context.Context, cfg Config, tell func(State)) {
-	s.carry(ctx, s.add(cfg), tell)
+	s.Add(cfg)(ctx, tell)
+}
+
+// Add is Run in two steps: the caller has to call the result, once. If there is a session with the same addresses and port, the new one goes
+// on in its state with the new settings, and the Run of the former one returns.
+func (s *Speaker) Add(cfg Config) (run func(context.Context, func(State))) {
+	one := s.add(cfg)
+	return func(ctx context.Context, tell func(State)) { s.carry(ctx, one, tell) }
 }
 
 // add adds a session. Its first tick opens the sockets.
@@ -77,6 +85,7 @@ func (s *Speaker) add(cfg Config) *session {
 	one.freshUntil = one.since.Add(newFor)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.inherit(one)
 	s.sessions = append(s.sessions, one)
 	return one
 }
@@ -93,7 +102,10 @@ func (s *Speaker) carry(ctx context.Context, one *session, tell func(State)) {
 		case <-ctx.Done():
 			return
 		}
-		is, wait := s.look(one)
+		is, wait, runs := s.look(one)
+		if !runs {
+			return
+		}
 		if told == (State{}) || is.Up != told.Up || is.New != told.New {
 			told = is
 			tell(is)

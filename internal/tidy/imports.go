@@ -118,7 +118,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status/history", "fencing fencing/ledger internal/format internal/linelog status"},
 
 	// The executor, which the daemon and the simulators share.
-	{"internal/executor/", "arbiter holding holding/placer internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
+	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
 
 	// Tools for tests and the lab.
 	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness"}, // settings, former releases, small stores

@@ -85,6 +85,7 @@ func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	if err := d.recovery.Leave(now, kept, left); err != nil {
 		return err
 	}
+	d.trackers.Linger()
 	d.notifier.Leave(claims, next)
 	d.prober.Close()
 	close(d.leaves)

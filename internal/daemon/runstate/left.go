@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/solovip/solovip/bfd/speaker"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
@@ -19,6 +20,7 @@ type Left = restart.Left
 type handedOver struct {
 	Claims    []string                 `json:"claims"`
 	Sequences map[string]vrrp.Sequence `json:"sequences,omitempty"`
+	Sessions  []speaker.Kept           `json:"bfd,omitempty"`
 }
 
 func (r *State) handedOverFile() string {
@@ -27,7 +29,7 @@ func (r *State) handedOverFile() string {
 
 // Leave records that a successor may adopt what is held, and with which tokens.
 func (r *State) Leave(now time.Time, s *settings.Settings, kept map[string]node.Kept, left *Left) error {
-	if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver, left.Sequences}, 0o600); err != nil && len(left.HandedOver) > 0 {
+	if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver, left.Sequences, left.Sessions}, 0o600); err != nil && len(left.HandedOver) > 0 {
 		return err
 	}
 	left.Hand(now, s, kept, r.Data.Claims)
@@ -49,6 +51,6 @@ func (r *State) Take() (*Left, error) {
 	if left == nil {
 		return nil, nil
 	}
-	r.Data.Left, left.HandedOver, left.Sequences = nil, given.Claims, given.Sequences
+	r.Data.Left, left.HandedOver, left.Sequences, left.Sessions = nil, given.Claims, given.Sequences, given.Sessions
 	return left, r.Write()
 }

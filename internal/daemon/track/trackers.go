@@ -65,7 +65,11 @@ func (tr *Trackers) Configure(keepFiles bool) {
 			delete(wanted, name)
 			continue
 		}
-		r.cancel()
+		if name.Kind == node.BFD {
+			defer r.cancel() // after a new one for the same neighbour has taken the session over
+		} else {
+			r.cancel()
+		}
 		delete(tr.running, name)
 		if !stays {
 			delete(tr.up[name.Kind], name.Name)
@@ -91,8 +95,8 @@ func (tr *Trackers) Configure(keepFiles bool) {
 			tr.bg.Go(func() { tr.watchStatic(ctx, t) })
 			continue
 		case node.BFD:
-			up := tr.up[node.BFD][t.Name]
-			tr.bg.Go(func() { tr.watchBFD(ctx, t, up) })
+			run, tell := tr.bfd.Add(t.BFD), tr.tellBFD(ctx, t, tr.up[node.BFD][t.Name])
+			tr.bg.Go(func() { run(ctx, tell) })
 			continue
 		case node.Script, node.Interface:
 		}
@@ -102,6 +106,7 @@ func (tr *Trackers) Configure(keepFiles bool) {
 			tr.watchScript(ctx, t, state)
 		})
 	}
+	tr.bfd.Resume(nil) // what the previous run has left is stale at the next reload
 }
 
 // Note notes the value of a tracker before the node learns it.
@@ -146,11 +151,17 @@ func (tr *Trackers) Scripts() []status.Script {
 
 // Leave returns the states for a successor.
 func (tr *Trackers) Leave() *runstate.Left {
-	return &runstate.Left{Scripts: tr.up[node.Script], BFD: tr.up[node.BFD], Processes: tr.up[node.Process], Files: tr.files.Numbers()}
+	return &runstate.Left{
+		Scripts: tr.up[node.Script], BFD: tr.up[node.BFD], Processes: tr.up[node.Process], Files: tr.files.Numbers(), Sessions: tr.bfd.Keep(),
+	}
 }
+
+// Linger makes the neighbours of BFD sessions wait for the successor. Call it when this run is sure to end.
+func (tr *Trackers) Linger() { tr.bfd.Linger() }
 
 // Resume goes on with the states of the previous run, and returns them as events.
 func (tr *Trackers) Resume(left *runstate.Left) (all []node.Tracked) {
+	tr.bfd.Resume(left.Sessions)
 	for path, number := range left.Files {
 		tr.files.Remember(path, number)
 	}

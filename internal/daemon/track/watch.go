@@ -23,11 +23,11 @@ func (tr *Trackers) watchFile(ctx context.Context, t settings.Tracker) {
 	})
 }
 
-// watchBFD runs a BFD session and reports whether it is up. One that was up before this run, or before a reload
-// changed it, counts as up while the new session is being established.
-func (tr *Trackers) watchBFD(ctx context.Context, t settings.Tracker, up bool) {
+// tellBFD returns a function that reports whether a BFD session is up. One that was up before this run, or before a reload
+// changed it, counts as up while a new session is being established.
+func (tr *Trackers) tellBFD(ctx context.Context, t settings.Tracker, up bool) func(bfdspeaker.State) {
 	told := up
-	tr.bfd.Run(ctx, t.BFD, func(is bfdspeaker.State) {
+	return func(is bfdspeaker.State) {
 		if up && is.New || told && is.Up == up {
 			return
 		}
@@ -38,7 +38,7 @@ func (tr *Trackers) watchBFD(ctx context.Context, t settings.Tracker, up bool) {
 		}
 		tr.bg.Log.LogAttrs(ctx, slog.LevelInfo, "BFD session", attrs...)
 		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
-	})
+	}
 }
 
 // countEvery is how often processes are counted. Counting takes about 50 us for each process on the host.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/bfd/speaker"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp"
@@ -33,6 +34,8 @@ type Left struct {
 	HandedOver []string `json:"-"`
 	// Sequences are those of each instance's last signed advert. They are in the same file.
 	Sequences map[string]vrrp.Sequence `json:"-"`
+	// Sessions are the BFD sessions that are up. They are there, too.
+	Sessions []speaker.Kept `json:"-"`
 }
 
 // LeftClaim is the permission for one claim. Times are counted from the boot.
