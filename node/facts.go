@@ -135,7 +135,8 @@ func (s sight) holdingFacts() diagnose.Holding {
 		return m.State() == vrrp.StateBackup && s.now.Sub(later(m.MasterHeard(), m.Since())) > max(pathLostAfter, 2*m.MasterDownInterval()) && len(m.Refused()) == 0
 	}
 	if t := s.n.history.tenures[h.Name]; t != nil && t.gone.IsZero() && s.now.Sub(t.from) > pathLostAfter && slices.ContainsFunc(s.instances, lost) && !s.unprepared() {
-		h.AdvertsLost = t.holder
+		in := s.instances[slices.IndexFunc(s.instances, lost)]
+		h.AdvertsLost, h.LostIn, h.LostOn = t.holder, in.name(), in.cfg.Interface
 	}
 	if h.Holder == "" {
 		h.Vacancy = &diagnose.Vacancy{Barred: s.barred(), Needs: s.needs(), Rescuable: rescuable(s)}

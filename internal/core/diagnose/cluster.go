@@ -33,6 +33,8 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 		well = "never two holders; the witness answers and every node is heard"
 	} else if n.Bucket != nil {
 		well = "never two holders; the bucket votes and both nodes are heard"
+	} else if !n.Mode.Permits() { // with a claim it would be unsafe
+		well = "this node has no vrrp_instance, so it holds no VIP"
 	}
 	if j.Judge(all, well); j.Verdict == health.OK && n.Failover != nil && !n.Failover.Ready { // whatever the rules above have missed
 		j.Judge(problems{noFailover.of(subject{claim: n.Failover.Claim}, n.Failover.Why)}, well)

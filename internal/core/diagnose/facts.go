@@ -129,6 +129,7 @@ type Holding struct {
 	Advertiser          string         // the member or address that holds it, by adverts alone
 	AdvertsOnly         bool           // this node leaves it to a holder that may run keepalived
 	AdvertsLost         string         // the holder, if its adverts do not arrive
+	LostIn, LostOn      string         // with AdvertsLost: the first such instance, and its interface if it has one
 	OtherName           string         // says which node holds the addresses in a claim of another name
 	Addresses, Services []string       // as in reports; only while the layouts differ
 	NoSpare             arbiter.Reason // why nobody would take it over; only Cluster needs it

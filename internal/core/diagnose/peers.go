@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/status"
@@ -59,7 +60,7 @@ func (n *Node) lostPaths() (all problems) {
 	for _, h := range n.Holdings {
 		if name := h.AdvertsLost; n.peer(name).active() && !slices.Contains(told, name) && !n.Rehearsal.Link {
 			told = append(told, name)
-			all.add(advertsLost, subject{about: name}, n.Name)
+			all.add(advertsLost, subject{about: name}, n.Name, strings.TrimSuffix(h.LostIn+" on "+h.LostOn, " on "))
 		}
 	}
 	return all
