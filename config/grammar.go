@@ -148,7 +148,7 @@ func closes(section string) string {
 func (l *loader) checkQuote(n *syntax.Node, r row, section string) bool {
 	i := len(n.Words) - 1
 	w := n.Words[i]
-	if !w.Open || isCommand(r.keyword) { // command reports it
+	if !w.Open || isCommand(r.keyword) || r.keyword == "regex" { // they have other rules for quotes, and their readers report it
 		return true
 	}
 	fail, effect := slices.Contains(ours, section) || section == "agent", "this text"
@@ -225,7 +225,7 @@ func (l *loader) checkNext(n *syntax.Node, r row, section string) {
 	if r.args == "1" || r.args == "+" {
 		first = 1
 	}
-	if isCommand(r.keyword) || r.block() || len(n.Args()) <= first {
+	if isCommand(r.keyword) || r.keyword == "regex" && strings.ContainsAny(n.Rest(), `'\`) || r.block() || len(n.Args()) <= first {
 		return
 	}
 	for _, w := range n.Args()[first:] {

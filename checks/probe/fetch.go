@@ -2,21 +2,17 @@ package probe
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // the digests of configurations are MD5; it secures nothing
 	"crypto/tls"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
-	"math"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/solovip/solovip/config/virtual"
@@ -45,6 +41,8 @@ type Page struct {
 	// ChunkedDigest is the digest of the body including the lengths of its chunks, which is how keepalived
 	// computes it for HTTP/1.1. It is empty if the body was not chunked.
 	ChunkedDigest string
+
+	cut bool // the connection has ended before the end that the server had announced
 }
 
 // Fetch fetches the first URL of an HTTP_GET or SSL_GET like the checker does, but does not evaluate the page.
@@ -53,11 +51,19 @@ func Fetch(ctx context.Context, c virtual.Checker) (Page, error) {
 	if !ok || len(check.URLs) == 0 {
 		return Page{}, fmt.Errorf("%s does not fetch pages", c.Check.Keyword())
 	}
-	return fetch(ctx, c, check, check.URLs[0])
+	return fetch(ctx, c, check, check.URLs[0], parts{header: true, body: true, digest: true})
 }
 
 // fetch fetches a page over a new connection.
-func fetch(ctx context.Context, c virtual.Checker, check virtual.HTTPCheck, u virtual.URL) (Page, error) {
+func fetch(ctx context.Context, c virtual.Checker, check virtual.HTTPCheck, u virtual.URL, n parts) (Page, error) {
+	page, err := fetchOnce(ctx, c, check, u, n)
+	if err != nil && check.TLS != nil && !check.TLS.Verify && mended(err) {
+		return fetchOnce(ctx, c, check, u, n)
+	}
+	return page, err
+}
+
+func fetchOnce(ctx context.Context, c virtual.Checker, check virtual.HTTPCheck, u virtual.URL, n parts) (Page, error) {
 	conn, err := dial(ctx, c, "tcp")
 	if err != nil {
 		return Page{}, err
@@ -67,19 +73,19 @@ func fetch(ctx context.Context, c virtual.Checker, check virtual.HTTPCheck, u vi
 	var page Page
 	switch check.TLS {
 	case nil:
-		page, err = exchange(conn, false, check.Version, c.Target, u)
+		page, err = exchange(conn, request{check.Version, c.Target, &u, n, false})
 	default:
 		below := &ending{Conn: conn}
 		var secured *tls.Conn
 		if secured, err = secure(ctx, below, c, check, u); err != nil {
-			return Page{}, fmt.Errorf("TLS with %s: %w", c.Target, bare(err))
+			return Page{}, fmt.Errorf("TLS with %s: %w", c.Target, withRemedy(bare(err), check.TLS.Verify))
 		}
 		if check.Version == virtual.HTTP2 {
-			page, err = exchange2(ctx, secured, c.Target, u)
+			page, err = exchange2(ctx, secured, c.Target, u, n)
 			break
 		}
 		compliant := check.TLS.Compliant || u.Compliant
-		page, err = exchange(secured, compliant, check.Version, c.Target, u)
+		page, err = exchange(secured, request{check.Version, c.Target, &u, n, compliant})
 		if err == nil && compliant && below.ended {
 			err = errors.New("the server ended the connection without close_notify")
 		}
@@ -93,120 +99,59 @@ func fetch(ctx context.Context, c virtual.Checker, check virtual.HTTPCheck, u vi
 	return page, nil
 }
 
-// request returns the same request as keepalived sends.
-func request(v virtual.HTTPVersion, target netip.AddrPort, u virtual.URL) string {
-	minor, end := 0, ""
-	switch v {
+// request is a request by HTTP/1.
+type request struct {
+	version virtual.HTTPVersion
+	target  netip.AddrPort
+	url     *virtual.URL
+	needs   parts
+	toEnd   bool // after the page, read until the server properly ends the connection
+}
+
+// appendTo appends the same text as keepalived sends.
+func (q request) appendTo(b []byte) []byte {
+	version, end := " HTTP/1.0", ""
+	switch q.version {
 	case virtual.HTTP10, virtual.HTTP2:
 	case virtual.HTTP10Close:
 		end = "Connection: close\r\n"
 	case virtual.HTTP11:
-		minor, end = 1, "Connection: close\r\n"
+		version, end = " HTTP/1.1", "Connection: close\r\n"
 	}
-	return fmt.Sprintf("GET %s HTTP/1.%d\r\nUser-Agent: %s\r\n%sHost: %s\r\n\r\n", u.Path, minor, userAgent, end, host(target, u))
+	for _, part := range [...]string{"GET ", q.url.Path, version, "\r\nUser-Agent: " + userAgent + "\r\n", end, "Host: ", q.url.Host} {
+		b = append(b, part...)
+	}
+	if q.url.Host == "" {
+		b = q.target.AppendTo(b)
+	}
+	return append(b, "\r\n\r\n"...)
 }
 
-// host returns the Host header of a request.
-func host(target netip.AddrPort, u virtual.URL) string {
-	if u.Host != "" {
-		return u.Host
-	}
-	return target.String()
-}
-
-// exchange requests a page by HTTP/1 and reads it. If toEnd is set, it also reads until the
-// server properly ends the connection.
-func exchange(conn io.ReadWriter, toEnd bool, v virtual.HTTPVersion, target netip.AddrPort, u virtual.URL) (Page, error) {
-	if _, err := io.WriteString(conn, request(v, target, u)); err != nil {
+// exchange requests a page by HTTP/1 and reads it.
+func exchange(conn io.ReadWriter, q request) (Page, error) {
+	r := readers.Get().(*answerReader) //nolint:forcetypeassert // the pool has nothing else
+	defer func() {
+		r.in.Reset(nil)
+		r.body = body{} // it may be large
+		readers.Put(r)
+	}()
+	r.scratch = q.appendTo(r.scratch[:0])
+	if _, err := conn.Write(r.scratch); err != nil {
 		return Page{}, err
 	}
-	in := &incoming{LimitedReader: io.LimitedReader{R: conn, N: maxHeader}, sum: md5.New()} //nolint:gosec // not used for security
-	r := readers.Get().(*bufio.Reader)                                                      //nolint:forcetypeassert // the pool has nothing else
-	r.Reset(in)
-	defer readers.Put(r)
-	page, err := answer(r, in)
-	if err == nil && toEnd {
-		_, err = io.Copy(io.Discard, r)
+	r.in.Reset(conn)
+	page, err := r.read(q.needs)
+	if err == nil && q.toEnd {
+		_, err = io.Copy(io.Discard, r.in)
 	}
 	return page, err
 }
 
 // readers has buffers for answers, of which there may be thousands a second.
-var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }} //nolint:gochecknoglobals // a cache
-
-// incoming reads an answer. It limits the size of the header and computes the digest of the body.
-type incoming struct {
-	io.LimitedReader
-	inBody bool
-	sum    hash.Hash
-}
-
-func (in *incoming) Read(p []byte) (int, error) {
-	n, err := in.LimitedReader.Read(p)
-	if in.inBody {
-		in.sum.Write(p[:n])
-	}
-	return n, err
-}
-
-// beginBody starts the body, including the part that is already buffered in r.
-func (in *incoming) beginBody(r *bufio.Reader) error {
-	begun, err := r.Peek(r.Buffered())
-	in.sum.Write(begun)
-	in.inBody, in.N = true, math.MaxInt64 // the size of the body is limited only by the time
-	return err
-}
-
-// answer reads an HTTP/1 answer from r, which reads from in.
-func answer(r *bufio.Reader, in *incoming) (Page, error) {
-	for range maxInterim {
-		response, err := http.ReadResponse(r, nil)
-		switch {
-		case in.N == 0:
-			return Page{}, fmt.Errorf("the header of the answer is longer than %d bytes", maxHeader)
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return Page{}, errors.New("the connection ended before the header of the answer")
-		case err != nil:
-			return Page{}, err
-		case response.StatusCode < 200 && response.StatusCode != http.StatusSwitchingProtocols:
-			continue
-		}
-		if err := in.beginBody(r); err != nil {
-			return Page{}, err
-		}
-		page, err := read(response)
-		if len(response.TransferEncoding) > 0 {
-			page.ChunkedDigest = hex.EncodeToString(in.sum.Sum(nil))
-		}
-		return page, err
-	}
-	return Page{}, fmt.Errorf("%d interim answers without a final one", maxInterim)
-}
-
-// read reads the body of an answer.
-func read(response *http.Response) (Page, error) {
-	defer func() { _ = response.Body.Close() }()
-	page := Page{
-		Protocol: response.Proto, Status: response.StatusCode, Header: response.Header,
-		StatusText: strings.TrimSpace(response.Status),
-	}
-	sum := md5.New() //nolint:gosec // not used for security
-	kept, err := io.ReadAll(io.TeeReader(io.LimitReader(response.Body, maxBody), sum))
-	page.Body, page.Size = kept, int64(len(kept))
-	if err == nil && len(kept) == maxBody {
-		var rest int64
-		rest, err = io.Copy(sum, response.Body)
-		page.Size += rest
-	}
-	if err != nil {
-		return page, fmt.Errorf("read the body: %w", bare(err))
-	}
-	page.Digest = hex.EncodeToString(sum.Sum(nil))
-	return page, nil
-}
+var readers = sync.Pool{New: func() any { return &answerReader{in: bufio.NewReader(nil)} }} //nolint:gochecknoglobals // a cache
 
 // exchange2 requests a page by HTTP/2.
-func exchange2(ctx context.Context, conn *tls.Conn, target netip.AddrPort, u virtual.URL) (Page, error) {
+func exchange2(ctx context.Context, conn *tls.Conn, target netip.AddrPort, u virtual.URL, n parts) (Page, error) {
 	if conn.ConnectionState().NegotiatedProtocol != "h2" {
 		return Page{}, errors.New("the server does not speak HTTP/2")
 	}
@@ -214,7 +159,7 @@ func exchange2(ctx context.Context, conn *tls.Conn, target netip.AddrPort, u vir
 	if err != nil {
 		return Page{}, err
 	}
-	path.Scheme, path.Host = "https", host(target, u)
+	path.Scheme, path.Host = "https", cmp.Or(u.Host, target.String())
 	t := &http.Transport{
 		ForceAttemptHTTP2: true, DisableCompression: true, MaxResponseHeaderBytes: maxHeader,
 		DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil },
@@ -225,9 +170,15 @@ func exchange2(ctx context.Context, conn *tls.Conn, target netip.AddrPort, u vir
 	if err != nil {
 		return Page{}, err
 	}
-	page, err := read(response)
+	defer func() { _ = response.Body.Close() }()
+	content := newBody(n)
+	if _, err := io.Copy(&content, response.Body); err != nil {
+		return Page{}, fmt.Errorf("read the body: %w", bare(err))
+	}
+	page := Page{Protocol: response.Proto, Status: response.StatusCode, Header: response.Header}
 	page.StatusText = strconv.Itoa(page.Status) + " " + http.StatusText(page.Status)
-	return page, err
+	content.finish(&page)
+	return page, nil
 }
 
 // ending is a connection that records whether the other side has closed it. TLS that ends properly does not

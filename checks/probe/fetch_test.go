@@ -54,7 +54,7 @@ func TestAnswers(t *testing.T) {
 		{"half a header", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n", virtual.URL{}, "the connection ended before the header of the answer"},
 		{"no HTTP", "220 mail.example.org ESMTP\r\n", virtual.URL{}, "malformed HTTP"},
 		{"no reason", "HTTP/1.1 200\r\n\r\n", virtual.URL{}, ""},
-		{"half a body", "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\nhello", virtual.URL{}, "read the body: unexpected EOF"},
+		{"half a body", "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\nhello", virtual.URL{Digest: helloDigest}, ", not " + helloDigest},
 		{"continue", "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", virtual.URL{}, ""},
 		{"continue for ever", strings.Repeat("HTTP/1.1 103 Early Hints\r\n\r\n", 100), virtual.URL{}, "8 interim answers without a final one"},
 		{"endless header", "HTTP/1.1 200 OK\r\nA: " + strings.Repeat("a", maxHeader) + "\r\n\r\n", virtual.URL{}, "the header of the answer is longer than"},
@@ -159,7 +159,7 @@ func FuzzAnswer(f *testing.F) {
 			io.Reader
 			io.Writer
 		}{bytes.NewReader(text), io.Discard}
-		page, err := exchange(conn, true, virtual.HTTP11, target, virtual.URL{Path: "/"})
+		page, err := exchange(conn, request{virtual.HTTP11, target, &virtual.URL{Path: "/"}, parts{true, true, true}, true})
 		if err == nil && (page.Status < 100 || len(page.Digest) != 32) || len(page.Body) > maxBody || int64(len(page.Body)) > page.Size {
 			t.Errorf("%+v", page)
 		}

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/internal/pcre"
 )
 
 // httpProber implements HTTP_GET and SSL_GET: a page has to be available and match the configuration.
@@ -18,7 +18,7 @@ type httpProber struct {
 	c     virtual.Checker
 	check virtual.HTTPCheck
 	url   virtual.URL
-	regex *regexp.Regexp // nil: any body is accepted
+	regex *pcre.Regexp // nil: any body is accepted
 }
 
 func newHTTP(c virtual.Checker, check virtual.HTTPCheck) (Prober, error) {
@@ -28,7 +28,7 @@ func newHTTP(c virtual.Checker, check virtual.HTTPCheck) (Prober, error) {
 	p := &httpProber{c: c, check: check, url: check.URLs[0]}
 	if p.url.Regex != nil {
 		var err error
-		if p.regex, err = regexp.Compile(p.url.Regex.Source); err != nil {
+		if p.regex, err = pcre.Compile(p.url.Regex.Source); err != nil {
 			return nil, fmt.Errorf("regex of %s: %w", p.url, err)
 		}
 	}
@@ -36,8 +36,10 @@ func newHTTP(c virtual.Checker, check virtual.HTTPCheck) (Prober, error) {
 }
 
 func (p *httpProber) Probe(ctx context.Context) Outcome {
-	return p.outcome(fetch(ctx, p.c, p.check, p.url))
+	return p.outcome(fetch(ctx, p.c, p.check, p.url, p.needs()))
 }
+
+func (p *httpProber) needs() parts { return parts{body: p.regex != nil, digest: p.url.Digest != ""} }
 
 // polled leaves TLS and regular expressions to goroutines, because they may compute for long.
 func (p *httpProber) polled() (*virtual.Checker, func(io.ReadWriter) Outcome, bool) {
@@ -45,7 +47,7 @@ func (p *httpProber) polled() (*virtual.Checker, func(io.ReadWriter) Outcome, bo
 }
 
 func (p *httpProber) talk(conn io.ReadWriter) Outcome {
-	page, err := exchange(conn, false, p.check.Version, p.c.Target, p.url)
+	page, err := exchange(conn, request{p.check.Version, p.c.Target, &p.url, p.needs(), false})
 	if errors.Is(err, errTimeout) {
 		err = errTimeout
 	}
@@ -73,20 +75,27 @@ func (p *httpProber) judge(page Page) string {
 		return fmt.Sprintf("status %s, not %s", page.StatusText, ranges(p.url.Status))
 	case p.url.Digest != "" && p.url.Digest != page.Digest && p.url.Digest != page.ChunkedDigest:
 		return fmt.Sprintf("digest %s, not %s", page.Digest, p.url.Digest)
-	case p.regex != nil && p.matches(page.Body) == p.url.Regex.NoMatch:
-		if p.url.Regex.NoMatch {
-			return fmt.Sprintf("the body matches %q", p.url.Regex.Source)
-		}
-		return fmt.Sprintf("the body does not match %q", p.url.Regex.Source)
+	case p.regex != nil:
+		return p.search(page)
 	}
 	return ""
 }
 
-// matches reports whether the regular expression matches the body within the configured offsets.
-func (p *httpProber) matches(body []byte) bool {
+// search returns why the regular expression fails a page; empty: it does not. What could not be searched never passes.
+func (p *httpProber) search(page Page) string {
 	re := p.url.Regex
-	at := p.regex.FindIndex(body[min(re.Min, len(body)):])
-	return at != nil && (re.Max == 0 || at[0]+re.Min <= re.Max)
+	at, err := p.regex.Index(page.Body[min(re.Min, len(page.Body)):])
+	switch found := at >= 0 && (re.Max == 0 || at+re.Min <= re.Max); {
+	case err != nil:
+		return fmt.Sprintf("regex %q: %v", re.Source, err)
+	case found && re.NoMatch:
+		return fmt.Sprintf("the body matches %q", re.Source)
+	case !found && !re.NoMatch:
+		return fmt.Sprintf("the body does not match %q", re.Source)
+	case re.NoMatch && page.cut:
+		return fmt.Sprintf("the body ends after %d bytes, before the end that the server has announced: the rest may match %q", page.Size, re.Source)
+	}
+	return ""
 }
 
 // ranges formats status codes as in the configuration.

@@ -187,7 +187,7 @@ func (p *Poller) advance(a *Attempt, events uint32) {
 		} else {
 			a.talker = newTalker()
 		}
-		a.talker.attempt = a
+		a.talker.attempt, a.conn.empty = a, events == unix.EPOLLOUT
 	}
 	p.resume(a)
 }

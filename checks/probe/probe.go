@@ -74,6 +74,8 @@ func NewWatcher(c virtual.Checker, o Options) (Watcher, error) {
 		return newFile(check, o), nil
 	case virtual.BFDCheck:
 		return newBFD(check, o)
+	case virtual.BrokenCheck:
+		return brokenWatcher{check}, nil
 	default:
 		return nil, nil //nolint:nilnil // see the comment above
 	}

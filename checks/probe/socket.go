@@ -21,6 +21,7 @@ type socket struct {
 	fd    int
 	wait  func() // returns after the next event of the socket
 	share int    // how many bytes it may still read in this turn
+	empty bool   // nothing had arrived when it was connected, so the first read would be in vain
 	late  bool   // the time is up
 }
 
@@ -100,7 +101,8 @@ func (s *socket) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	if s.share <= 0 && !s.late {
+	if (s.share <= 0 || s.empty) && !s.late {
+		s.empty = false
 		s.wait()
 	}
 	n, err := s.transfer(unix.SYS_RECVFROM, p, 0)

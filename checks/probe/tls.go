@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/config/virtual"
@@ -31,7 +32,9 @@ func secure(ctx context.Context, conn net.Conn, c virtual.Checker, check virtual
 		cfg.ServerName = name
 	}
 	if check.Version == virtual.HTTP2 {
-		cfg.NextProtos = []string{"h2"}
+		cfg.NextProtos = []string{"h2"} // it forbids the old ciphers: RFC 9113, section 9.2
+	} else if !want.Verify {
+		offerAll(cfg)
 	}
 	if want.Files.Certificate != "" {
 		pair, err := certificate(want.Files)
@@ -60,6 +63,9 @@ func verify(state tls.ConnectionState, roots *x509.CertPool, name string) error 
 	o := x509.VerifyOptions{Roots: roots, DNSName: name, Intermediates: x509.NewCertPool()}
 	for _, c := range state.PeerCertificates[1:] {
 		o.Intermediates.AddCert(c)
+	}
+	if slices.ContainsFunc(state.PeerCertificates, func(c *x509.Certificate) bool { return c.SerialNumber.Sign() < 0 }) {
+		return errors.New(negativeSerial) // see readNegativeSerials
 	}
 	_, err := state.PeerCertificates[0].Verify(o)
 	return err

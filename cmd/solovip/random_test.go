@@ -118,7 +118,7 @@ http_protocol = 1.0 | 1.1 | 1.0c | 1.1k || 2
 path = / | /health | "/a b" || x
 digest = 9B3A0C85A887A256D6939DA88AABD8CD || x
 status_code = 200 | 200 204 301-302 || 99 | 300-200
-regex = ok | "ready: (yes|no)" | "^a.*?b{2,3}$" || "(" | "(?=a)" | "a{99999}"
+regex = ok | "ready: (yes|no)" | "^a.*?b{2,3}$" | "(?=a)" || "(" | "(?R)" | "a{99999}"
 regex_options = caseless | caseless dotall utf || x
 regex_min_offset regex_max_offset = 0 | 1# || x | -1
 type = a | aaaa | txt | soa | mx || x

@@ -346,7 +346,9 @@ func (p *parser) statement(t text, block bool) {
 	copy(n.Words, p.scratch)
 	if i := len(n.Words) - 1; i > 0 && n.Words[i].Open && n.Words[i].Text == "" { // a quote too many does no harm
 		n.Words = n.Words[:i]
-		n.line = t.slice(0, len(t.s)-1).trim()
+		if _, err := scriptWords(t); err != nil { // with a \" before it, the quote may be needed
+			n.line = t.slice(0, len(t.s)-1).trim()
+		}
 	}
 	p.add(n, block)
 }

@@ -65,6 +65,22 @@ func (n *Node) Script() ([]Word, error) {
 	return words, err
 }
 
+// Rest returns the statement after its keyword as it is written, with its quotes and backslashes.
+func (n *Node) Rest() string {
+	if len(n.Words) < 2 {
+		return ""
+	}
+	i := len(n.Words[0].Text)
+	if n.Words[0].Quoted {
+		i += 2
+	}
+	rest := strings.TrimSpace(n.line.s[min(i, len(n.line.s)):])
+	if !strings.HasPrefix(n.Words[1].Text, "=") { // the reader may have taken one out
+		rest = strings.TrimSpace(strings.TrimPrefix(rest, "="))
+	}
+	return rest
+}
+
 // scriptWords does the work of Script.
 func scriptWords(t text) ([]Word, error) {
 	var out []Word

@@ -31,7 +31,7 @@ type Checker struct {
 }
 
 // Check is the type of a checker: one of TCPCheck, HTTPCheck, SMTPCheck, DNSCheck, MiscCheck, UDPCheck,
-// PingCheck, FileCheck and BFDCheck.
+// PingCheck, FileCheck, BFDCheck and BrokenCheck.
 //
 //sumtype:decl
 type Check interface {
@@ -93,7 +93,8 @@ type StatusRange struct{ First, Last int }
 
 // Regex is a regular expression for the body of a page.
 type Regex struct {
-	// Source is a valid expression in the syntax of Go's regexp package. It starts with the flags from regex_options.
+	// Source is a valid expression in the syntax of PCRE2, which includes that of Go's regexp package. It starts with the flags
+	// from regex_options; D stands for dollar_endonly.
 	Source  string
 	NoMatch bool // regex_no_match: the check fails if the expression matches
 	Min     int  // regex_min_offset: bytes to skip at the beginning of the body

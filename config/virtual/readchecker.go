@@ -24,9 +24,9 @@ type checkerDraft struct {
 }
 
 // readChecker reads a block of a real server, which may be a checker. If keepalived would drop the checker,
-// that is an error: nothing would ever mark the server as down.
+// that is an error, and a [BrokenCheck] takes its place: otherwise nothing would ever mark the server as down.
 func (l *loader) readChecker(v *serverDraft, r *RealServer, outer inherited, block *syntax.Node) []Checker {
-	if !strings.HasSuffix(block.Keyword(), "_CHECK") && !strings.HasSuffix(block.Keyword(), "_GET") {
+	if !isChecker(block) {
 		return nil
 	}
 	c := &checkerDraft{block: block, inherited: inherited{checker: true}}
@@ -63,13 +63,18 @@ func (l *loader) readChecker(v *serverDraft, r *RealServer, outer inherited, blo
 	}
 	l.finishTarget(c, v, r)
 	if !ok {
-		return nil
+		return l.brokenChecker(block)
 	}
 	hosts := l.readHosts(c, v, r, own)
 	if len(hosts) > 0 && !aims {
 		return hosts // as keepalived does
 	}
 	return append([]Checker{c.Checker}, hosts...)
+}
+
+// isChecker reports whether a statement has the keyword of a checker.
+func isChecker(n *syntax.Node) bool {
+	return strings.HasSuffix(n.Keyword(), "_CHECK") || strings.HasSuffix(n.Keyword(), "_GET")
 }
 
 // readHosts reads the host blocks of SMTP_CHECK, an old way to check several hosts. Each becomes a checker with its own
@@ -161,7 +166,7 @@ func (*loader) finishChecker(c *checkerDraft) {
 // finishTarget sets the destination of the check.
 func (l *loader) finishTarget(c *checkerDraft, v *serverDraft, r *RealServer) {
 	switch c.Check.(type) {
-	case MiscCheck, FileCheck, BFDCheck, nil:
+	case MiscCheck, FileCheck, BFDCheck, BrokenCheck, nil:
 		return
 	case TCPCheck, HTTPCheck, SMTPCheck, DNSCheck, UDPCheck, PingCheck:
 	}
@@ -256,13 +261,16 @@ func (l *loader) readMisc(c *checkerDraft, own []*syntax.Node) bool {
 	}
 	c.Check = check
 	if len(check.Command.Args) == 0 && !bad && !l.AnyBad(c.block, "misc_path") {
-		l.Fail(c.block.Head(), `write misc_path "/path/to/program arguments"`, "MISC_CHECK has no misc_path: keepalived drops it, and the server is never down")
+		l.Fail(c.block.Head(), `write misc_path "/path/to/program arguments"`, "MISC_CHECK has no misc_path: keepalived drops it")
 	}
 	if len(check.Command.Args) == 0 || bad {
 		return false
 	}
 	l.Runnable(command, check.Command, check.User, "the server is not checked until the program can be run")
-	return l.MayRun(command, check.Command, check.User, "the check is ignored, and the server is never down")
+	if !l.MayRun(command, check.Command, check.User, "the server is not checked") {
+		c.Check = BrokenCheck{Name: check.Keyword(), Why: command.Pos().String() + seeCheck, Ignored: true}
+	}
+	return true
 }
 
 // miscCommand reads misc_path. bad means that a mistake in it was already reported.

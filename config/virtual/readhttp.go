@@ -1,7 +1,7 @@
 package virtual
 
 import (
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -76,7 +76,6 @@ func (l *loader) readTLS(tls *TLS, n *syntax.Node) {
 // readURL reads a url block. It returns false if the page cannot be checked.
 func (l *loader) readURL(c *checkerDraft, block *syntax.Node) (URL, bool) {
 	u := URL{Host: reading.First(c.host, nil, ""), Pos: block.Head().Pos}
-	var source string
 	var re Regex
 	var options []syntax.Word
 	var regex *syntax.Node
@@ -102,7 +101,7 @@ func (l *loader) readURL(c *checkerDraft, block *syntax.Node) (URL, bool) {
 		case "tls_compliant":
 			u.Compliant = true
 		case "regex":
-			regex, source = n, w.Text
+			regex = n
 		case "regex_no_match":
 			re.NoMatch = true
 		case "regex_options":
@@ -117,9 +116,11 @@ func (l *loader) readURL(c *checkerDraft, block *syntax.Node) (URL, bool) {
 		u.Status = []StatusRange{{200, 299}}
 	}
 	if regex != nil {
-		re.Source = l.regexOptions(options) + source
-		if !l.regexCompiles(regex, re) {
+		if re.Source, ok = l.readRegex(regex, l.regexOptions(options)); !ok {
 			return u, false
+		}
+		if re.Max != 0 && re.Max < re.Min {
+			l.Warn(regex.Args()[0], "make regex_min_offset smaller than regex_max_offset", "regex_min_offset %d is more than regex_max_offset %d: nothing can match", re.Min, re.Max)
 		}
 		u.Regex = &re
 	} else if re.NoMatch || len(options) > 0 {
@@ -176,10 +177,10 @@ func (l *loader) statusCode(u *URL, w syntax.Word) {
 // regexOptions returns the flags to put before a regular expression for regex_options. Most options of PCRE2
 // concern its internals and have no meaning here.
 func (l *loader) regexOptions(words []syntax.Word) string {
-	flags := map[string]string{"caseless": "i", "dotall": "s", "multiline": "m", "ungreedy": "U"}
+	flags := map[string]string{"caseless": "i", "dotall": "s", "multiline": "m", "ungreedy": "U", "extended": "x", "no_auto_capture": "n", "dollar_endonly": "D"}
 	silent := strings.Fields("auto_callout dupnames match_unset_backref never_ucp never_utf no_auto_possess " +
-		"no_dotstar_anchor no_start_optimize utf never_backslash_c use_offset_limit dollar_endonly")
-	without := strings.Fields("allow_empty_class alt_bsux extended firstline no_auto_capture ucp alt_circumflex alt_verbnames")
+		"no_dotstar_anchor no_start_optimize utf never_backslash_c use_offset_limit")
+	without := strings.Fields("allow_empty_class alt_bsux firstline ucp alt_circumflex alt_verbnames")
 	var out strings.Builder
 	for _, w := range words {
 		for o := range strings.FieldsSeq(w.Text) {
@@ -190,7 +191,7 @@ func (l *loader) regexOptions(words []syntax.Word) string {
 			case slices.Contains(without, o):
 				l.Warn(w, "write the regex without it", "regex_options %s is not supported: it is ignored", o)
 			default:
-				known := append(slices.Concat(silent, without), "caseless", "dotall", "multiline", "ungreedy")
+				known := slices.Concat(silent, without, slices.Sorted(maps.Keys(flags)))
 				l.Warn(w, reading.DidYouMean(o, known), "unknown option %s of a regex: it is ignored", quote(o))
 			}
 		}
@@ -199,17 +200,4 @@ func (l *loader) regexOptions(words []syntax.Word) string {
 		return ""
 	}
 	return "(?" + out.String() + ")"
-}
-
-// regexCompiles reports whether a regular expression is valid in Go.
-func (l *loader) regexCompiles(n *syntax.Node, re Regex) bool {
-	if _, err := regexp.Compile(re.Source); err != nil {
-		why := strings.TrimPrefix(err.Error(), "error parsing regexp: ")
-		l.Fail(n.Args()[0], "write it in the syntax of RE2, which has no look-around and no back-references", "regex: %s", why)
-		return false
-	}
-	if re.Max != 0 && re.Max < re.Min {
-		l.Warn(n.Args()[0], "make regex_min_offset smaller than regex_max_offset", "regex_min_offset %d is more than regex_max_offset %d: nothing can match", re.Min, re.Max)
-	}
-	return true
 }

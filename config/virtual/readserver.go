@@ -438,6 +438,7 @@ func (l *loader) readReal(d *serverDraft, block *syntax.Node) {
 			r.Checkers = append(r.Checkers, more...)
 		}
 	}
+	r.Checkers = append(r.Checkers, l.lostCheckers(block, in)...)
 	d.RealServers = append(d.RealServers, r)
 }
 

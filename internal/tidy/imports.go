@@ -20,6 +20,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
 	{"internal/ocf", ""},
+	{"internal/pcre", ""},
 	{"internal/shellword", ""},
 	{"internal/succession", ""},
 	{"internal/filewatch", "internal/descriptor internal/wait"},
@@ -72,7 +73,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Configuration: from text to settings.
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
-	{"config/virtual", "config/reading config/syntax"},
+	{"config/virtual", "config/reading config/syntax internal/pcre"},
 	{"config", "arbiter config/reading config/syntax config/virtual holding internal/host/ internal/nearest internal/ocf internal/own internal/processes internal/script vrrp"}, // knows the limits of a report, checks who may change a script, and has routes and keys in the form of holding and vrrp
 	{"config/upgrade", "config config/reading config/syntax"},
 	{"status/dump", "config config/reading holding status vrrp"},
@@ -89,7 +90,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"holding/routing", "holding internal/boottime internal/host/"},
 	{"holding/vmac", "holding internal/host/ internal/wait"},
 	{"lvs/ipvs", "internal/wait lvs"},
-	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/script lvs"},
+	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/pcre internal/script lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"internal/source", ""},
 	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket

@@ -244,7 +244,8 @@ func (s Settings) realServer(r *virtual.RealServer) lvs.RealServer {
 		}
 		id := ID(c)
 		_, file := c.Check.(virtual.FileCheck)
-		out.Checks = append(out.Checks, lvs.Check{ID: id, Alpha: c.Alpha, Prompt: file, Weighs: weighs(c.Check)})
+		_, broken := c.Check.(virtual.BrokenCheck)
+		out.Checks = append(out.Checks, lvs.Check{ID: id, Alpha: c.Alpha, Prompt: file || broken, Weighs: weighs(c.Check)})
 		s.Checks[id] = c
 	}
 	return out
@@ -291,6 +292,8 @@ func about(c virtual.Checker) string {
 		return check.File.Name
 	case virtual.BFDCheck:
 		return check.Name
+	case virtual.BrokenCheck:
+		return "broken"
 	case virtual.PingCheck:
 		return c.Target.Addr().String()
 	case virtual.TCPCheck, virtual.HTTPCheck, virtual.SMTPCheck, virtual.DNSCheck, virtual.UDPCheck:
