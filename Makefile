@@ -55,9 +55,11 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and sol
 	    DIST=$(DIST) ARCH=$$arch VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
 	  done; \
 	done
-	for kind in deb rpm; do \
-	  VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/keepalived/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
-	done
+	VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/keepalived/nfpm.yaml -p deb -t $(DIST)
+	if command -v rpmbuild >/dev/null; then \
+	  rpmbuild --quiet -bb -D 'package_version $(PACKAGE_VERSION)' -D '_sourcedir $(CURDIR)' -D '_topdir $(abspath $(DIST))/rpmbuild' \
+	    deploy/package/keepalived/rpm.spec && mv $(DIST)/rpmbuild/RPMS/noarch/*.rpm $(DIST) && rm -r $(DIST)/rpmbuild; \
+	else echo "package: the .rpm of solovip-keepalived is left out: it needs rpmbuild (Debian: rpm, Red Hat: rpm-build)" >&2; fi
 
 .PHONY: host-package
 host-package: ARCHES = $(patsubst arm,arm7,$(shell $(GO) env GOHOSTARCH))
@@ -67,6 +69,7 @@ CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
 
 .PHONY: release
 release: package ## the packages, with a list of everything that is in the program (CycloneDX), and checksums
+	ls $(DIST)/solovip-keepalived-*.rpm # a release has all packages
 	$(GO) run $(CYCLONEDX) app -json -main cmd/solovip -output $(DIST)/solovip.cdx.json .
 	cd $(DIST) && sha256sum *.deb *.rpm *.cdx.json >SHA256SUMS
 

@@ -26,6 +26,13 @@ const (
 	exitInsecure = 6 // there are scripts, and no enable_script_security
 )
 
+// mayKeepalivedStartCommand runs before each start of keepalived.service: see the drop-in in deploy/systemd.
+func mayKeepalivedStartCommand() *cli.Command {
+	return &cli.Command{Name: "may-keepalived-start", Hidden: true, Action: func(*cli.Context) error {
+		return keepalived.Host{Program: "/usr/sbin/keepalived", File: keepalived.DefaultFile, Own: configDir, StateDir: launch.DefaultStateDir}.MayStart()
+	}}
+}
+
 // runKeepalived executes a command line of keepalived, and returns the exit code.
 func runKeepalived(ctx context.Context, args []string, out, errOut io.Writer) int {
 	app := &cli.App{
@@ -60,6 +67,10 @@ func asKeepalived(c *cli.Context, args []string) error {
 		return nil
 	case c.Bool(launch.ConfigTestFlag):
 		c.App.Writer, how.Replaces = c.App.ErrWriter, keepalived.DefaultFile // a role checks a draft under another name
+		if how.NoVRRP {
+			how.Own = "" // the daemon would not read those blocks
+		}
+		how.NoVRRP, how.NoBFD = false, false // keepalived tests the whole file, whatever it is to run of it
 		return configTest(c, func() error { return testAsKeepalived(c, by) })
 	case c.IsSet(launch.WorkerFlag):
 		c.App.ErrWriter = guardian.Log()

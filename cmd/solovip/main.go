@@ -77,7 +77,7 @@ func newApp(out, errOut io.Writer) *cli.App {
 	return appWith(out, errOut, append([]*cli.Command{
 		nodeCommand(), witnessCommand(), statusCommand(), eventsCommand(), explainCommand(), fenceCommand(), guardCommand(), handoverCommand(), standbyCommand(), okToStopCommand(), takeCommand(), memberCommand(), trustWitnessCommand(),
 		initCommand(), inviteCommand(), joinCommand(), leaveCommand(), enrolmentCommand(), renewCommand(),
-		lvsCommand(), configCommand(), keygenCommand(), genhashCommand(), splitCommand(), lab.Command(), versionCommand(),
+		lvsCommand(), configCommand(), keygenCommand(), genhashCommand(), splitCommand(), lab.Command(), versionCommand(), mayKeepalivedStartCommand(),
 	}, manualCommands()...)...)
 }
 

@@ -151,4 +151,18 @@ func TestPlatformPair(t *testing.T) {
 	holder.await(safe)
 	holder.sh("systemctl stop keepalived; solovip status 2>&1 | grep -q 'systemctl start keepalived'")
 	map[platformHost]platformHost{lb01: lb02, lb02: lb01}[holder].await(holds + " && solovip status | grep -q 'systemctl start keepalived'")
+
+	// The way back. The real keepalived starts only once the operator has given up the membership.
+	if said := holder.sh("dpkg -r solovip-keepalived 2>&1"); !strings.Contains(said, "remove /etc/solovip/mesh.key") {
+		t.Errorf("on a member the removal says\n%s", said)
+	}
+	if said, err := holder.in("systemctl", "start", "keepalived"); err == nil {
+		t.Errorf("the real keepalived starts on a member: %s", said)
+	}
+	holder.await("journalctl -u keepalived | grep -q 'this host is a member of the cluster'")
+	for _, h := range []platformHost{lb01, lb02} {
+		h.sh("systemctl stop keepalived; rm /etc/solovip/mesh.key")
+	}
+	holder.sh("systemctl start keepalived")
+	holder.await(runsKeepalived + " && " + holds)
 }

@@ -80,8 +80,8 @@ var states = []state{
 	{what: "a balancer was fenced", does: []string{"lb01: solovip fence now web --yes"}, undo: []string{"lb01: solovip fence clear web"}},
 	{what: "another host has the address", does: []string{"c1: ip address add 10.97.0.30/24 dev eth0; curl -s -m 2 --interface 10.97.0.30 http://10.97.0.12:9650/ >/dev/null"}, undo: []string{"c1: ip address del 10.97.0.30/24 dev eth0"}},
 	{
-		what: "a balancer runs keepalived again", does: []string{"lb02: " + saved + "sed -i 's/priority 100/priority 200/' " + conf + "; systemctl disable --now solovip; systemctl start keepalived"},
-		undo: []string{"lb02: cp /run/saved " + conf + "; systemctl stop keepalived; systemctl enable --now solovip"}, gone: []string{"lb02"},
+		what: "a balancer runs keepalived again", does: []string{"lb02: " + saved + "sed -i 's/priority 100/priority 200/' " + conf + "; systemctl disable --now solovip; mv /etc/solovip/mesh.key /run; systemctl start keepalived"},
+		undo: []string{"lb02: cp /run/saved " + conf + "; systemctl stop keepalived; mv /run/mesh.key /etc/solovip; systemctl enable --now solovip"}, gone: []string{"lb02"},
 	},
 	{what: "a reload was refused", does: []string{"lb02: " + saved + "echo 'vrrp_instance mail {' >>" + conf + "; systemctl reload solovip"}, undo: []string{"lb02: " + restored}},
 	{what: "an address has a typing error, and solovip was restarted", does: []string{"lb02: " + saved + "sed -i 's/0.31/0.331/' " + conf + "; systemctl restart solovip"}, undo: []string{"lb02: " + restored}},

@@ -1,26 +1,27 @@
 #!/bin/sh
-# After the files of the package are in place. The arguments are as for ../installed.sh, which does the upgrade of a running node.
+# After the files of the package are in place. The arguments are as for ../installed.sh.
 set -e
+rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
 case "$1" in
-configure | 1) ;;
+configure) upgrade=$2 ;;
+[0-9]*) if [ "$1" -gt 1 ]; then upgrade=yes; fi ;;
 *) exit 0 ;;
 esac
-# Debian 12 has the unit in /lib, which is the same directory. dpkg does not know that, and removes this one with keepalived's.
-[ -e /usr/lib/systemd/system/keepalived.service ] || cp /usr/share/solovip/keepalived.service /usr/lib/systemd/system/
-if command -v deb-systemd-helper >/dev/null; then
-    deb-systemd-helper unmask keepalived.service >/dev/null || true # only if the removal of keepalived has masked it
+unit=/etc/systemd/system/keepalived.service
+if [ -f $unit ] && [ ! -L $unit ] && [ ! -e $unit.d/00-stand-in.conf ]; then # the drop-in would replace the flags in it
+    mkdir -p $unit.d
+    ln -s /dev/null $unit.d/00-stand-in.conf
+    echo "solovip-keepalived: $unit is this host's own, and its settings stay. For solovip's: rm $unit.d/00-stand-in.conf"
 fi
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
 
 main=$(systemctl show --value -p MainPID keepalived.service)
 case $(readlink "/proc/$main/exe" || true) in
-*/solovip*) ;; # this is an upgrade
-*)
-    if [ "$main" != 0 ] || systemctl --quiet is-enabled keepalived.service; then
-        systemctl restart keepalived.service || echo "solovip-keepalived: it does not start: keepalived -t; journalctl -u keepalived" >&2
-    else
-        echo "solovip-keepalived: nothing runs yet. To start it: systemctl enable --now keepalived"
-    fi
-    ;;
+*/solovip*) exit 0 ;; # ../installed.sh upgrades a running node
 esac
+if [ "$main" != 0 ] || { [ -z "$upgrade" ] && systemctl --quiet is-enabled keepalived.service; }; then
+    systemctl restart keepalived.service || echo "solovip-keepalived: it does not start: keepalived -t; journalctl -u keepalived" >&2
+elif [ -z "$upgrade" ]; then
+    echo "solovip-keepalived: nothing runs yet. To start it: systemctl enable --now keepalived"
+fi

@@ -1,4 +1,5 @@
 # The package that lets solovip stand in for keepalived: see docs/platforms.md. `make package` builds it.
+# This is the .deb; rpm.spec has the .rpm.
 
 name: solovip-keepalived
 arch: all
@@ -13,28 +14,21 @@ homepage: https://github.com/solovip/solovip
 license: Apache-2.0
 description: |
   solovip under the name keepalived
-  This package provides the program keepalived and its unit, for platforms and
-  roles that start keepalived themselves. Both run solovip.
+  This package makes the program keepalived and its unit run solovip, for
+  platforms and roles that start keepalived themselves. Removing it brings
+  keepalived back.
 
-conflicts: [keepalived]
-overrides:
-  deb:
-    depends: ["solovip (>= ${VERSION})"]
-    provides: ["keepalived (= 1:2.2.7)"]
-    replaces: [keepalived]
-  rpm: # no Obsoletes: an ordinary upgrade would replace keepalived without being asked
-    depends: ["solovip >= ${VERSION}"]
-    provides: ["keepalived = 2.2.7"]
+# keepalived stays installed. A package in its place would be removed by the next role that installs keepalived.
+depends: ["solovip (>= ${VERSION})", keepalived]
 
 contents:
   - {src: ../bin/solovip, dst: /usr/sbin/keepalived, type: symlink}
-  - {src: solovip, dst: /usr/bin/genhash, type: symlink}
-  - {dst: /etc/keepalived, type: dir, file_info: {mode: 0755}}
-  - {src: deploy/systemd/keepalived.service, dst: /usr/lib/systemd/system/keepalived.service}
-  - {src: deploy/systemd/keepalived.service, dst: /usr/share/solovip/keepalived.service}
+  - {src: deploy/systemd/keepalived.service.d/00-stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/00-stand-in.conf}
   - {src: deploy/systemd/keepalived.service.d/stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/stand-in.conf}
   - {src: LICENSE, dst: /usr/share/doc/solovip-keepalived/copyright}
 
 scripts:
+  preinstall: deploy/package/keepalived/install.sh
   postinstall: deploy/package/keepalived/installed.sh
   preremove: deploy/package/keepalived/remove.sh
+  postremove: deploy/package/keepalived/removed.sh

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Before the files of the package are removed. The unit stays enabled, for a keepalived that takes the place of this package.
+# Before the files of the package are removed. The unit stays enabled: removed.sh starts the real keepalived.
 set -e
 case "$1" in
 remove | 0) ;;

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"regexp"
 	"strings"
 	"syscall"
 	"unicode"
@@ -69,11 +70,14 @@ func (k recentKeys) RetrieveWithCredContext(*credentials.CredContext) (credentia
 // IsExpired implements credentials.Provider.
 func (recentKeys) IsExpired() bool { return true }
 
+// comment matches the rest of a line from a # or ; that follows a blank. No key has blanks, so quotes need not be regarded.
+var comment = regexp.MustCompile(`\s[#;].*`)
+
 // parseKeys reads the keys of the only profile, or else those of the default one. The names may also be those of environment variables.
 func parseKeys(text string) credentials.Value {
 	profiles, profile := map[string]map[string]string{}, "default"
 	for line := range strings.Lines(strings.TrimPrefix(text, "\uFEFF")) {
-		line = strings.TrimPrefix(strings.TrimSpace(line), "export ")
+		line = strings.TrimPrefix(strings.TrimSpace(comment.ReplaceAllString(line, "")), "export ")
 		name, value, _ := strings.Cut(line, "=")
 		if name = strings.ToLower(strings.TrimSpace(name)); strings.HasPrefix(line, "[") {
 			profile = strings.Trim(line, "[] ")

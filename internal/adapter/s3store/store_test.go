@@ -153,12 +153,18 @@ func TestKeys(t *testing.T) {
 		want,
 		"\uFEFF[default]\r\naws_access_key_id=id\r\naws_secret_access_key=a/b=",
 		"[backup]\naws_access_key_id=x\naws_secret_access_key=y\n[default]\n" + want,
+		"[default] # production\naws_access_key_id = id ; balancers\naws_secret_access_key = a/b=\t# renewed\n[test]\naws_access_key_id = x\n",
+		"export AWS_ACCESS_KEY_ID='id' # it's ours\r\nexport AWS_SECRET_ACCESS_KEY=a/b=\n  ; aws_session_token = old\n",
 		"[votes]\n# aws_access_key_id = old\n" + want,
 		"export AWS_ACCESS_KEY_ID='id'\nexport AWS_SECRET_ACCESS_KEY=\"a/b=\"\n",
 	} {
 		if got, err := s3store.Keys(write(t, "keys", text)); err != nil || string(got) != want {
 			t.Errorf("%q gives %q, %v", text, got, err)
 		}
+	}
+	const signs = "aws_access_key_id = i;d\naws_secret_access_key = made#up\n"
+	if got, err := s3store.Keys(write(t, "keys", signs)); err != nil || string(got) != signs {
+		t.Errorf("signs inside the keys give %q, %v", got, err)
 	}
 	if _, err := s3store.Keys(write(t, "keys", keyID+":"+secret)); err == nil || strings.Contains(err.Error(), secret) {
 		t.Errorf("a file of another form gives %v", err)

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/solovip/solovip/internal/testing/needs"
+)
+
+// Parts of the files around the statements of testdata/config-test.txt.
+const (
+	beginGlobal   = "global_defs {|enable_script_security|script_user root|"
+	beginInstance = "vrrp_instance V {|interface eth0|virtual_router_id 1|virtual_ipaddress {|10.9.9.100|"
+	beginServer   = beginGlobal + "}|virtual_server 10.9.9.100 80 {|protocol TCP|real_server 10.9.9.2 80 {|"
+	inInstance    = beginGlobal + "}|" + beginInstance + "}|"
+)
+
+// around has the file for each place. @ stands for the statements.
+var around = map[string]string{
+	"top":      inInstance + "}|@",
+	"global":   beginGlobal + "@|}|" + beginInstance + "}|}",
+	"instance": inInstance + "@|}",
+	"address":  beginGlobal + "}|" + beginInstance + "@|}|}",
+	"route":    inInstance + "virtual_routes {|@|}|}",
+	"rule":     inInstance + "virtual_rules {|@|}|}",
+	"script":   beginGlobal + "}|vrrp_script s {|@|}|" + beginInstance + "}|track_script {|s|}|}",
+	"server":   beginServer + "}|@|}",
+	"real":     beginServer + "@|}|}",
+}
+
+// TestConfigTestAsKeepalived: -t fails where that of the real keepalived does, and nowhere else, but for the listed reasons.
+func TestConfigTestAsKeepalived(t *testing.T) {
+	t.Parallel()
+	needs.Programs(t, "keepalived", "ip", "prlimit")
+	needs.Namespaces(t)
+	runtime.LockOSThread() // for good: the thread ends with the test, and so do its namespaces. Subtests would run elsewhere
+	if err := syscall.Unshare(syscall.CLONE_NEWNET | syscall.CLONE_NEWNS); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t sysfs sysfs /sys; ip link add eth0 type veth peer name eth1
+		for link in lo eth0 eth1; do ip link set $link up; done; ip address add 10.9.9.1/24 dev eth0`).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+
+	samples, err := filepath.Glob("../../config/testdata/*.conf")
+	if err != nil || len(samples) == 0 {
+		t.Fatal(samples, err)
+	}
+	for _, file := range samples {
+		if name := filepath.Base(file); name != "track.conf" { // on that one keepalived's test never ends
+			compareTests(t, name, samplesThatDiffer[name], "--config-id=node1", "-f", file)
+		}
+	}
+
+	table, err := os.ReadFile("testdata/config-test.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "k.conf")
+	for line := range strings.Lines(string(table)) {
+		if line[0] == '#' {
+			continue
+		}
+		row, reason, _ := strings.Cut(strings.TrimSpace(line), " => ")
+		text, flags, _ := strings.Cut(row, " WITH ")
+		place, statements, _ := strings.Cut(text, " ")
+		if err := os.WriteFile(file, []byte(strings.ReplaceAll(strings.Replace(around[place], "@", statements, 1)+"|", "|", "\n")), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		compareTests(t, row, reason, append(strings.Fields(flags), "-f", file)...)
+	}
+}
+
+// samplesThatDiffer has the files of config/testdata on which only one of the two tests fails, with the reason.
+var samplesThatDiffer = map[string]string{}
+
+// compareTests runs both tests. Exactly one of them has to fail if there is a reason for that, and else both or none.
+func compareTests(t *testing.T, what, reason string, args ...string) {
+	t.Helper()
+	args = append(args, "-t")
+	theirs := exec.CommandContext(t.Context(), "prlimit", append([]string{"--cpu=10", "--as=1000000000", "--core=0", "keepalived"}, args...)...)
+	theirs.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // after some mistakes it signals its process group
+	ours := child(t, "solovip", args...)
+	ours.Args[0] = "keepalived"
+	theySay, theirErr := theirs.CombinedOutput()
+	weSay, ourErr := ours.CombinedOutput()
+	if differ := (theirErr == nil) != (ourErr == nil); differ != (reason != "") {
+		t.Errorf("%s (reason to differ: %q)\nkeepalived: %v\n%s\nsolovip: %v\n%s", what, reason, theirErr, theySay, ourErr, weSay)
+	}
+}

@@ -1,0 +1,29 @@
+#!/bin/sh
+# After the files of the package are removed: the way back. dpkg also calls it when it undoes something, and at an upgrade.
+set -e
+undivert() { dpkg-divert --package solovip-keepalived "$1" --divert /usr/sbin/keepalived.distrib --remove /usr/sbin/keepalived; }
+case "$1" in
+remove | abort-install) undivert --rename ;;
+0) ;; # rpm.spec has put the program back
+upgrade | abort-upgrade) # $2 is the version that stays. Release 0.3.0 knows of no diversion
+    if dpkg --compare-versions "$2" lt '0.4.0~'; then
+        undivert --no-rename
+        rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
+    fi
+    exit 0
+    ;;
+*) exit 0 ;;
+esac
+mask=/etc/systemd/system/keepalived.service.d/00-stand-in.conf
+[ ! -L $mask ] || rm $mask
+rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
+[ "$1" != abort-install ] && [ -d /run/systemd/system ] || exit 0
+systemctl daemon-reload
+
+if ! /usr/bin/solovip may-keepalived-start; then
+    exit 0 # it has said why
+elif systemctl --quiet is-enabled keepalived.service; then
+    systemctl start keepalived.service || echo "solovip-keepalived: keepalived does not start: journalctl -u keepalived" >&2
+else
+    echo "solovip-keepalived: keepalived is back, and disabled. To start it: systemctl enable --now keepalived"
+fi

@@ -1,0 +1,129 @@
+package stories_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/internal/testing/release"
+)
+
+// Conditions about the unit keepalived.service, for a shell.
+const (
+	unitMain       = "$(systemctl show --value -p MainPID keepalived)"
+	runsSolovip    = "[ /proc/" + unitMain + "/exe -ef /usr/bin/solovip ] && keepalived -v 2>&1 | grep -q solovip"
+	runsKeepalived = "[ /proc/" + unitMain + "/exe -ef /usr/sbin/keepalived ] && [ ! -L /usr/sbin/keepalived ]"
+	hasSwapAddress = "ip -o addr | grep -q 192.168.61.30/"
+)
+
+// installer is a package manager that resolves dependencies.
+type installer struct {
+	name, kind string // kind is how the names of its files end
+	command    string
+	replacing  string // the flag that lets it remove a package that is in the way
+	intact     string // succeeds if the package keepalived is installed, and its program is its own
+	needs      []string
+}
+
+// eachInstaller runs a test with apt and with dnf, on a host on which keepalived holds an address.
+func eachInstaller(t *testing.T, test func(*testing.T, installer, platformHost)) {
+	t.Helper()
+	for _, i := range []installer{
+		{"apt", ".deb", "apt-get -qy -o Dpkg::Options::=--force-confold", "", `dpkg -s keepalived | grep -q "ok installed" && [ -z "$(dpkg-divert --list '*keepalived*')" ]`, []string{"apt-get"}},
+		{"dnf", ".rpm", "dnf -y --releasever=1 --setopt=clean_requirements_on_remove=0", "--allowerasing", "rpm -V keepalived", []string{"dnf", "createrepo_c"}},
+	} {
+		t.Run(i.name, func(t *testing.T) {
+			t.Parallel()
+			needs.Programs(t, i.needs...)
+			h := platformHost{boot(t, installScript, withPackages(t))}
+			if err := os.CopyFS(operator{systemd: h.systemd}.file("/srv"), os.DirFS("testdata/swap")); err != nil {
+				t.Fatal(err)
+			}
+			h.sh(". /srv/" + i.name + ".sh")
+			h.write("/etc/keepalived/keepalived.conf", platformConf)
+			h.sh("systemctl enable --now keepalived")
+			h.await(runsKeepalived + " && " + hasSwapAddress)
+			test(t, i, h)
+		})
+	}
+}
+
+// installs returns the command that installs both packages in a version, or upgrades to it.
+func (i installer) installs(version string) string {
+	return i.command + " install /srv/" + version + i.kind + " /srv/" + version + "-keepalived" + i.kind
+}
+
+// undisturbed runs a script, after which the same process has to run solovip, and to have held the address all the time.
+func (h platformHost) undisturbed(script string) {
+	h.b.t.Helper()
+	h.await(hasSwapAddress)
+	main := h.sh("echo " + unitMain)
+	lost := watchAddress(func() bool { _, err := h.in("sh", "-c", hasSwapAddress); return err == nil })
+	said, err := h.in("sh", "-ec", script)
+	if now := h.sh("echo " + unitMain); lost() || err != nil || now != main {
+		h.b.t.Fatalf("%s fails (%v), lets go of the address, or restarts the unit (process %s, before %s):\n%s", script, err, now, main, said)
+	}
+	h.await(runsSolovip)
+}
+
+// goesBack removes solovip-keepalived, which has to be all that the way back takes.
+func (h platformHost) goesBack(i installer) {
+	h.b.t.Helper()
+	h.sh(i.command + " remove solovip-keepalived")
+	h.await(runsKeepalived + " && " + hasSwapAddress)
+	h.sh(i.intact + " && systemctl is-enabled keepalived && [ ! -e /usr/sbin/keepalived.distrib ]")
+}
+
+// TestPackageSwapLasts: solovip stays in keepalived's place when a role installs keepalived, and when either is updated.
+func TestPackageSwapLasts(t *testing.T) {
+	t.Parallel()
+	eachInstaller(t, func(_ *testing.T, i installer, h platformHost) {
+		h.sh(i.installs("1.0.0"))
+		h.await(runsSolovip)
+		h.undisturbed(i.command + " install keepalived; systemctl enable --now keepalived; systemctl reload keepalived")
+
+		h.sh("mkdir -p /etc/systemd/system/keepalived.service.d")
+		h.write("/etc/systemd/system/keepalived.service.d/override.conf", "[Service]\nCPUWeight=7\n")
+		h.sh(i.command + " install /srv/next/*")
+		h.await(runsSolovip + " && systemctl show -p CPUWeight keepalived | grep -qx CPUWeight=7")
+
+		h.undisturbed(i.installs("1.1.0"))
+		h.goesBack(i)
+
+		h.write("/etc/systemd/system/keepalived.service", "[Service]\nExecStart=/usr/sbin/keepalived -n --config-id own\n[Install]\nWantedBy=multi-user.target\n")
+		h.sh("systemctl reenable keepalived; " + i.installs("1.1.0"))
+		h.await(runsSolovip + " && grep -q config-id /proc/" + unitMain + "/cmdline && " + hasSwapAddress)
+		h.goesBack(i)
+	})
+}
+
+// TestUpgradeOfTheSwap: the package solovip-keepalived of release 0.3.0 took the place of keepalived's, which the upgrade brings back.
+func TestUpgradeOfTheSwap(t *testing.T) {
+	t.Parallel()
+	source, err := release.Release{Commit: "905f750c9b41f9bad845761c2d3714b6598283a7"}.Source(t.Context())
+	if errors.Is(err, release.ErrNoHistory) {
+		t.Skip(err)
+	}
+	nfpm, absErr := filepath.Abs("../../bin/nfpm") // `make package` installs it
+	if err := errors.Join(err, absErr); err != nil {
+		t.Fatal(err)
+	}
+	eachInstaller(t, func(t *testing.T, i installer, h platformHost) {
+		former := "/srv/0.3.0-keepalived" + i.kind
+		pack := exec.CommandContext(t.Context(), nfpm, "package", "-f", "deploy/package/keepalived/nfpm.yaml", "-t", operator{systemd: h.systemd}.file(former))
+		pack.Dir, pack.Env = source, []string{"VERSION=0.3.0"}
+		if out, err := pack.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		h.sh(strings.Join([]string{i.command, "install", i.replacing, "/srv/1.0.0" + i.kind, former, "; systemctl enable --now keepalived"}, " "))
+		h.await(runsSolovip)
+		h.undisturbed(i.installs("1.1.0"))
+		h.sh("systemctl is-enabled keepalived; systemctl restart keepalived")
+		h.undisturbed(i.command + " install keepalived")
+		h.goesBack(i)
+	})
+}
