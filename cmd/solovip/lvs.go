@@ -22,6 +22,7 @@ func lvsCommand() *cli.Command {
 		Name: "lvs",
 		Subcommands: []*cli.Command{
 			lvsListCommand(),
+			lvsCheckCommand(),
 			lvsDrainCommand(),
 			lvsWeightCommand(),
 			lvsOperateCommand("disable", lvs.Disable),

@@ -130,10 +130,12 @@ func joinCommand() *cli.Command {
 			if err != nil {
 				return cli.Exit(err, exitUsage)
 			}
+			c.App.Reader = bufio.NewReader(c.App.Reader) // one buffer for the answers to all questions
 			return h.Join(c.Context, provision.JoinOptions{
 				Token: token, Ticket: ticket, KeepalivedConf: c.String("config"), ConfChosen: c.IsSet("config"), Check: checkStart,
 				Status:  func(ctx context.Context) (status.Snapshot, error) { return snapshotAt(ctx, h.RunDir) },
 				Confirm: func(question string) bool { return c.Bool("yes") || agreed(c, question) },
+				Insist:  func(question string) bool { return agreed(c, question) },
 			})
 		}),
 	}

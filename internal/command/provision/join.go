@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/command/trial"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
@@ -32,6 +33,7 @@ type JoinOptions struct {
 
 	Status  func(context.Context) (status.Snapshot, error) // queries the local node
 	Confirm func(question string) bool                     // asks the operator before a start or restart
+	Insist  func(question string) bool                     // the same, where "do not ask" must not count as yes
 	Check   func(*config.Site, *config.Report, string)     // adds what would keep the named node from starting
 }
 
@@ -69,6 +71,11 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
 	if err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx)); err != nil {
 		return err
+	}
+	if !j.runs {
+		if err := j.confirmDrops(trial.Run(ctx, j.cfg)); err != nil {
+			return err
+		}
 	}
 	moves := !standalone && (!sameCluster || opt.Ticket == nil && differs(h.ca(), j.got.CA))
 	if moves {

@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/command/trial"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -61,6 +62,21 @@ func (j joiner) checkNothingIsLost(ctx context.Context) error {
 			strings.Join(lost, ", "), j.opt.KeepalivedConf, j.conf())
 	}
 	return nil
+}
+
+// confirmDrops shows what the checks of the virtual servers have found. It returns an error if solovip would take real servers out that
+// get traffic now, unless the operator wants that.
+func (j joiner) confirmDrops(found trial.Report) error {
+	if len(found.Pools) == 0 {
+		return nil
+	}
+	dropped := found.Dropped()
+	j.progress("%s%s", dropped.Table(), strings.TrimSuffix(found.Summary(), "\n"))
+	if len(dropped.Pools) == 0 || j.opt.Insist("These real servers get traffic now, and would get none from solovip. Go on?") {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: solovip would drop real servers that get traffic now. Mend them or their checks until `solovip lvs check %s` "+
+		"names none, or answer y; --yes does not answer this question", j.opt.KeepalivedConf)
 }
 
 // lacking returns the VIPs and virtual servers that only the old configuration has.

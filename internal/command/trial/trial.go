@@ -1,0 +1,124 @@
+package trial
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/solovip/solovip/checks/probe"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/lvs"
+	"github.com/solovip/solovip/lvs/settings"
+)
+
+// mostAtOnce is how many checks run at the same time. The others wait, and their timeouts have not begun yet.
+const mostAtOnce = 128
+
+// Run makes each check once. It blocks until all have ended, which ctx makes them do at once.
+func Run(ctx context.Context, cfg *config.Config) Report {
+	table, err := kernelTable(ctx, cfg.Process.IPVS)
+	report := against(ctx, cfg, table)
+	report.Unread = err
+	return report
+}
+
+// against makes the checks, and compares them with a table; nil: there is none.
+func against(ctx context.Context, cfg *config.Config, table lvs.Table) Report {
+	plan := settings.New(cfg)
+	outcomes := make(map[lvs.CheckID]*probe.Outcome, len(plan.Checks))
+	var running errgroup.Group
+	running.SetLimit(mostAtOnce)
+	for id, c := range plan.Checks {
+		outcome := new(probe.Outcome)
+		outcomes[id] = outcome
+		running.Go(func() error {
+			*outcome = attempt(ctx, c)
+			return nil
+		})
+	}
+	_ = running.Wait() // none returns an error
+	report := Report{HasTable: table != nil}
+	known := configured(plan.LVS.Servers)
+	for _, v := range plan.LVS.Servers {
+		pool := Pool{Name: v.Name}
+		for _, r := range v.Reals {
+			s := judge(r, plan.Checks, outcomes)
+			s.InTable, s.Weight = weightIn(table, v.Keys, r.Addr, r.Forwarding.Method)
+			pool.Servers = append(pool.Servers, s)
+		}
+		pool.Servers = append(pool.Servers, strangers(table, v.Keys, known)...)
+		report.Pools = append(report.Pools, pool)
+	}
+	return report
+}
+
+// judge returns what the outcomes of its checks mean for a real server in a daemon that has just started.
+func judge(r lvs.RealServer, checks map[lvs.CheckID]virtual.Checker, outcomes map[lvs.CheckID]*probe.Outcome) Server {
+	s := Server{Addr: r.Addr, Verdict: Up}
+	for _, use := range r.Checks {
+		o, check := outcomes[use.ID], checks[use.ID].Check
+		if o.OK {
+			continue
+		}
+		s.Why = append(s.Why, check.Keyword()+": "+o.Why)
+		if _, bfd := check.(virtual.BFDCheck); o.Unknown && (bfd || !use.Alpha) {
+			s.Verdict = min(s.Verdict, Unchecked)
+		} else {
+			s.Verdict = Down
+		}
+	}
+	return s
+}
+
+// attempt makes one check, with all its pages.
+func attempt(ctx context.Context, c virtual.Checker) probe.Outcome {
+	switch check := c.Check.(type) {
+	case virtual.BFDCheck:
+		return probe.Outcome{Unknown: true, Why: "only a running node has BFD sessions"}
+	case virtual.FileCheck:
+		check.File.Init = nil // nothing is written
+		c.Check = check
+		return watch(ctx, c)
+	case virtual.BrokenCheck:
+		return watch(ctx, c)
+	case virtual.HTTPCheck:
+		for _, u := range check.URLs {
+			check.URLs = []virtual.URL{u}
+			c.Check = check
+			if o := ask(ctx, c); !o.OK {
+				return o
+			}
+		}
+		return probe.Outcome{OK: true}
+	case virtual.TCPCheck, virtual.SMTPCheck, virtual.DNSCheck, virtual.MiscCheck, virtual.UDPCheck, virtual.PingCheck:
+	}
+	return ask(ctx, c)
+}
+
+// ask makes one attempt.
+func ask(ctx context.Context, c virtual.Checker) probe.Outcome {
+	p, err := probe.New(c)
+	if err != nil {
+		return probe.Outcome{Why: err.Error()}
+	}
+	ctx, cancel := context.WithTimeout(ctx, probe.Limit(c))
+	defer cancel()
+	return p.Probe(ctx)
+}
+
+// watch returns the first outcome of a checker that reports by itself, which it does at once.
+func watch(ctx context.Context, c virtual.Checker) probe.Outcome {
+	w, err := probe.NewWatcher(c, probe.Options{})
+	if err != nil {
+		return probe.Outcome{Why: err.Error()}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	outcome := probe.Outcome{Unknown: true, Why: "interrupted"}
+	w.Watch(ctx, func(o probe.Outcome) {
+		outcome = o
+		cancel()
+	})
+	return outcome
+}
