@@ -92,7 +92,7 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 		}
 	}
 	if a.Interface == loopback && prefix.Addr().Is4() && !prefix.Addr().IsLoopback() && !prefix.IsSingleIP() {
-		l.Warn(n.Words[0], "write "+prefix.Addr().String()+"/32", "on lo all of %v is local: while this host has the address, it cannot reach any other host there", prefix.Masked())
+		l.Advise(n.Words[0], "write "+prefix.Addr().String()+"/32", "on lo all of %v is local: while this host has the address, it cannot reach any other host there", prefix.Masked())
 	}
 	return a, true
 }
@@ -211,18 +211,18 @@ func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 		l.Warn(name, "remove it", "%s answers at once, without duplicate address detection: %s is ignored", a.Prefix.Addr(), name.Text)
 	case "preferred_lft":
 		if a.Prefix.Addr().Is6() && value.Text != "0" {
-			l.Warn(name, "let programs that have to use the address as their source bind to it", "preferred_lft has no effect: by default the host uses its own addresses as the source")
+			l.Advise(name, "let programs that have to use the address as their source bind to it", "preferred_lft has no effect: by default the host uses its own addresses as the source")
 		}
 	case "noprefixroute":
 		if !a.Prefix.IsSingleIP() { // otherwise there is no such route
-			l.Warn(name, fmt.Sprintf("write %s/%d, which adds no route either", a.Prefix.Addr(), a.Prefix.Addr().BitLen()), "noprefixroute has no effect: the host gets a route to %s with %s", a.Prefix.Masked(), a.Prefix.Addr())
+			l.Advise(name, fmt.Sprintf("write %s/%d, which adds no route either", a.Prefix.Addr(), a.Prefix.Addr().BitLen()), "noprefixroute has no effect: the host gets a route to %s with %s", a.Prefix.Masked(), a.Prefix.Addr())
 		}
 	case "no_track": // an address that somebody removes is put back all the same
 		a.Untracked = true
 	default:
 		switch {
 		case slices.Contains(addressOptions, name.Text):
-			l.Warn(name, "remove it", "%s is held, but its option %s has no effect", a.Prefix.Addr(), name.Text)
+			l.Advise(name, "remove it", "%s is held, but its option %s has no effect", a.Prefix.Addr(), name.Text)
 		case isAddress(name.Text):
 			second, _ := netip.ParseAddr(name.Text) // not valid with a prefix length
 			if isMask(second) {

@@ -38,7 +38,7 @@ func (l *loader) readAgent(f *Fencing, block *syntax.Node) {
 		}
 	}
 	if err := l.opt.Program(a.Name, ""); err != nil {
-		l.Warn(name, "install it on the nodes, or write its full path", "agent %s: %v", a.Name, err)
+		l.Advise(name, "install it on the nodes, or write its full path", "agent %s: %v", a.Name, err)
 	}
 	l.OwnProgram(name, "agent "+a.Name, []string{a.Name})
 	f.Agents = append(f.Agents, a)

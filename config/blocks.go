@@ -136,7 +136,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 	const remedy = "write node NAME ADDRESS for each balancer"
 	switch {
 	case nodes == 1 && (l.leases || c.Quorum || l.cfg.Bucket != nil): // one node is left of a cluster, for example while a machine is replaced
-		l.Warn(name, remedy, "cluster %s has 1 node: nobody can take over from it", quote(c.Name))
+		l.Advise(name, remedy, "cluster %s has 1 node: nobody can take over from it", quote(c.Name))
 	case nodes == 1:
 		l.Fail(name, remedy+"; if this is the last node of a cluster in mode quorum, write mode quorum", "cluster %s has 1 node, but needs at least two", quote(c.Name))
 	case nodes == 0:
@@ -149,7 +149,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 	case c.KeyFile != "" && c.Insecure:
 		l.Fail(name, "remove one of the two", "cluster %s has a key_file and insecure on", quote(c.Name))
 	case c.Insecure:
-		l.Warn(name, "make a key with `solovip keygen` and name it by key_file", "the mesh is not encrypted: anybody who can reach its port can forge evidence")
+		l.Advise(name, "make a key with `solovip keygen` and name it by key_file", "the mesh is not encrypted: anybody who can reach its port can forge evidence")
 	}
 }
 
@@ -277,7 +277,7 @@ func (l *loader) readEndpoint(wit *Witness, w syntax.Word) {
 		l.Fail(w, "remove one of the two", "endpoints %s is given twice", quote(w.Text))
 	default:
 		if u.Scheme == "http" {
-			l.Warn(w, "use https, with ca_file, cert_file and cert_key_file", "the connection to the witness is not encrypted: anybody who can reach the witness can take any claim")
+			l.Advise(w, "use https, with ca_file, cert_file and cert_key_file", "the connection to the witness is not encrypted: anybody who can reach the witness can take any claim")
 		}
 		wit.Endpoints = append(wit.Endpoints, strings.TrimRight(w.Text, "/"))
 	}

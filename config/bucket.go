@@ -54,7 +54,7 @@ func (l *loader) readBucket(block *syntax.Node) {
 			if b.URL, err = BucketURL(w.Text); err != nil {
 				l.Fail(w, form, "%v", err)
 			} else if strings.HasPrefix(b.URL, "http:") {
-				l.Warn(w, "use https", "the connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold")
+				l.Advise(w, "use https", "the connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold")
 			}
 		case "region":
 			if l.plainName(w, "region") {
@@ -87,6 +87,6 @@ func (l *loader) finishBucket() {
 	case l.cfg.Fencing.Gate == GateLifetime:
 		l.Fail(b.head, "write gate on, with nf_tables in the kernel", "bucket does not work with gate lifetime: an address would end too late for its timing")
 	case len(c.Nodes) != 2 || len(c.Witnesses) > 0:
-		l.Warn(b.head, "remove the bucket block", "the bucket has no vote: it is for two nodes without a witness")
+		l.Advise(b.head, "remove the bucket block", "the bucket has no vote: it is for two nodes without a witness")
 	}
 }

@@ -231,7 +231,7 @@ func (l *loader) crossClaims() {
 		}
 	}
 	if len(names) > quorumClaims && l.cfg.Permits() && l.cfg.Witness == nil {
-		l.Warn(names[quorumClaims], "add a witness block, with which one renewal serves all claims, or put instances that may move together into a vrrp_sync_group",
+		l.Advise(names[quorumClaims], "add a witness block, with which one renewal serves all claims, or put instances that may move together into a vrrp_sync_group",
 			"mode quorum renews each claim by messages of its own: with more than %d claims they may come too late, and nobody holds", quorumClaims)
 	}
 	for i, name := range names {

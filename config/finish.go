@@ -51,7 +51,7 @@ func (l *loader) finishElection(d *draft) {
 		}
 	case d.State == "MASTER":
 		d.Priority = 255
-		l.Warn(d.state, "write a priority", "state MASTER without a priority: keepalived makes the instance the address owner, with priority 255")
+		l.Advise(d.state, "write a priority", "state MASTER without a priority: keepalived makes the instance the address owner, with priority 255")
 	default:
 		d.Priority = 100
 	}
@@ -108,12 +108,12 @@ func (l *loader) finishVersion(d *draft) {
 		d.AuthAH = false
 		l.Warn(d.auth, "write auth_pass and up to 8 characters", "authentication without a password: the block is ignored")
 	case d.family.Is6() && d.AuthAH:
-		l.Warn(d.auth, "remove the block", "auth_type AH does not work over IPv6: the block is ignored, as in keepalived")
+		l.Advise(d.auth, "remove the block", "auth_type AH does not work over IPv6: the block is ignored, as in keepalived")
 		d.AuthPass, d.AuthAH = "", false
 	case d.family.Is6() && d.authPass:
 		l.Fail(d.auth, "remove the authentication block on all nodes", "version 2 over IPv6 has no place for a password: keepalived nodes reject each other's adverts, and all of them hold the addresses")
 	case !d.authPass && !d.AuthAH && d.AuthPass != "":
-		l.Warn(d.auth, "write auth_type PASS", "auth_pass without auth_type PASS: adverts have no authentication")
+		l.Advise(d.auth, "write auth_type PASS", "auth_pass without auth_type PASS: adverts have no authentication")
 		d.AuthPass = ""
 	}
 }
@@ -143,7 +143,7 @@ func (l *loader) finishTransport(d *draft) {
 		d.UnicastSrc = netip.Addr{}
 	}
 	if d.UnicastSrc.IsValid() && slices.Contains(d.UnicastPeers, d.UnicastSrc) {
-		l.Warn(d.unicast, "write the other nodes' addresses in unicast_peer, and this one's in unicast_src_ip", "%s is both the source of adverts and a peer: the node would receive its own adverts", d.UnicastSrc)
+		l.Advise(d.unicast, "write the other nodes' addresses in unicast_peer, and this one's in unicast_src_ip", "%s is both the source of adverts and a peer: the node would receive its own adverts", d.UnicastSrc)
 	}
 	if len(d.UnicastPeers) > 0 && !d.UnicastSrc.IsValid() {
 		d.UnicastSrc = d.McastSrc

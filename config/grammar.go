@@ -126,11 +126,11 @@ func (l *loader) reportIdle() {
 			}
 		}
 		if len(keywords) > 1 {
-			l.Warn(words[0], remedy, "%s have no effect: %s", strings.Join(keywords, ", "), loss)
+			l.Advise(words[0], remedy, "%s have no effect: %s", strings.Join(keywords, ", "), loss)
 			continue
 		}
 		for _, w := range words { // the report counts them
-			l.Warn(w, remedy, "%s has no effect: %s", w.Text, loss)
+			l.Advise(w, remedy, "%s has no effect: %s", w.Text, loss)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (l *loader) checkWords(n *syntax.Node, r row, section string) bool {
 	l.checkNext(n, r, section)
 	switch {
 	case r.args == "+" && len(args) == 0:
-		l.Warn(n.Behind(), "write a value after it, or remove it", "%s without a value: it is ignored", r.keyword)
+		l.Advise(n.Behind(), "write a value after it, or remove it", "%s without a value: it is ignored", r.keyword)
 		return false
 	case r.args == "1" && len(args) == 0:
 		what := "a value"
@@ -209,7 +209,7 @@ func (l *loader) checkWords(n *syntax.Node, r row, section string) bool {
 	case r.args == "0" && len(args) == 1 && !n.Block && reading.Off(strings.ToLower(args[0].Text)):
 		l.Flag(n)
 	case r.args == "0" && len(args) > 0 && !isKeyword(section, args[0]): // otherwise checkNext has reported it
-		l.Warn(args[0], "remove it", "%s takes no value: %s is ignored", r.keyword, quote(args[0].Text))
+		l.Advise(args[0], "remove it", "%s takes no value: %s is ignored", r.keyword, quote(args[0].Text))
 	case r.keyword == "vrrp_sync_group" && len(args) > 1:
 		l.Warn(args[1], "one name, without blanks or in double quotes", "vrrp_sync_group takes one name: the group is ignored, as in keepalived")
 		return false

@@ -193,7 +193,7 @@ func (l *loader) guardCommand(n *syntax.Node) reading.Command {
 		l.Fail(more[0], c.QuoteAll(n.Keyword()), "%s takes one command", n.Keyword())
 	}
 	if err := l.opt.Program(c.Args[0], ""); err != nil {
-		l.Warn(n.Args()[0], "write its full path; it must exist and be executable on the nodes", "%s %s: %v", n.Keyword(), syntax.Brief(c.Args[0]), err)
+		l.Advise(n.Args()[0], "write its full path; it must exist and be executable on the nodes", "%s %s: %v", n.Keyword(), syntax.Brief(c.Args[0]), err)
 	}
 	l.OwnProgram(n.Args()[0], n.Keyword(), c.Args)
 	return c

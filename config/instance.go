@@ -103,7 +103,7 @@ func (d *draft) hasAll(block *syntax.Node) bool {
 // twice warns if a keyword is repeated with another value.
 func (l *loader) twice(before syntax.Word, n *syntax.Node) {
 	if !before.Pos.IsZero() && before.Text != n.Args()[0].Text {
-		l.Warn(n.Head(), "remove one of the two", "%s is given twice: the last one is used", n.Keyword())
+		l.Advise(n.Head(), "remove one of the two", "%s is given twice: the last one is used", n.Keyword())
 	}
 }
 
@@ -189,7 +189,7 @@ func (l *loader) readTransport(d *draft, n *syntax.Node) bool {
 		}
 		a = l.withoutZone(w, a)
 		if a.IsMulticast() && n.Keyword() != "mcast_dst_ip" {
-			l.Warn(w, "write an address of this host, or remove it", "%s %s is a multicast address, which no host can have: it is ignored", n.Keyword(), a)
+			l.Advise(w, "write an address of this host, or remove it", "%s %s is a multicast address, which no host can have: it is ignored", n.Keyword(), a)
 			return
 		}
 		if !a.IsMulticast() && !d.fits(a) {
@@ -344,7 +344,7 @@ func (l *loader) readAuth(d *draft, n *syntax.Node) {
 			l.Mistake(Warning, w, "write only the first 8 characters", "auth_pass is longer than 8 characters: the rest is cut off, as in keepalived")
 		}
 		if w.Quoted && len(n.Args()) > 1 && n.Args()[1].Glued || !w.Quoted && len(n.Args()) > 1 {
-			l.Warn(n.Args()[1], "put a password with blanks in double quotes", "auth_pass is one word: the text after it is ignored")
+			l.Advise(n.Args()[1], "put a password with blanks in double quotes", "auth_pass is one word: the text after it is ignored")
 		}
 	}
 }

@@ -199,7 +199,7 @@ func (l *loader) dropRepeated(nodes []*syntax.Node) []*syntax.Node {
 		}
 		if file := n.Pos().File; !told[file] {
 			told[file] = true
-			l.Warn(n.Head(), "include it once: a pattern also matches a file that is included by its name", "%s is read twice: the second time changes nothing", file)
+			l.Advise(n.Head(), "include it once: a pattern also matches a file that is included by its name", "%s is read twice: the second time changes nothing", file)
 		}
 		return true
 	})

@@ -100,7 +100,7 @@ func (l *loader) mailbox(w syntax.Word, effect string) (string, bool) {
 	}
 	a, err := mail.ParseAddress(text)
 	if err != nil {
-		l.Warn(w, "write an address as ops@example.com", "%s is not a mail address: %s", quote(w.Text), effect)
+		l.Advise(w, "write an address as ops@example.com", "%s is not a mail address: %s", quote(w.Text), effect)
 		return "", false
 	}
 	return a.Address, true
@@ -156,7 +156,7 @@ func (l *loader) readMailBlock(block *syntax.Node) {
 		l.Fail(block.Head(), "write username too", "password_file without username")
 	}
 	if m.Relay == "" {
-		l.Warn(block.Head(), "write smtp_server in global_defs", "mail without smtp_server: no mail is sent")
+		l.Advise(block.Head(), "write smtp_server in global_defs", "mail without smtp_server: no mail is sent")
 	}
 }
 
@@ -182,6 +182,6 @@ func (l *loader) readAlert(c *Cluster, n *syntax.Node, w syntax.Word) {
 	if c.AlertMail = w.Text == "smtp" && len(n.Args()) == 1; !c.AlertMail {
 		c.Alert = l.guardCommand(n)
 	} else if m := l.cfg.Global.Mail; m.Relay == "" || len(m.To) == 0 {
-		l.Warn(w, "write smtp_server and notification_email into global_defs", "there is no relay or no recipient: this host tells nobody about incidents")
+		l.Advise(w, "write smtp_server and notification_email into global_defs", "there is no relay or no recipient: this host tells nobody about incidents")
 	}
 }

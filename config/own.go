@@ -97,7 +97,7 @@ func (l *loader) readOwn(n *syntax.Node) bool {
 		if w := n.Args()[0]; strings.HasPrefix(w.Text, "/") {
 			p.SaveDir = w.Text
 		} else {
-			l.Warn(w, "write its full path", "%s %s: this is relative to the directory in which the daemon was started: nothing is saved", n.Keyword(), quote(w.Text))
+			l.Advise(w, "write its full path", "%s %s: this is relative to the directory in which the daemon was started: nothing is saved", n.Keyword(), quote(w.Text))
 		}
 	default:
 		return l.readFavour(n)
@@ -110,7 +110,7 @@ func (l *loader) readNamespace(n *syntax.Node, to *own.Network) {
 	if args := n.Args(); len(args) > 0 {
 		name = args[0].Text
 		if name == "." || name == ".." || strings.Contains(name, "/") {
-			l.Warn(args[0], "write a name that `ip netns list` shows", "%s %s is not the name of a namespace: it is ignored", n.Keyword(), quote(name))
+			l.Advise(args[0], "write a name that `ip netns list` shows", "%s %s is not the name of a namespace: it is ignored", n.Keyword(), quote(name))
 			return
 		}
 	}

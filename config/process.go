@@ -30,7 +30,7 @@ const maxProcessDelay = time.Hour
 func (l *loader) readProcess(block *syntax.Node) {
 	name := block.Args()[0]
 	if slices.ContainsFunc(l.cfg.TrackProcesses, func(p TrackProcess) bool { return p.Name == name.Text }) {
-		l.Warn(name, "rename one of the two, or remove it", "vrrp_track_process %s is defined twice: the first one is used", quote(name.Text))
+		l.Advise(name, "rename one of the two, or remove it", "vrrp_track_process %s is defined twice: the first one is used", quote(name.Text))
 		return
 	}
 	p := TrackProcess{Name: name.Text, Least: -1, Most: math.MaxInt, Pos: name.Pos}
@@ -58,7 +58,7 @@ func (l *loader) readProcess(block *syntax.Node) {
 		p.Most = math.MaxInt
 	}
 	if p.Pattern.ByName() && len(p.Pattern.Command) > processes.MaxName {
-		l.Warn(command, "write its first 15 characters: "+p.Pattern.Command[:processes.MaxName], "the kernel only keeps 15 characters of the name of a process: none will ever match %s", quote(command.Text))
+		l.Advise(command, "write its first 15 characters: "+p.Pattern.Command[:processes.MaxName], "the kernel only keeps 15 characters of the name of a process: none will ever match %s", quote(command.Text))
 	}
 	l.cfg.TrackProcesses = append(l.cfg.TrackProcesses, p)
 }

@@ -83,7 +83,7 @@ func (l *loader) readRoute(r *routeDraft, w *words) bool {
 				return false
 			}
 		case slices.Contains(routeMissing, name.Text):
-			l.Warn(name, "set the route in a notify script", "%s is not supported yet: the route is ignored", name.Text)
+			l.Advise(name, "set the route in a notify script", "%s is not supported yet: the route is ignored", name.Text)
 			return false
 		case slices.Contains(routeFlags, name.Text):
 			routeFlag(r, name.Text)

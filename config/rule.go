@@ -84,7 +84,7 @@ func (l *loader) readRule(r *ruleDraft, w *words) bool {
 		case "l3mdev":
 			r.L3MDev = true
 		case "nat", "tunnel-id":
-			l.Warn(name, "set the rule in a notify script", "%s is not supported yet: the rule is ignored", name.Text)
+			l.Advise(name, "set the rule in a notify script", "%s is not supported yet: the rule is ignored", name.Text)
 			return false
 		default:
 			if !slices.Contains(ruleOptions, name.Text) {
@@ -102,7 +102,7 @@ func (l *loader) readRule(r *ruleDraft, w *words) bool {
 		}
 	}
 	if r.SuppressGroup+r.SuppressLength > 0 && r.Table > 255 {
-		l.Warn(w.Word, "use a table with a number up to 255", "suppress_ only works with tables up to 255: the rule is ignored")
+		l.Advise(w.Word, "use a table with a number up to 255", "suppress_ only works with tables up to 255: the rule is ignored")
 		return false
 	}
 	return true

@@ -20,7 +20,7 @@ const maxScriptWeight = 1<<31 - 1
 func (l *loader) readScript(block *syntax.Node) {
 	name := block.Args()[0]
 	if slices.ContainsFunc(l.cfg.Scripts, func(s Script) bool { return s.Name == name.Text }) {
-		l.Warn(name, "rename one of the two, or remove it", "vrrp_script %s is defined twice: the first one is used", quote(name.Text))
+		l.Advise(name, "rename one of the two, or remove it", "vrrp_script %s is defined twice: the first one is used", quote(name.Text))
 		return
 	}
 	s := Script{Name: name.Text, Interval: time.Second, Rise: 1, Fall: 1, Pos: name.Pos}
@@ -103,7 +103,7 @@ func (l *loader) scriptCommand(n *syntax.Node) (reading.Command, bool) {
 		return c, false
 	}
 	if len(more) > 0 {
-		l.Warn(more[0], c.QuoteAll(n.Keyword()), "this is not part of the command: keepalived runs %s without it", c)
+		l.Advise(more[0], c.QuoteAll(n.Keyword()), "this is not part of the command: keepalived runs %s without it", c)
 	}
 	return c, true
 }

@@ -42,11 +42,11 @@ func (l *loader) readSigning(d *draft, block *syntax.Node) {
 		case "mode":
 			mode, known := map[string]vrrp.SigningMode{"enforce": vrrp.Enforce, "permissive": vrrp.Permissive, "receive-only": vrrp.ReceiveOnly}[w.Text]
 			if d.signing.mode, d.Signing.Mode = w, mode; !known {
-				l.Mistake(Warning, w, "write enforce, permissive or receive-only", "unknown mode %s: enforce is used", quote(w.Text))
+				l.Warn(w, "write enforce, permissive or receive-only", "unknown mode %s: enforce is used", quote(w.Text))
 			}
 		case "anti_replay":
 			if d.Signing.Monotonic = w.Text == "monotonic"; !d.Signing.Monotonic && w.Text != "time" {
-				l.Mistake(Warning, w, "write time or monotonic", "unknown anti_replay %s: time is used", quote(w.Text))
+				l.Warn(w, "write time or monotonic", "unknown anti_replay %s: time is used", quote(w.Text))
 			}
 		case "time_window":
 			if v, ok := l.Number(Warning, n.Keyword(), w, narrowestWindow, widestWindow, "it is ignored"); ok {
@@ -73,13 +73,13 @@ func (l *loader) readKey(d *draft, n *syntax.Node) {
 	switch {
 	case !ok:
 	case d.signing.given[number]:
-		l.Warn(args[0], "give each key a number of its own", "key %d is given twice: the first one is used, as in keepalived", number)
+		l.Advise(args[0], "give each key a number of its own", "key %d is given twice: the first one is used, as in keepalived", number)
 	case len(args) == 1:
 		ok = false
 		l.Fail(n.Behind(), keyRemedy, "key %d has no value", number)
 	default:
 		if len(args) > 2 {
-			l.Warn(args[2], "put a key with blanks in double quotes", "key %d is one word: the text after it is ignored", number)
+			l.Advise(args[2], "put a key with blanks in double quotes", "key %d is one word: the text after it is ignored", number)
 		}
 		d.Signing.Keys[number], ok = l.key(number, args[1])
 	}
@@ -89,7 +89,7 @@ func (l *loader) readKey(d *draft, n *syntax.Node) {
 // dropAuthentication removes the authentication of an instance with auth_hmac, before anything depends on it.
 func (l *loader) dropAuthentication(d *draft) {
 	if d.Signing != nil && !d.auth.Pos.IsZero() {
-		l.Warn(d.auth, "remove the block on all nodes", "authentication is ignored beside auth_hmac, as in keepalived")
+		l.Advise(d.auth, "remove the block on all nodes", "authentication is ignored beside auth_hmac, as in keepalived")
 		d.auth = syntax.Word{}
 	}
 }
@@ -112,14 +112,14 @@ func (l *loader) finishSigning(d *draft) {
 	}
 	if d.Strict && s.Mode != vrrp.Enforce {
 		s.Mode = vrrp.Enforce
-		l.Warn(d.signing.mode, "remove it or vrrp_strict", "vrrp_strict does not allow mode %s: enforce is used", d.signing.mode.Text)
+		l.Advise(d.signing.mode, "remove it or vrrp_strict", "vrrp_strict does not allow mode %s: enforce is used", d.signing.mode.Text)
 	}
 	if s.Window == 0 {
 		s.Window = min(max(3*d.AdvertInt.Truncate(time.Second), usualWindow), widestWindow*time.Second)
 	}
 	s.Peers = d.UnicastPeers
 	if d.family.Is6() && len(d.Addresses) > maxSigned6 {
-		l.Warn(d.signing.block, "move the others to virtual_ipaddress_excluded on all nodes, so that all advertise the same ones",
+		l.Advise(d.signing.block, "move the others to virtual_ipaddress_excluded on all nodes, so that all advertise the same ones",
 			"with auth_hmac an advert has room for %d IPv6 addresses: the others count as excluded", maxSigned6)
 	}
 }

@@ -39,7 +39,7 @@ func (l *loader) key(number uint8, w syntax.Word) (vrrp.Key, bool) {
 		}
 		text = strings.TrimRight(read.text, "\r\n")
 	} else if _, err := l.opt.stat(text); err == nil {
-		l.Warn(w, "write file: before the path", "key %d is this text itself, not what the file of that name has", number)
+		l.Advise(w, "write file: before the path", "key %d is this text itself, not what the file of that name has", number)
 	}
 	if digits, is := strings.CutPrefix(text, "hex:"); is {
 		if last := len(digits) - 1; len(digits)%2 == 1 { // as in keepalived, an odd digit is a byte of its own
@@ -76,7 +76,7 @@ func (l *loader) keyFile(w syntax.Word, file string) keyFile {
 		text, err = fs.ReadFile(l.opt.files(), file[1:])
 		read.text, l.cfg.KeyFiles = string(text), append(l.cfg.KeyFiles, file)
 		if info.Mode().Perm()&0o077 != 0 && !strings.HasPrefix(file, credentials) { // systemd's access lists look like rights of the group
-			l.Warn(w, "chmod 600 "+file, "other users than its owner have rights to the file of a key")
+			l.Advise(w, "chmod 600 "+file, "other users than its owner have rights to the file of a key")
 		}
 	}
 	if pe, ok := errors.AsType[*fs.PathError](err); ok {

@@ -62,7 +62,7 @@ func (l *loader) readOCF(a *ocf.Agent, block *syntax.Node, w syntax.Word) {
 	}
 	a.Provider, a.Type = named.Provider, named.Type
 	if err := l.opt.Program(a.Path(), ""); err != nil {
-		l.Warn(w, "install the package resource-agents on the nodes", "the agent %s: %v", a.Path(), err)
+		l.Advise(w, "install the package resource-agents on the nodes", "the agent %s: %v", a.Path(), err)
 	}
 	for _, n := range l.Good(block) {
 		switch name, args := n.Head(), n.Args(); {

@@ -79,7 +79,7 @@ func (l *loader) readTrackGroup(block *syntax.Node) {
 		for _, n := range l.Good(list) {
 			for _, w := range n.Words {
 				if !slices.Contains(names, w.Text) {
-					l.Warn(w, reading.DidYouMean(w.Text, names), "there is no vrrp_instance %s: it is not added to the group", quote(w.Text))
+					l.Advise(w, reading.DidYouMean(w.Text, names), "there is no vrrp_instance %s: it is not added to the group", quote(w.Text))
 					continue
 				}
 				g.instances = append(g.instances, w.Text)

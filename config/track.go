@@ -209,7 +209,7 @@ func (l *loader) finishProcessTracks(d *draft, list []trackDraft) {
 			t.Weight, t.Reverse = p.Weight, p.Reverse
 		}
 		if t.Weight != 0 && d.Priority == 255 {
-			l.Warn(t.word, "write weight 0 after it, so that its failure is FAULT", "the priority of %s does not change: the process %s has no effect", owner, quote(t.Name))
+			l.Advise(t.word, "write weight 0 after it, so that its failure is FAULT", "the priority of %s does not change: the process %s has no effect", owner, quote(t.Name))
 			continue
 		}
 		d.TrackProcs = append(d.TrackProcs, t.Track)

@@ -69,7 +69,7 @@ func mayName(text string) bool { return len(text) <= maxLabel && !strings.Contai
 func (l *loader) linkPrefix(w syntax.Word) string {
 	const most = maxLabel - len("9.255")
 	if len(w.Text) > most || w.Text == "" {
-		l.Warn(w, fmt.Sprintf("write at most %d characters", most), "%s is too long for names of interfaces: it is ignored", quote(w.Text))
+		l.Advise(w, fmt.Sprintf("write at most %d characters", most), "%s is too long for names of interfaces: it is ignored", quote(w.Text))
 		return ""
 	}
 	return w.Text

@@ -16,7 +16,7 @@ import (
 const (
 	beginGlobal   = "global_defs {|enable_script_security|script_user root|"
 	beginInstance = "vrrp_instance V {|interface eth0|virtual_router_id 1|virtual_ipaddress {|10.9.9.100|"
-	beginServer   = beginGlobal + "}|virtual_server 10.9.9.100 80 {|protocol TCP|real_server 10.9.9.2 80 {|"
+	beginServer   = beginGlobal + "}|virtual_server 10.9.9.100 80 {|protocol TCP|lb_algo rr|lb_kind NAT|real_server 10.9.9.2 80 {|"
 	inInstance    = beginGlobal + "}|" + beginInstance + "}|"
 )
 

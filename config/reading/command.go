@@ -3,6 +3,8 @@ package reading
 import (
 	"cmp"
 	"errors"
+	"io/fs"
+	"os/exec"
 	"regexp"
 	"strings"
 
@@ -40,7 +42,7 @@ func (r *Reader) NotifyCommand(n *syntax.Node) Command {
 			group = strings.TrimPrefix(more[1].Text, ":")
 		}
 		if _, err := r.host.User(w.Text, group); err != nil {
-			r.Warn(w, "if it is an argument, "+c.QuoteAll(n.Keyword()),
+			r.Advise(w, "if it is an argument, "+c.QuoteAll(n.Keyword()),
 				"keepalived reads what follows the script as its user and group, finds none of that name, and ignores the script")
 			return Command{}
 		}
@@ -55,6 +57,9 @@ func (r *Reader) NotifyCommand(n *syntax.Node) Command {
 	}
 	return c
 }
+
+// trackedScript is the keyword of the only command whose absence keepalived's test objects to.
+const trackedScript = "script"
 
 // Command reads the first value of a keyword as a command and returns the other values in more. none is the
 // severity of the finding if there is no command.
@@ -73,15 +78,15 @@ func (r *Reader) Command(none syntax.Severity, n *syntax.Node) (c Command, more 
 		if sev == syntax.Error {
 			effect = "it cannot be run, and keepalived may crash"
 		}
-		r.Add(sev, n.Args()[0], "put the command in double quotes, and arguments with blanks in single quotes", "the command of %s has a %v: %s", n.Keyword(), err, effect)
+		r.Mistake(sev, n.Args()[0], "put the command in double quotes, and arguments with blanks in single quotes", "the command of %s has a %v: %s", n.Keyword(), err, effect)
 		return Command{}, nil, false
 	case len(words) == 0 || len(c.Args) == 0 || c.Args[0] == "":
-		r.Add(none, n.Args()[0], "write a command, or remove the line", "%s has no command: it is ignored", n.Keyword())
+		r.add(n.Keyword() == trackedScript, none, n.Args()[0], "write a command, or remove the line", "%s has no command: it is ignored", n.Keyword())
 		return Command{}, nil, false
 	}
 	c.Text, c.Pos = words[0].Text, words[0].Pos
 	if why, shell := script.NeedsShell(c.Text); why != "" {
-		r.Warn(words[0], "to make it work in keepalived as well, write it into a file, or: "+shellRemedy(shell, c.Text),
+		r.Advise(words[0], "to make it work in keepalived as well, write it into a file, or: "+shellRemedy(shell, c.Text),
 			"keepalived runs no shell, so %s would not work there; solovip runs it with %s -c", shellSign(why), shell)
 		c.Args = []string{shell, "-c", c.Text}
 	}
@@ -117,6 +122,7 @@ func (r *Reader) Runnable(n *syntax.Node, c Command, user, effect string) bool {
 	if flaw, ok := errors.AsType[*script.NotRunnableError](err); ok {
 		remedy = flaw.Remedy
 	}
-	r.Warn(n.Args()[0], remedy, "%s: %v: %s", syntax.Brief(c.Args[0]), err, effect) // the same for each keyword with this program
+	missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, exec.ErrNotFound)
+	r.add(missing && n.Keyword() == trackedScript, syntax.Warning, n.Args()[0], remedy, "%s: %v: %s", syntax.Brief(c.Args[0]), err, effect) // the same for each keyword with this program
 	return false
 }

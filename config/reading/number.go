@@ -148,7 +148,7 @@ func Off(value string) bool { return slices.Contains([]string{"off", "false", "n
 // Flag reads a keyword that is always on in keepalived, whatever its value is.
 func (r *Reader) Flag(n *syntax.Node) {
 	if args := n.Args(); len(args) > 0 && Off(strings.ToLower(args[0].Text)) {
-		r.Warn(args[0], "remove the line", "%s is always on, whatever its value is, as in keepalived", n.Keyword())
+		r.Advise(args[0], "remove the line", "%s is always on, whatever its value is, as in keepalived", n.Keyword())
 	}
 }
 

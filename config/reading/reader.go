@@ -84,16 +84,19 @@ func (r *Reader) AnyBad(block *syntax.Node, keywords ...string) bool {
 
 // Add adds a finding about a word.
 func (r *Reader) Add(sev syntax.Severity, w syntax.Word, remedy, format string, args ...any) {
+	r.add(false, sev, w, remedy, format, args...)
+}
+
+func (r *Reader) add(mistake bool, sev syntax.Severity, w syntax.Word, remedy, format string, args ...any) {
 	r.Report.Add(syntax.Finding{
-		Pos: w.Pos, Via: w.Via, Width: w.Width, Severity: sev, Remedy: remedy,
+		Pos: w.Pos, Via: w.Via, Width: w.Width, Severity: sev, Remedy: remedy, Mistake: mistake,
 		Text: fmt.Sprintf(format, args...),
 	})
 }
 
 // Mistake is Add for what keepalived's own test objects to as well.
 func (r *Reader) Mistake(sev syntax.Severity, w syntax.Word, remedy, format string, args ...any) {
-	r.Add(sev, w, remedy, format, args...)
-	r.Report.Findings[len(r.Report.Findings)-1].Mistake = true
+	r.add(true, sev, w, remedy, format, args...)
 }
 
 // Fail adds an error about a word.
@@ -101,8 +104,13 @@ func (r *Reader) Fail(w syntax.Word, remedy, format string, args ...any) {
 	r.Add(syntax.Error, w, remedy, format, args...)
 }
 
-// Warn adds a warning about a word.
+// Warn adds a warning about a word. keepalived's own test objects to it as well.
 func (r *Reader) Warn(w syntax.Word, remedy, format string, args ...any) {
+	r.Mistake(syntax.Warning, w, remedy, format, args...)
+}
+
+// Advise adds a warning that only solovip gives. `keepalived -t` passes in spite of it.
+func (r *Reader) Advise(w syntax.Word, remedy, format string, args ...any) {
 	r.Add(syntax.Warning, w, remedy, format, args...)
 }
 

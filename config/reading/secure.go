@@ -82,12 +82,12 @@ func (r *Reader) MayRun(n *syntax.Node, c Command, user, effect string) bool {
 	case !rules.secure.Pos.IsZero() && r.host.Program(c.Args[0], user) != nil:
 		return false // already reported
 	case !rules.secure.Pos.IsZero():
-		r.Warn(n.Args()[0], "make root the owner of the file and of the directories above it, and let nobody else write there; or name another user to run it as",
+		r.Advise(n.Args()[0], "make root the owner of the file and of the directories above it, and let nobody else write there; or name another user to run it as",
 			"%s is not run as root: %v: %s", n.Keyword(), err, effect)
 		return false
 	case !rules.warned && !errors.Is(err, fs.ErrNotExist):
 		rules.warned = true
-		r.Warn(n.Args()[0], "make root the owner of the file and of the directories above it; enable_script_security in global_defs prevents such scripts from running",
+		r.Advise(n.Args()[0], "make root the owner of the file and of the directories above it; enable_script_security in global_defs prevents such scripts from running",
 			"%s runs as root, and other users can change what it does: %v", n.Keyword(), err)
 	}
 	return true

@@ -25,7 +25,7 @@ func (r *Reader) TrackFiles(nodes []*syntax.Node) []TrackFile {
 		r.Each(nodes, keyword, func(block *syntax.Node) {
 			name := block.Args()[0]
 			if slices.ContainsFunc(all, func(f TrackFile) bool { return f.Name == name.Text }) {
-				r.Warn(name, "rename one of the two, or remove it", "track_file %s is defined twice: the first one is used", quote(name.Text))
+				r.Advise(name, "rename one of the two, or remove it", "track_file %s is defined twice: the first one is used", quote(name.Text))
 				return
 			}
 			if f := r.trackFile(block, name); f.Path != "" {

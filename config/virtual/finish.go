@@ -122,7 +122,7 @@ func (l *loader) finishGranularity(d *serverDraft) {
 	}
 	switch {
 	case d.Group != "": // nodes that synchronise their connections must agree
-		l.Warn(w, "write a virtual_server for each address", "persistence_granularity has no effect in a virtual_server of a group, as in keepalived")
+		l.Advise(w, "write a virtual_server for each address", "persistence_granularity has no effect in a virtual_server of a group, as in keepalived")
 	case d.Services[0].IPv6:
 		v, ok := l.Number(syntax.Warning, "persistence_granularity", w, 1, 128, "it is ignored")
 		if !ok {
@@ -206,7 +206,7 @@ func (l *loader) takeServices(d *serverDraft) {
 		if seen[s] {
 			if at := d.members[i].word; !twice[at.Pos] {
 				twice[at.Pos] = true
-				l.Warn(at, "remove one of the two", "the service %s is given twice in its group", s)
+				l.Advise(at, "remove one of the two", "the service %s is given twice in its group", s)
 			}
 			continue
 		}
@@ -219,7 +219,7 @@ func (l *loader) takeServices(d *serverDraft) {
 			l.services[k] = d.Pos
 		case !shared[other]:
 			shared[other] = true
-			l.Warn(d.head[0], "merge the two virtual servers", "the virtual_server at %[2]s has the same service %[1]s: the service gets the real servers of both, and all other settings from there", s, other)
+			l.Advise(d.head[0], "merge the two virtual servers", "the virtual_server at %[2]s has the same service %[1]s: the service gets the real servers of both, and all other settings from there", s, other)
 		}
 	}
 }

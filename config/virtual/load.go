@@ -77,7 +77,7 @@ func (l *loader) repeated(block *syntax.Node) {
 			continue
 		}
 		if was, given := before[n.Keyword()]; given && was.String() != n.String() {
-			l.Warn(n.Head(), "remove one of the two", "%s is given twice: the last one is used", n.Keyword())
+			l.Advise(n.Head(), "remove one of the two", "%s is given twice: the last one is used", n.Keyword())
 		}
 		before[n.Keyword()] = n
 	}

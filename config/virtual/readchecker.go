@@ -182,7 +182,7 @@ func (l *loader) finishTarget(c *checkerDraft, v *serverDraft, r *RealServer) {
 	}
 	c.Target = netip.AddrPortFrom(addr, port)
 	if _, ping := c.Check.(PingCheck); port == 0 && !ping {
-		l.Warn(c.block.Head(), "write connect_port and a number", "%s has no port to connect to: it always fails", c.Check.Keyword())
+		l.Advise(c.block.Head(), "write connect_port and a number", "%s has no port to connect to: it always fails", c.Check.Keyword())
 	}
 	if b := c.Bind.Addr(); b.IsValid() && b.Is6() != addr.Is6() {
 		l.Warn(c.block.Head(), "write an address of the same family", "bindto %s is not of the same address family as %s: it is ignored", b, addr)
@@ -280,7 +280,7 @@ func (l *loader) miscCommand(n *syntax.Node) (c reading.Command, bad bool) {
 		return c, true
 	}
 	if len(more) > 0 {
-		l.Warn(more[0], c.QuoteAll(n.Keyword()), "this is not part of the command: keepalived runs %s without it", c)
+		l.Advise(more[0], c.QuoteAll(n.Keyword()), "this is not part of the command: keepalived runs %s without it", c)
 	}
 	return c, false
 }

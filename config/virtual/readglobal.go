@@ -175,7 +175,7 @@ func (l *loader) finishSync() {
 		}
 	}
 	l.cfg.Global.Sync = nil
-	l.Warn(d.instance, reading.DidYouMean(d.instance.Text, names), "there is no vrrp_instance %s: there is no sync daemon", quote(d.instance.Text))
+	l.Advise(d.instance, reading.DidYouMean(d.instance.Text, names), "there is no vrrp_instance %s: there is no sync daemon", quote(d.instance.Text))
 }
 
 // readSSL reads the SSL block.

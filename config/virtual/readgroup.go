@@ -78,7 +78,7 @@ func (l *loader) family(w syntax.Word, sev syntax.Severity) (six, given, ok bool
 	case "inet6":
 		return true, true, true
 	}
-	l.Add(sev, w, "write inet or inet6", "unknown address family %s: it is ignored", quote(w.Text))
+	l.Mistake(sev, w, "write inet or inet6", "unknown address family %s: it is ignored", quote(w.Text))
 	return false, false, false
 }
 
@@ -94,7 +94,7 @@ func (l *loader) groupRange(g *serverGroup, n *syntax.Node) {
 			return
 		}
 		if len(args) > 1 {
-			l.Warn(args[1], "put each address on a line of its own", "%s is ignored", quote(args[1].Text))
+			l.Advise(args[1], "put each address on a line of its own", "%s is ignored", quote(args[1].Text))
 		}
 	}
 	for a := first; ; a = a.Next() {
@@ -183,7 +183,7 @@ func (l *loader) endpoint(n *syntax.Node, effect string) (netip.AddrPort, bool) 
 	host, _, _ := strings.Cut(args[0].Text, "/") // a prefix length has no meaning for a single host
 	first, _, ranged := strings.Cut(host, "-")
 	if _, err := netip.ParseAddr(first); ranged && err == nil {
-		l.Warn(args[0], "write the addresses into a virtual_server_group", "%s takes one address: %s is used, as in keepalived", n.Keyword(), first)
+		l.Advise(args[0], "write the addresses into a virtual_server_group", "%s takes one address: %s is used, as in keepalived", n.Keyword(), first)
 		host = first
 	}
 	a, ok := l.plainAddress(args[0], host, effect)
@@ -192,7 +192,7 @@ func (l *loader) endpoint(n *syntax.Node, effect string) (netip.AddrPort, bool) 
 	}
 	port, ok := l.LeadingNumber("port", args[1], 0, 65535, effect)
 	if len(args) > 2 {
-		l.Warn(args[2], "write "+n.Keyword()+" ADDRESS PORT", "%s is ignored", quote(args[2].Text))
+		l.Advise(args[2], "write "+n.Keyword()+" ADDRESS PORT", "%s is ignored", quote(args[2].Text))
 	}
 	return netip.AddrPortFrom(a, uint16(port)), ok
 }

@@ -120,18 +120,18 @@ func (l *loader) readURL(c *checkerDraft, block *syntax.Node) (URL, bool) {
 			return u, false
 		}
 		if re.Max != 0 && re.Max < re.Min {
-			l.Warn(regex.Args()[0], "make regex_min_offset smaller than regex_max_offset", "regex_min_offset %d is more than regex_max_offset %d: nothing can match", re.Min, re.Max)
+			l.Advise(regex.Args()[0], "make regex_min_offset smaller than regex_max_offset", "regex_min_offset %d is more than regex_max_offset %d: nothing can match", re.Min, re.Max)
 		}
 		u.Regex = &re
 	} else if re.NoMatch || len(options) > 0 {
-		l.Warn(block.Head(), `write regex "..."`, "regex options without a regex: they are ignored")
+		l.Advise(block.Head(), `write regex "..."`, "regex options without a regex: they are ignored")
 	}
 	switch {
 	case u.Path == "" && !l.AnyBad(block, "path"):
 		l.Fail(block.Head(), "write path /", "url without a path: keepalived drops it")
 		return u, false
 	case !strings.HasPrefix(u.Path, "/"):
-		l.Warn(block.Head(), "write path /"+u.Path, "path %s does not begin with /: keepalived requests it unchanged, which servers reject", quote(u.Path))
+		l.Advise(block.Head(), "write path /"+u.Path, "path %s does not begin with /: keepalived requests it unchanged, which servers reject", quote(u.Path))
 		u.Path = "/" + u.Path
 	}
 	return u, ok
@@ -189,10 +189,10 @@ func (l *loader) regexOptions(words []syntax.Word) string {
 				out.WriteString(flags[o])
 			case slices.Contains(silent, o):
 			case slices.Contains(without, o):
-				l.Warn(w, "write the regex without it", "regex_options %s is not supported: it is ignored", o)
+				l.Advise(w, "write the regex without it", "regex_options %s is not supported: it is ignored", o)
 			default:
 				known := slices.Concat(silent, without, slices.Sorted(maps.Keys(flags)))
-				l.Warn(w, reading.DidYouMean(o, known), "unknown option %s of a regex: it is ignored", quote(o))
+				l.Advise(w, reading.DidYouMean(o, known), "unknown option %s of a regex: it is ignored", quote(o))
 			}
 		}
 	}

@@ -31,7 +31,7 @@ func (l *loader) readRegex(n *syntax.Node, flags string) (source string, ok bool
 		l.Warn(w, "write it "+quoting, "a quote is not closed: keepalived cannot use this regex, and solovip reads it to the end of the line")
 	}
 	if kept != "" {
-		l.Warn(w, `write each backslash twice, as in "\\d+"`, "keepalived takes the backslash off %s in a regex, which changes its meaning; solovip keeps it", kept)
+		l.Advise(w, `write each backslash twice, as in "\\d+"`, "keepalived takes the backslash off %s in a regex, which changes its meaning; solovip keeps it", kept)
 	}
 	return flags + source, true
 }

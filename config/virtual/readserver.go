@@ -131,7 +131,7 @@ func (l *loader) forwarding(n *syntax.Node) (Forwarding, bool) {
 	rest := args[1:]
 	if f.Method != TUN {
 		if len(rest) > 0 {
-			l.Warn(rest[0], "remove it", "%s takes no options: %s is ignored", f.Method, quote(rest[0].Text))
+			l.Advise(rest[0], "remove it", "%s takes no options: %s is ignored", f.Method, quote(rest[0].Text))
 		}
 		return f, true
 	}
@@ -362,7 +362,7 @@ func (l *loader) readQuorum(d *serverDraft, n *syntax.Node) bool {
 	case "sorry_server":
 		if addr, ok := l.endpoint(n, "keepalived drops it"); ok {
 			if d.Sorry != nil {
-				l.Warn(n.Head(), "remove one of the two", "sorry_server is given twice: the last one is used")
+				l.Advise(n.Head(), "remove one of the two", "sorry_server is given twice: the last one is used")
 			}
 			d.Sorry, d.sorry = &SorryServer{Addr: addr, Pos: n.Args()[0].Pos}, n.Args()[0]
 		}
