@@ -177,7 +177,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 	"lab/stories":       "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
 	"fencing/watchdog":  "lab/vm lab/vmtest",                                           // a machine to be reset
 	"lvs/ipvs":          "lab/vm lab/vmtest",                                           // a kernel with IPVS
-	"lvs/settings":      "checks/probe lab/vm lab/vmtest lvs/ipvs",                     // compares keepalived with us
+	"lvs/settings":      "checks/probe internal/own lab/vm lab/vmtest lvs/ipvs",        // compares keepalived with us
 	"checks/probe":      "config config/reading lab/vm lab/vmtest",                     // as the line above; checks as a file has them
 	"checks/runner":     "config config/reading lab/vm lab/vmtest lvs/settings",        // as the line above
 	"control/remote":    "status",                                                      // what a daemon answers

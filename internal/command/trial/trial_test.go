@@ -33,7 +33,7 @@ func TestVerdicts(t *testing.T) {
 	text := "track_file f {\nfile " + file + "\ninit_file 1\n}\nvirtual_server 10.0.0.1 80 {\nprotocol TCP\nlb_kind NAT\nsorry_server 10.9.0.99 80\n"
 	for i, check := range []string{
 		get(good), get(good + ill), get(ill), get(ill), get("url {\npath /\nregex (\n}"), missing + "}", missing + "alpha\n}",
-		"FILE_CHECK {\ntrack_file f\nweight 0\n}", "lb_kind DR\nMISC_CHECK {\nmisc_path /bin/false\n}",
+		"FILE_CHECK {\ntrack_file f\nweight 0\n}", "lvs_method DR\nMISC_CHECK {\nmisc_path /bin/false\n}",
 	} {
 		text += fmt.Sprintf("real_server 10.9.0.%d 8080 {\n%s\n}\n", i+1, check)
 	}
