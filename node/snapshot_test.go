@@ -381,7 +381,7 @@ func TestOthersAreTold(t *testing.T) {
 		{"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s", "nobody is known to hold it"},
 		{
 			"adverts are lost", "start\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nrun 30s",
-			"adverts of n2 do not arrive here (VI_1), so priorities do not count",
+			"adverts of n2 do not arrive here (VI_1 on eth0), so priorities do not count",
 		},
 		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "its configuration and that of n2 have different addresses or guarded services, so not all would be served after a take-over"},
 	} {
