@@ -44,7 +44,7 @@ func eachInstaller(t *testing.T, test func(*testing.T, installer, platformHost))
 				t.Fatal(err)
 			}
 			h.sh(". /srv/" + i.name + ".sh")
-			h.write("/etc/keepalived/keepalived.conf", platformConf)
+			h.write("/etc/keepalived/keepalived.conf", strings.Replace(platformConf, "advert_int 0.1", "advert_int 2", 1)) // a live upgrade has two intervals
 			h.sh("systemctl enable --now keepalived")
 			h.await(runsKeepalived + " && " + hasSwapAddress)
 			test(t, i, h)

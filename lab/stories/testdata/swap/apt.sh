@@ -11,7 +11,9 @@ pack +next /srv/next
 pack '' /srv/mirror
 cd /srv/mirror
 { dpkg-deb -f keepalived.deb; printf 'Filename: ./keepalived.deb\nSize: %s\nSHA256: %.64s\n' "$(stat -c %s keepalived.deb)" "$(sha256sum keepalived.deb)"; } >Packages
-rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/* /usr/sbin/policy-rc.d # an image for containers forbids packages to start anything
+rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/*
 echo 'deb [trusted=yes] file:/srv/mirror ./' >/etc/apt/sources.list
 echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/test
+dpkg --force-confold -i /srv/mirror/keepalived.deb # apt takes a package with other fields for another version
+rm -f /usr/sbin/policy-rc.d # an image for containers forbids packages to start anything
 apt-get -q update
