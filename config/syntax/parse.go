@@ -393,6 +393,7 @@ func (p *parser) openUnopened() {
 	if slices.Contains(p.opt.Strict, append(p.path(), n.Keyword())[0]) {
 		f.Severity = Error
 	}
+	f.Mistake = true
 	p.report.Add(f)
 	p.unopened--
 	p.braces++

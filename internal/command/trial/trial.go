@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -61,7 +62,7 @@ func judge(r lvs.RealServer, checks map[lvs.CheckID]virtual.Checker, outcomes ma
 		if o.OK {
 			continue
 		}
-		s.Why = append(s.Why, check.Keyword()+": "+o.Why)
+		s.Why = append(s.Why, check.Keyword()+": "+strings.TrimPrefix(o.Why, check.Keyword()+" "))
 		if _, bfd := check.(virtual.BFDCheck); o.Unknown && (bfd || !use.Alpha) {
 			s.Verdict = min(s.Verdict, Unchecked)
 		} else {
