@@ -15,6 +15,7 @@ type Stateful struct {
 	Promote, Demote, Role reading.Command // with Promote the service runs on every node, and is promoted on the holder
 	StayOut               bool            // a node that another one has succeeded takes nothing until it is cleared
 	Rejoin                reading.Command // clears it by succeeding
+	Pacemaker             string          `json:",omitempty"` // a part of Pacemaker that its promotable agent needs; empty: none
 }
 
 // HasRoles reports whether the service runs on every node, and is promoted on the holder.
@@ -104,6 +105,13 @@ func (l *loader) crossStateful() {
 		word := syntax.Word{Text: g.Name, Pos: g.Pos, Width: len(g.Name)}
 		if (g.HasRoles() || g.Stateful.StayOut) && !l.cfg.Permits() {
 			l.Fail(word, "add a witness on a third host: see docs/modes.md", "guard %s has roles or stay_out, which need the mode lease or quorum", quote(g.Name))
+		}
+		if g.OCF.Promotable {
+			l.cfg.Guards[i].Stateful.Pacemaker = ocf.PacemakerPart(g.OCF.Path())
+		}
+		if part := l.cfg.Guards[i].Stateful.Pacemaker; part != "" {
+			l.Advise(word, "write promote and role commands of your own, or let the VIP follow the service: see docs/data.md",
+				"the agent of guard %s needs Pacemaker's %s, so a replica may lack data: the status is never OK, and a backup is promoted only after `solovip guard clear`", quote(g.Name), part)
 		}
 		second := func(o Guard) bool { return o.Protects == g.Protects && o.Stateful.StayOut }
 		if g.Stateful.StayOut && slices.ContainsFunc(l.cfg.Guards[:i], second) {

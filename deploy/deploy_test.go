@@ -244,7 +244,7 @@ func TestFloatingIP(t *testing.T) {
 // systemd itself says whether it would take the units, where it is installed.
 func TestUnits(t *testing.T) {
 	units, err := filepath.Glob("systemd/*.service")
-	if err != nil || len(units) != 4 {
+	if err != nil || len(units) != 5 {
 		t.Fatal(units, err)
 	}
 	// systemd removes the run directory of a unit that has ended, so each needs its own.
@@ -269,7 +269,7 @@ func TestUnits(t *testing.T) {
 		}
 		// It wants the program to be there.
 		copied := filepath.Join(t.TempDir(), filepath.Base(path))
-		if err := os.WriteFile(copied, []byte(strings.ReplaceAll(text, "/usr/bin/solovip", "/bin/true")), 0o644); err != nil {
+		if err := os.WriteFile(copied, []byte(strings.NewReplacer("/usr/bin/solovip", "/bin/true", "/usr/sbin/solovip-postgresql", "/bin/true").Replace(text)), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		if out, err := exec.CommandContext(t.Context(), verify, "verify", "--man=no", copied).CombinedOutput(); err != nil || len(out) > 0 {

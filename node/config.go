@@ -123,7 +123,11 @@ type Stateful struct {
 	Guard   string
 	StayOut bool // a node that another one has succeeded takes nothing until it is cleared
 	Rejoin  bool // with StayOut: the guard has a command that clears it
+	Alone   bool // nothing shows that a replica follows, so each holder puts the other nodes out
 }
+
+// keepsOut reports whether the record may keep a node out.
+func (s Stateful) keepsOut() bool { return s.StayOut || s.Alone }
 
 // InstanceConfig is one VRRP instance and the trackers that change its priority.
 type InstanceConfig struct {

@@ -228,6 +228,7 @@ func (n *Node) applyResult(now time.Time, ev Event) {
 	case RoleSeen:
 		if c := n.claims[ev.Claim]; c != nil {
 			c.services.roles.see(now, ev.Role)
+			c.services.roles.warns = ev.Warns
 		}
 	case RejoinDone:
 		if c := n.claims[ev.Claim]; c != nil {

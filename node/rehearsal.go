@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -103,7 +104,7 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 	if iface, why := n.deadLink(now); why != "" {
 		failed = diagnose.Failure{Why: why, Next: "see to the cable and the switch port of " + iface, Link: true}
 	}
-	sum.At, sum.Failed = oldest.UnixMilli(), failed.Why
+	sum.At, sum.Failed = oldest.UnixMilli(), cmp.Or(failed.Why, n.roleWarning())
 	return sum, failed
 }
 
@@ -115,4 +116,14 @@ func (n *Node) blindClaim() *claim {
 		}
 	}
 	return nil
+}
+
+// roleWarning names a replica on this node whose role command warns; empty: there is none. The daemon reports the warning itself.
+func (n *Node) roleWarning() string {
+	for _, c := range n.inOrder() {
+		if guard := c.services.roles.warns; guard != "" {
+			return "the role command of " + guard + " warns"
+		}
+	}
+	return ""
 }

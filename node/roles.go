@@ -11,6 +11,7 @@ import (
 type RoleSeen struct {
 	Claim string
 	Role  arbiter.Role
+	Warns string // a guard whose role command has warned; empty: none
 }
 
 func (RoleSeen) event() {}
@@ -20,6 +21,7 @@ func (RoleSeen) event() {}
 type roles struct {
 	c      *claim
 	seen   arbiter.Role
+	warns  string    // as in RoleSeen
 	first  time.Time // when a role was first seen
 	served bool      // some node has held the claim since this one began it
 }
@@ -38,7 +40,7 @@ func (r *roles) see(now time.Time, role arbiter.Role) {
 // settle notes whether the claim is held.
 func (r *roles) settle(now time.Time) {
 	if r.c.services.Held.MayRun() {
-		r.seen, r.served = arbiter.RoleUnknown, true
+		r.seen, r.warns, r.served = arbiter.RoleUnknown, "", true
 	}
 	if r.c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Guards }) != "" && r.c.services.succession.last().Node != "" {
 		r.served = true

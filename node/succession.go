@@ -51,7 +51,7 @@ func (l *line) last() succession.Run { return l.c.n.keeper.Runs.Last(l.guard()) 
 
 // keepsOut reports whether the record keeps this node out.
 func (l *line) keepsOut() bool {
-	return l.c.cfg.Stateful.StayOut && l.c.n.keeper.Runs.Keeps(l.guard())
+	return l.c.cfg.Stateful.keepsOut() && l.c.n.keeper.Runs.Keeps(l.guard())
 }
 
 // whyOut says what the record holds against this node.
@@ -98,7 +98,7 @@ func (l *line) waits(s sight) (why string, unread bool) {
 	if s.cfg.Stateful.Roles && l.last().Node == "" { // it has heard all nodes, has the primary already, or has an operator's word
 		return s.services.roles.firstRun(s).Text, false
 	}
-	if names := s.n.keeper.Runs.Unread(l.inquiry); s.cfg.Stateful.StayOut && !l.vouched && len(names) > 0 {
+	if names := s.n.keeper.Runs.Unread(l.inquiry); s.cfg.Stateful.keepsOut() && !l.vouched && len(names) > 0 {
 		return fmt.Sprintf("%s may have run %s since this node did", strings.Join(names, " or "), l.guard()), true
 	}
 	return "", false
@@ -123,10 +123,10 @@ func (l *line) recorded(now time.Time) bool {
 		if !l.read(now) {
 			return false
 		}
-		l.write(now, l.vouched) // whoever was not heard has to show that it follows
+		l.write(now, l.vouched || l.c.cfg.Stateful.Alone) // whoever was not heard has to show that it follows
 	}
 	if !l.counted {
-		l.counted = !l.c.cfg.Stateful.StayOut || l.counts(now)
+		l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now)
 	}
 	return l.counted
 }

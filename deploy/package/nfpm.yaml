@@ -42,6 +42,11 @@ contents:
   - {dst: /usr/share/solovip, type: dir, file_info: {mode: 0755}}
   - {dst: /usr/share/solovip/alerts, type: dir, file_info: {mode: 0755}}
   - {src: deploy/alerts/*.sh, dst: /usr/share/solovip/alerts/, file_info: {mode: 0755}}
+  - {src: deploy/postgresql/solovip-postgresql, dst: /usr/sbin/solovip-postgresql, file_info: {mode: 0755}}
+  - {dst: /usr/share/solovip/postgresql, type: dir, file_info: {mode: 0755}}
+  - {src: deploy/postgresql/*.sh, dst: /usr/share/solovip/postgresql/}
+  - {src: deploy/postgresql/*.conf, dst: /usr/share/solovip/postgresql/}
+  - {src: deploy/systemd/solovip-postgresql-pair@.service, dst: /usr/lib/systemd/system/solovip-postgresql-pair@.service}
   - {src: LICENSE, dst: /usr/share/doc/solovip/copyright}
   - {src: "${DIST}/doc", dst: /usr/share/doc/solovip, type: tree, expand: true}
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/internal/ocf"
@@ -64,6 +65,7 @@ type role struct {
 	service *Guard
 	mark    string
 	midway  bool // a promotion has begun and was not verified: the service may still become a primary by itself
+	warning atomic.Pointer[Warning]
 
 	mu    sync.Mutex // guards given
 	given []string   // the environment of the last promotion
@@ -106,7 +108,7 @@ func (r *role) asked(ctx context.Context) (State, error) {
 		}
 	}
 	said, err := runSaying(ctx, slog.New(slog.DiscardHandler), "role", r.cfg.Stateful.Role.Args, r.env())
-	if err != nil {
+	if r.warning.Store(warningIn(r.cfg.Name, said)); err != nil {
 		return Unknown, fmt.Errorf("role command: %w", explain(ctx, err, said))
 	}
 	for _, line := range said {

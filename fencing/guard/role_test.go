@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -178,5 +179,21 @@ func TestRoleIsWatched(t *testing.T) {
 			t.Errorf("%s: %v, want %q", is, err, why)
 		}
 		cancel()
+	}
+}
+
+// A warning is no failure, and ends with the first answer that lacks it. What other programs call a warning is none.
+func TestRoleWarns(t *testing.T) {
+	t.Parallel()
+	r := newReplica(t, promotes, demotes, "echo 'warning: of perl'; cat @DIR@/says 2>/dev/null")
+	set := guard.NewSet(r.role)
+	r.write(t, "says", "solovip-warning: replay is paused\nsolovip-remedy: resume it\n")
+	start(t, r.role)
+	if got, want := set.Warnings(), []guard.Warning{{Guard: "db", Text: "replay is paused", Remedy: "resume it"}}; !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+	r.write(t, "says", "")
+	if want(t, r.role, guard.Running); len(set.Warnings()) > 0 {
+		t.Errorf("%v is left", set.Warnings())
 	}
 }

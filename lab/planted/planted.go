@@ -123,7 +123,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/roles.go", "case r.seen == arbiter.RolePrimary || s.services.succession.chosen:", "case r.seen != arbiter.RoleUnknown:"},
 	}, "TestSimDatabase"},
 	{"the address is added before the record counts", sim.FreshData, []Edit{
-		{"node/succession.go", "l.counted = !l.c.cfg.Stateful.StayOut || l.counts(now)", "l.counted = true"},
+		{"node/succession.go", "l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now)", "l.counted = true"},
 	}, "TestSimFormerPrimaryIsRecordedFirst"},
 	{"a holder goes by the record on its own disk", sim.FreshData, []Edit{
 		{"node/succession.go", "!l.vouched && len(names) > 0 {", "len(names) < 0 {"},

@@ -122,3 +122,11 @@ func (s *bootedSite) awaitReady() {
 		})
 	})
 }
+
+// awaitSaying waits until a node tells of a problem with the text.
+func (s *bootedSite) awaitSaying(name, text string) {
+	s.t.Helper()
+	s.await(name+" says: "+text, func() bool {
+		return slices.ContainsFunc(s.snapshot(name).Problems, func(p health.Problem) bool { return strings.Contains(p.Text, text) })
+	})
+}

@@ -13,6 +13,7 @@ type patroniTiming int
 const (
 	patroniDefaults patroniTiming = iota // as in the sample: ttl 30, loop_wait 10, retry_timeout 10
 	patroniHurried                       // ttl 10, loop_wait 2, retry_timeout 3
+	patroniFastest                       // the least that Patroni allows since 3.2: ttl 20, loop_wait 1, retry_timeout 3
 )
 
 var patroniMembers = map[string]string{"n1": "db1", "n2": "db2", "w1": "etcd"}
@@ -50,8 +51,8 @@ func (s *patroniSite) startPatroni(name string, timing patroniTiming) {
 	s.copy(name, "patroni.yml", "/etc/patroni/config.yml")
 	s.copy(name, patroniMembers[name]+".env", "/etc/patroni_env.conf")
 	h.must("sh", "-ec", `sed -i "/bin_dir:/s/[0-9]\+/$(ls /usr/lib/postgresql | sort -n | tail -1)/" /etc/patroni/config.yml`)
-	if timing == patroniHurried {
-		h.must("sed", "-i", "s/ttl: 30/ttl: 10/; s/loop_wait: 10/loop_wait: 2/; s/retry_timeout: 10/retry_timeout: 3/", "/etc/patroni/config.yml")
+	if times, other := map[patroniTiming]string{patroniHurried: "10/; s/loop_wait: 10/loop_wait: 2", patroniFastest: "20/; s/loop_wait: 10/loop_wait: 1"}[timing]; other {
+		h.must("sed", "-i", "s/ttl: 30/ttl: "+times+"/; s/retry_timeout: 10/retry_timeout: 3/", "/etc/patroni/config.yml")
 	}
 	h.must("sh", "-ec", `cp -r /etc/solovip/tls /etc/patroni; chown -R postgres /etc/patroni/tls /etc/patroni/config.yml
 chmod 600 /etc/patroni/config.yml; systemctl enable --now patroni`)
@@ -103,6 +104,19 @@ func (s *patroniSite) awaitCacheDropped(name string) {
 		_, since, _ := strings.Cut(s.node(name).must("journalctl", "-o", "cat", "-u", "patroni"), "ERROR: KVCache.run")
 		return strings.Count(since, "DCS is not accessible") >= 2 // the first of these rounds may have begun with the copy
 	})
+}
+
+// pauseReplay leaves the replica too far behind to be promoted. Patroni would undo pg_wal_replay_pause.
+func (s *patroniSite) pauseReplay() {
+	signal := func(name string) { s.node("n2").must("pkill", "-"+name, "-f", "^postgres: .*startup") }
+	signal("STOP")
+	s.query("n1", "create table filler as select generate_series(1, 50000)")
+	s.awaitSaying("n2", "script in_step is down")
+	if signal("CONT"); !s.node("n1").holds() {
+		s.t.Error("n1 has lost the address")
+	}
+	s.awaitReady()
+	s.awaitReplica("n2")
 }
 
 func (s *patroniSite) switchOverInOrder() {
@@ -167,6 +181,7 @@ func TestPatroni(t *testing.T) {
 	defer s.logUnits("patroni")
 	s.awaitReady() // although the replica is in FAULT
 	s.must("n2", "status", "--ready")
+	s.pauseReplay()
 	s.switchOverInOrder()
 	s.losePower()
 	s.partition()

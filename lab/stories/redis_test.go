@@ -140,6 +140,16 @@ func (s *redisSite) failOver(to string) {
 	s.staysAway(otherNode(to), s.replicates)
 }
 
+// lockReplicaOut makes the replica use a user that the master lacks.
+func (s *redisSite) lockReplicaOut() {
+	s.ask("n2", redisPort, "config", "set", "masteruser", "nobody")
+	s.ask("n1", redisPort, "client", "kill", "type", "replica")
+	s.awaitSaying("n2", "script in_step is down")
+	s.ask("n2", redisPort, "config", "set", "masteruser", "")
+	s.awaitReady()
+	s.staysAway("n2", s.replicates)
+}
+
 // losePower lets n1 come back as a master. It has the higher priority, so only the check keeps the address from it.
 func (s *redisSite) losePower() {
 	s.follows("a power failure", "n2", func() { s.pullPlug("n1") })
@@ -163,6 +173,7 @@ func TestRedis(t *testing.T) {
 	t.Parallel()
 	s := newRedisSite(t)
 	defer s.logRedis()
+	s.lockReplicaOut()
 	s.losePower()
 	s.failOver("n1")
 	s.partition("a partition of Redis and Sentinel alone", "n1", s.cutRedis)

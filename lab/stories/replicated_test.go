@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/solovip/solovip/health"
 )
 
 func (s *replicatedSite) loseStandby() {
@@ -103,7 +101,7 @@ func TestPostgreSQLAfterABlackout(t *testing.T) {
 }
 
 // TestPostgreSQLAfterAnAcceptedLoss promotes a stale node on an operator's word. The other one returns with the same timeline, and would
-// seem to follow. It has to stay out with its own rows until it is cloned, as the sample's page says.
+// seem to follow. It has to stay out with its own rows until it gets a new copy.
 func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
 	t.Parallel()
 	s := newReplicatedSite(t)
@@ -118,23 +116,42 @@ func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
 	s.writer.forget()
 	s.query("n1", "create table filler as select generate_series(1, 5000)") // WAL at the place of n2's checkpoint
 	s.powerOn("n2")
-	s.await("n2 says that it cannot rejoin", func() bool {
-		return slices.ContainsFunc(s.snapshot("n2").Problems, func(p health.Problem) bool { return strings.Contains(p.Text, "primaries of one timeline") })
-	})
+	s.awaitSaying("n2", "may have rows that the primary lacks. Save them, then: "+copyCommand)
 	s.node("n2").must("sh", "-ec", "solovip guard pause db; systemctl restart postgresql@15-main") // a start needs its own WAL
 	s.await("n2 still has its own rows", func() bool {
 		said, _ := s.node("n2").in("setpriv", "--reuid=postgres", "psql", "-XAtc", "select word from only_here") // it may be starting
 		return strings.Contains(said, "kept")
 	})
-	s.node("n2").must("sh", "-ec", `systemctl stop postgresql@15-main
-/etc/solovip/scripts/postgresql 15-main clone "$0"; solovip guard resume db`, s.addr("n1"))
+	if said, err := s.node("n2").in("sh", "-c", "echo n | "+copyCommand); err == nil || !strings.Contains(said, "nothing was changed") {
+		t.Fatalf("the copy does not ask first (%v):\n%s", err, said)
+	}
+	s.agrees("n2", copyCommand+"; [ $(ls "+serverData+".before-*/PG_VERSION | wc -l) = 2 ]") // the first is from set-up
 	s.awaitReady()
 	s.primary = "n1"
 	s.losePower()
 }
 
+// TestPostgreSQLAfterAStaleStandbyWasCleared: the lost primary has confirmed rows alone. Its timeline is in the history of the new one,
+// so pg_rewind could erase them.
+func TestPostgreSQLAfterAStaleStandbyWasCleared(t *testing.T) {
+	t.Parallel()
+	s := newReplicatedSite(t)
+	s.fails("a power failure of the standby", "n1", func() { s.pullPlug("n2") })
+	s.query("n1", "create table only_here as select 'kept' as word")
+	s.pullPlug("n1")
+	s.powerOn("n2")
+	s.await("n2 stays out", func() bool { c := s.claim("n2"); return c.StaysOut && c.Role == "standby" })
+	s.must("n2", "guard", "clear", "db", "--yes")
+	s.writer.awaitWrite(siteWait)
+	s.powerOn("n1")
+	s.awaitSaying("n1", "may have rows that the primary lacks")
+	if got := s.query("n1", "select word from only_here"); strings.TrimSpace(got) != "kept" {
+		t.Errorf("n1 has %q", got)
+	}
+}
+
 // BenchmarkTimeWithoutWrites measures how long a client that writes through the address gets no row confirmed: with the sample for
-// PostgreSQL, and with Patroni at its defaults. Both have advert_int 1.
+// PostgreSQL, and with Patroni at its defaults and at its fastest timing. All have advert_int 1.
 //
 //	go test ./lab/stories -run - -bench TimeWithoutWrites
 func BenchmarkTimeWithoutWrites(b *testing.B) {
@@ -145,8 +162,9 @@ func BenchmarkTimeWithoutWrites(b *testing.B) {
 		}
 		reportGaps(b, ready(s.handOver), ready(s.losePower))
 	})
-	b.Run("patroni", func(b *testing.B) {
-		s, leader := newPatroniSite(b, patroniDefaults), "n1"
+	measure := func(b *testing.B, timing patroniTiming) {
+		b.Helper()
+		s, leader := newPatroniSite(b, timing), "n1"
 		moves := func(cause, mend func(former string)) func() time.Duration {
 			return func() time.Duration {
 				former, begin := leader, time.Now()
@@ -158,7 +176,9 @@ func BenchmarkTimeWithoutWrites(b *testing.B) {
 			}
 		}
 		reportGaps(b, moves(func(string) { s.switchover(leader) }, s.awaitReplica), moves(s.pullPlug, s.bringBack))
-	})
+	}
+	b.Run("patroni", func(b *testing.B) { measure(b, patroniDefaults) })
+	b.Run("patroni-fastest", func(b *testing.B) { measure(b, patroniFastest) })
 }
 
 // reportGaps plays each fault five times, and reports the median and the longest time without writes.

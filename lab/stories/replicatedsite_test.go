@@ -1,9 +1,6 @@
 package stories_test
 
 import (
-	"io/fs"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,9 +11,9 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// replicatedSite runs deploy/examples/postgresql, with a client that writes through the address. Two writable servers fail the test.
+// replicatedSite runs the pair of docs/postgresql.md, with a client that writes through the address. Two writable servers fail the test.
 type replicatedSite struct {
-	*sampleSite
+	*bootedSite
 	writer  *rowWriter
 	primary string // the node whose server was last found to take the writes
 }
@@ -56,56 +53,75 @@ threading.Thread(target=probe, args=(0, sys.argv[1])).start()
 probe(1, sys.argv[2])
 `
 
-// newReplicatedSite runs the commands of the sample's README.md. It returns when n1 is the primary, and n2 could take over. The standby
-// gets solovip first, which must change no role.
-func newReplicatedSite(tb testing.TB) *replicatedSite {
+// commandsOf returns the blocks of commands in a section of a page.
+func commandsOf(tb testing.TB, page, heading string, want int) (blocks []string) {
+	tb.Helper()
+	_, section, _ := strings.Cut(textOf(tb, page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		blocks = append(blocks, block[1])
+	}
+	if len(blocks) != want {
+		tb.Fatalf("%q in %s has %d blocks of commands, want %d", heading, page, len(blocks), want)
+	}
+	return blocks
+}
+
+const pairPage = "../../docs/postgresql.md"
+
+// newJoinedSite returns a cluster that init and join have made. Its nodes have PostgreSQL as its package leaves it, and n1 has a user.
+func newJoinedSite(tb testing.TB) *replicatedSite {
 	tb.Helper()
 	needs.Programs(tb, "/usr/lib/postgresql/15/bin/pg_rewind")
-	s := &replicatedSite{sampleSite: newSampleSite(tb, "postgresql", map[string]string{"n1": "db1", "n2": "db2", "w1": "w1"})}
+	s := &replicatedSite{bootedSite: bootSite(tb, sampleNet, sampleVIP)}
 	tb.Cleanup(s.logServers)
-	var blocks []string
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(textOf(tb, filepath.Join(s.dir, "README.md")), -1) {
-		blocks = append(blocks, strings.NewReplacer("apt install postgresql", aptInstall, "systemctl enable --now solovip", "").Replace(block[1]))
+	const install = "dpkg --force-unsafe-io -i /srv/1.1.0.deb\n"
+	said := s.node("w1").must("sh", "-ec", install+"solovip init n1="+s.addr("n1")+" n2="+s.addr("n2"))
+	token := regexp.MustCompile(`(?m)^\s*solovip join (\S+)$`).FindStringSubmatch(said)
+	if token == nil {
+		tb.Fatalf("init prints no join command:\n%s", said)
 	}
-	if len(blocks) != 3 {
-		tb.Fatalf("the page has %d blocks of commands, want one for both nodes and one for each", len(blocks))
+	for _, name := range siteNodes {
+		s.node(name).must("sh", "-ec", install+"solovip join --yes "+token[1]+"\n"+aptInstall+`
+systemctl start postgresql@15-main; printf 'fencing {\nclear_after 5\n}\n' >>/etc/solovip/solovip.conf`)
 	}
-	s.enable("w1")
-	for i, name := range siteNodes {
-		s.copyAll(name, "/srv/sample")
-		s.node(name).must("sh", "-ec", "cd /srv/sample\n"+blocks[0]+blocks[1+i])
-	}
-	s.query("n1", "create user app password 'rows'; grant create on schema public to app")
-	client := s.addClient()
-	probe := client.startWriter(writableProbe, s.addr("n1"), s.addr("n2"))
-	tb.Cleanup(func() { oneWritable(tb, probe.confirmed()) })
-	s.writer = client.writeRows(s.vip, rowLogin{"app", "rows", "postgres"})
-
-	const started = "select pg_postmaster_start_time(), pg_is_in_recovery()"
-	before := []string{s.query("n1", started), s.query("n2", started)}
-	s.enable("n2")
-	s.await("n2 waits for the primary's node", func() bool { return strings.Contains(s.claim("n2").Why, "db1 may have the primary") })
-	s.enable("n1")
-	s.awaitPrimary("n1")
-	s.awaitReady()
-	if after := []string{s.query("n1", started), s.query("n2", started)}; !slices.Equal(before, after) {
-		tb.Fatalf("starting solovip has changed the servers from %q to %q", before, after)
-	}
+	s.query("n1", createApp)
 	return s
 }
 
-// copyAll puts the sample's directory on a host.
-func (s *replicatedSite) copyAll(name, to string) {
+const createApp = "create user app password 'rows'; grant create on schema public to app"
+
+// newReplicatedSite runs the commands of the page. It returns when n1 is the primary, and n2 could take over.
+func newReplicatedSite(tb testing.TB) *replicatedSite {
+	tb.Helper()
+	s := newJoinedSite(tb)
+	s.setUp()
+	return s
+}
+
+func (s *replicatedSite) setUp() {
 	s.t.Helper()
-	err := fs.WalkDir(os.DirFS(s.dir), ".", func(path string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() {
-			s.copy(name, path, filepath.Join(to, path))
-		}
-		return err
-	})
-	if err != nil {
-		s.t.Fatal(err)
+	for i, block := range commandsOf(s.t, pairPage, "Setting it up", len(siteNodes)) {
+		s.agrees(siteNodes[i], block)
 	}
+	s.serve()
+}
+
+// agrees runs commands on a node, and answers each question with yes.
+func (s *replicatedSite) agrees(name, commands string) string {
+	s.t.Helper()
+	return s.node(name).must("sh", "-c", `yes | sh -ec "$0" 2>&1`, commands)
+}
+
+// serve starts the client, and waits until n1 is the primary and n2 could take over.
+func (s *replicatedSite) serve() {
+	s.t.Helper()
+	client := s.addClient()
+	probe := client.startWriter(writableProbe, s.addr("n1"), s.addr("n2"))
+	s.t.Cleanup(func() { oneWritable(s.t, probe.confirmed()) })
+	s.writer = client.writeRows(s.vip, rowLogin{"app", "rows", "postgres"})
+	s.awaitPrimary("n1")
+	s.awaitReady()
 }
 
 func (s *replicatedSite) logServers() {

@@ -38,7 +38,7 @@ for number in itertools.count(1):
             created = True
         sent = time.time_ns()
         cursor.execute("insert into public.numbered values (%s)", (number,))
-        print(number, sent, time.time_ns(), flush=True)
+        sys.stdout.write(f"{number} {sent} {time.time_ns()}\n"); sys.stdout.flush() # at once: it may be killed
     except (OSError, psycopg2.Error) as error:
         print(" ".join(str(error).split()), file=sys.stderr, flush=True)
         if cursor is not None:

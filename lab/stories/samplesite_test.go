@@ -25,7 +25,13 @@ type sampleSite struct {
 // and certificates. members has the sample's names for n1, n2 and w1. The package is not installed yet: see enable.
 func newSampleSite(tb testing.TB, sample string, members map[string]string) *sampleSite {
 	tb.Helper()
-	s := &sampleSite{bootSite(tb, sampleNet, sampleVIP), filepath.Join("../../deploy/examples", sample), authority.New(tb, tb.TempDir())}
+	return sampleSiteOf(tb, filepath.Join("../../deploy/examples", sample), members)
+}
+
+// sampleSiteOf is newSampleSite for the sample in a directory, which may be that of a release.
+func sampleSiteOf(tb testing.TB, dir string, members map[string]string) *sampleSite {
+	tb.Helper()
+	s := &sampleSite{bootSite(tb, sampleNet, sampleVIP), dir, authority.New(tb, tb.TempDir())}
 	meshKey := textOf(tb, s.b.meshKey())
 	for name, member := range members {
 		cert, key := s.ca.Issue(tb, member, hostCertificate(member, s.addr(name)))

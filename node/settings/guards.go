@@ -33,6 +33,7 @@ func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 		}
 		is := &c.Stateful
 		is.Early, is.Roles = is.Early || g.Stateful.BeforeAddress, is.Roles || g.HasRoles()
+		is.Alone = is.Alone || g.Stateful.Pacemaker != ""
 		if g.Stateful.StayOut || g.HasRoles() && is.Guard == "" {
 			is.Guard, is.StayOut, is.Rejoin = g.Name, g.Stateful.StayOut, len(g.Stateful.Rejoin.Args) > 0
 		}

@@ -26,6 +26,7 @@ type Host struct {
 	NewerRecord               error         // about a record of a newer release at the witness
 	Missing                   []status.Missing
 	Signatures                []Signature
+	Warnings                  []Warning
 	ByAdverts                 bool // only adverts keep two nodes from holding: mode vrrp
 	Gaps
 	ARPFilter bool // arp_filter hides addresses with use_vmac
@@ -41,6 +42,9 @@ type Path struct {
 	Member, Interface string
 	Remote            netip.Addr
 }
+
+// Warning is trouble of a guarded service that no restart would end.
+type Warning struct{ Claim, Guard, Text, Remedy string }
 
 // ConfigError names a block of the configuration, and the place of the error that affects it.
 type ConfigError struct{ Name, At string }
@@ -76,6 +80,9 @@ func (h Host) Problems() []health.Problem {
 		all.add(newerRecord, subject{about: "witness"}, h.NewerRecord.Error())
 	}
 	all = slices.Concat(all, h.signatures(), h.problems())
+	for _, w := range h.Warnings {
+		all.add(serviceWarns, subject{claim: w.Claim, about: w.Guard}, w.Text, w.Remedy)
+	}
 	for _, m := range h.Missing {
 		all.add(routeMissing, subject{"", m.Claim, m.What}, m.Why)
 	}

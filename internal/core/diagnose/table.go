@@ -123,6 +123,7 @@ var (
 	clockDrifts      = Row{health.Clock, health.Degraded, "adverts of {about} may soon be discarded here, because {1}", compareClocks}
 
 	// For host.go.
+	serviceWarns    = Row{health.Service, health.Degraded, "guard {about}: {1}", "{2}"}
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}
 	pathDead        = Row{health.Unheard, health.Degraded, "its path to {1} at {about} is dead, and it hears {1} by another network", "see to the switch and the cables of {2}, and to the firewall at mesh_port (7946)"}
 	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell who runs", "ip route; then restore the host's routes"}

@@ -38,6 +38,7 @@ func (g *Group) EndPause(restart bool) {
 		m.missed = false
 	}
 	g.PausedUntil = time.Time{}
+	g.Rejoin.Forget() // the operator may have removed the cause
 }
 
 // Excuses reports whether the observation does not matter because of the pause. It remembers a failure until the services run again.

@@ -17,7 +17,7 @@ func (r *Rejoin) Runs() bool { return r.runs }
 // Why returns why the command has failed the last time; empty: it has not.
 func (r *Rejoin) Why() string { return r.why }
 
-// Forget forgets the failures, because there is another primary to follow.
+// Forget forgets the failures, because there is another primary to follow, or an operator has been at work.
 func (r *Rejoin) Forget() { *r = Rejoin{runs: r.runs} }
 
 // StepRejoin reports whether the command is to be run now, or returns when to ask again.

@@ -55,7 +55,11 @@ func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) 
 		}
 		if !roles.Empty() {
 			role := [...]arbiter.Role{guard.Unknown: arbiter.RoleUnknown, guard.Running: arbiter.RolePrimary, guard.Stopped: arbiter.RoleStandby}[promoted]
-			gs.bg.Post(node.RoleSeen{Claim: claim, Role: role})
+			seen := node.RoleSeen{Claim: claim, Role: role}
+			if all := roles.Warnings(); len(all) > 0 {
+				seen.Warns = all[0].Guard
+			}
+			gs.bg.Post(seen)
 		}
 		if unknown = cmp.Or(unknown, noRole); unknown != nil || doubted {
 			doubted = unknown != nil

@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/daemon/adverts"
 	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/guarding"
 	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/internal/daemon/hostnet"
 	"github.com/solovip/solovip/internal/daemon/loader"
@@ -37,6 +38,7 @@ type Parts struct {
 	Cluster  *peering.Cluster
 	Records  *records.Records
 	Trackers *track.Trackers
+	Guards   *guarding.Guards
 	FIFOs    *fifo.Pipes
 	Reloads  *loader.Outcome
 }

@@ -28,6 +28,7 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent(), m.Cluster.History.Problems()), Holds: m.holds(),
 	}
 	h.Lacks, h.Altnames, h.Filters = m.Lacks.All(), m.Lacks.Altnames, m.filters()
+	h.Warnings = m.Guards.Warnings()
 	h.Signatures, h.ByAdverts = m.Sockets.Troubles(), s.Node.Mode == arbiter.ModeVRRP
 	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0
 	if len(s.Config.Virtual.Servers) > 0 { // a worker that was killed leaves its socket

@@ -1,0 +1,27 @@
+package guarding
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/solovip/solovip/internal/core/diagnose"
+)
+
+// Warnings returns the trouble of services with roles that no restart would end.
+func (gs *Guards) Warnings() (all []diagnose.Warning) {
+	for _, g := range gs.claims.Settings().Config.Guards {
+		if g.Stateful.Pacemaker != "" {
+			all = append(all, diagnose.Warning{
+				Claim: g.Protects, Guard: g.Name, Text: "its agent needs Pacemaker's " + g.Stateful.Pacemaker + ", so a replica may lack data",
+				Remedy: "write promote and role commands of your own, or let the VIP follow the service: see docs/data.md",
+			})
+		}
+	}
+	for claim, g := range gs.byClaim {
+		for _, w := range g.only.Warnings() {
+			all = append(all, diagnose.Warning{Claim: claim, Guard: w.Guard, Text: w.Text, Remedy: cmp.Or(w.Remedy, "see the log of the service")})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b diagnose.Warning) int { return cmp.Compare(a.Guard, b.Guard) })
+	return all
+}
