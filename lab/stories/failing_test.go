@@ -106,6 +106,9 @@ func TestSampleWithAFailingService(t *testing.T) {
 		t.Run(sample, func(t *testing.T) {
 			t.Parallel()
 			s := newWebSite(t, "")
+			if sample == "antisplit" {
+				s.slower = 5 * time.Second // the interval of its script, after which the backup waits three adverts to preempt
+			}
 			dir := filepath.Join("../../deploy/examples", sample)
 			files, _ := filepath.Glob(dir + "/*[0-9].conf") // the patterns are well-formed
 			scripts, _ := filepath.Glob(dir + "/scripts/*")

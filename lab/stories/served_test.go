@@ -15,6 +15,7 @@ import (
 type servingSite struct {
 	*bootedSite
 	client *machine
+	slower time.Duration // how much later than a guard its check notices a failure
 }
 
 // page returns what the client gets from an address; empty: an error, or nothing.
@@ -36,7 +37,7 @@ func (s servingSite) awaitServed(after string, by ...string) {
 		name := s.page(s.vip)
 		if name != "" {
 			served = time.Now()
-		} else if asked.Sub(served) > notices {
+		} else if asked.Sub(served) > notices+s.slower {
 			for _, node := range by {
 				if snap := s.snapshot(node); snap.Node != "" && snap.Verdict == health.OK && s.page(s.vip) == "" {
 					s.t.Errorf("after %s, %s says OK, and nobody has served for %v", after, node, asked.Sub(served))
