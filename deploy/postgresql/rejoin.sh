@@ -51,7 +51,7 @@ compare() {
 
 # follow_from_the_start DIRECTORY: a copy of the primary's files answers only after it has streamed some WAL.
 follow_from_the_start() {
-	echo "primary_conninfo = '$(primary)'" | as_postgres tee -a "$1/postgresql.auto.conf" >/dev/null
+	echo "primary_conninfo = '$(conninfo)'" | as_postgres tee -a "$1/postgresql.auto.conf" >/dev/null
 }
 
 # rewind discards what this node has written after the fork. None of that was confirmed, if it was a primary whose commits waited.
@@ -94,7 +94,7 @@ rejoin() {
 	fi
 	compare
 	[ "$diverged" = f ] || rewind
-	sql -c "alter system set primary_conninfo = '$(primary)'" -c "alter system set synchronous_standby_names = '$(joining "$peer")'" \
+	sql -c "alter system set primary_conninfo = '$(conninfo)'" -c "alter system set synchronous_standby_names = '$(joining "$peer")'" \
 		-c 'select pg_reload_conf()' >/dev/null
 	has_its_name || systemctl restart "$unit"
 	within 150 settled || true
@@ -110,6 +110,7 @@ rejoin() {
 
 # copy_from_primary replaces the data. It can be repeated after an interruption.
 copy_from_primary() {
+	PGCONNECT_TIMEOUT=60 # a busy primary is slow to let a connection in
 	data=$(readlink -m "$(setting data_directory)")
 	now=$(date +%Y%m%d-%H%M%S)
 	old=$data.before-$now new=$data.solovip-copy

@@ -6,7 +6,7 @@ unset PGHOST PGHOSTADDR PGPORT PGUSER PGDATABASE PGPASSWORD PGSERVICE PGDATA
 # The limits that a DBA has set for clients must not end a promotion or a rewind.
 unlimited='-c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 -c idle_in_transaction_session_timeout=0'
 case $cluster in 1[56]-*) ;; *) unlimited="$unlimited -c transaction_timeout=0" ;; esac
-export LC_ALL=C PGCONNECT_TIMEOUT=2 PGOPTIONS="$unlimited -c default_transaction_read_only=off"
+export LC_ALL=C PGCONNECT_TIMEOUT=10 PGOPTIONS="$unlimited -c default_transaction_read_only=off"
 
 bin=/usr/lib/postgresql/${cluster%%-*}/bin
 conf=/etc/postgresql/${cluster%%-*}/${cluster#*-}
@@ -79,7 +79,8 @@ takes_connections() { runs && "$bin/pg_isready" -q -t 1 -h "$socket" -p "$port" 
 answers() { is true 2>/dev/null; }
 
 # The other node has the same port.
-primary() { echo "host=$peer_address port=$port user=solovip passfile=$passfile target_session_attrs=primary connect_timeout=2"; }
+primary() { echo "host=$peer_address port=$port user=solovip passfile=$passfile target_session_attrs=primary"; }
+conninfo() { echo "$(primary) connect_timeout=2"; } # a standby tries again by itself
 ask_primary() { "$bin/psql" -XAtqw -v ON_ERROR_STOP=1 -d "$(primary) dbname=postgres" "$@"; }
 ask_replication() { "$bin/psql" -XAtqw -d "$(primary) replication=true" -c "$1"; }
 

@@ -141,6 +141,7 @@ set_up() {
 	solovip config check "$drafts/both.conf" >"$drafts/findings" 2>&1 ||
 		{ cat "$drafts/findings" && fail "only $own_file was written: correct these errors, and run this again"; }
 	install -o postgres -g postgres -m 600 "$drafts/passfile" "$passfile"
+	(umask 022 && : >>"$name_file") # each process of the server would log that it is missing
 	for file in "$nodes" "$conf/conf.d/solovip.conf" "$hba"; do adopt "$file"; done
 	[ "$(setting wal_log_hints) $(setting listen_addresses)" = 'on *' ] ||
 		fail "$conf/conf.d/solovip.conf does not count: remove wal_log_hints and listen_addresses from postgresql.auto.conf, check include_dir, and run this again"

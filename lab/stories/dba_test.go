@@ -165,7 +165,7 @@ func TestPostgreSQLIsLeftAlone(t *testing.T) {
 	s.sh("n2", "echo 'host all all 10.0.0.50/32 scram-sha256' >>"+serverConf+"/pg_hba.conf")
 	s.loseStandby()
 	s.awaitSaying("n2", "the server does not answer")
-	s.sh("n2", "sed -i s/scram-sha256/scram-sha-256/ "+serverConf+"/pg_hba.conf; systemctl reset-failed; systemctl start "+serverUnit)
+	s.sh("n2", "sed -i s/scram-sha256/scram-sha-256/ "+serverConf+"/pg_hba.conf; systemctl reset-failed; systemctl start "+serverUnit+" || true") // a retry of solovip may cancel the job
 	s.awaitReady()
 	if log := s.sh("n2", "journalctl -u solovip"); strings.Contains(log, "rewound") {
 		t.Errorf("a sound standby was rewound:\n%s", log)
