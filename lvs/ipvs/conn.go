@@ -41,7 +41,8 @@ type Conn struct {
 	handle *moby.Handle
 	own    *socket
 
-	listed []lvs.Destination // is reused for each service, so that the table has no spare capacity
+	// listed is reused for each service, so that the table has no spare capacity. It is a pointer to keep Conn comparable.
+	listed *[]lvs.Destination
 }
 
 // Config contains the options of Open.
@@ -61,7 +62,7 @@ func Open(ctx context.Context, cfg Config) (*Conn, error) {
 	if err := prepare(ctx); err != nil {
 		return nil, err
 	}
-	c := &Conn{namespace: cfg.Namespace, family: family}
+	c := &Conn{namespace: cfg.Namespace, family: family, listed: new([]lvs.Destination)}
 	_, err = c.timeouts()
 	if errors.Is(err, syscall.ENOENT) {
 		err = fmt.Errorf("the module ip_vs was reloaded while this program was running: restart this program: %w", err)

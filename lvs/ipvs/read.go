@@ -81,16 +81,16 @@ func (c *Conn) table(count func(Key, Connections)) (lvs.Table, error) {
 
 // destinations lists the destinations of a service.
 func (c *Conn) destinations(key lvs.ServiceKey, count func(Key, Connections)) ([]lvs.Destination, error) {
-	c.listed = c.listed[:0]
+	*c.listed = (*c.listed)[:0]
 	err := c.ask(unix.NLM_F_DUMP, request(cmdGetDest).key(key), attrDest, func(a attributes) error {
 		d, connections, err := getDestination(a)
 		if err == nil {
 			count(Key{key, d.Addr}, connections)
-			c.listed = append(c.listed, d)
+			*c.listed = append(*c.listed, d)
 		}
 		return err
 	})
-	return append([]lvs.Destination(nil), c.listed...), err
+	return append([]lvs.Destination(nil), *c.listed...), err
 }
 
 // engine returns the persistence engine of a service, which moby/ipvs does not read. It is empty if the
