@@ -53,7 +53,7 @@ func TestConfigTestAsKeepalived(t *testing.T) {
 	}
 	for _, file := range samples {
 		if name := filepath.Base(file); name != "track.conf" { // on that one keepalived's test never ends
-			compareTests(t, name, samplesThatDiffer[name], "--config-id=node1", "-f", file)
+			compareTests(t, name, "", "--config-id=node1", "-f", file)
 		}
 	}
 
@@ -75,9 +75,6 @@ func TestConfigTestAsKeepalived(t *testing.T) {
 		compareTests(t, row, reason, append(strings.Fields(flags), "-f", file)...)
 	}
 }
-
-// samplesThatDiffer has the files of config/testdata on which only one of the two tests fails, with the reason.
-var samplesThatDiffer = map[string]string{}
 
 // compareTests runs both tests. Exactly one of them has to fail if there is a reason for that, and else both or none.
 func compareTests(t *testing.T, what, reason string, args ...string) {

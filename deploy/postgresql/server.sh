@@ -75,7 +75,7 @@ sql() {
 	as_postgres "$bin/psql" -XAtqw -v ON_ERROR_STOP=1 -h "$socket" -p "$port" "$@"
 }
 is() { [ "$(sql -c "select $1")" = t ]; }
-takes_connections() { runs && "$bin/pg_isready" -q -t 1 -h "$socket" -p "$port" -U postgres; }
+takes_connections() { runs && "$bin/pg_isready" -q -t 3 -h "$socket" -p "$port" -U postgres; }
 answers() { is true 2>/dev/null; }
 
 # The other node has the same port.
