@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -13,10 +14,12 @@ import (
 func Now() time.Time { return At(clock(unix.CLOCK_BOOTTIME)) }
 
 // clock reads a clock of the kernel. It panics if there is no clock with that ID.
+//
+// The call never blocks, so a raw one will do. The usual one wakes the runtime's monitor thread, which costs an idle node far more.
 func clock(id int32) time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(id, &ts); err != nil {
-		panic("boottime: clock_gettime: " + err.Error())
+	if _, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
+		panic("boottime: clock_gettime: " + errno.Error())
 	}
 	return time.Duration(ts.Nano())
 }

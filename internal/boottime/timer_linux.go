@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -46,7 +47,7 @@ func NewTimer() (*Timer, error) {
 func (t *Timer) run(c chan<- struct{}) {
 	var count [8]byte
 	_ = t.conn.Read(func(fd uintptr) (done bool) { // it is called at each expiration, and fails when the timer is closed
-		if _, err := unix.Read(int(fd), count[:]); err != nil {
+		if _, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&count)), unsafe.Sizeof(count)); errno != 0 { // raw: see clock
 			return false
 		}
 		t.off.Store(true)
