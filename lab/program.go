@@ -66,9 +66,6 @@ func (p *program) useBinary(path string, keep bool) error {
 
 // perform makes the runs, several at a time, and prints their reports in the order of the runs, each as
 // soon as possible. The board, which may be nil, shows the progress.
-//
-// Runs in machines are not mixed with others, because an emulator uses all processors. Runs in which
-// tens of milliseconds matter come last, one at a time.
 func (p *program) perform(ctx context.Context, out report.Printer, board *report.Board) {
 	var printing sync.WaitGroup
 	printing.Go(func() {
@@ -83,15 +80,11 @@ func (p *program) perform(ctx context.Context, out report.Printer, board *report
 	var crowd turns.Turns
 	pace := time.NewTicker(startsApart)
 	defer pace.Stop()
-	for _, pass := range []struct {
-		machine, delicate bool
-		jobs              int
-	}{{false, false, p.jobs}, {true, false, p.jobs}, {false, true, 1}} {
+	for now := range passes {
 		var group errgroup.Group
-		group.SetLimit(pass.jobs)
+		group.SetLimit(now.atOnce(p.jobs))
 		for _, r := range p.runs {
-			delicate := r.scenario.Expect[r.System].Delicate() && !r.machine
-			if delicate != pass.delicate || r.machine != pass.machine {
+			if r.pass() != now {
 				continue
 			}
 			if r.scenario.Plain && ctx.Err() == nil {

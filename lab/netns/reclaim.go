@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -21,11 +20,6 @@ import (
 // takes their pages away, and they have to read them from the disk again.
 
 const reclaimEvery = 500 * time.Millisecond
-
-// reclaims reports whether a host of the scenario runs short of memory. Its files then have to be on a disk.
-func reclaims(s scenario.Scenario) bool {
-	return slices.ContainsFunc(s.Steps, func(step scenario.Step) bool { return step.Do == scenario.Reclaim })
-}
 
 // ownProgram makes the command line of such a host run a copy of its program. The kernel takes no page that another host uses.
 func (p *player) ownProgram(h *host, argv []string) error {

@@ -189,7 +189,7 @@ func privateMounts(job Job) error {
 			return fmt.Errorf("hide the control groups: %w", err)
 		}
 	}
-	if job.Keep || reclaims(job.Scenario) {
+	if job.Keep || job.Scenario.Reclaims() {
 		return nil
 	}
 	if err := unix.Mount("tmpfs", job.Dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755,size=256m"); err != nil {

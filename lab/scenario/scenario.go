@@ -167,6 +167,11 @@ func (s Scenario) Does(verb Verb, host string) bool {
 	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Do == verb && step.Host == host })
 }
 
+// Reclaims reports whether a host runs short of memory. Its files then have to be on a disk.
+func (s Scenario) Reclaims() bool {
+	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Do == Reclaim })
+}
+
 // Sets reports whether any node has a setting in this block that begins with the text.
 func (s Scenario) Sets(block, text string) bool {
 	return slices.ContainsFunc(s.Settings, func(set Setting) bool { return set.Block == block && strings.HasPrefix(set.Line, text) })
