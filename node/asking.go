@@ -71,6 +71,8 @@ type request struct {
 	proven time.Time     // when the token was stored
 	given  bool          // since then a holder has let go in this node's favour
 	turn   time.Time     // when the next request may be made; zero: it has no place in the line yet
+
+	postponed time.Time // until when this node does not ask, because the holder can keep the claim alone
 }
 
 // A handover costs both nodes a few milliseconds. A thousand at once would keep the holder from renewing its permission, and
@@ -106,13 +108,19 @@ func (c *claim) postponeFailback(now time.Time) {
 	r, _ := holder.report.Claim(c.cfg.Name)
 	sound := !r.Lowered && !r.Lacks && r.Services != arbiter.Failing
 	alone := holder.report.Rehearsal.At != 0 && !slices.Contains(holder.report.Needs, self) // an older release does not say
+	if !sound {
+		c.request.postponed = time.Time{}
+	}
 	if !sound || !alone || c.at(now).forecast().after(self, true, holder.name).blocked.Code != arbiter.ReasonPermission {
 		return
 	}
 	c.failed.why = arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s would lose the VIP if %s failed, while %[2]s can keep it alone", self, holder.name))
-	c.failed.respect.until = later(c.failed.respect.until, now.Add(failbackAfter))
+	c.request.postponed = now.Add(failbackAfter)
 	c.again(now.Add(askEvery))
 }
+
+// failbackFrom returns from when on this node may ask a holder for the claim.
+func (c *claim) failbackFrom() time.Time { return later(c.failed.respect.until, c.request.postponed) }
 
 // askHandover asks the holder to let go in favour of this node. Before that this node shows that it can store a
 // token: otherwise the holder would let go in vain, again and again.

@@ -57,7 +57,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 		c.permission.Obtain(now, wish)
 		c.early(now, c.permission.Turn())
 	case arbiter.Handover:
-		if c.early(now, c.failed.respect.until) {
+		if c.early(now, c.failbackFrom()) {
 			return
 		}
 		if c.again(now.Add(askEvery)); c.n.outOfReach(now) == "" { // else the holder would let go in vain
@@ -117,7 +117,7 @@ func (i *idle) explain(now time.Time, c *claim) {
 		if i.news(now, "nobody") {
 			c.n.tell(Warning, c.cfg.Name, "no holder is known, and nobody can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs().Text)
 		}
-	case c.verdict.Do == arbiter.Handover && (now.Before(c.failed.respect.until) || c.n.outOfReach(now) != ""):
+	case c.verdict.Do == arbiter.Handover && (now.Before(c.failbackFrom()) || c.n.outOfReach(now) != ""):
 		if i.news(now, "respect") {
 			c.n.tell(Info, c.cfg.Name, "leaving the VIP to its holder for now, although this node has the higher priority", cmp.Or(c.n.outOfReach(now), c.failed.why.Text))
 		}

@@ -178,7 +178,7 @@ func (s sight) change() arbiter.Reason {
 		third := append(s.n.keeper.States(s.now), grant.State{Name: "witness"})[0]
 		return arbiter.Because(arbiter.ReasonOther, "the "+third.Name+" or enough nodes have to give permission")
 	case arbiter.Handover:
-		if s.now.Before(s.failed.respect.until) {
+		if s.now.Before(s.failbackFrom()) {
 			return arbiter.Because(arbiter.ReasonOther, "the failback is postponed: "+s.failed.why.Text)
 		}
 		return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, and is being asked")

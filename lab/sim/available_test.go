@@ -137,3 +137,30 @@ func TestSimNoFailbackWithoutTheThirdVoter(t *testing.T) {
 		s.await(10*time.Second, "n1")
 	})
 }
+
+// The node says why it postpones the failback. The wait ends as soon as a check of the holder fails.
+func TestSimPostponedFailbackEndsWithTheHoldersCheck(t *testing.T) {
+	for _, mode := range permitting {
+		shape := sim.Plain(mode, 2)
+		shape.Claims[0].Alone, shape.Claims[0].Weight = true, -5
+		s := stage{sim.NewWorld(12, shape), t}
+		s.Trace = true
+		n1, n2 := s.Host("n1"), s.Host("n2")
+		n1.Start()
+		n2.Start()
+		s.await(20*time.Second, "n1")
+		s.rehearses(2, nil)
+		n1.Standby(true)
+		s.await(5*time.Second, "n2")
+		s.CutBoth("n1", "w1", sim.All()...)
+		s.once(20 * time.Second)
+		n1.Standby(false)
+		s.steady(20*time.Second, "n2")
+		const want = "the failback is postponed: n1 would lose the VIP if n2 failed, while n2 can keep it alone"
+		if is, _ := n1.Status(); is.Claims[0].Needs != want {
+			t.Errorf("%v: n1 says %q, want %q", mode, is.Claims[0].Needs, want)
+		}
+		n2.FailScript()
+		s.await(2*time.Second, "n1")
+	}
+}

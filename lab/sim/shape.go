@@ -81,6 +81,7 @@ type ClaimShape struct {
 	Always  bool // has a service that runs on every node
 	Alone   bool // has no guarded service: such claims rest while nothing new is heard
 	Reverse bool // the last node has the highest priority
+	Weight  int  // of the tracked script; 0: its failure is a fault
 }
 
 // ShapeOf returns the cluster that belongs to a seed. It can have any mode and 2 to 5 nodes.

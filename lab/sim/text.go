@@ -158,7 +158,7 @@ func (h *Host) claimText(claim int) string {
 		names = append(names, name)
 		fmt.Fprintf(&b, "vrrp_instance %s {\n interface %s\n version 3\n virtual_router_id %d\n priority %d\n advert_int %v\n mcast_dst_ip 224.0.0.%d\n",
 			name, linkName, vrid(claim, i), s.priority(claim, h.number), h.file.Advert.Seconds(), 18+h.revision[claim]%200)
-		fmt.Fprintf(&b, " virtual_ipaddress {\n  %v\n }\n track_script {\n  %s\n }\n}\n", vip.Prefix, scriptName)
+		fmt.Fprintf(&b, " virtual_ipaddress {\n  %v\n }\n track_script {\n  %s weight %d\n }\n}\n", vip.Prefix, scriptName, c.Weight)
 	}
 	if c.Group {
 		fmt.Fprintf(&b, "vrrp_sync_group %s {\n group {\n  %s\n }\n}\n", h.claimName(claim), strings.Join(names, "\n  "))
