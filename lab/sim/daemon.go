@@ -310,13 +310,15 @@ func (d *daemon) poll() {
 			w.Digest.status(w.Now, d.node.Snapshot(d.host.boot()))
 		}
 		d.mesh.miss(d)
+	}
+	if d.runs() { // each step may stop the process
 		if !d.host.trouble.storeFails {
 			d.host.disk.Pass(d.host.boot().Sub(d.began))
 		}
 		d.host.overstays()
 		seeRole(d)
 		tendData(d)
-		if d.host.world.tended && (d.strange || d.parted || d.host.owesTheGone()) {
+		if d.runs() && d.host.world.tended && (d.strange || d.parted || d.host.owesTheGone()) {
 			d.host.TrustWitness()
 		}
 	}

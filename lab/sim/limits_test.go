@@ -212,3 +212,25 @@ func TestSimOldForgeryRefutesNoWord(t *testing.T) {
 	}
 	s.await(10*time.Second, "n2")
 }
+
+// A machine that is no member founds a cluster at a witness that has lost its data, while nobody holds the claim. The members take it by each
+// other's votes. There are two holders until the new machine sees that on the link.
+func TestSimNewMachineReachesAWipedWitnessFirst(t *testing.T) {
+	shape := sim.Plain(arbiter.ModeLease, 2)
+	shape.Spare = 1
+	s := cluster(t, shape)
+	s.Check.Only = sim.NoSpin
+	s.CutBoth("n1", "w1", sim.All()...)
+	s.CutBoth("n2", "w1", sim.All()...)
+	s.CutBoth("n1", "n2", sim.All()...)
+	s.await(10 * time.Second)
+	s.Store.Wipe()
+	s.Hosts[2].Rash = true
+	s.Hosts[2].Start()
+	s.await(20*time.Second, "n3")
+	s.Join("n1", "n2")
+	s.await(5*time.Second, "n2", "n3")
+	s.await(2*time.Second, "n2")
+	s.await(10*time.Second, "n1")
+	s.steady(time.Minute, "n1")
+}

@@ -94,9 +94,14 @@ func (h *Host) beginAgain(life int) {
 // nodes have restored their list at the witness.
 func (h *Host) misled() bool {
 	w := h.world
-	return w.Shape.Mode == arbiter.ModeLease && !h.Rash && h.disk.blank() && w.Store.data.Members.Version == 0 &&
-		slices.ContainsFunc(w.Hosts, func(o *Host) bool { return w.planned(o) && !o.disk.blank() })
+	knowsMore := func(o *Host) bool {
+		return w.planned(o) && (h.disk.blank() && !o.disk.blank() || !h.disk.agreed() && o.disk.agreed())
+	}
+	return w.Shape.Mode == arbiter.ModeLease && !h.Rash && w.Store.data.Members.Version == 0 && slices.ContainsFunc(w.Hosts, knowsMore)
 }
+
+// agreed reports whether the disk has a list of members that does not merely come from the host's file.
+func (d *disk) agreed() bool { return d.Enrolled.Members.Epoch > 0 }
 
 // blank reports whether the disk has no list of members.
 func (d *disk) blank() bool { return len(d.Enrolled.Members.List) == 0 }

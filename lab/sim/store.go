@@ -95,6 +95,12 @@ func (s *Store) put(r records) {
 	s.world.Check.Forgot()
 	s.hangUp()
 	s.world.distrust()
+	for _, h := range s.world.Hosts {
+		if h.daemon != nil && h.misled() { // it was started before, and has not reached the witness yet
+			h.Crash()
+			h.Start()
+		}
+	}
 }
 
 // hangUp ends all connections. Messages that are still on their way do not arrive.
