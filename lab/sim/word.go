@@ -21,7 +21,7 @@ func (w *World) lastOne() {
 		return
 	}
 	w.note("%s is the last one", last.Name)
-	if last.disk.replaced { // what the others knew is lost, too
+	if last.disk.replaced || last.daemon.missedAWord() { // what the others knew is lost, too
 		w.Check.Forgot()
 	}
 	for _, h := range w.Hosts {
@@ -44,6 +44,20 @@ func (w *World) lastOne() {
 			w.act()
 		})
 	})
+}
+
+// wordSkips is how many tokens an operator's word skips at least.
+const wordSkips = 1000
+
+// missedAWord reports whether another node has got a token by an operator's word, and this one has not heard of it. Its own token by a word
+// need not be higher then: see S10 in docs/safety.md.
+func (d *daemon) missedAWord() bool {
+	for claim, peak := range d.host.world.peak {
+		if peak > max(d.told[claim], d.token[claim])+wordSkips {
+			return true
+		}
+	}
+	return false
 }
 
 // vouch tells the last node that all others are off, and repeats that until the node holds each claim or the calm
