@@ -90,6 +90,14 @@ func (r *respect) extend(now time.Time) {
 type given struct {
 	at      time.Time // zero: never
 	ordered bool      // by an operator: this node does not preempt the new holder
+	best    uint8     // with ordered: the highest priority that the new holder has reported
+}
+
+// review ends an operator's order when a check of the new holder has begun to fail, and those of this node pass. The operator has chosen
+// that holder as it was then. Otherwise a check with a weight could not move the claim any more.
+func (g *given) review(holder arbiter.ClaimReport, lowered bool) {
+	g.best = max(g.best, holder.Priority)
+	g.ordered = !holder.Lowered || holder.Priority == g.best || lowered
 }
 
 func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
@@ -227,11 +235,18 @@ func (c *claim) settle(now time.Time) {
 }
 
 // remember draws conclusions from the peers' reports and answers: which station answers ARP for a known holder, and
-// whether a shot still counts.
+// whether a shot or an operator's handover still counts.
 func (c *claim) remember(now time.Time, peers []arbiter.Peer) {
+	if !c.given.ordered {
+		c.given.best = 0
+	}
 	for _, e := range peers {
 		p := c.n.peers.by[e.Name]
 		c.link.Heard(now, p.seen, e.Name, e.Holds)
+		if c.given.ordered && e.Holds == arbiter.Yes {
+			r, _ := p.report.Claim(c.cfg.Name)
+			c.given.review(r, c.lowered())
+		}
 		if c.n.cfg.Isolation == arbiter.IsolationFence {
 			p.shot = c.at(now).shot(e)
 		}

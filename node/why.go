@@ -72,6 +72,9 @@ func (s sight) why() string {
 	if s.verdict.Do == arbiter.Refuse && s.is(Idle) && s.barred().Code == "" && s.evidence().Want == arbiter.WantNone {
 		return s.follows()
 	}
+	if s.verdict.Do == arbiter.Handover && s.now.Before(s.failbackFrom()) {
+		return s.change().Text
+	}
 	return s.verdict.Why
 }
 

@@ -138,17 +138,25 @@ func TestSimNoFailbackWithoutTheThirdVoter(t *testing.T) {
 	})
 }
 
-// The node says why it postpones the failback. The wait ends as soon as a check of the holder fails.
-func TestSimPostponedFailbackEndsWithTheHoldersCheck(t *testing.T) {
-	for _, mode := range permitting {
+// eachWeighted calls a test with a calm pair whose script has this weight. The priorities are 150 and 140.
+func eachWeighted(t *testing.T, modes []arbiter.Mode, weight int, test func(s stage, n1, n2 *sim.Host)) {
+	t.Helper()
+	for _, mode := range modes {
 		shape := sim.Plain(mode, 2)
-		shape.Claims[0].Alone, shape.Claims[0].Weight = true, -5
+		shape.Claims[0].Alone, shape.Claims[0].Weight = true, weight
 		s := stage{sim.NewWorld(12, shape), t}
 		s.Trace = true
-		n1, n2 := s.Host("n1"), s.Host("n2")
-		n1.Start()
-		n2.Start()
+		s.Hosts[0].Start()
+		s.Hosts[1].Start()
 		s.await(20*time.Second, "n1")
+		s.once(10 * time.Second)
+		test(s, s.Hosts[0], s.Hosts[1])
+	}
+}
+
+// The node says why it postpones the failback. The wait ends as soon as a check of the holder fails.
+func TestSimPostponedFailbackEndsWithTheHoldersCheck(t *testing.T) {
+	eachWeighted(t, permitting, -5, func(s stage, n1, n2 *sim.Host) {
 		s.rehearses(2, nil)
 		n1.Standby(true)
 		s.await(5*time.Second, "n2")
@@ -157,10 +165,49 @@ func TestSimPostponedFailbackEndsWithTheHoldersCheck(t *testing.T) {
 		n1.Standby(false)
 		s.steady(20*time.Second, "n2")
 		const want = "the failback is postponed: n1 would lose the VIP if n2 failed, while n2 can keep it alone"
-		if is, _ := n1.Status(); is.Claims[0].Needs != want {
-			t.Errorf("%v: n1 says %q, want %q", mode, is.Claims[0].Needs, want)
+		if is, _ := n1.Status(); is.Claims[0].Needs != want || is.Claims[0].Why != want {
+			t.Errorf("n1 says %q and %q, want %q", is.Claims[0].Why, is.Claims[0].Needs, want)
 		}
-		n2.FailScript()
+		n2.Script(false)
 		s.await(2*time.Second, "n1")
-	}
+	})
+}
+
+// An operator's handover stops the failback, but not the failover after a failed check: neither to the preferred node, nor away from it.
+func TestSimHandoverEndsWhenACheckOfTheHolderFails(t *testing.T) {
+	eachWeighted(t, clustered, -20, func(s stage, n1, n2 *sim.Host) {
+		n1.HandOver()
+		s.await(5*time.Second, "n2")
+		s.steady(20*time.Second, "n2")
+		n2.Script(false)
+		s.await(4*time.Second, "n1")
+		n2.Script(true)
+		s.steady(20*time.Second, "n1")
+		n1.HandOver()
+		s.await(5*time.Second, "n2")
+		s.steady(20*time.Second, "n2")
+		n2.HandOver()
+		s.await(5*time.Second, "n1")
+		s.steady(20*time.Second, "n1")
+		n1.Script(false)
+		s.await(4*time.Second, "n2")
+	})
+}
+
+// The handover stands if the operator could see the failed check, and while the former holder's own check fails.
+func TestSimHandoverOutlastsOtherFailedChecks(t *testing.T) {
+	eachWeighted(t, clustered, -5, func(s stage, n1, n2 *sim.Host) {
+		n2.Script(false)
+		s.once(2 * time.Second)
+		n1.HandOver()
+		s.await(5*time.Second, "n2")
+		s.steady(20*time.Second, "n2")
+		n1.Script(false)
+		n2.Script(true)
+		s.steady(5*time.Second, "n2")
+		n2.Script(false)
+		s.steady(20*time.Second, "n2")
+		n1.Script(true)
+		s.await(4*time.Second, "n1")
+	})
 }

@@ -72,5 +72,5 @@ func (h *Host) Clock() time.Time { return h.boot() }
 // Yield lets the holder of the first claim hand over, although it is healthy for all that the checker knows.
 func (h *Host) Yield() { h.daemon.handing[0] = true }
 
-// FailScript makes the tracked script fail.
-func (h *Host) FailScript() { h.setScript(false) }
+// Script makes the tracked script succeed or fail.
+func (h *Host) Script(up bool) { h.setScript(up) }
