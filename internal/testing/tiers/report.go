@@ -16,6 +16,9 @@ import (
 // tailOfFailure is how many bytes of a failed test's output are printed. -v prints all.
 const tailOfFailure = 12_000
 
+// headOfFailure is how many are printed at once. The run may go on for an hour before it prints the others.
+const headOfFailure = 600
+
 // report prints the progress of a run, and its end. It is safe for concurrent use.
 type report struct {
 	begin   time.Time
@@ -91,7 +94,7 @@ func (r *report) ended(o outcome) {
 	}
 	r.line(fmt.Sprintf("[%3d/%d] %-4s %-22s %4d passed in %3.0f s (CPU %.0f s)", r.done, r.jobs, verdict, o.job.pkg, o.passed, o.took.Seconds(), o.cpu.Seconds()))
 	for _, f := range o.failed {
-		fmt.Fprintf(r.out, "      FAIL %s\n", f.test)
+		fmt.Fprintf(r.out, "      FAIL %s\n%s\n", f.test, strings.TrimRight(f.text[:min(len(f.text), headOfFailure)], "\n"))
 	}
 }
 

@@ -117,7 +117,7 @@ func TestDies(t *testing.T) { t.Log("last words"); os.Exit(3) }
 	wantRun(t, table, "test", true, "[  1/1] ok   a ", "1 passed, 0 failed, 0 skipped")
 	wantRun(t, table, "all", false, "last words", "1 passed, 1 failed, 0 skipped")
 	write(t, "child.sh", "exit 1")
-	wantRun(t, table, "test", false, "--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
+	wantRun(t, table, "test", false, "      FAIL a TestChild\n    a_test.go:3: the child says no\n", "--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
 }
 
 func TestSkipsAreNamedAndFailInCI(t *testing.T) {
