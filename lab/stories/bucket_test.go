@@ -106,18 +106,21 @@ func TestBucketTroublesAreToldBeforeTheyMatter(t *testing.T) {
 	p := startPair(t, tinystore.Conduct{})
 	p.awaitVerdict("OK: ")
 	lost := watchAddress(func() bool { return p.n1.has(bucketVIP, "") })
-	for text, c := range map[string]tinystore.Conduct{
-		"the keys have ended": {Status: http.StatusBadRequest, Code: "ExpiredToken"},
-		"answers so slowly":   {Away: 600 * time.Millisecond},
-	} {
-		p.store.Behave(c)
-		p.awaitVerdict(text)
-		p.store.Behave(tinystore.Conduct{})
-		p.awaitVerdict("OK: ")
+	awaitEvent := func(what string) { // the status also shows what only n2 has noticed so far
+		p.await(30*time.Second, "n1 has the event "+what, func() bool {
+			return strings.Contains(textOf(t, filepath.Join(p.n1.dir, "state/events/events.jsonl")), what)
+		}, p.n1)
 	}
-	if said := textOf(t, filepath.Join(p.n1.dir, "state/events/events.jsonl")); !strings.Contains(said, `"bucket out"`) || !strings.Contains(said, `"bucket votes"`) {
-		t.Errorf("the events are\n%s", said)
-	}
+	p.store.Behave(tinystore.Conduct{Status: http.StatusBadRequest, Code: "ExpiredToken"})
+	p.awaitVerdict("the keys have ended")
+	awaitEvent(`"bucket out"`)
+	p.store.Behave(tinystore.Conduct{})
+	p.awaitVerdict("OK: ")
+	awaitEvent(`"bucket votes"`)
+	p.store.Behave(tinystore.Conduct{Away: 600 * time.Millisecond})
+	p.awaitVerdict("answers so slowly")
+	p.store.Behave(tinystore.Conduct{})
+	p.awaitVerdict("OK: ")
 	deleted := time.Now()
 	if err := os.Remove(filepath.Join(p.store.dir, "%2Fvotes%2Fvote")); err != nil {
 		t.Fatal(err)
