@@ -133,11 +133,11 @@ func (s *Store) Writer() string { return s.data.object.Record.Node }
 // Version returns the version of that record.
 func (s *Store) Version() string { return s.data.object.Version }
 
-// rivalRenews reports whether the other node may just have held another claim by the bucket.
+// rivalRenews reports whether the other node may just have held another claim by the bucket. It tells of a write only when it has the answer.
 func (w *World) rivalRenews(h *Host) bool {
 	return len(w.Shape.Claims) > 1 && slices.ContainsFunc(w.Hosts, func(o *Host) bool {
 		at, wrote := w.Store.holds[o.Name]
-		return o.Name != h.Name && wrote && w.Now-at <= bucket.Wait
+		return o.Name != h.Name && wrote && w.Now-at <= bucket.Timeout+bucket.Wait
 	})
 }
 
