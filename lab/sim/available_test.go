@@ -144,12 +144,7 @@ func eachWeighted(t *testing.T, modes []arbiter.Mode, weight int, test func(s st
 	for _, mode := range modes {
 		shape := sim.Plain(mode, 2)
 		shape.Claims[0].Alone, shape.Claims[0].Weight = true, weight
-		s := stage{sim.NewWorld(12, shape), t}
-		s.Trace = true
-		s.Hosts[0].Start()
-		s.Hosts[1].Start()
-		s.await(20*time.Second, "n1")
-		s.once(10 * time.Second)
+		s := calmPair(t, shape)
 		test(s, s.Hosts[0], s.Hosts[1])
 	}
 }
