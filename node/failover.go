@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
 )
 
@@ -24,6 +25,22 @@ func (f forecast) rehearsalOf(name string) (r arbiter.Rehearsal, ageMS int64) {
 		return r, -1
 	}
 	return r, ageMS
+}
+
+// failedCheck returns the worst check with a weight that fails on a node, if one lowers its priority for the claim.
+// Its level is OK if the weight is positive, because such a check may pass on one node by design.
+func (f forecast) failedCheck(name string) (check health.Problem, fails bool) {
+	r := &f.n.reports.last
+	if p := f.n.peers.by[name]; p != nil {
+		r = &p.report
+	}
+	if c, _ := r.Claim(f.cfg.Name); !c.Lowered {
+		return check, false
+	}
+	if i := slices.IndexFunc(r.Problems, func(p health.Problem) bool { return p.Kind == health.Check }); i >= 0 {
+		return r.Problems[i], true
+	}
+	return health.Problem{Level: health.OK, Text: "a check fails"}, true // a report has only the worst problems
 }
 
 // failover says what would follow if the holder lost power now; nil: another program chooses the leader.
@@ -46,6 +63,9 @@ func (f forecast) failover(next []status.Candidate) *status.Failover {
 	default:
 		r, age := f.rehearsalOf(taker)
 		is.Node, is.CheckedMS, is.Unchecked = taker, age, r.Unchecked
+		if check, fails := f.failedCheck(taker); fails && check.Level != health.OK {
+			r.Failed = cmp.Or(r.Failed, check.Text)
+		}
 		if is.Ready = r.Failed == ""; !is.Ready {
 			is.Why = about(taker, r.Failed)
 		} else if !o.shoots {
@@ -74,7 +94,12 @@ func (f forecast) handoverFails(next []status.Candidate, failover *status.Failov
 		return "this node holds " + f.cfg.Name + ": let the program that chooses the leader move it first"
 	case failover.Ready && f.n.keeper.WarmsUp(f.now, failover.Node):
 		return "the witness or " + failover.Node + " has just started, so a handover would take seconds"
-	case failover.Ready, !f.n.keeper.Needed() && failover.Node == "" && slices.ContainsFunc(next, func(c status.Candidate) bool { return c.Barred == "" }):
+	case failover.Ready:
+		if check, fails := f.failedCheck(failover.Node); fails {
+			return about(failover.Node, check.Text) + ". If that is normal on a backup, move the VIP first: solovip handover"
+		}
+		return ""
+	case !f.n.keeper.Needed() && failover.Node == "" && slices.ContainsFunc(next, func(c status.Candidate) bool { return c.Barred == "" }):
 		return ""
 	}
 	return "no other node would serve " + f.cfg.Name + ", because " + failover.Why

@@ -58,6 +58,36 @@ func TestSimOKMeansRehearsed(t *testing.T) {
 	})
 }
 
+// A backup whose check fails would take the VIP, but nothing shows that it would serve. A positive weight may be meant that way.
+func TestSimBackupWithAFailedCheck(t *testing.T) {
+	for _, c := range []struct {
+		weight     int
+		verdict    health.Verdict
+		line, stop string
+	}{
+		{-20, health.Degraded, "NOT ready: on n2 script check is down (-20)", "because on n2 script check is down (-20)"},
+		{20, health.OK, "failover ready", "on n2 script check is down (no +20). If that is normal"},
+	} {
+		eachWeighted(t, permitting, c.weight, func(s stage, n1, n2 *sim.Host) {
+			n2.Script(false)
+			s.rehearses(2, nil)
+			s.says(c.verdict, c.line)
+			if is, _ := n1.Status(); is.Stop.OK || !strings.Contains(is.Stop.Why, c.stop) {
+				t.Errorf("the holder says %+v, want a no with %q", is.Stop, c.stop)
+			}
+			if is, _ := n2.Status(); !is.Stop.OK {
+				t.Errorf("the backup may not be stopped: %s", is.Stop.Why)
+			}
+			n2.Script(true)
+			s.rehearses(1, nil)
+			s.says(health.OK, "failover ready")
+			if is, _ := n1.Status(); !is.Stop.OK {
+				t.Errorf("after the repair the holder may not be stopped: %s", is.Stop.Why)
+			}
+		})
+	}
+}
+
 func TestSimAVoterThatIsTooFarIsNotOK(t *testing.T) {
 	s := started(t, arbiter.ModeQuorum)
 	s.rehearses(3, nil)
