@@ -87,7 +87,7 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"lease, holder, a peer not heard", "node mode=lease peers=n2,n3\n" + holderScene,
-			"this node releases the VIP within 2.84s: the witness is unreachable, and n3 cannot vote",
+			"this node releases the VIP within 2.84s: the witness is unreachable, and there would be no vote from n3",
 			"this node keeps the VIP by its lease",
 		},
 		{
@@ -103,12 +103,12 @@ func TestWhatIf(t *testing.T) {
 		{
 			"lease, holder by promises", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 5s",
 			"this node keeps the VIP by the votes of all other nodes, for as long as they all answer",
-			"this node releases the VIP within 2.84s: the witness is unreachable, and n2 cannot vote",
+			"this node releases the VIP within 2.84s: the witness is unreachable, and there would be no vote from n2",
 		},
 		{
 			"lease, backup, witness silent", "node mode=lease peers=n2\n" + leasedScene + "\nwitness down\nrun 5s",
 			"n2 keeps the VIP, but nobody could take over from it",
-			"this node takes no VIP: the witness is unreachable, and n2 cannot vote",
+			"this node takes no VIP: the witness is unreachable, and there would be no vote from n2",
 		},
 		{
 			"lease, holder, the other one has stopped in order", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 3s\npeer n2 left\nrun 5s",
@@ -128,7 +128,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"quorum, holder, the witness was never heard", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene,
 			"this node keeps the VIP by the votes of a majority",
-			"this node releases the VIP within 2.84s: n2, w1 cannot vote",
+			"this node releases the VIP within 2.84s: there would be no vote from n2 or w1",
 		},
 		{
 			"quorum, holder by an operator's word", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene + "\npeer n2 silent\nrun 10s\ntake VI_1 n2 w1\nrun 2s",
@@ -138,7 +138,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"quorum, backup", "node mode=quorum peers=n2 witnesses=w1\nstart",
 			"nobody holds the VIP now",
-			"this node takes no VIP: n2, w1 cannot vote",
+			"this node takes no VIP: there would be no vote from n2 or w1",
 		},
 		{
 			"lease, removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",

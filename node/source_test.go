@@ -88,7 +88,7 @@ func TestAnotherSource(t *testing.T) {
 	}
 
 	c := after(backupScene)
-	want("the backup is blocked by", c.Next[0].Blocked, "the key does not point to n1, and n2 cannot vote")
+	want("the backup is blocked by", c.Next[0].Blocked, "the key does not point to n1, and there would be no vote from n2")
 	key.points = "n1"
 	c = after("run 1s")
 	want("the backup is blocked by", c.Next[0].Blocked, "")
@@ -99,7 +99,7 @@ func TestAnotherSource(t *testing.T) {
 	want("the evidence", c.Evidence[0].Says, "points to n1")
 	want("if the peers are lost", c.PeersLost, "this node keeps the VIP by the key")
 	want("the last loss is that of", c.IfLost[2].Member, theKey)
-	want("if that is lost", c.IfLost[2].Follows, "n1 releases the VIP within 2.84s: the key does not point to n1, and n2 cannot vote")
+	want("if that is lost", c.IfLost[2].Follows, "n1 releases the VIP within 2.84s: the key does not point to n1, and there would be no vote from n2")
 
 	key.points = "nobody"
 	want("without the key the holder is", after("run 3s").Holder, "")

@@ -56,6 +56,8 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	const trips = 3 // the holder's last request, a round that comes too early, and the one that counts
 	c.Lag = trips * k.rehearsal.took
 	switch {
+	case len(names)-len(missing) < needed && o.Lost != nil: // they may well vote now
+		return grant.Chance{Text: "there would be no vote from " + strings.Join(missing, " or ")}
 	case len(names)-len(missing) < needed:
 		return grant.Chance{Text: strings.Join(missing, ", ") + " cannot vote"}
 	case o.Holds && k.absent(now) != "":
