@@ -157,7 +157,7 @@ keywords: ## show the effect of each keyword of VRRP beside keepalived, and that
 # Wants a machine with nothing else to do. REPEAT=100 makes the figures better.
 REPEAT ?= 20
 .PHONY: accept
-accept: build ## play every scenario in the modes lease and quorum and with a bucket, and measure what CI tests once; half an hour: REPEAT (20) take-overs and handovers, a witness away for 60 s
+accept: build ## play every scenario in the modes lease and quorum and with a bucket, and measure what CI tests once; half an hour: REPEAT (20) failovers and handovers, a witness away for 60 s
 	bin/solovip lab run --brief --all
 	bin/solovip lab run --brief --jobs 2 --repeat $(REPEAT) --system lease --system keepalived --ratio 1 power-off
 	bin/solovip lab run --brief --jobs 2 --repeat $(REPEAT) power-off-fast
@@ -181,7 +181,7 @@ PAIRS ?= 1000
 ADVERT ?= 1
 MEMBERS ?= 0
 .PHONY: site
-site: ## all PAIRS (1000) of a site renew at one witness: renewals a second, how long they take, processor time and memory; MEMBERS=3 takes as many members of the etcd that Debian ships
+site: ## all PAIRS (1000) of a site renew at one witness: renewals a second, how long they take, CPU time and memory; MEMBERS=3 takes as many members of the etcd that Debian ships
 	SOLOVIP_SITE_PAIRS=$(PAIRS) SOLOVIP_SITE_ADVERT=$(ADVERT) SOLOVIP_SITE_MEMBERS=$(MEMBERS) $(GO) test -run '^$$' -bench '^BenchmarkSite$$' -benchtime 1x ./witness/etcd
 
 .PHONY: check

@@ -82,7 +82,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "compare", Usage: "print one table with all systems side by side, for the scenarios that all of them play"},
 			&cli.BoolFlag{Name: "keepalived", Usage: "test keepalived too"},
 			&cli.IntFlag{Name: "repeat", Value: 1, Usage: "run each `N` times"},
-			&cli.Float64Flag{Name: "ratio", Usage: "fail when the first system's median take-over is more than `X` times another one's"},
+			&cli.Float64Flag{Name: "ratio", Usage: "fail when the first system's median failover is more than `X` times another one's"},
 			&cli.DurationFlag{Name: "window", Usage: "the length `TIME` of a fault that may last for any time, such as a stopped witness"},
 			&cli.Uint64Flag{Name: "seed", Usage: "the seed `N` for everything random, to repeat a run (default: random)"},
 			&cli.IntFlag{Name: "jobs", Value: runsEach * runtime.NumCPU(), Usage: "run `N` at the same time, except those in which milliseconds matter"},

@@ -78,7 +78,7 @@ func playInMachine(ctx context.Context, job netns.Job, progress func(verify.Mark
 	case last.Error != "":
 		return netns.Result{}, errors.New(last.Error)
 	case last.Result == nil:
-		return netns.Result{}, fmt.Errorf("play in a machine of its own: there is no result: %w", cmp.Or(r.Err(), errors.New("it ended in order")))
+		return netns.Result{}, fmt.Errorf("play in a machine of its own: there is no result: %w", cmp.Or(r.Err(), errors.New("it shut down cleanly")))
 	}
 	return *last.Result, nil
 }

@@ -201,7 +201,7 @@ func says(t *testing.T, b *browser.Browser) {
 		t.Errorf("title %q", got.Title)
 	}
 	want := []string{
-		"freeze " + goodRun().Text + " | PASS two holders 0 ms nobody 498 ms take-over 3100 ms | SPLIT two holders 3001 ms nobody 0 ms | not played",
+		"freeze " + goodRun().Text + " | PASS two holders 0 ms nobody 498 ms failover 3100 ms | SPLIT two holders 3001 ms nobody 0 ms | not played",
 		"vrrp-blocked " + splitRun().Text + " | FAIL two holders 3001 ms nobody 0 ms | not played | not played",
 		"power-off | not played | not played | not run 2 runs, 2 failed",
 		"two holders, in sum | 3001 ms | 3001 ms | 0 ms",

@@ -143,7 +143,7 @@ func (p Printer) Table(runs []*Run) {
 }
 
 func each(runs []*Run, row func(...string)) {
-	row("scenario", "system", "two holders", "nobody", "no service", "take-over", "at the end", "verdict")
+	row("scenario", "system", "two holders", "nobody", "no service", "failover", "at the end", "verdict")
 	for _, r := range runs {
 		if r.Error != "" {
 			row(r.Scenario, r.System.String(), "-", "-", "-", "-", "-", "not run")

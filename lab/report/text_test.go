@@ -123,10 +123,10 @@ func TestTableStandsSideBySide(t *testing.T) {
 	var b strings.Builder
 	Printer{Out: &b}.Table([]*Run{good, beside, broken})
 	want := `
-      scenario         system  two holders  nobody  no service  take-over  at the end  verdict
-  vrrp-blocked  solovip lease         0 ms    0 ms        0 ms          -          n1     PASS
-  vrrp-blocked     keepalived      3001 ms    0 ms        0 ms          -          n1    SPLIT
-     power-off   solovip veto            -       -           -          -           -  not run
+      scenario         system  two holders  nobody  no service  failover  at the end  verdict
+  vrrp-blocked  solovip lease         0 ms    0 ms        0 ms         -          n1     PASS
+  vrrp-blocked     keepalived      3001 ms    0 ms        0 ms         -          n1    SPLIT
+     power-off   solovip veto            -       -           -         -           -  not run
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
@@ -161,8 +161,8 @@ func TestTableOfRepetitions(t *testing.T) {
 	var b strings.Builder
 	Printer{Out: &b}.Table([]*Run{took(1, 3*ms), took(2, 1*ms), took(3, 2*ms), failed})
 	want := `
-   scenario         system  runs  failed  two holders    nobody  longest gap  no service  take-over
-  power-off  solovip lease     4       1     0/0/0 ms  2/9/9 ms     0/0/0 ms  5/18/18 ms   2/9/9 ms
+   scenario         system  runs  failed  two holders    nobody  longest gap  no service  failover
+  power-off  solovip lease     4       1     0/0/0 ms  2/9/9 ms     0/0/0 ms  5/18/18 ms  2/9/9 ms
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)

@@ -166,7 +166,7 @@ func (s Step) String() string {
 		}
 		return "start the daemons of " + s.Host
 	case Stop:
-		return "stop " + s.Host + " in order"
+		return "stop " + s.Host + " cleanly"
 	case Kill, Freeze, Thaw:
 		return fmt.Sprintf("%s every daemon process of %s", s.Do, s.Host)
 	case EndService:
@@ -184,7 +184,7 @@ func (s Step) String() string {
 	case FreezeWorker:
 		return "freeze the worker of " + s.Host
 	case KillGuardian:
-		return "kill the guardian of " + s.Host
+		return "kill the supervisor of " + s.Host
 	case Fill:
 		return "fill the disk of " + s.Host
 	case PowerOff:
@@ -310,7 +310,7 @@ func (s Step) cable() string {
 	return fmt.Sprintf(map[Verb]string{
 		Unplug: "unplug the cable of %s", Plug: "plug the cable of %s",
 		LinkDown: "set the interface of %s down", LinkUp: "set the interface of %s up",
-		DeleteInterface: "delete the interface of %s", MakeInterface: "make the interface of %s anew",
+		DeleteInterface: "delete the interface of %s", MakeInterface: "create the interface of %s again",
 		RenameInterface: "give the interface of %s another name", RegainName: "give the interface of %s its former name",
 		LoseAddresses: "remove all addresses from the interface of %s", RegainAddress: "give %s its own address again",
 		ChangeAddress: "%s gets another address of its own",

@@ -243,7 +243,7 @@ func judgeTakeover(f Figures, e Expect, fail func(string, ...any)) {
 func (f Figures) String() string {
 	text := fmt.Sprintf("two holders %d ms, nobody %d ms", f.TwoHolders.Milliseconds(), f.Nobody.Milliseconds())
 	if len(f.Takeovers) > 0 {
-		text += fmt.Sprintf(", take-over %d ms", f.Takeovers[0].ARP.Milliseconds())
+		text += fmt.Sprintf(", failover %d ms", f.Takeovers[0].ARP.Milliseconds())
 	}
 	return text + ", holder at the end " + f.Final
 }

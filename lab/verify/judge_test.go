@@ -309,7 +309,7 @@ func TestDelicate(t *testing.T) {
 
 func TestVerdictInOneLine(t *testing.T) {
 	got := Judge(powerOff(), Expect{Holder: "n2"}).String()
-	want := "two holders 0 ms, nobody 2839 ms, take-over 2840 ms, holder at the end n2: PASS"
+	want := "two holders 0 ms, nobody 2839 ms, failover 2840 ms, holder at the end n2: PASS"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

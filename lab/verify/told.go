@@ -102,7 +102,7 @@ func falsity(h History, told Told, e Event) string {
 			return fmt.Sprintf("that %s holds it, which it did not", e.Member)
 		}
 		if e.InOrder && wasEnded(h, e) {
-			return fmt.Sprintf("that %s let go in order, which it did not", e.Former)
+			return fmt.Sprintf("that %s released the VIP cleanly, which it did not", e.Former)
 		}
 		if answered := covered(h.of(ARP), "", e.At-e.Gap, e.At); answered > dated && !e.Unsure {
 			return fmt.Sprintf("that nobody held it for %v, and the client got answers for %v of that", e.Gap, answered.Round(time.Millisecond))

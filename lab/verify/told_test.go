@@ -40,7 +40,7 @@ func TestWhatMembersTellIsJudged(t *testing.T) {
 		"a holder that never was":     {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "fe80::1"}}, "that fe80::1 holds it"},
 		"a gap that is too long":      {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s}}, "nobody held it for 7s"},
 		"the same as an upper limit":  {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s, Unsure: true}}, ""},
-		"a power failure in order":    {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", InOrder: true}}, "n1 let go in order"},
+		"a power failure in order":    {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", InOrder: true}}, "n1 released the VIP cleanly"},
 		"an outage that never was":    {nil, []verify.Event{{What: verify.ServiceRuns, At: 25 * s, Member: "n2", Gap: 5 * s}}, "no service for 5s"},
 		"nobody, while it is cut off": {nil, []verify.Event{nobody}, ""},
 		"nobody, and later OK":        {ok(25*s, 30*s), []verify.Event{nobody}, "do not correct that"},
