@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/status"
 )
 
@@ -96,7 +97,7 @@ func (f forecast) handoverFails(next []status.Candidate, failover *status.Failov
 		return "the witness or " + failover.Node + " has just started, so a handover would take seconds"
 	case failover.Ready:
 		if check, fails := f.failedCheck(failover.Node); fails {
-			return about(failover.Node, check.Text) + ". If that is normal on a backup, move the VIP first: solovip handover"
+			return about(failover.Node, check.Text) + ". If that is normal on a backup, move the VIP first: solovip handover " + shellword.Quote(f.cfg.Name)
 		}
 		return ""
 	case !f.n.keeper.Needed() && failover.Node == "" && slices.ContainsFunc(next, func(c status.Candidate) bool { return c.Barred == "" }):
