@@ -46,9 +46,13 @@ func (g *Group) Excuses(now time.Time, m *Machine, o Observation) bool {
 	if !g.Paused(now) || o.Sign != Up && o.Sign != Broken || !m.Up() && m.state != Failed {
 		return false
 	}
-	if m.missed = o.Sign == Broken; o.Sign == Up && m.state == Failed { // the operator has started them
+	if m.missed = o.Sign == Broken; m.missed {
+		return true
+	}
+	if m.state == Failed { // the operator has started them
 		m.state, m.since = Running, now
 	}
+	m.doubted(now, Observation{Sign: Clear}) // a new watch begins, which knows of no doubt
 	return true
 }
 

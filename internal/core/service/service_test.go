@@ -127,6 +127,24 @@ func TestUnknown(t *testing.T) {
 	}
 }
 
+// An operator restarts the service during a pause. The watch that had a doubt has ended with the service, and sends no Clear.
+func TestRestartDuringAPauseEndsADoubt(t *testing.T) {
+	for _, doubt := range []service.Sign{service.Doubt, service.Blind, service.Mute} {
+		b := running(t, service.Rules{Tries: 3})
+		b.PausedUntil = b.now.Add(time.Hour)
+		for _, sign := range []service.Sign{doubt, service.Broken, service.Up} {
+			if !b.Excuses(b.now, &b.Held, service.Observation{Sign: sign}) {
+				b.see(sign)
+			}
+		}
+		b.EndPause(true)
+		if m := &b.Held; m.State() != service.Running || m.Doubt()+m.Blind() != "" {
+			t.Errorf("after the sign %d the state is %v, with the doubt %q", doubt, m.State(), m.Doubt()+m.Blind())
+		}
+		b.want(service.Nothing)
+	}
+}
+
 // Whatever the driver answers, the server and its role never have a step under way at the same time, the server is promoted only while it
 // is up, and it is stopped only when its role is off.
 func TestServerAndRoleTakeTurns(t *testing.T) {
