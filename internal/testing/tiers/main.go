@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	_ "embed"
 	"fmt"
@@ -156,8 +157,10 @@ func (r runner) runJob(ctx context.Context, j job) {
 	cmd.Env = r.env
 	r.report.started(j)
 	begin := time.Now()
-	events, err := cmd.CombinedOutput()
-	o := readOutcome(j, events, err)
+	events, output := io.Pipe()
+	cmd.Stdout, cmd.Stderr = output, output
+	go func() { output.CloseWithError(cmd.Run()) }()
+	o := readOutcome(j, bufio.NewReader(events), r.report.fails)
 	o.took = time.Since(begin)
 	if state := cmd.ProcessState; state != nil {
 		o.cpu = state.UserTime() + state.SystemTime()

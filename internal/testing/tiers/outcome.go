@@ -1,10 +1,12 @@
 package main
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -37,13 +39,17 @@ var (
 	relayedSkip = regexp.MustCompile(`--- SKIP: (\S+)`)
 )
 
-// readOutcome reads the output of `go test -json`, which has ended with this error.
-func readOutcome(j job, events []byte, exit error) outcome {
+// readOutcome reads the output of `go test -json`, and tells each failure as it comes. The output ends with the command's error.
+func readOutcome(j job, events *bufio.Reader, tell func(remark)) outcome {
 	o := outcome{job: j}
 	var all strings.Builder
 	running := map[string][]string{} // the lines of each test; those of the package are under ""
 	var last []string                // those of the test that has ended last
-	for line := range bytes.Lines(events) {
+	fail := func(r remark) { o.failed = append(o.failed, r); tell(r) }
+	var exit error
+	for exit == nil {
+		var line []byte
+		line, exit = events.ReadBytes('\n')
 		var e event
 		if json.Unmarshal(line, &e) != nil {
 			e = event{Output: string(line)}
@@ -58,7 +64,7 @@ func readOutcome(j job, events []byte, exit error) outcome {
 			running[e.Test] = lines
 			continue
 		case e.Action == "fail":
-			o.failed = append(o.failed, remark{name, strings.Join(lines, "")})
+			fail(remark{name, strings.Join(lines, "")})
 		case e.Action == "skip":
 			o.skipped = append(o.skipped, remark{name, reason(lines)})
 		default:
@@ -71,14 +77,14 @@ func readOutcome(j job, events []byte, exit error) outcome {
 		delete(running, e.Test)
 	}
 	o.said = all.String()
-	if exit != nil && (len(o.failed) == 0 || len(running) > 1) { // a compiler's error, a panic or a timeout
+	if !errors.Is(exit, io.EOF) && (len(o.failed) == 0 || len(running) > 1) { // a compiler's error, a panic or a timeout
 		rest := last // go test files the stacks of a timeout there, even if that test has passed
 		for _, test := range slices.Sorted(maps.Keys(running)) {
 			if rest = append(rest, running[test]...); test != "" {
 				rest = append(rest, "not ended: "+test+"\n")
 			}
 		}
-		o.failed = append(o.failed, remark{j.pkg, fmt.Sprintf("%sgo test: %v\n", strings.Join(rest, ""), exit)})
+		fail(remark{j.pkg, fmt.Sprintf("%sgo test: %v\n", strings.Join(rest, ""), exit)})
 	}
 	return o
 }

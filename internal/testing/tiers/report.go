@@ -17,7 +17,7 @@ import (
 const tailOfFailure = 12_000
 
 // headOfFailure is how many are printed at once. The run may go on for an hour before it prints the others.
-const headOfFailure = 600
+const headOfFailure = 3000
 
 // report prints the progress of a run, and its end. It is safe for concurrent use.
 type report struct {
@@ -93,9 +93,13 @@ func (r *report) ended(o outcome) {
 		verdict = "skip"
 	}
 	r.line(fmt.Sprintf("[%3d/%d] %-4s %-22s %4d passed in %3.0f s (CPU %.0f s)", r.done, r.jobs, verdict, o.job.pkg, o.passed, o.took.Seconds(), o.cpu.Seconds()))
-	for _, f := range o.failed {
-		fmt.Fprintf(r.out, "      FAIL %s\n%s\n", f.test, strings.TrimRight(f.text[:min(len(f.text), headOfFailure)], "\n"))
-	}
+}
+
+// fails prints the start of a failure, while its package may run on.
+func (r *report) fails(f remark) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fmt.Fprintf(r.out, "      FAIL %s\n%s\n", f.test, strings.TrimRight(f.text[:min(len(f.text), headOfFailure)], "\n"))
 }
 
 // addRaces counts each file that the race detector has written as a failure.
