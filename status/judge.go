@@ -83,7 +83,7 @@ func (h Heard) HoldsFor(c arbiter.ClaimReport) int64 {
 const bothAfterMS = 3000
 
 // Meet returns what the reports of several members show together: what each one says is wrong with itself, claims that two
-// of them hold, and checks that are down where the claim is held and up nowhere else.
+// of them hold, and checks that are down where the claim is held.
 func Meet(all []Heard) []health.Problem {
 	var met []health.Problem
 	holders := map[string][]string{} // claim -> nodes that hold it
@@ -120,9 +120,16 @@ func Meet(all []Heard) []health.Problem {
 	}
 	for i, p := range met {
 		serves := strings.HasPrefix(p.About, "script ") || strings.HasPrefix(p.About, "process ")
-		if p.Kind == health.Check && serves && len(failing[p.About]) == nodes && slices.Contains(holders[p.Claim], p.Member) {
+		if p.Kind != health.Check || !serves || !slices.Contains(holders[p.Claim], p.Member) {
+			continue
+		}
+		if len(failing[p.About]) == nodes {
 			met[i].Kind, met[i].Level = health.CheckFails, health.Down
 			met[i].Text = p.About + " is down here, where the VIP is held, and up on no other node"
+		} else if backup := healthyBackup(all, p.Claim); backup != "" && !slices.Contains(failing[p.About], backup) { // 0.2.0 does not report Lowered
+			met[i].Level = health.Degraded
+			met[i].Text += ", while " + backup + " passes its checks"
+			met[i].Next += "; to move the VIP: solovip handover " + shellword.Quote(p.Claim)
 		}
 	}
 	for _, claim := range slices.Sorted(maps.Keys(holders)) {
@@ -134,6 +141,16 @@ func Meet(all []Heard) []health.Problem {
 		}
 	}
 	return once(met)
+}
+
+// healthyBackup returns a node that could take the claim, and passes all its checks for it; empty: there is none.
+func healthyBackup(all []Heard, claim string) string {
+	for _, h := range all {
+		if c, _ := h.Report.Claim(claim); h.Fresh && !h.Report.Leaving && c.State == "BACKUP" && c.Barred == "" && !c.Lowered {
+			return h.Report.Node
+		}
+	}
+	return ""
 }
 
 // once leaves out what a member says about another one if one of the two says more, or both say the same.

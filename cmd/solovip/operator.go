@@ -47,7 +47,7 @@ func handoverCommand() *cli.Command {
 			}
 			idle := func(of status.Claim) bool { return of.Name == claim && of.Phase == status.Idle }
 			if !slices.ContainsFunc(s.Claims, idle) { // an idle claim needs no answer: the node refuses, and says who holds it
-				err = confirm(c, fmt.Sprintf("%s and its guarded services move from this node to %s.", claim, whom))
+				err = confirm(c, fmt.Sprintf("%s and its guarded services move from this node to %s.", claim, whom)+failedChecks(s, claim, to))
 			}
 			if err != nil {
 				return err
@@ -67,6 +67,18 @@ func handoverCommand() *cli.Command {
 			return cmp.Or(err, back)
 		},
 	}
+}
+
+// failedChecks warns of each node that may get the claim although a check fails there. to is empty for any node.
+func failedChecks(s status.Snapshot, claim, to string) string {
+	var warning strings.Builder
+	fails := func(c arbiter.ClaimReport) bool { return c.Claim == claim && c.Lowered }
+	for _, p := range s.Peers {
+		if p.Heard && (to == "" || to == p.Name) && slices.ContainsFunc(p.Claims, fails) {
+			fmt.Fprintf(&warning, " A check fails on %s, so clients may get no service there.", p.Name)
+		}
+	}
+	return warning.String()
 }
 
 // moved returns who holds the claim, once that is another node.

@@ -77,6 +77,23 @@ func TestOperatorsCommands(t *testing.T) {
 	}
 }
 
+func TestHandoverWarnsOfAFailedCheck(t *testing.T) {
+	snap, dir := *lease().Load(), t.TempDir()
+	snap.Peers = []status.Peer{
+		{Name: "lb02", Heard: true, Claims: []arbiter.ClaimReport{{Claim: "VI_1", Lowered: true}}},
+		{Name: "lb03", Heard: true, Claims: []arbiter.ClaimReport{{Claim: "VI_1"}, {Claim: "VI_2", Lowered: true}}},
+	}
+	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
+	for args, want := range map[string]string{
+		"handover VI_1":           "another node. A check fails on lb02, so clients may get no service there. Nothing was done",
+		"handover VI_1 --to lb03": "to lb03. Nothing was done",
+	} {
+		if _, _, said := solovip(t, append(strings.Fields(args), "--run-dir", dir)...); !strings.Contains(said, want) {
+			t.Errorf("%s says %q, want %q", args, said, want)
+		}
+	}
+}
+
 // TestMemberReplaceKeepsTheRole: a witness that was replaced by a balancer would not count.
 func TestMemberReplaceKeepsTheRole(t *testing.T) {
 	for _, c := range []struct{ args, steps, asks string }{

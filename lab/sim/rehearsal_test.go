@@ -88,6 +88,25 @@ func TestSimBackupWithAFailedCheck(t *testing.T) {
 	}
 }
 
+// The weight is too small to move the VIP. The status names the node that would serve, and its advice helps.
+func TestSimHolderWithAFailedCheckIsNotOK(t *testing.T) {
+	for _, weight := range []int{2, -2} {
+		eachWeighted(t, permitting, weight, func(s stage, n1, _ *sim.Host) {
+			n1.Script(false)
+			s.steady(10*time.Second, "n1")
+			for _, h := range s.Hosts {
+				is, _ := h.Status()
+				if is.Verdict != health.Degraded || !strings.HasSuffix(is.Why, "while n2 passes its checks") || !strings.HasSuffix(is.Problems[0].Next, "solovip handover VI_1") {
+					t.Errorf("weight %d: %s says %v: %+v", weight, h.Name, is.Verdict, is.Problems)
+				}
+			}
+			n1.HandOver()
+			s.await(5*time.Second, "n2")
+			s.steady(10*time.Second, "n2")
+		})
+	}
+}
+
 func TestSimAVoterThatIsTooFarIsNotOK(t *testing.T) {
 	s := started(t, arbiter.ModeQuorum)
 	s.rehearses(3, nil)
