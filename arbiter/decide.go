@@ -176,7 +176,7 @@ func Explain(in Input) Verdict {
 		case in.Want == WantNone:
 			return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node still waits for its adverts"}
 		case in.Unheard && in.ARP == Yes:
-			return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": it may be a master whose adverts do not arrive yet, and nopreempt leaves the address to it"}
+			return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": that host may be a master whose adverts do not arrive yet, and nopreempt leaves the VIP to it"}
 		case in.Unheard && in.ARP == Unknown:
 			return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address"}
 		}
@@ -193,7 +193,7 @@ func Explain(in Input) Verdict {
 func decideVeto(in Input) Verdict {
 	if in.Holding {
 		if p, ok := outranked(in); ok {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it too and outranks this node: %s", p.Name, p.rank())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it too and wins by fencing token, priority or address, so this node releases it: %s", p.Name, p.rank())}
 		}
 		if in.Dared && in.ARP == Yes {
 			return Verdict{Code: ReasonStation, Why: "adverts of a higher priority arrive, and " + in.ARPFrom}

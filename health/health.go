@@ -69,7 +69,11 @@ type Cause struct {
 
 // Because returns p with another member's problem as its cause.
 func (p Problem) Because(cause Problem) Problem {
-	p.Text += ", because " + cause.naming()
+	if strings.Contains(cause.Text, " because ") { // one reason a sentence
+		p.Text += ". " + cause.naming("On ")
+	} else {
+		p.Text += ", because " + cause.naming("on ")
+	}
 	p.Cause = Cause{cause.Kind, cause.Member}
 	return p
 }

@@ -19,15 +19,15 @@ func oneLine(text string) string {
 	}, strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
 }
 
-// naming returns the text as a clause that names its member.
-func (p Problem) naming() string {
+// naming returns the text as a clause that names its member, after the word on if the member is not its subject.
+func (p Problem) naming(on string) string {
 	switch first, rest, _ := strings.Cut(p.Text, " "); first {
 	case "it":
 		return p.Member + " " + rest
 	case "its":
 		return p.Member + "'s " + rest
 	}
-	return "on " + p.Member + " " + p.Text
+	return on + p.Member + " " + p.Text
 }
 
 // WithConsequence returns the text of a problem with one more consequence.

@@ -50,7 +50,7 @@ func (f forecast) failover(next []status.Candidate) *status.Failover {
 	taker, o := f.taker(next, []string{holder})
 	switch {
 	case holder == "":
-		is.Why = "nobody holds " + f.cfg.Name
+		is.Why = "no holder of " + f.cfg.Name + " is known"
 	case taker == "" && slices.ContainsFunc(next, func(c status.Candidate) bool { return c.Follower }):
 		return nil
 	case len(next) == 0:
@@ -88,7 +88,7 @@ func (f forecast) handoverFails(next []status.Candidate, failover *status.Failov
 	case f.is(Idle) && f.holder.name != "":
 		return ""
 	case !f.is(Held):
-		return "nobody serves " + f.cfg.Name + " now"
+		return "no node is known to serve " + f.cfg.Name
 	case len(f.n.peers.nodes) == 0:
 		return "this node holds " + f.cfg.Name + ", and knows of no backup"
 	case failover == nil:

@@ -127,7 +127,7 @@ func (l *fencings) begin(now time.Time, c *claim, cause fencing.Cause, why strin
 	}
 	l.open[c.cfg.Name] = f
 	l.write(f.record)
-	l.n.tell(Warning, c.cfg.Name, "fenced: this node stays out until the cause is gone", string(cause)+": "+why)
+	l.n.tell(Warning, c.cfg.Name, "fenced: this node stays out of the election for this VIP until the cause is gone", string(cause)+": "+why)
 }
 
 // cause returns why a claim that is held, or was until now, has to be given up.

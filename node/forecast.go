@@ -196,7 +196,7 @@ func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, fo
 	case view{f.n, f.now}.unlisted():
 		return "", "this node is not a member, and cannot tell: ask a member"
 	case holder == "":
-		return "", "nobody holds the VIP now"
+		return "", "no holder of the VIP is known"
 	case slices.Contains(lost, holder):
 		taker, o := f.taker(next, lost)
 		switch {

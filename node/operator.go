@@ -119,7 +119,7 @@ func (s sight) cannotTake(name string) arbiter.Reason {
 }
 
 // notOff is what to do when another station has the addresses, although the operator says that all others are off.
-const notOff = "switch it off, or remove the address from it. If it is a member that holds the VIP, it has another mesh key or cluster name, or this node was removed from the cluster: " +
+const notOff = "switch that host off, or remove the VIP from it. If it is a member that holds the VIP, it has another mesh key or cluster name, or this node was removed from the cluster: " +
 	"see `solovip member list` there; `solovip member add` there lets this node in again"
 
 // served returns an error if another station has addresses of the claim, or may have them: whoever that is, it is not off.
@@ -338,7 +338,7 @@ func (o order) clearFences(claim string) (text string, err error) {
 		cleared = append(cleared, name)
 	}
 	if len(cleared) == 0 {
-		return "this node is not fenced", nil
+		return "this node is not fenced, so there is nothing to clear", nil
 	}
 	text = "no longer fenced: " + strings.Join(cleared, ", ")
 	for _, name := range cleared {

@@ -74,7 +74,7 @@ func (n *Node) shot(now time.Time, ev PeerShot) {
 	p.shot.Answer(now, why)
 	p.record.Step(now, "switch "+ev.Peer+" off, and verify it", ev.Err)
 	if ev.Err != nil {
-		n.tell(Warning, "", "another node could not be switched off; nothing is taken from it", ev.Peer+": "+why)
+		n.tell(Warning, "", "another node could not be switched off, so this node does not take over from it", ev.Peer+": "+why)
 	} else {
 		p.record.Finish(now)
 		n.tell(Warning, "", "another node is switched off", ev.Peer)

@@ -137,7 +137,7 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"quorum, backup", "node mode=quorum peers=n2 witnesses=w1\nstart",
-			"nobody holds the VIP now",
+			"no holder of the VIP is known",
 			"this node takes no VIP: there would be no vote from n2 or w1",
 		},
 		{
@@ -226,7 +226,7 @@ func TestWhy(t *testing.T) {
 		{"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s", "this node is not a member of the cluster (epoch 2: node n2 10.0.0.12); run `solovip member add n1 10.0.0.11` on a node that is, or stop solovip here; if all of them are off permanently, run `solovip member reset` here"},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
-			"VI_1 on n2: it has the addresses, and takes no part in this cluster, so two nodes can hold them at once",
+			"VI_1 on n2: it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once",
 		},
 		{
 			"a node has another mesh key", "node mode=lease peers=n2,n3\nstart\npeer n3\nrun 5s\npeer n3\npeer n2 other\nrun 1s",
@@ -495,7 +495,7 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{
 			"the interface of this node is down", "node mode=lease peers=n2 witnesses=w1 interface=eth0\nstart\npeer n2 holds token=4\npeer w1\nrun 3s\npeer n2 silent\npeer w1 silent\nwitness down\nlink eth0 down\nrun 10s",
-			"VI_1: nobody is known to hold it, because on n1 VI_1 is in FAULT because interface eth0 is down, but this node reaches no other member|VI_1 on n1: VI_1 is in FAULT because interface eth0 is down",
+			"VI_1: nobody is known to hold it. On n1 VI_1 is in FAULT because interface eth0 is down. This node reaches no other member|VI_1 on n1: VI_1 is in FAULT because interface eth0 is down",
 		},
 		{
 			"the witness was stopped", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nrun 1s\nwitness down\npeer w1 leaving\nrun 3s",
@@ -709,9 +709,9 @@ func TestServiceThatFailsSaysWhy(t *testing.T) {
 		{"run 500ms", "is down (port 80 is in use by apache2", health.Down},
 		{"run 1s", "is down (port 80 is in use by apache2", health.Down},
 		{"run 1500ms", "is down (port 80 is in use by apache2", health.Down},
-		{"pause VI_1 1h\nrun 2s", "paused by an operator, and do not run", health.Down},
+		{"pause VI_1 1h\nrun 2s", "paused by an operator, and are stopped or unhealthy", health.Down},
 		{"pause VI_1 1h\nrun 2s\nmended", "paused by an operator, so solovip does not monitor or restart them", health.Degraded},
-		{"pause VI_1 1h\nrun 2s\nmended\nended", "paused by an operator, and do not run", health.Down},
+		{"pause VI_1 1h\nrun 2s\nmended\nended", "paused by an operator, and are stopped or unhealthy", health.Down},
 		{"pause VI_1 1h\nrun 2s\nmended\nended\nmended", "paused by an operator, so solovip does not monitor or restart them", health.Degraded},
 	} {
 		if p := scene(t, fails+row.then).Problems[0]; !strings.Contains(p.Text, row.want) || p.Level != row.level {

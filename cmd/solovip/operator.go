@@ -47,7 +47,7 @@ func handoverCommand() *cli.Command {
 			}
 			idle := func(of status.Claim) bool { return of.Name == claim && of.Phase == status.Idle }
 			if !slices.ContainsFunc(s.Claims, idle) { // an idle claim needs no answer: the node refuses, and says who holds it
-				err = confirm(c, fmt.Sprintf("%s and its guarded services move from this node to %s.", claim, whom)+failedChecks(s, claim, to))
+				err = confirm(c, fmt.Sprintf("%s from this node to %s.", whatMoves(s, claim), whom)+failedChecks(s, claim, to))
 			}
 			if err != nil {
 				return err
@@ -67,6 +67,14 @@ func handoverCommand() *cli.Command {
 			return cmp.Or(err, back)
 		},
 	}
+}
+
+// whatMoves begins the question before a handover.
+func whatMoves(s status.Snapshot, claim string) string {
+	if slices.ContainsFunc(s.Claims, func(c status.Claim) bool { return c.Name == claim && c.Guards != "" }) {
+		return claim + " and its guarded services move"
+	}
+	return claim + " moves"
 }
 
 // failedChecks warns of each node that may get the claim although a check fails there. to is empty for any node.

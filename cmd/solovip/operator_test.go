@@ -48,6 +48,16 @@ func obey(t *testing.T) (dir string, told *atomic.Int32) {
 	return dir, told
 }
 
+func TestHandoverNamesGuardedServices(t *testing.T) {
+	dir, snap := t.TempDir(), *lease().Load()
+	snap.Claims[0].Guards = status.GuardsRunning
+	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
+	const want = "VI_1 and its guarded services move from this node to another node."
+	if _, _, asked := solovip(t, "handover", "VI_1", "--run-dir", dir); !strings.Contains(asked, want) {
+		t.Errorf("the question is %q, want %q", asked, want)
+	}
+}
+
 func TestOperatorsCommands(t *testing.T) {
 	for _, c := range []struct {
 		name, args string
@@ -57,7 +67,7 @@ func TestOperatorsCommands(t *testing.T) {
 	}{
 		{"handover", "handover VI_1 --to lb02 --yes", 0, "handing VI_1 over to lb02\nVI_1 is held by lb02, after ", "", 1},
 		{"refused", "handover VI_9 -y", 1, "", "solovip: there is no instance or sync group VI_9\n", 1},
-		{"nobody to ask", "handover VI_1 --to lb02", 2, "", "solovip: VI_1 and its guarded services move from this node to lb02. Nothing was done", 0},
+		{"nobody to ask", "handover VI_1 --to lb02", 2, "", "solovip: VI_1 moves from this node to lb02. Nothing was done", 0},
 		{"no claim named", "handover -y", 2, "", "say 'solovip handover CLAIM': 'solovip status' shows the instances and sync groups", 0},
 		{"standby on", "standby on --yes", 0, "standby\nthis node holds nothing, after ", "", 1},
 		{"standby on, nobody to ask", "standby on", 2, "", "This node hands over all its VIPs", 0},
@@ -149,7 +159,7 @@ func TestOperatorIsAsked(t *testing.T) {
 		}
 		_ = tty.Close() // the child has its own copy
 		seen := &reader{t: t, r: terminal}
-		seen.until("VI_1 and its guarded services move from this node to another node. Go on? [y/N] ")
+		seen.until("VI_1 moves from this node to another node. Go on? [y/N] ")
 		if _, err := terminal.WriteString(c.answer); err != nil {
 			t.Fatal(err)
 		}

@@ -60,7 +60,7 @@ func Decode(text []byte) (Record, error) {
 	var r Record
 	switch err := format.Decode(text, &r); {
 	case format.Refused(err):
-		return Record{}, Trouble{fmt.Sprintf("the object is of a newer release (%v)", err), "upgrade solovip: see upgrading.md"}
+		return Record{}, Trouble{fmt.Sprintf("the object is of a newer release (%v)", err), "upgrade solovip on this node: see upgrading.md"}
 	case err != nil || r.Node == "" || r.Stamp == 0:
 		return Record{}, ErrForeign
 	}

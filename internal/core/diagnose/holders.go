@@ -53,7 +53,11 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 		}
 		p := n.vacancy(h, name, told)
 		if n.alone() {
-			p.Text, p.Next = p.Text+", but this node reaches no other member", "solovip status, on another member; "+p.Next
+			caveat := ", but this node reaches no other member"
+			if strings.Contains(p.Text, " because ") {
+				caveat = ". This node reaches no other member"
+			}
+			p.Text, p.Next = p.Text+caveat, "solovip status, on another member; "+p.Next
 		}
 		all = append(all, p)
 	}

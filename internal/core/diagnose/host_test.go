@@ -38,7 +38,7 @@ func TestHostProblems(t *testing.T) {
 		"reload: VI_2 is left out, because the configuration has an error (a.conf:3)",
 		"reload: VI_3 yields to every other node, because the configuration has an error (a.conf:9)",
 		"program: the former version of the program still runs (it is paused)",
-		"version: the witness has a record of a newer release (format 9)",
+		"version: the witness stores data that a newer release wrote (format 9)",
 		"network: web: route r is missing (no gateway)",
 		"network: clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
 		"fifo: the notify FIFO /run/f does not work (nobody reads it)",

@@ -23,7 +23,7 @@ const (
 //nolint:gochecknoglobals // a table
 var (
 	ServicePaused          = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator, so solovip does not monitor or restart them", "solovip guard resume {claim}"}
-	ServicePausedDown      = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and do not run", "solovip guard resume {claim}"}
+	ServicePausedDown      = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and are stopped or unhealthy", "solovip guard resume {claim}"}
 	ServiceDown            = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
 	ServiceStarting        = Row{health.Service, health.Down, "{1} is being started", "{3}"}
 	ServiceWaiting         = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
@@ -89,8 +89,8 @@ var (
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
 	// For peers.go.
-	outsideHolder  = Row{health.Mode, health.Unsafe, "it has the addresses, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
-	foreignHolder  = Row{health.Mode, health.Unsafe, "{1} has the addresses, and is no member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
+	outsideHolder  = Row{health.Mode, health.Unsafe, "it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
+	foreignHolder  = Row{health.Mode, health.Unsafe, "{1} has the VIPs, and is not a member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
 	otherKey       = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
 	neverJoined    = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}"}
 	relayedOnly    = Row{health.Unheard, health.Degraded, "it reaches {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
@@ -132,7 +132,7 @@ var (
 	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error ({1})", checkFile}
 	yields          = Row{health.Reload, health.Degraded, "{about} yields to every other node, because the configuration has an error ({1})", checkFile}
 	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs ({1})", "solovip node --take-over"}
-	newerRecord     = Row{health.Version, health.Degraded, "the witness has a record of a newer release ({1})", "upgrade solovip: see upgrading.md"}
+	newerRecord     = Row{health.Version, health.Degraded, "the witness stores data that a newer release wrote ({1})", "upgrade solovip on this node: see upgrading.md"}
 	routeMissing    = Row{health.Network, health.Degraded, "{about} is missing ({1})", "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip"}
 	arpFilter       = Row{health.Network, health.Degraded, "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on", "sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead"}
 	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work ({1})", "start the program that reads it"}
