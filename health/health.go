@@ -69,7 +69,7 @@ type Cause struct {
 
 // Because returns p with another member's problem as its cause.
 func (p Problem) Because(cause Problem) Problem {
-	if strings.Contains(cause.Text, " because ") { // one reason a sentence
+	if cause.Kind == Fault || cause.Kind == SpareService { // these give a reason of their own
 		p.Text += ". " + cause.naming("On ")
 	} else {
 		p.Text += ", because " + cause.naming("on ")

@@ -54,7 +54,7 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 		p := n.vacancy(h, name, told)
 		if n.alone() {
 			caveat := ", but this node reaches no other member"
-			if strings.Contains(p.Text, " because ") {
+			if p.Cause.Kind != "" {
 				caveat = ". This node reaches no other member"
 			}
 			p.Text, p.Next = p.Text+caveat, "solovip status, on another member; "+p.Next
