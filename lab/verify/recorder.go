@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// Prompt is how quickly an answer must arrive to count for the instant of its question. A later answer counts for
+	// Prompt is how quickly an answer must arrive to count for the instant of its question. A later first answer counts for
 	// the instant at which it arrived. Otherwise a handover could look like two holders, if the question to one node
 	// had waited in a queue.
 	Prompt = time.Millisecond
@@ -86,7 +86,8 @@ func (r *Recorder) Probe(p Probe) {
 			r.Close(p.Source, node, p.Sent)
 			continue
 		}
-		if at-p.Sent <= Prompt {
+		// The lab may read a holder's last answer long after the release, so only the question's instant is certain.
+		if at-p.Sent <= Prompt || r.lane(p.Source, node).held {
 			at = p.Sent
 		}
 		r.Open(p.Source, node, at)

@@ -72,6 +72,28 @@ func TestLateAnswerIsNoSecondHolder(t *testing.T) {
 	}
 }
 
+// A lab that was held up during a handover asks again before it reads the last answer of the former holder.
+func TestAnswerThatIsReadLateIsNoSecondHolder(t *testing.T) {
+	const wakes = 280 * ms
+	r := asked([]string{"n2"})
+	r.Probe(Probe{Source: ARP, Sent: 2 * ms, Answers: []Answer{{"n2", wakes + ms/10}}})
+	r.Probe(Probe{Source: ARP, Sent: wakes, Answers: []Answer{{"n1", wakes + ms/5}}})
+	if got := Measure(r.History(300 * ms)).TwoHolders; got != 0 {
+		t.Errorf("two holders for %v, want none", got)
+	}
+}
+
+func TestLateAnswersStillShowTwoHolders(t *testing.T) {
+	r := asked([]string{"n2"})
+	for sent := 2 * ms; sent <= 10*ms; sent += 2 * ms {
+		r.Probe(Probe{Source: ARP, Sent: sent, Answers: []Answer{{"n1", sent + 3*ms}, {"n2", sent + 3*ms}}})
+	}
+	// n1 has begun at 5 ms at the latest, and both have answered the question of 10 ms.
+	if got := Measure(r.History(20 * ms)).TwoHolders; got != 6*ms {
+		t.Errorf("two holders for %v, want 6ms", got)
+	}
+}
+
 func TestSamplesProveTwoAddressesBySandwich(t *testing.T) {
 	r := NewRecorder([]string{"n1", "n2"})
 	for at := time.Duration(0); at < 10*ms; at += ms {
