@@ -104,33 +104,6 @@ func TestReadmeShowsRealOutput(t *testing.T) {
 	}
 }
 
-// TestManualShowsRealOutput: so does the manual, for the outputs that take a long history. TestDocuments in lab/stories compares the others
-// with the program's.
-func TestManualShowsRealOutput(t *testing.T) {
-	for _, c := range []struct{ page, prompt, end, file string }{
-		{"monitoring.md", "    $ solovip events\n", "\n\n", "events.text"},
-		{"virtual-servers.md", "# solovip lvs list\n", "\n```", "lvs.list"},
-	} {
-		manual, err := os.ReadFile("../../docs/" + c.page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		printed, err := os.ReadFile("testdata/" + c.file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, shown, _ := strings.Cut(string(manual), c.prompt)
-		shown, _, _ = strings.Cut(shown, c.end)
-		indent, _, _ := strings.Cut(c.prompt, "$")
-		if indent != c.prompt {
-			shown = strings.ReplaceAll("\n"+shown, "\n"+indent, "\n")[1:]
-		}
-		if shown == "" || !strings.HasPrefix(string(printed), shown+"\n") {
-			t.Errorf("docs/%s has another output than %s:\n%s", c.page, c.file, shown)
-		}
-	}
-}
-
 // TestSummaryExplainsOnlyTheUnusual: a backup says why it does not hold if its priority is the higher one, or something is wrong.
 func TestSummaryExplainsOnlyTheUnusual(t *testing.T) {
 	for _, c := range []struct {

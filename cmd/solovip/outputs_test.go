@@ -1,0 +1,67 @@
+package main
+
+import (
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/lvs"
+	"github.com/solovip/solovip/status"
+)
+
+// These samples of the manual take hours of history, so the program prints them from a prepared state.
+// TestDocuments in lab/stories takes the others from running daemons.
+
+// wantSample runs a command, and looks for it and its whole output in a page of the manual.
+func wantSample(t *testing.T, page, command string, flags ...string) {
+	t.Helper()
+	cmd := child(t, "solovip", append(strings.Fields(command), flags...)...)
+	cmd.Env = append(cmd.Env, "TZ=UTC")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("solovip %s: %v\n%s", command, err, out)
+	}
+	manual, err := os.ReadFile("../../docs/" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if sample := "```\n# solovip " + command + "\n" + strings.TrimSpace(string(out)) + "\n```\n"; !strings.Contains(string(manual), sample) {
+		t.Errorf("docs/%s lacks:\n%s", page, sample)
+	}
+}
+
+func TestManualShowsEvents(t *testing.T) {
+	dir, at := t.TempDir(), time.Date(2026, 8, 1, 3, 0, 0, 0, time.UTC).Add
+	noteEvents(t, dir, []status.Event{
+		{Time: at(0), What: status.Started, Member: "lb01", GapMS: -1},
+		{Time: at(3 * time.Second), What: status.Holds, Claim: "web", Member: "lb01", Token: 17, GapMS: -1, Why: "leased by the witness"},
+		{Time: at(time.Hour), What: status.NotHeard, Member: "lb01", GapMS: -1},
+		{Time: at(time.Hour + 2700*time.Millisecond), What: status.Holds, Claim: "web", Member: "lb02", Former: "lb01", Token: 18, GapMS: 2700, Unsure: true, Why: "lb01 became unreachable"},
+		{Time: at(time.Hour + 5500*time.Millisecond), What: status.ServiceRuns, Claim: "web", Member: "lb02", GapMS: 5500, Unsure: true},
+		{Time: at(2 * time.Hour), What: status.HeardAgain, Member: "lb01", GapMS: -1},
+		{Time: at(3 * time.Hour), What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31, Why: "an operator hands it over"},
+		{Time: at(4 * time.Hour), What: status.WasFenced, Claim: "web", Member: "lb01", Token: 19, GapMS: -1, Why: "the permission has expired"},
+		{Time: at(4 * time.Hour), What: status.Nobody, Claim: "web", Former: "lb01", GapMS: 6900, Why: "the permission has expired"},
+	}...)
+	wantSample(t, "monitoring.md", "events", "--state-dir", dir)
+}
+
+func TestManualShowsVirtualServers(t *testing.T) {
+	const hour = 3600_000
+	dir, addr := t.TempDir(), netip.MustParseAddrPort
+	web := lvs.ServerStatus{
+		Name: "10.0.0.1 80 TCP", Services: []string{"TCP 10.0.0.1:80"}, Scheduler: "wrr", Sorry: "10.9.0.9:80",
+		Quorum: true, SinceMS: 3 * hour, Weight: 12, Needed: 2,
+		Reals: []lvs.RealStatus{
+			{Addr: addr("10.9.0.1:80"), Up: true, SinceMS: 3 * hour, Weight: 8, Target: 8, InTable: true, Connections: &lvs.Connections{Active: 120, Inactive: 7}},
+			{Addr: addr("10.9.0.2:80"), Up: true, SinceMS: 40_000, Weight: 2, Target: 4, InTable: true, Growing: true, Connections: &lvs.Connections{}},
+			{Addr: addr("10.9.0.3:80"), Up: true, SinceMS: 3 * hour, InTable: true, Override: "drain", Connections: &lvs.Connections{Active: 1}},
+			{Addr: addr("10.9.0.4:80"), SinceMS: 90_000, Target: 4, Why: "connect 10.9.0.4:80: connection refused"},
+		},
+	}
+	serveAs(t, control.LVSDir(dir), control.Server{LVS: func() lvs.Snapshot { return lvs.Snapshot{Known: true, Servers: []lvs.ServerStatus{web}} }})
+	wantSample(t, "virtual-servers.md", "lvs list", "--run-dir", dir)
+}
