@@ -20,7 +20,7 @@ import (
 //
 //	go test ./lab/stories -run - -bench Nodes -benchtime 1x
 func BenchmarkNodes(b *testing.B) {
-	for _, count := range []int{25, 50} {
+	for _, count := range []int{15, 25} {
 		for _, system := range []string{"keepalived", "lease"} {
 			b.Run(fmt.Sprintf("%d/%s", count, system), func(b *testing.B) {
 				measureNodes(b, count, system)
