@@ -169,7 +169,7 @@ compare: build ## play the same faults on solovip in each mode and on keepalived
 	bin/solovip lab run --brief --compare --html bin/compare.html --all --system lease --system quorum --system veto --system vrrp --system keepalived
 
 .PHONY: everyday
-everyday: build ## play the everyday faults three times on keepalived and on solovip, and print the seconds that each costs a client; as root, 40 minutes or more
+everyday: build ## play the everyday faults three times on keepalived and on solovip, and print the seconds that each costs a client; as root, 20 minutes on two cores
 	bin/solovip lab run --everyday
 
 .PHONY: bench
