@@ -152,7 +152,7 @@ func (o order) trust() (text string, err error) {
 		}
 		believed := slices.ContainsFunc(c.instances, func(in *instance) bool { return o.now.Before(in.believedUntil()) })
 		if from, _ := c.advertises(o.now); from != "" && believed {
-			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if it is off, and somebody forges them: `solovip take --forged %s`", from, c.cfg.Name, shellword.Quote(c.cfg.Name))
+			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if that host is powered off, and somebody forges them: `solovip take --forged %s`", from, c.cfg.Name, shellword.Quote(c.cfg.Name))
 		}
 	}
 	return o.n.keeper.Trust(o.now), nil
@@ -172,7 +172,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 		return "", errors.New("in mode vrrp nobody needs permission: a backup takes the VIP when no adverts arrive")
 	}
 	if err := view(o).runsOtherRelease(); err != nil && !ev.Forged {
-		return "", fmt.Errorf("%w; if it is off, and somebody forges its packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
+		return "", fmt.Errorf("%w; if that host is powered off, and somebody forges its packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
 	}
 	holder, by := c.at(o.now).holder()
 	// A forger may use another address for each advert, so any address among those that are off says that adverts are forged.
@@ -180,7 +180,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	switch address, _ := c.advertises(o.now); {
 	case holder == "" || forged && holder == address:
 	case holder == address:
-		return "", fmt.Errorf("%s holds %s (%s): if it is off, and somebody else makes its adverts: `solovip take --forged %s`", holder, ev.Claim, by, shellword.Quote(ev.Claim))
+		return "", fmt.Errorf("%s holds %s (%s): if that host is powered off, and somebody else makes its adverts: `solovip take --forged %s`", holder, ev.Claim, by, shellword.Quote(ev.Claim))
 	default:
 		return "", fmt.Errorf("%s holds %s (%s): `solovip handover %s` there gives it away", holder, ev.Claim, by, shellword.Quote(ev.Claim))
 	}
@@ -190,7 +190,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	off := n.peers.unheard(o.now, n.keeper.Fresh())
 	for _, name := range off {
 		if err := o.elsewhere(name); err != nil && !ev.Forged {
-			return "", fmt.Errorf("%w; if it is off, and somebody forges these packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
+			return "", fmt.Errorf("%w; if that host is powered off, and somebody forges these packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
 		}
 		if !slices.Contains(ev.Off, name) {
 			return "", fmt.Errorf("%s is unreachable too, and you have not confirmed that it is off", name)

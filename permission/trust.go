@@ -203,7 +203,7 @@ func (l *lease) excludesAll() bool {
 	if who != "" {
 		l.Drop()
 		if who != l.told {
-			l.c.k.tell(false, l.c.name, NotByWitness, who+" uses another etcd cluster: if it is off, run `solovip trust-witness`")
+			l.c.k.tell(false, l.c.name, NotByWitness, who+" uses another etcd cluster: if that host is powered off, run `solovip trust-witness`")
 		}
 	}
 	l.told = who

@@ -87,7 +87,7 @@ func (d *daemon) begin() {
 	// The results of a worker that died remain valid until the next checks, because the
 	// kernel's table is based on them.
 	if len(left) > 0 {
-		d.log.Info("the previous run was not shut down cleanly; its results are used until the next checks", "checks", len(left))
+		d.log.Info("the previous run was not shut down cleanly; its health check results are used until the next checks", "checks", len(left))
 		d.results(left)
 	}
 }

@@ -97,7 +97,7 @@ var (
 	advertsLost    = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2}), so priorities do not count", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
 	meshBlocked    = Row{health.Unheard, health.Degraded, "it runs, but is unreachable in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
 	witnessUnheard = Row{health.Unheard, health.Degraded, "it is unreachable in the mesh, though the witness's etcd answers", "open TCP and UDP at mesh_port (7946) between {member} and the other members; if that etcd runs elsewhere: systemctl status solovip-witness"}
-	advertsOnly    = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if it is off, the adverts are forged: on {2}: solovip take {word 1}"}
+	advertsOnly    = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}"}
 
 	// For files.go.
 	otherName     = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}

@@ -94,7 +94,7 @@ func (r *Resets) Part(c *executor.Claim, leaving []holding.Address) {
 	case cut:
 		r.bg.Limited.Warn("not all clients get a reset", "claim", c.Name, "connections", n, "err", "the time for it is over")
 	case n > 0:
-		r.bg.Log.Info("connections are reset", "claim", c.Name, "connections", n, "took", r.last.Sub(begin).Round(time.Millisecond))
+		r.bg.Log.Info("connections are reset before the VIP moves, so that clients reconnect at once", "claim", c.Name, "connections", n, "took", r.last.Sub(begin).Round(time.Millisecond))
 	}
 }
 
