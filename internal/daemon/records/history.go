@@ -92,7 +92,7 @@ func (rec *Records) logHolder(e status.Event) {
 	case status.Nobody:
 		level, text = slog.LevelError, "nobody holds the claim"
 	case status.TwoHolders:
-		level, text = slog.LevelError, "two hosts have the claim's addresses"
+		level, text = slog.LevelError, "two stations have the claim's addresses"
 	case status.OneHolder:
 		text = "the holder alone has the claim's addresses again"
 	}

@@ -146,6 +146,10 @@ func TestHolderIsOneLine(t *testing.T) {
 			status.Event{What: status.Nobody, Claim: "web", Former: "lb01", GapMS: 6900, Why: "the permission has ended"},
 			`level=ERROR msg="nobody holds the claim" claim=web former=lb01 gap=6.9s why="the permission has ended"`,
 		},
+		{
+			status.Event{What: status.TwoHolders, Claim: "web", Member: "lb01", Former: "lb02", GapMS: -1},
+			`level=ERROR msg="two stations have the claim's addresses" claim=web holder=lb01 former=lb02`,
+		},
 	} {
 		d, l := newRecords(t.Context(), t)
 		d.logHolder(c.event)
