@@ -11,7 +11,7 @@ func (k *Keeper) addAddress(a holding.Address) (undo func() error, err error) {
 	undo, err = k.kernel.addAddress(a)
 	if former := k.moved(a.String(), holding.Hop{Interface: a.Interface}, err); former != 0 {
 		if err := k.kernel.removeAddressFrom(former, a); err != nil {
-			k.Log.Error("removing a virtual route or rule", "what", a.String(), "err", err)
+			k.Log.Error("removing a virtual route or rule failed", "what", a.String(), "err", err)
 		}
 	}
 	return undo, err
@@ -33,7 +33,7 @@ func (k *Keeper) addRoute(h *kept, r holding.Route) (undo func() error, err erro
 	}
 	if former := k.moved(text, r.Hops[0], err); former != 0 {
 		if err := deleteRoute(r, []int{former}); err != nil {
-			k.Log.Error("removing a virtual route or rule", "what", text, "err", err)
+			k.Log.Error("removing a virtual route or rule failed", "what", text, "err", err)
 		}
 	}
 	return undo, err

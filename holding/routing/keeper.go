@@ -254,7 +254,7 @@ func (k *Keeper) Drop(claim string) {
 	k.count(h.Extras, -1)
 	k.remove(claim, h, h.Extras)
 	if err := k.Record(claim, holding.Extras{}); err != nil {
-		k.Log.Warn("the run state still lists routes that are removed", "err", err)
+		k.Log.Warn("the file in the run directory cannot be updated: it still lists routes that are removed", "err", err)
 	}
 }
 
@@ -305,7 +305,7 @@ func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 				remove = undo
 			}
 			if err := remove(); err != nil {
-				k.Log.Error("removing a virtual route or rule", "claim", claim, "what", text, "err", err)
+				k.Log.Error("removing a virtual route or rule failed", "claim", claim, "what", text, "err", err)
 			}
 		}
 		delete(h.lost, text)

@@ -123,7 +123,7 @@ func (k *Keeper) Keep(want []holding.Link) {
 		}
 	}
 	if err := k.record(); err != nil {
-		k.Log.Warn("the run state still lists interfaces that are removed", "err", err)
+		k.Log.Warn("the file in the run directory cannot be updated: it still lists interfaces that are removed", "err", err)
 	}
 	wait.Wake(k.needed)
 }
@@ -155,7 +155,7 @@ func (k *Keeper) remove(l holding.Link) {
 		err = k.kernel.LinkDel(link)
 	}
 	if err != nil && !errors.Is(err, errForeign) && !errors.Is(err, unix.ENODEV) {
-		k.Log.Error("removing an interface of a virtual router", "interface", l.Name, "err", err)
+		k.Log.Error("removing an interface of a virtual router failed", "interface", l.Name, "err", err)
 	}
 	delete(k.told, l.Name)
 	delete(k.made, l.Name)

@@ -297,7 +297,7 @@ func (k *Keeper) putBack(base string) {
 		delete(k.state.Before, base+"/"+name)
 	}
 	if err != nil && !errors.As(err, new(netlink.LinkNotFoundError)) {
-		k.Log.Warn("restoring the ARP settings of an interface", "interface", base, "err", err)
+		k.Log.Warn("restoring the ARP settings of an interface failed", "interface", base, "err", err)
 	}
 }
 

@@ -106,7 +106,7 @@ func (x *Executor) shut(c *Claim) {
 		return
 	}
 	if err := x.Gate.Shut(Gated(x.Placer.Answers(c.Name, c.Settings.Addresses))); err != nil {
-		x.Log.Error("shutting the gate; it shuts by itself at its deadline", "claim", c.Name, "err", err)
+		x.Log.Error("shutting the gate failed; it shuts by itself at its deadline", "claim", c.Name, "err", err)
 	}
 }
 

@@ -105,7 +105,7 @@ func (o *pipe) run(ctx context.Context) {
 		// The kernel writes a line completely or not at all, even if other processes write, too (pipe(7), PIPE_BUF).
 		if _, err := file.WriteString(line); err != nil {
 			if !errors.Is(err, os.ErrDeadlineExceeded) {
-				o.log.Warn("writing to a notify FIFO", "fifo", o.cfg.Path, "err", err)
+				o.log.Warn("writing to a notify FIFO failed", "fifo", o.cfg.Path, "err", err)
 			}
 			return
 		}

@@ -88,7 +88,7 @@ func TestAlertByMail(t *testing.T) {
 	if got := box.Mails()[0]; got.To != "oncall@example.com" || got.Subject != "[w1] edge: DEGRADED" || !strings.Contains(got.Body, "n2: solovip was stopped there") {
 		t.Errorf("%+v", got)
 	}
-	if n1.told("an incident cannot be told to anybody") == 0 {
+	if n1.told("an alert cannot be sent to anybody") == 0 {
 		t.Errorf("the holder does not say that its mail failed:\n%s", n1.tail())
 	}
 }

@@ -34,7 +34,7 @@ func (d *daemon) followAddresses() {
 	d.work.Go(func() error {
 		for d.workCtx.Err() == nil {
 			if err := here.watch(d.workCtx, d.post); err != nil {
-				d.log.Warn("listing the addresses of this host again", "err", err)
+				d.log.Warn("listing the addresses of this host failed; trying again", "err", err)
 				wait.Pause(d.workCtx, tryAgain)
 			}
 		}

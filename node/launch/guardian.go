@@ -141,7 +141,7 @@ func notifySystemd(log *slog.Logger) func(state string) {
 	go func() {
 		for state := range states {
 			if _, err := sd.SdNotify(false, state); err != nil {
-				log.Warn("telling systemd", "state", state, "err", err)
+				log.Warn("systemd cannot be notified", "state", state, "err", err)
 			}
 		}
 	}()

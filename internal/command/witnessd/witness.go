@@ -130,7 +130,7 @@ func (s *site) ready() {
 	s.mu.Unlock()
 	s.log.Info("witness ready", "clusters", clusters, "etcd", s.block != nil)
 	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
-		s.log.Warn("telling systemd", "err", err)
+		s.log.Warn("systemd cannot be notified", "err", err)
 	}
 }
 

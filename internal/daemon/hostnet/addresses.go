@@ -41,7 +41,7 @@ func (h *Host) greetAgain(iface string) {
 	for some := range slices.Chunk(all, AnnounceTogether) {
 		for range greetings {
 			if err := h.Kernel.Announce(iface, some...); err != nil {
-				h.bg.Limited.Warn("announcing addresses from another MAC address", "of", iface, "err", err)
+				h.bg.Limited.Warn("announcing addresses from another MAC address failed", "of", iface, "err", err)
 				return
 			}
 		}
@@ -96,7 +96,7 @@ func (h *Host) Changed(ev vip.Event, repair func(claims []string)) (sources stri
 	was := virtual()
 	look, err := h.Placer.Changed(ev)
 	if err != nil {
-		h.bg.Limited.Error("restoring the addresses of this host", "err", err)
+		h.bg.Limited.Error("restoring the addresses of this host failed", "err", err)
 	}
 	h.Placer.Together(func() { repair(look) })
 	switch {

@@ -115,7 +115,7 @@ func (h *Host) armAdopted(adopted map[string]node.Kept) {
 			}
 			for _, name := range some {
 				if err := arm(name); err != nil {
-					h.bg.Log.Warn("arming the gate for what is adopted", "claim", name, "err", err) // the node tries again
+					h.bg.Log.Warn("the gate's nftables rules cannot be renewed for the VIPs of the previous run", "claim", name, "err", err) // the node tries again
 				}
 			}
 		}

@@ -163,7 +163,7 @@ func (h *Host) DropStanding() {
 // Tidy removes released claims from the run state's file. If that fails, a successor looks for them and finds nothing.
 func (h *Host) Tidy() {
 	if err := h.Run.Tidy(); err != nil {
-		h.bg.Log.Warn("the run state still lists VIPs that are released", "err", err)
+		h.bg.Log.Warn("the file in the run directory cannot be updated: it still lists VIPs that are released", "err", err)
 	}
 }
 
@@ -179,7 +179,7 @@ func (h *Host) Close() {
 	}
 	if h.Kernel != nil {
 		if err := h.Kernel.Close(); err != nil {
-			h.bg.Log.Warn("closing the kernel's sockets", "err", err)
+			h.bg.Log.Warn("closing the kernel's sockets failed", "err", err)
 		}
 	}
 }

@@ -188,7 +188,7 @@ func (l *Loader) KeepCopy(r Configuration) {
 func (l *Loader) DropCopy() {
 	l.bg.Lanes.Run(copyLane, func(context.Context) {
 		if err := os.RemoveAll(control.ConfigCopy(l.opt.RunDir)); err != nil {
-			l.bg.Log.Warn("removing the copy of the configuration", "err", err)
+			l.bg.Log.Warn("removing the copy of the configuration failed", "err", err)
 		}
 	})
 }

@@ -93,7 +93,7 @@ func (a *Alerts) Use(cfg *config.Config) {
 func (a *Alerts) Run(ctx context.Context, look func() Surroundings) {
 	var incident health.Incident
 	if err := durable.ReadJSON(a.File, &incident); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.Log.Warn("what was told about the last incident cannot be read: it may be told again", "file", a.File, "err", err)
+		a.Log.Warn("the record of the last alert cannot be read: that alert may be sent again", "file", a.File, "err", err)
 	}
 	for wait.Pause(ctx, alertEvery) {
 		command := a.command.Load()
@@ -114,7 +114,7 @@ func (a *Alerts) Run(ctx context.Context, look func() Surroundings) {
 			incident.Done(boottime.Now(), tell, now.Problems, text, err)
 			a.fails.Store(err != nil)
 			if err != nil {
-				a.Log.Error("an incident cannot be told to anybody: this is tried again", "verdict", tell, "err", err)
+				a.Log.Error("an alert cannot be sent to anybody; trying again", "verdict", tell, "err", err)
 			}
 		}
 		a.told.Store(nil)
@@ -169,6 +169,6 @@ func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verd
 
 func (a *Alerts) keep(incident health.Incident) {
 	if err := durable.ReplaceJSON(a.File, incident, 0o600); err != nil {
-		a.Log.Warn("what was told about an incident cannot be stored: after a restart it is told again", "err", err)
+		a.Log.Warn("the record of an alert cannot be stored: after a restart that alert is sent again", "err", err)
 	}
 }

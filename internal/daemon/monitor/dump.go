@@ -38,7 +38,7 @@ func (m *Monitor) dump(path string, text []byte, err error) {
 			err = replaceShared(path, text)
 		}
 		if err != nil {
-			m.bg.Log.Warn("writing a dump file", "err", err)
+			m.bg.Log.Warn("writing a dump file failed", "err", err)
 		}
 	}
 	if !m.bg.Lanes.Run("dump", write) {

@@ -51,7 +51,7 @@ func (an *Announcer) Announce(a node.Announce) {
 	send := func(some []vip.Address) bool {
 		err := an.kernel.Announce(some[0].Interface, vips(some)...)
 		if err != nil {
-			an.bg.Limited.Warn("announcing an address", "instance", a.Instance, "err", err)
+			an.bg.Limited.Warn("announcing an address failed", "instance", a.Instance, "err", err)
 		}
 		return err == nil
 	}

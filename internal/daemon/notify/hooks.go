@@ -49,7 +49,7 @@ func (n *Notifier) ShutDown(ctx context.Context) {
 func (n *Notifier) runHook(ctx context.Context, cfg *config.Config, name string, hook config.Hook) {
 	s := script.Script{Args: hook.Args, User: cmp.Or(hook.User, cfg.Global.ScriptUser)}
 	if err := s.Run(ctx, hook.Timeout); err != nil {
-		n.bg.Log.Warn("startup or shutdown script", "keyword", name, "err", err)
+		n.bg.Log.Warn("startup or shutdown script failed", "keyword", name, "err", err)
 	}
 }
 

@@ -170,7 +170,7 @@ func (n *Notifier) runNotify(claim *executor.Claim, a node.Notify, c reading.Com
 	}
 	run := func(ctx context.Context) {
 		if err := await(ctx, notifyLimit); err != nil {
-			n.bg.Log.Warn("notify script", "name", a.Name, "state", a.State, "err", err)
+			n.bg.Log.Warn("notify script failed", "name", a.Name, "state", a.State, "err", err)
 		}
 	}
 	if !n.bg.Lanes.Run(notifyLane(a), run) {

@@ -132,7 +132,7 @@ func (p *Cluster) Do(a node.Action) {
 	switch a := a.(type) { //nolint:gochecksumtype // only those of the mesh
 	case node.Publish:
 		if err := p.Mesh.Publish(a.Report); err != nil {
-			p.bg.Log.Error("telling the mesh how this node stands", "err", err)
+			p.bg.Log.Error("this node's state cannot be sent to the other members", "err", err)
 		}
 	case node.Question:
 		p.Mesh.Ask(a.Request)

@@ -92,14 +92,14 @@ func (w *Watchdog) Close(of *node.Node) {
 	case !of.Clear():
 		w.log.Error("ending with something still held: the watchdog is left running", "timeout", device.Timeout())
 		if err := device.Close(); err != nil {
-			w.log.Error("closing the watchdog", "err", err)
+			w.log.Error("closing the watchdog failed", "err", err)
 		}
 	case device.NoWayOut():
 		w.log.Warn("the watchdog cannot be stopped (nowayout): it resets this machine unless solovip is started again", "timeout", device.Timeout())
 		fallthrough
 	default:
 		if err := device.Disarm(); err != nil {
-			w.log.Error("stopping the watchdog", "err", err)
+			w.log.Error("stopping the watchdog failed", "err", err)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func (rec *Records) Restore() node.Restored {
 func (rec *Records) Close() {
 	if rec.ledger != nil {
 		if err := rec.ledger.Close(); err != nil {
-			rec.bg.Log.Error("closing the fencing history", "err", err)
+			rec.bg.Log.Error("closing the fencing history failed", "err", err)
 		}
 	}
 	if rec.history != nil {
