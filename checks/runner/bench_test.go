@@ -154,7 +154,8 @@ func start(tb testing.TB, env, program string, args ...string) child {
 
 // stop ends the process, in order if possible.
 func (c child) stop() {
-	_ = c.cmd.Process.Signal(unix.SIGTERM) // a background job ignores SIGINT
+	// A background job ignores SIGINT.
+	_ = c.cmd.Process.Signal(unix.SIGTERM)
 	_ = c.cmd.Wait() // ended by our signal
 }
 
