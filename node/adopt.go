@@ -107,7 +107,7 @@ func (c *claim) adopt(now time.Time, k Kept) {
 	if c.verdict.Do != arbiter.Hold {
 		return
 	}
-	n.tell(Info, c.cfg.Name, "continuing to hold what the previous run left in place", c.verdict.Why)
+	n.tell(Info, c.cfg.Name, "this node keeps the VIP that the previous solovip process left in place", c.verdict.Why)
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
 	c.addAddresses(now, c.armed)

@@ -115,7 +115,7 @@ func (i *idle) explain(now time.Time, c *claim) {
 		i.told = ""
 	case c.at(now).orphaned():
 		if i.news(now, "nobody") {
-			c.n.tell(Warning, c.cfg.Name, "no holder is known, and nobody can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs().Text)
+			c.n.tell(Warning, c.cfg.Name, "no holder is known, and neither the witness nor a majority of the members can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs().Text)
 		}
 	case c.verdict.Do == arbiter.Handover && (now.Before(c.failbackFrom()) || c.n.outOfReach(now) != ""):
 		if i.news(now, "respect") {

@@ -325,7 +325,7 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 		n.keeper.Parts(ev.Parting)
 	}
 	if why := n.keeper.Edited(ev.Members); why != "" {
-		n.tell(Warning, "", "the edited cluster block is not followed", why)
+		n.tell(Warning, "", "the change of members in the cluster block is not applied", why)
 	}
 	n.pending.claims = append([]ClaimConfig{}, ev.Claims...) // not nil, even if there are none: the old claims still have to be removed
 	n.pending.forget(now)

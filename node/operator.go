@@ -209,7 +209,7 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	n.keeper.Vouch(o.now, ev.Claim)
 	c.services.off = slices.DeleteFunc(off, func(name string) bool { return !slices.Contains(n.peers.nodes, name) })
 	c.at(o.now).noteWord(why)
-	n.tell(Warning, ev.Claim, "taking it without permission", why)
+	n.tell(Warning, ev.Claim, "forced takeover: this node takes the VIP without permission", why)
 	return fmt.Sprintf("taking %s: %s; the forced takeover ends by itself when the witness or enough members answer again", ev.Claim, why), nil
 }
 

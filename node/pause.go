@@ -94,7 +94,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		c.services.pause.checks = maps.Clone(o.n.tracked)
 		maps.DeleteFunc(c.services.pause.checks, func(t Tracker, _ int) bool { return !t.pausable() })
 	}
-	o.n.tell(Info, c.cfg.Name, "an operator pauses the guarded services", fmt.Sprintf("for %v", ev.For))
+	o.n.tell(Info, c.cfg.Name, "an operator pauses the monitoring of the guarded services", fmt.Sprintf("for %v", ev.For))
 	if c.cfg.Guarded && !c.is(Held) {
 		return fmt.Sprintf("the guarded services of %s are paused for %v: this node does not start them, and does not take the VIP", c.cfg.Name, ev.For), nil
 	}
@@ -115,6 +115,6 @@ func (s *services) endPause(now time.Time) {
 		return
 	}
 	s.EndPause(!leaves)
-	s.c.n.tell(Info, s.c.cfg.Name, "the pause of the guarded services is over", "")
+	s.c.n.tell(Info, s.c.cfg.Name, "the pause is over: solovip monitors the guarded services again", "")
 	*p = pause{}
 }

@@ -119,6 +119,6 @@ func (o order) excludeOthers(ev ExcludeOthers) error {
 	}
 	l.write(o.now, true)
 	l.excluding = append(l.excluding, ev.ID)
-	o.n.tell(Info, l.c.cfg.Name, "putting the other nodes out", l.guard()+" goes on without them")
+	o.n.tell(Info, l.c.cfg.Name, "marking the data of the other nodes as stale, so that they do not take over", l.guard()+" goes on without them")
 	return nil
 }

@@ -146,7 +146,7 @@ func (s *services) tune(now time.Time, next ClaimConfig) {
 func (s *services) elsewhere(now time.Time) bool {
 	may, why := s.c.at(now).servedElsewhere()
 	if why != "" && why != s.told {
-		s.c.n.tell(Warning, s.c.cfg.Name, "held without its guarded services", why)
+		s.c.n.tell(Warning, s.c.cfg.Name, "this node has the VIP, but does not start its guarded services: another node may still run them", why)
 	}
 	s.told = why
 	return may
@@ -203,7 +203,7 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 	switch outcome := s.Observe(now, s.rules(), m, o); outcome {
 	case service.Started:
 		if o.Unseen != "" {
-			c.n.tell(Warning, c.cfg.Name, "the guarded services are started, but their end would not be noticed", unseenWhy(o.Unseen))
+			c.n.tell(Warning, c.cfg.Name, "the guarded services are started, but solovip would not notice if they crashed", unseenWhy(o.Unseen))
 		} else if !always {
 			c.n.tell(Info, c.cfg.Name, "the guarded services are started", strings.Join(c.cfg.Guards, ", "))
 		}

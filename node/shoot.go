@@ -77,7 +77,7 @@ func (n *Node) shot(now time.Time, ev PeerShot) {
 		n.tell(Warning, "", "another node could not be switched off, so this node does not take over from it", ev.Peer+": "+why)
 	} else {
 		p.record.Finish(now)
-		n.tell(Warning, "", "another node is switched off", ev.Peer)
+		n.tell(Warning, "", "a fence agent has switched another node off", ev.Peer)
 	}
 	n.fencings.write(p.record)
 }

@@ -262,7 +262,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"a witness that is listed as a node", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3 witness\nrun 1s",
-			"n3 is a witness, and the members know it as a balancer",
+			"n3 runs as a witness, but the list of members has it as a node that can hold VIPs",
 		},
 		{
 			"the other one uses the next witness already", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 sees=77\nrun 1s",
@@ -504,7 +504,7 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 		{
 			"keepalived was started instead of solovip on the other balancer",
 			"node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s\nadvert n2 200\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"VI_1 on n2: it sends adverts outside this cluster, and uses 10.0.0.100 too, which n1 holds, so clients may reach either",
+			"VI_1 on n2: it sends adverts without taking part in this cluster, and uses 10.0.0.100 too, which n1 holds, so clients may reach either",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -72,9 +72,9 @@ func (l *line) bars(s sight) arbiter.Reason {
 	case l.guard() == "":
 		return arbiter.Reason{}
 	case l.keepsOut() && s.cfg.Stateful.Rejoin:
-		return arbiter.Because(arbiter.ReasonSucceeded, l.whyOut()+": it stays out until its rejoin command has succeeded")
+		return arbiter.Because(arbiter.ReasonSucceeded, l.whyOut()+": it does not take over until its rejoin command has succeeded")
 	case l.keepsOut():
-		return arbiter.Because(arbiter.ReasonSucceeded, fmt.Sprintf("%s: it stays out until `solovip guard clear %s`", l.whyOut(), l.guard()))
+		return arbiter.Because(arbiter.ReasonSucceeded, fmt.Sprintf("%s: it does not take over until `solovip guard clear %s`", l.whyOut(), l.guard()))
 	case s.services.Rejoin.Runs():
 		return arbiter.Because(arbiter.ReasonOther, "the rejoin command of "+l.guard()+" still runs")
 	case s.is(Idle) && Lagging(s.n) != "":

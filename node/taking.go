@@ -66,7 +66,7 @@ func (*storing) alone(now time.Time, c *claim) bool {
 
 // abandon gives up a take before any address was added.
 func (*storing) abandon(now time.Time, c *claim, why string) {
-	c.n.tell(Info, c.cfg.Name, "not taken after all", why)
+	c.n.tell(Info, c.cfg.Name, "the takeover was cancelled before this node added the VIP", why)
 	c.permission.Spend(c.token) // the others are told that this token is released, so no holding may have it
 	c.release(now, farewell{why: why})
 }

@@ -113,7 +113,7 @@ func (s *services) wait(now time.Time) bool {
 	}
 	if !s.logged && !c.cfg.Overlap && now.Sub(s.waiting) >= slowAfter {
 		s.logged = true
-		n.tell(Info, c.cfg.Name, "the guarded services wait", "they start "+c.at(now).startsWhen())
+		n.tell(Info, c.cfg.Name, "the start of the guarded services is delayed", "they start "+c.at(now).startsWhen())
 	}
 	c.early(now, s.from)
 	c.early(now, c.asking.at.Add(askEvery))

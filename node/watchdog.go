@@ -221,7 +221,7 @@ func (w *watchdog) done(now time.Time, ev WatchdogDone) {
 	switch {
 	case w.trouble == w.told && w.trouble != "":
 	case w.trouble != "" && w.n.cfg.Watchdog == WatchdogRequired:
-		w.n.tell(Warning, "", "this node holds no VIP: a watchdog is required", w.trouble)
+		w.n.tell(Warning, "", "this node holds no VIP: the configuration requires a watchdog, and none works", w.trouble)
 	case w.trouble != "":
 		w.n.tell(Warning, "", "no watchdog would reset this machine in time if it hung", w.trouble)
 	case !ev.Petted:

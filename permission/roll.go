@@ -576,7 +576,7 @@ func (r *Roll) Trouble() string {
 	mine := r.kept.Members
 	switch {
 	case r.notFollowed != "":
-		return "the edited cluster block is not followed (" + r.notFollowed + ")"
+		return "the change of members in the cluster block is not applied (" + r.notFollowed + ")"
 	case r.behind:
 		return fmt.Sprintf("the cluster block here is not what the members have agreed on, and is ignored (%v); correct it in the configuration, or run `solovip join`, and reload", r.kept.Members)
 	case r.other != "" && mine.Epoch > 0:

@@ -279,7 +279,7 @@ func TestImpossibleEditIsTold(t *testing.T) {
 	edited := cluster(arbiter.ModeLease, "n1", "n2", "n3")
 	edited.List[2].Name = "n4"
 	r.Edited(edited)
-	if _, changes := r.next(tableNow); changes || !strings.Contains(r.Trouble(), "is not followed (add node n4") {
+	if _, changes := r.next(tableNow); changes || !strings.Contains(r.Trouble(), "is not applied (add node n4") {
 		t.Errorf("changes: %v, trouble: %q", changes, r.Trouble())
 	}
 }

@@ -109,7 +109,7 @@ func (s *Server) open(ctx context.Context, at netip.AddrPort) (closes func()) {
 			}
 			s.note(at, err.Error())
 			if !told {
-				s.log.Error("an address is not served; trying again", "what", s.what, "at", at, "err", err)
+				s.log.Error("cannot listen on the port of the metrics or the API; trying again", "what", s.what, "at", at, "err", err)
 			}
 			wait.Pause(ctx, retryEvery)
 		}

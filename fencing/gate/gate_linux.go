@@ -229,7 +229,7 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		if lost {
 			if err = g.rebuild(); err == nil {
 				g.mended.Add(1)
-				g.log.Warn("the gate's nftables tables were changed or removed; restored at a renewal")
+				g.log.Warn("solovip's nftables tables were changed or removed, and have been restored")
 			}
 		}
 		if err != nil {
@@ -394,7 +394,7 @@ func (g *Gate) commit(fill func(*socket) error) error {
 	if isNotThere(err) {
 		if err = g.rebuild(); err == nil {
 			g.mended.Add(1)
-			g.log.Warn("the gate's nftables tables were changed or removed; restored at a renewal")
+			g.log.Warn("solovip's nftables tables were changed or removed, and have been restored")
 		}
 	}
 	return err

@@ -120,7 +120,7 @@ func (g *Gate) Watch(ctx context.Context) error {
 		case <-g.nudged:
 		}
 		if err := g.look(); err != nil {
-			g.log.Error("cannot check the gate's nftables tables; trying again", "err", err)
+			g.log.Error("cannot check solovip's nftables tables; trying again", "err", err)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (g *Gate) look() error {
 	if errors.Is(found, ErrGone) {
 		if err = g.rebuild(); err == nil {
 			g.mended.Add(1)
-			g.log.Warn("somebody has changed the gate's nftables tables; restored", "found", found)
+			g.log.Warn("somebody has changed solovip's nftables tables; restored", "found", found)
 			return nil
 		}
 	}

@@ -19,7 +19,7 @@ func (pl *Placer) warnNarrow(iface string, there []holding.Entry) {
 			continue
 		}
 		if narrow = append(narrow, subnet); !slices.Contains(pl.narrow[iface], subnet) {
-			pl.Log.Warn("a virtual address has a longer prefix than the host's own, so its holder speaks from it: write the host's prefix length, or /32",
+			pl.Log.Warn("a virtual address has a longer prefix than the host's own, so its holder uses it as the source address: write the host's prefix length, or /32",
 				"subnet", subnet.String(), "own", own[i].String())
 		}
 	}

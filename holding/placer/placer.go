@@ -393,7 +393,7 @@ func (pl *Placer) bridge(steps []holding.Step, there []holding.Entry, lifetime t
 		for _, a := range added {
 			pl.Beat()
 			if err := pl.Kernel.Remove(a); err != nil {
-				pl.Log.Warn("an address is still there with a second prefix length", "address", a.String(), "err", err)
+				pl.Log.Warn("a VIP is on its interface with two prefix lengths: removing the temporary one failed", "address", a.String(), "err", err)
 			}
 		}
 	}

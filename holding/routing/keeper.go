@@ -413,7 +413,7 @@ func (k *Keeper) makeWay(h *kept) {
 			continue
 		}
 		if err := k.kernel.putLast(a); err != nil {
-			k.Log.Warn("a static address cannot be put behind the host's own", "address", a.String(), "err", err)
+			k.Log.Warn("a static address cannot be moved behind the host's own address, so the kernel may use it as the source address", "address", a.String(), "err", err)
 			continue
 		}
 		k.Mended(Host, a.String()+": it came before the host's own address, and the host spoke from it")

@@ -29,7 +29,7 @@ func (k *Keeper) hush() {
 	}
 	err := k.install(names, lent)
 	if err != nil && !k.failed {
-		k.Log.Warn("switches may look for the virtual MAC at a backup for a moment", "err", err)
+		k.Log.Warn("the nftables rules for use_vmac cannot be set: switches may learn the virtual MAC address on a backup's port for a moment", "err", err)
 	}
 	k.hushed, k.failed = len(names) > 0, err != nil
 }

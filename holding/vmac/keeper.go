@@ -106,7 +106,7 @@ func (k *Keeper) Keep(want []holding.Link) {
 		stays[identity(l)], bases[l.Base] = true, true
 	}
 	if err := k.record(); err != nil {
-		k.Log.Warn("the interfaces cannot be recorded: a crash would leave them behind", "err", err)
+		k.Log.Warn("the interfaces that solovip creates cannot be recorded in the run directory: a crash would leave them behind", "err", err)
 	}
 	k.state.Links = slices.Clone(want)
 	for _, l := range before {

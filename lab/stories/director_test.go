@@ -446,7 +446,7 @@ func TestVMWithoutNFTables(t *testing.T) {
 		_, alone, _ := strings.Cut(fmt.Sprintf(gatedConf, "", "#"), "#")
 		d.solovip(d.write("a.conf", alone, 0o644))
 		b.await(20*time.Second, "the address is on, and the log says that it answers", func() bool {
-			return d.has("10.2.1.100", "") && d.told("the rules for no_accept cannot be set: these addresses answer") > 0
+			return d.has("10.2.1.100", "") && d.told("the nftables rules for no_accept cannot be set: the host accepts packets to these VIPs") > 0
 		}, d)
 		d.stop()
 	})

@@ -80,7 +80,7 @@ func TestMemberWithoutItsAddress(t *testing.T) {
 	net.await(20*time.Second, "a service that the boot has started is stopped", func() bool { _, err := os.Stat(runs); return err != nil }, n1)
 	n1.write("a.conf", conf+"vrrp_instance VI_2 {\n", 0o644)
 	n1.signal(syscall.SIGHUP)
-	net.await(20*time.Second, "half a file is refused", func() bool { return strings.Contains(n1.tail(), "the one before it stays") }, n1)
+	net.await(20*time.Second, "half a file is refused", func() bool { return strings.Contains(n1.tail(), "the previous one stays in effect") }, n1)
 	if out, code := n1.command("node", "--reload"); code == 0 || !strings.Contains(out, "reload refused") {
 		t.Errorf("a reload of half a file: %d, %s", code, out)
 	}

@@ -222,7 +222,7 @@ func sparesWhoLetsGo(t *testing.T) {
 	t.Parallel()
 	r := tell(t, `
 start /dev/watchdog7
-await 20 "it says that there is no watchdog" told "this node holds no VIP: a watchdog is required"
+await 20 "it says that there is no watchdog" told "this node holds no VIP: the configuration requires a watchdog, and none works"
 sleep 5
 holds && fail "it holds without the watchdog that is required"
 stop; echo "required: nothing is held without"

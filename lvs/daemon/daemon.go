@@ -142,7 +142,7 @@ func Run(ctx context.Context, opt Options) error {
 	})
 	err = lanes.Wait(d.work, ended, endWithin)
 	if errors.Is(err, lanes.ErrHangs) {
-		d.log.Error("ending", "err", err)
+		d.log.Error("this process exits, although a part of its work still hangs", "err", err)
 		err = nil
 	}
 	return errors.Join(err, end)
@@ -213,7 +213,7 @@ func (d *daemon) read(context.Context) (settings.Settings, error) {
 func (d *daemon) open() error {
 	overrides, err := readOverrides(d.opt.StateDir)
 	if err != nil {
-		d.log.Error("overrides of real servers are lost; configuration and checks apply", "err", err)
+		d.log.Error("the operator's overrides of real servers are lost: their weights follow the configuration and the health checks", "err", err)
 	}
 	if err := d.plan.Process.Apply(d.plan.Process.Checks); err != nil {
 		d.log.Warn("the settings for priority, CPUs or memory of this process cannot be applied", "err", err)

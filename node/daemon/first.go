@@ -72,12 +72,12 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 			return early // the claims of the previous run are released all the same
 		case <-enough:
 			for ev := range waiting {
-				d.bg.Log.Info("no state yet: only the instances that need it wait longer", "waited", limit, "missing", fmt.Sprintf("%+v", ev))
+				d.bg.Log.Info("a tracked script or other tracker has no first result yet: only the instances that track it wait for it", "waited", limit, "missing", fmt.Sprintf("%+v", ev))
 			}
 			clear(waiting)
 		case <-linksLate:
 			for name := range links {
-				d.bg.Log.Info("no state yet: the interface counts as down until there is one", "waited", linksWithin, "interface", name)
+				d.bg.Log.Info("the kernel has not reported the link state yet: the interface counts as down until it does", "waited", linksWithin, "interface", name)
 			}
 			clear(links)
 		case <-rested:

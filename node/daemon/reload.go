@@ -46,7 +46,7 @@ func (d *daemon) apply(next *settings.Settings) {
 		d.bg.Log.Error("the addresses of this host cannot be read", "err", err)
 	}
 	if err := d.host.Hush(); err != nil {
-		d.bg.Log.Error("the gate cannot be updated: an address that somebody adds by hand could answer for a moment", "err", err)
+		d.bg.Log.Error("solovip's nftables rules cannot be updated: a VIP that somebody adds by hand on a backup could answer for a moment", "err", err)
 	}
 	d.host.MeasureGate()
 	d.sockets.Unmute()

@@ -100,7 +100,7 @@ func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump 
 					dump(s)
 				}
 			case <-link.Gone():
-				log.Error("the supervisor has died: shutting down cleanly")
+				log.Error("solovip's supervisor process has died: shutting down cleanly")
 				cancel()
 				return
 			}

@@ -139,7 +139,7 @@ func (s *site) start(c *cluster) error {
 	go func() {
 		defer close(c.ended)
 		if err := work.Wait(); err != nil && !errors.Is(err, context.Canceled) {
-			log.Error("this cluster no longer has this witness: fix the error and reload", "err", err)
+			log.Error("the witness has stopped serving this cluster: fix the error and reload", "err", err)
 			c.mu.Lock()
 			c.trouble = err.Error()
 			c.mu.Unlock()

@@ -131,7 +131,7 @@ func (v *voter) abstention() []health.Problem {
 func (v *voter) follow(e edited) {
 	v.keeper.Retime(boottime.Now(), e.timing)
 	if why := v.keeper.Edited(e.members); why != "" {
-		v.log.Warn("the edited cluster block is not followed", "why", why)
+		v.log.Warn("the change of members in the cluster block is not applied", "why", why)
 	}
 }
 
@@ -146,7 +146,7 @@ func (v *voter) take(ev mesh.Event) {
 	case mesh.Answered:
 		v.keeper.Answered(boottime.Now(), ev.Answer)
 	case mesh.MemberChanged:
-		v.log.Info("mesh member", "name", ev.Name, "alive", ev.Alive)
+		v.log.Info("the reachability of a member of the gossip mesh has changed", "name", ev.Name, "alive", ev.Alive)
 	case mesh.OtherRelease:
 		v.heard.noteRelease(boottime.Now(), ev.Name, status.MismatchOf(ev.Newer))
 	case mesh.OtherCluster: // matters to a node alone, at its first start

@@ -221,7 +221,7 @@ func (s *site) apply(next *config.Site) {
 	}
 	for _, c := range ending {
 		<-c.ended
-		s.log.Info("cluster no longer served, or about to be restarted", "mesh", c.key)
+		s.log.Info("the witness has closed the gossip mesh of a cluster: it opens it again only if the cluster is still configured", "mesh", c.key)
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.wanted)) {
 		if now[key] != nil {

@@ -88,7 +88,7 @@ func TestWitnessOfManyClusters(t *testing.T) {
 		if err := <-s.ended; err != nil {
 			t.Errorf("RunWitness = %v", err)
 		}
-		if ended := strings.Count(s.log.String(), "no longer served, or about to be restarted"); ended != 1 { // b, whose file was removed
+		if ended := strings.Count(s.log.String(), "has closed the gossip mesh of a cluster"); ended != 1 { // b, whose file was removed
 			t.Errorf("%d clusters were ended by reloads, want 1: one that is there still must go on with what it has promised, whatever its members are now\n%s", ended, &s.log)
 		}
 	}()

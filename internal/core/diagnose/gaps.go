@@ -48,7 +48,7 @@ const (
 //nolint:gochecknoglobals // a table
 var (
 	addressMissing = Row{health.Network, health.Down, "nobody serves {about}, because {1}", "{2}"}
-	wouldLack      = Row{health.Network, health.Degraded, "{about} would be missing here, because {1}", "{2}"}
+	wouldLack      = Row{health.Network, health.Degraded, "{about} would be missing here after a takeover, because {1}", "{2}"}
 	lacked         = Row{health.Network, health.Degraded, "{about} could not be added when this node last held the VIP", "journalctl -u solovip --grep cannot; when the cause is gone: systemctl reload solovip"}
 	lateAltname    = Row{health.Network, health.Degraded, "{about} has become an altname of {1} since the configuration was read", "systemctl reload solovip"}
 	emptyFile      = Row{health.Reload, health.Degraded, "it serves nothing, because its configuration has no vrrp_instance and no virtual_server", "add one to the configuration, then: systemctl reload solovip"}

@@ -37,7 +37,7 @@ func TestRemediesQuoteNames(t *testing.T) {
 func TestRenamedNode(t *testing.T) {
 	n := Node{Name: "lb02", Mode: arbiter.ModeLease, Excluded: arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: "lb05"}}
 	n.Agreed = arbiter.NewMembers(n.Mode, []arbiter.Member{{Name: "lb05", Address: netip.MustParseAddr("192.0.2.12")}})
-	const want = "if it was renamed to lb05: " + status.Join + "; else on another node: solovip member replace lb05 lb02 192.0.2.12"
+	const want = "to take the name lb05: " + status.Join + "; to keep the name lb02, on another node: solovip member replace lb05 lb02 192.0.2.12"
 	if all := n.membership(); len(all) != 1 || all[0].Next != want {
 		t.Errorf("%#v, want the remedy %s", all, want)
 	}

@@ -31,11 +31,11 @@ var (
 	ServiceAlwaysDown      = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
 	ServiceDownOnBackup    = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
 	ServiceRecovering      = Row{health.SpareService, health.Degraded, "its guarded services have failed here, and it takes the VIP {2}", watch}
-	ServiceStaysOut        = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "when it has the holder's data: solovip guard clear {1}"}
-	ServiceRejoins         = Row{health.SpareService, health.Degraded, "it stays out until it has rejoined, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
-	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it stays out, because {2}", "bring the node with the newest data back; only if that is permanently lost: solovip guard clear {1}"}
+	ServiceStaysOut        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "when it has the holder's data: solovip guard clear {1}"}
+	ServiceRejoins         = Row{health.SpareService, health.Degraded, "it does not take over until it has rejoined as a replica, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
+	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "bring the node with the newest data back; only if that is permanently lost: solovip guard clear {1}"}
 	ServiceUnpromoted      = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
-	ServiceRejoinFails     = Row{health.SpareService, health.Degraded, "it stays out, because it cannot rejoin ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
+	ServiceRejoinFails     = Row{health.SpareService, health.Degraded, "it does not take over, because it cannot rejoin as a replica ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
 	ServiceUnsure          = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
 	ServiceDoubted         = Row{health.Service, health.Degraded, "{2}", "{3}"}
 	ServiceUnknown         = Row{health.Service, health.Degraded, "solovip cannot tell whether {1} runs ({2}). It stays on this node until a stop can be verified", "{3}"}
@@ -53,7 +53,7 @@ var (
 	ledgerFails      = Row{health.Ledger, health.Degraded, "fencings cannot be recorded ({1})", "df -h; then free the disk, or repair the state directory"}
 	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog is {1}, and would not reset this machine in time ({2})", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
 	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here, so clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
-	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts outside this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
+	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts without taking part in this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2}), so priorities do not count", sameFiles}
 	fenced           = Row{health.Fenced, health.Degraded, "it was fenced when {1}, and takes no part until that is cleared", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT because {2}", "journalctl -u solovip --grep {4}"}
@@ -68,10 +68,10 @@ var (
 	witnessBlocked = Row{health.Witness, health.Degraded, "it gets no answer from the etcd of the witness, though the host {1} is up, so it could not take over from a node that dies", "if the status line witness shows a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, on both hosts; else on {1}: systemctl status solovip-witness"}
 	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is unreachable, so " + noLeases, "systemctl status solovip-witness, on the witness"}
 	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
-	bucketMute     = Row{health.Witness, health.Degraded, "it cannot hold without the other node, because the bucket has no vote ({1})", "{2}"}
-	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may not hold on without the other one", "check the network path to the store, or use a nearer one: it has to answer within 0.4 s"}
+	bucketMute     = Row{health.Witness, health.Degraded, "it cannot hold a VIP without the other node, because the bucket has no vote ({1})", "{2}"}
+	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may lose its VIPs if the other one fails", "check the network path to the store, or use a nearer one: it has to answer within 0.4 s"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
-	partingEnds    = Row{health.Witness, health.Degraded, "it holds by the vote that {1} left at its stop, and releases its VIPs in {2}", "start {1} or the witness before then"}
+	partingEnds    = Row{health.Witness, health.Degraded, "its majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, and this node releases its VIPs in {2}", "start {1} or the witness before then"}
 	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over yet, because it or the witness has just started", watch}
 
 	// For members.go.
@@ -84,8 +84,8 @@ var (
 	excluded       = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
 	blockLost      = excluded.remedy(status.IfBlocksLost + status.Rejoin + "restart solovip")
 	notMember      = excluded.remedy("on a member: solovip member add {word 2} {3}")
-	renamed        = Row{health.Members, health.Degraded, "the members know it as {1}, and its cluster block calls it {2}", "if it was renamed to {1}: " + status.Join + "; else on another node: solovip member replace {word 1} {word 2} {3}"}
-	wrongRole      = Row{health.Members, health.Degraded, "{1} is a witness, and the members know it as a balancer", "solovip member replace --witness {word 1} {word 1} {2}"}
+	renamed        = Row{health.Members, health.Degraded, "the other members know this host by the name {1}, but its own cluster block calls it {2}", "to take the name {1}: " + status.Join + "; to keep the name {2}, on another node: solovip member replace {word 1} {word 2} {3}"}
+	wrongRole      = Row{health.Members, health.Degraded, "{1} runs as a witness, but the list of members has it as a node that can hold VIPs", "solovip member replace --witness {word 1} {word 1} {2}"}
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
 	// For peers.go.
@@ -126,17 +126,17 @@ var (
 	serviceWarns    = Row{health.Service, health.Degraded, "guard {about}: {1}", "{2}"}
 	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}
 	pathDead        = Row{health.Unheard, health.Degraded, "its path to {1} at {about} is dead, and it reaches {1} by another network", "check the switch and the cables of {2}, and the firewall at mesh_port (7946)"}
-	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell who runs", "ip route; then restore the host's routes"}
+	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell which members are up", "ip route; then restore the host's routes"}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}
 	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused ({1})", "{2}"}
 	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error ({1})", checkFile}
 	yields          = Row{health.Reload, health.Degraded, "{about} yields to every other node, because the configuration has an error ({1})", checkFile}
-	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs ({1})", "solovip node --take-over"}
+	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs ({1}). The new one can replace it without a failover", "solovip node --take-over"}
 	newerRecord     = Row{health.Version, health.Degraded, "the witness stores data that a newer release wrote ({1})", "upgrade solovip on this node: see upgrading.md"}
 	routeMissing    = Row{health.Network, health.Degraded, "{about} is missing ({1})", "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip"}
 	arpFilter       = Row{health.Network, health.Degraded, "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on", "sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead"}
 	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work ({1})", "start the program that reads it"}
-	portFails       = Row{health.Unwatched, health.Degraded, "nothing is served at {about} ({1})", "ss -ltnp; then correct the configuration, and reload"}
+	portFails       = Row{health.Unwatched, health.Degraded, "it cannot listen on {about} for the metrics or the API ({1})", "ss -ltnp; then correct the configuration, and reload"}
 	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
 	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
 	belowQuorum     = Row{health.Balancing, health.Degraded, "virtual server {1} has lost its quorum: {2}", "solovip lvs list"}

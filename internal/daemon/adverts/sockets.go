@@ -189,7 +189,7 @@ func isAdvert(ev node.Event, p vrrp.Packet, source netip.Addr) bool {
 func (so *Sockets) Send(a node.SendAdvert) {
 	s := so.open[a.Instance]
 	if s == nil { // this cannot happen, but with a silent holder others would take its addresses, too
-		so.bg.Log.Error("an instance sends adverts and has no socket: it gets one", "instance", a.Instance)
+		so.bg.Log.Error("an instance had no socket for its adverts because of an error in solovip: the socket is opened now", "instance", a.Instance)
 		so.openAdverts(a.Instance)
 		s = so.open[a.Instance]
 	}

@@ -106,7 +106,7 @@ func (gs *Guards) Reload() {
 		g.always.Tune(set.Always)
 		gs.watchStrays(name, g)
 		if err := gs.record(name, set.GuardNames()); err != nil {
-			gs.bg.Log.Warn("the run state lacks a new guard: an upgrade would release the VIP", "claim", name, "err", err)
+			gs.bg.Log.Warn("a new guarded service cannot be recorded in the run directory: a live upgrade would release the VIP", "claim", name, "err", err)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func (h *Host) Changed(ev vip.Event, repair func(claims []string)) (sources stri
 	}
 	h.recordHosts() // the address has turned out to be the host's own
 	if err := h.Hush(); err != nil {
-		h.bg.Log.Error("the gate cannot be updated: the host answers for its own address even while another node holds it", "err", err)
+		h.bg.Log.Error("solovip's nftables rules cannot be updated: a VIP that is also this host's own address answers here even while another node holds it", "err", err)
 	}
 	return place.Interface
 }

@@ -59,7 +59,7 @@ func (c *Clock) Wake() time.Time {
 		return now
 	}
 	if err := c.Gate.Restore(); err != nil {
-		c.bg.Log.Error("the gate could not be armed again after a suspension; it may shut late", "err", err)
+		c.bg.Log.Error("the nftables timeouts cannot be corrected after the machine was suspended: the VIPs may be blocked too late", "err", err)
 	}
 	return boottime.Now()
 }

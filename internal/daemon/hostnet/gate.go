@@ -38,7 +38,7 @@ func (h *Host) LockGate() (err error) {
 func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
 	s := h.claims.Settings()
 	if s.Node.ByLifetime {
-		h.bg.Log.Warn("gate lifetime: when this process is frozen or killed, its addresses stay until their lifetime ends, and a failover waits for that", "late", vip.LifetimeLate)
+		h.bg.Log.Warn("the setting `gate lifetime` makes failovers slower: no nftables rule blocks the VIPs of a frozen or killed daemon, so the next holder waits until their valid_lft has run out", "late", vip.LifetimeLate)
 	}
 	if !s.Gated() {
 		if h.Gate != nil {
@@ -115,7 +115,7 @@ func (h *Host) armAdopted(adopted map[string]node.Kept) {
 			}
 			for _, name := range some {
 				if err := arm(name); err != nil {
-					h.bg.Log.Warn("the gate's nftables rules cannot be renewed for the VIPs of the previous run", "claim", name, "err", err) // the node tries again
+					h.bg.Log.Warn("the nftables rules that let the VIPs of the previous run answer cannot be renewed", "claim", name, "err", err) // the node tries again
 				}
 			}
 		}

@@ -43,7 +43,7 @@ func (j Journal) RecordAddresses(c *executor.Claim) error {
 // Settle notes that the guarded services of the previous holder can no longer run.
 func (j Journal) Settle(claim string) {
 	if err := j.Run.Settle(claim); err != nil {
-		j.bg.Log.Warn("the run state cannot be written: if this daemon dies, the next holder waits for guarded services that no longer run", "claim", claim, "err", err)
+		j.bg.Log.Warn("the file in the run directory cannot be written: if this daemon dies, the next holder waits for guarded services that no longer run", "claim", claim, "err", err)
 	}
 }
 

@@ -36,14 +36,14 @@ func (n *NoAccept) Open(held []string) {
 	n.Close()
 	var err error
 	if n.routed, err = gate.OpenRouted(cfg, claims); err != nil && len(claims) > 0 {
-		n.bg.Log.Error("the rules for no_accept cannot be set: these addresses answer", "err", err)
+		n.bg.Log.Error("the nftables rules for no_accept cannot be set: the host accepts packets to these VIPs", "err", err)
 	}
 }
 
 // set replaces the addresses of a claim.
 func (n *NoAccept) set(claim string, addrs []netip.Addr) {
 	if err := n.routed.Set(claim, addrs); err != nil {
-		n.bg.Log.Error("the rules for no_accept cannot be set: these addresses answer", "claim", claim, "err", err)
+		n.bg.Log.Error("the nftables rules for no_accept cannot be set: the host accepts packets to these VIPs", "claim", claim, "err", err)
 	}
 }
 

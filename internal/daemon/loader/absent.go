@@ -57,7 +57,7 @@ func (l *Loader) AwaitAddress(ctx context.Context, socket net.Listener, first Co
 			return first, err
 		case err != nil || next.Config.Whole() != nil: // as in a reload; the errors have been logged
 			reload.Error = cmp.Or(err, member.ErrConfig).Error()
-			l.bg.Log.Error("the configuration was read again and has errors: the one before it stays", "remedy", checkFile)
+			l.bg.Log.Error("the configuration was read again and has errors: the previous one stays in effect", "remedy", checkFile)
 		default:
 			first = next
 		}

@@ -148,7 +148,7 @@ func (now Surroundings) describe(cluster string, verdict health.Verdict) string 
 // tell sends the mail, or runs the command, which gets the incident in its environment.
 func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verdict health.Verdict, text string) error {
 	if command.relay != nil {
-		a.Log.Info("telling people how the cluster stands", "verdict", verdict, "relay", command.relay.Relay)
+		a.Log.Info("sending an alert about the cluster's status", "verdict", verdict, "relay", command.relay.Relay)
 		subject, _, _ := strings.Cut(text, "\n")
 		return mail.SendNow(ctx, *command.relay, subject, text)
 	}
@@ -163,7 +163,7 @@ func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verd
 	}
 	text = strings.ReplaceAll(text, "\x00", " ") // no program starts with that in its environment
 	command.Env = []string{"SOLOVIP_VERDICT=" + verdict.String(), "SOLOVIP_TEXT=" + text, "SOLOVIP_JSON=" + string(object)}
-	a.Log.Info("telling people how the cluster stands", "verdict", verdict, "command", command.Args[0])
+	a.Log.Info("sending an alert about the cluster's status", "verdict", verdict, "command", command.Args[0])
 	return command.Run(ctx, alertLimit)
 }
 

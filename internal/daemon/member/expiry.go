@@ -44,7 +44,7 @@ func (e *Expiry) Watch(ctx context.Context, log *slog.Logger) {
 		}
 		if err != nil && now.Sub(logged) >= 24*time.Hour {
 			logged = now
-			log.Warn("certificate", "err", err)
+			log.Warn("a TLS certificate needs attention", "err", err)
 		}
 	})
 }

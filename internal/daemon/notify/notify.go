@@ -174,7 +174,7 @@ func (n *Notifier) runNotify(claim *executor.Claim, a node.Notify, c reading.Com
 		}
 	}
 	if !n.bg.Lanes.Run(notifyLane(a), run) {
-		n.bg.Log.Error("notify script left out: too many wait", "name", a.Name, "state", a.State)
+		n.bg.Log.Error("a notify script was not run: too many are queued", "name", a.Name, "state", a.State)
 	}
 }
 

@@ -43,7 +43,7 @@ func (n *Notifier) Leave(claims []status.Claim, next *settings.Settings) {
 		}
 	}
 	if err := durable.ReplaceJSON(filepath.Join(n.runDir, toldFile), t, 0o600); err != nil {
-		n.bg.Log.Warn("the next program may tell notify scripts a state again", "err", err)
+		n.bg.Log.Warn("the notified states cannot be saved: the next solovip process may run notify scripts again for the same state", "err", err)
 	}
 }
 

@@ -28,7 +28,7 @@ func (p *Cluster) KeepBlock() {
 	p.bg.Lanes.Run("cluster block", func(ctx context.Context) {
 		written, err := writeNodes(p.opt, agreed)
 		if err != nil {
-			p.bg.Log.Warn("the cluster block does not follow the members: write them there", "members", agreed.String(), "err", err)
+			p.bg.Log.Warn("the members have changed, and the configuration file cannot be updated: write them into its cluster block", "members", agreed.String(), "err", err)
 		}
 		if written {
 			background.Send(ctx, p.Written, agreed)

@@ -87,10 +87,10 @@ func (w *Watchdog) Close(of *node.Node) {
 	switch {
 	case device == nil:
 	case !of.Clear() && device.StopsOnClose():
-		w.log.Error("ending with something still held, and this watchdog stops with solovip: nothing resets this machine")
+		w.log.Error("solovip exits while a VIP or a guarded service may still be up, and this watchdog stops with solovip: nothing resets this machine")
 		_ = device.Close() // it stops either way
 	case !of.Clear():
-		w.log.Error("ending with something still held: the watchdog is left running", "timeout", device.Timeout())
+		w.log.Error("solovip exits while a VIP or a guarded service may still be up: the watchdog is left running", "timeout", device.Timeout())
 		if err := device.Close(); err != nil {
 			w.log.Error("closing the watchdog failed", "err", err)
 		}
@@ -99,7 +99,7 @@ func (w *Watchdog) Close(of *node.Node) {
 		fallthrough
 	default:
 		if err := device.Disarm(); err != nil {
-			w.log.Error("stopping the watchdog failed", "err", err)
+			w.log.Error("stopping the watchdog failed, so it may reset this machine", "err", err)
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (r *Recovery) Leave(now time.Time, kept map[string]node.Kept, left *runstat
 	if err := guard.Linger(r.runDir); err != nil {
 		r.bg.Log.Warn("a guarded service that writes to its standard output may get SIGPIPE", "err", err)
 	}
-	r.bg.Log.Info("leaving what is held in place for a successor", "claims", slices.Sorted(maps.Keys(kept)))
+	r.bg.Log.Info("the VIPs and guarded services stay up for the next solovip process on this host", "claims", slices.Sorted(maps.Keys(kept)))
 	return nil
 }
 

@@ -33,7 +33,7 @@ func (r *Recovery) killGuards(ctx context.Context, names []string, which func(*g
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				r.bg.Log.Error("a guarded service of the previous run cannot be shown to be stopped", "guard", g.Name(), "err", err)
+				r.bg.Log.Error("solovip cannot verify that a guarded service of the previous run has stopped", "guard", g.Name(), "err", err)
 				r.alive = append(r.alive, g.Name())
 				return
 			}
@@ -58,7 +58,7 @@ func (r *Recovery) insist(ctx context.Context, kill func(context.Context) error)
 		if err == nil || try == insistTimes || !wait.Pause(ctx, insistEvery) {
 			return err
 		}
-		r.bg.Log.Warn("a guarded service of the previous run cannot be shown to be stopped yet", "err", err)
+		r.bg.Log.Warn("solovip cannot verify yet that a guarded service of the previous run has stopped", "err", err)
 	}
 }
 

@@ -69,7 +69,7 @@ func (r *Recovery) open(ctx context.Context) error {
 	err := r.host.Open()
 	damaged := err == nil && r.host.Run.Damage != nil
 	if damaged {
-		r.bg.Log.Error("unknown what the previous run left: removing everything that the configuration names", "err", r.host.Run.Damage)
+		r.bg.Log.Error("the record of the previous run is unreadable: removing everything that the configuration names", "err", r.host.Run.Damage)
 	}
 	if damaged || format.Refused(err) {
 		r.killGuards(ctx, nil, func(g *guard.Guard) bool { return !g.Always() })
@@ -99,7 +99,7 @@ func (r *Recovery) Assume() error {
 		r.host.Run.Data.Claims[name] = c
 	}
 	if err := r.host.Run.Write(); err != nil {
-		r.bg.Log.Error("the run state cannot be written: if this process dies, its successor does not know what to clean up", "err", err)
+		r.bg.Log.Error("the file in the run directory cannot be written: after a crash, the next daemon would not know what to clean up", "err", err)
 	}
 	return nil
 }

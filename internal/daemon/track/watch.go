@@ -18,7 +18,7 @@ func (tr *Trackers) watchFile(ctx context.Context, t settings.Tracker) {
 		if err != nil {
 			return
 		}
-		tr.bg.Log.Info("track file", "file", t.Name, "number", number)
+		tr.bg.Log.Info("a track_file has a new value", "file", t.Name, "number", number)
 		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: number})
 	})
 }
@@ -70,7 +70,7 @@ func (tr *Trackers) watchProcesses(ctx context.Context, t settings.Tracker, up, 
 			since = time.Now()
 		case !known || time.Since(since) >= delay:
 			up, known, since = is, true, time.Time{}
-			tr.bg.Log.Info("track process", "process", t.Name, "up", up, "running", n)
+			tr.bg.Log.Info("a tracked process has a new state", "process", t.Name, "up", up, "running", n)
 			tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
 		}
 		select {
@@ -142,7 +142,7 @@ func (h *hysteresis) result(ok bool) (up, changed bool) {
 // watchStatic reports whether everything that a track_group tracks is present.
 func (tr *Trackers) watchStatic(ctx context.Context, t settings.Tracker) {
 	tr.host.Routing.Follow(ctx, t.Name, func(whole bool) {
-		tr.bg.Log.Info("track group", "group", t.Name, "whole", whole)
+		tr.bg.Log.Info("the static addresses, routes and rules of a track_group have a new state", "group", t.Name, "whole", whole)
 		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(whole)})
 	})
 }
