@@ -29,7 +29,7 @@ func (d *daemon) followAddresses() {
 	d.knowsAddresses = true
 	here := addresses{}
 	if err := here.list(d.step); err != nil {
-		d.log.Warn("virtual servers with ha_suspend wait until the addresses of this host are known", "err", err)
+		d.log.Warn("the addresses of this host cannot be read: the checks of virtual servers with ha_suspend stay suspended until they can", "err", err)
 	}
 	d.work.Go(func() error {
 		for d.workCtx.Err() == nil {

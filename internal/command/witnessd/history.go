@@ -35,7 +35,7 @@ func (c *cluster) keepHistory(ctx context.Context, log *slog.Logger) {
 		file := history.New(c.stateDir)
 		file.Add(events...)
 		if err := file.Close(); err != nil {
-			log.Warn("the history of the cluster lacks a change of holder", "err", err)
+			log.Warn("the event history file lacks a change of holder", "err", err)
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (h *Host) Close() {
 	}
 	if h.Kernel != nil {
 		if err := h.Kernel.Close(); err != nil {
-			h.bg.Log.Warn("closing the kernel's sockets failed", "err", err)
+			h.bg.Log.Warn("closing solovip's netlink sockets at its exit failed", "err", err)
 		}
 	}
 }
