@@ -299,11 +299,11 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the holder's file lacks the guard", "node mode=lease peers=n2 guarded\n" + leasedScene + "\npeer n2 state=MASTER layout=another has=10.0.0.100\nrun 1s",
-			"VI_1 on n2: its configuration lacks nginx, which n1 has, so that is not served",
+			"VI_1 on n2: its configuration lacks nginx, which n1 has, so clients do not get that from this node",
 		},
 		{
 			"only this standby's file has an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 layout=another has=-\nrun 1s",
-			"VI_1 on n2: its configuration lacks 10.0.0.100, which n1 has, so that is not served",
+			"VI_1 on n2: its configuration lacks 10.0.0.100, which n1 has, so clients do not get that from this node",
 		},
 		{
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",

@@ -359,7 +359,7 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 		text = fmt.Sprintf("It runs, but reaches no other member. Open TCP and UDP %d between all hosts.", j.cfg.Cluster.MeshPort)
 	}
 	if len(others) > 0 {
-		text += fmt.Sprintf("\nJoin %s now, too. As long as keepalived, or solovip without the cluster, runs there, two may hold an address if it moves.", strings.Join(others, " and "))
+		text += fmt.Sprintf("\nJoin %s now, too. As long as keepalived, or solovip without the cluster, runs there, a failover can leave a VIP on two nodes.", strings.Join(others, " and "))
 	}
 	return text
 }

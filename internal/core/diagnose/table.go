@@ -105,7 +105,7 @@ var (
 	groupedThere  = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in resource group {2}" + sameNames, sameFiles}
 	groupedHere   = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in this resource group, and here it is in {2}" + sameNames, sameFiles}
 	missingHere   = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so that would not be served here", sameFiles}
-	missingThere  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so that is not served", sameFiles}
+	missingThere  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so clients do not get that from this node", sameFiles}
 	layoutDiffers = Row{health.FilesDiffer, health.Degraded, "its configuration and that of {about} have different addresses or guarded services, so not all would be served after a failover", sameFiles}
 	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever is behind, and there: systemctl reload solovip"}
 
