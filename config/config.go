@@ -140,6 +140,8 @@ type Instance struct {
 	// ResetConnections (reset_connections) resets the TCP connections with the virtual addresses at an orderly release.
 	ResetConnections bool
 	Conduct          Conduct
+	// DisabledScripts are the names in track_script that are not in TrackScripts, because the scripts cannot be run.
+	DisabledScripts []string
 	// Doubt is an error in the configuration, because of which the instance may lack an address or a peer. So it yields
 	// to every other node; empty: there is none.
 	Doubt string

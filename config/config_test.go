@@ -409,6 +409,9 @@ func TestDisabledScripts(t *testing.T) {
 	if diff := cmp.Diff([]string{"shell", "good"}, got); diff != "" {
 		t.Errorf("tracked (-want +got):\n%s", diff)
 	}
+	if diff := cmp.Diff([]string{"missing", "nobody"}, cfg.Instances[0].DisabledScripts); diff != "" {
+		t.Errorf("disabled (-want +got):\n%s", diff)
+	}
 	if diff := cmp.Diff([]string{"/bin/bash", "-c", "[[ -f /x ]] && exit 1"}, cfg.Scripts[2].Command.Args); diff != "" {
 		t.Errorf("command (-want +got):\n%s", diff)
 	}

@@ -152,6 +152,15 @@ func TestReplaces(t *testing.T) {
 	}
 }
 
+// TestReplacedScriptMayBeGone: a check that a guard replaces can be deleted, and does not count as disabled.
+func TestReplacedScriptMayBeGone(t *testing.T) {
+	cfg, _, out := check(t, "vrrp_script web {\nscript /nonexistent/x\n}\nvrrp_instance V {\ninterface eth0\nvirtual_router_id 1\n"+
+		"track_script {\nweb\n}\nvirtual_ipaddress {\n10.0.0.3\n}\n}\nguard web {\nprotects V\nsystemd nginx\nreplaces web\n}\n")
+	if got := cfg.Instances[0].DisabledScripts; len(got) != 0 {
+		t.Errorf("disabled: %v\n%s", got, out)
+	}
+}
+
 // TestAnAddressIsHeldOnce: if an address is configured several times, the same claim holds it on every node,
 // whatever the order in the file is.
 func TestAnAddressIsHeldOnce(t *testing.T) {

@@ -110,6 +110,7 @@ func (l *loader) finishTracks(d *draft) {
 		}
 		s := l.cfg.Scripts[i]
 		if !l.scripts[t.Name] {
+			d.DisabledScripts = append(d.DisabledScripts, t.Name)
 			continue // reported at the script
 		}
 		if !t.HasWeight {
@@ -119,7 +120,7 @@ func (l *loader) finishTracks(d *draft) {
 			t.Reverse = s.Reverse
 		}
 		if fixed := l.fixed(d, t); t.Weight != 0 && fixed != "" {
-			l.Warn(t.word, "track it without a weight, so that its failure is FAULT", "the priority of %s does not change: the script %s has no effect", fixed, quote(t.Name))
+			l.Warn(t.word, "track it without a weight, so that its failure is FAULT", "the script %s has no effect: its weight cannot change the priority of %s", quote(t.Name), fixed)
 			continue
 		}
 		d.TrackScripts = append(d.TrackScripts, t.Track)

@@ -34,7 +34,7 @@ const (
 	Network      Kind = "network"      // a configured route, rule or address is missing, or adverts cannot be sent
 	FIFO         Kind = "fifo"         // nobody reads a notify FIFO
 	Balancing    Kind = "balancing"    // a virtual server serves nobody
-	Unwatched    Kind = "unwatched"    // people or their programs are not told how the cluster stands
+	Unwatched    Kind = "unwatched"    // people or their programs are not told how the cluster stands, or a tracked script does not run
 	Clock        Kind = "clock"        // the clocks of two nodes differ too much for signed adverts, or soon will
 )
 

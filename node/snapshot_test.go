@@ -570,6 +570,16 @@ func TestKnownHolder(t *testing.T) {
 	}
 }
 
+// TestWhyNamesNoPreempt: a backup names nopreempt only if that is what keeps it from taking over.
+func TestWhyNamesNoPreempt(t *testing.T) {
+	for priority, want := range map[string]bool{"10": true, "200": false} {
+		why := sceneClaim(t, "node peers=n2 nopreempt\nstart\nadvert n2 "+priority+"\nrun 5500ms").Why
+		if strings.Contains(why, "nopreempt") != want {
+			t.Errorf("under a master of priority %s: %s", priority, why)
+		}
+	}
+}
+
 func sceneClaim(t *testing.T, commands string) status.Claim {
 	t.Helper()
 	return scene(t, commands).Claims[0]

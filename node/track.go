@@ -132,7 +132,7 @@ func (t Track) inWords(value int) string {
 	case add != 0:
 		return fmt.Sprintf("%v is %s (%+d)", t.Tracker, is, add)
 	case t.Weight > 0 && t.Kind != File && !t.Reverse:
-		return fmt.Sprintf("%v is %s (no %+d)", t.Tracker, is, t.Weight)
+		return fmt.Sprintf("%v is %s (its %+d is not added)", t.Tracker, is, t.Weight)
 	}
 	return ""
 }

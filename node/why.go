@@ -85,7 +85,13 @@ func (s sight) follows() string {
 		return "this node waits for adverts until its master down timer expires"
 	}
 	master, _ := s.advertiser(m)
-	return fmt.Sprintf("%s is MASTER, and sends adverts with priority %d", master, m.MasterPriority())
+	why := fmt.Sprintf("%s is MASTER, and sends adverts with priority %d", master, m.MasterPriority())
+	for _, in := range s.instances {
+		if c := in.cfg.VRRP; in.machine == m && m.Priority() > m.MasterPriority() && !c.Preempt && !c.InitialMaster && c.Priority != vrrp.PriorityOwner {
+			return why + ". This node has the higher priority, but it has nopreempt"
+		}
+	}
+	return why
 }
 
 // keepsAway says that this node does not take the claim back, because an operator has given it away or the host lacks a part of it;

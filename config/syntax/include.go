@@ -136,7 +136,7 @@ func (in inclusion) read(files []string) {
 			in.lacks(in.strict.readable, name, fmt.Sprintf("include %s: it is %s, so it is skipped, as in keepalived", name, skipped), "")
 			continue
 		case skipped == executable:
-			in.add(Warning, fmt.Sprintf("include %s: it is executable: solovip reads it, and keepalived skips it", name), "remove the x bits of the file, or move it away")
+			in.add(Warning, fmt.Sprintf("include %s: it is executable: solovip reads it, and keepalived skips it", name), "run chmod -x on the file; move it away only if it is not meant to be read")
 		}
 		switch err := l.open(show(src, name), full, src.depth+1); {
 		case remedyFor(err, "") != "":

@@ -52,7 +52,7 @@ func (s Script) Run(ctx context.Context, limit time.Duration) error {
 		return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	}
 	if err = start(ctx, cmd); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%s: killed after %v", s.Args[0], limit)
+		return fmt.Errorf("%s: timeout: killed after %v", s.Args[0], limit)
 	}
 	return err
 }
@@ -115,6 +115,9 @@ func (s Script) command(ctx context.Context) (*exec.Cmd, error) {
 	return cmd, err
 }
 
+// commandNotFound is the exit status of a shell that cannot find a command.
+const commandNotFound = 127
+
 // start starts a command and waits for its end.
 func start(ctx context.Context, cmd *exec.Cmd) error {
 	err := own.Start(cmd)
@@ -122,6 +125,9 @@ func start(ctx context.Context, cmd *exec.Cmd) error {
 		if err = await(ctx, cmd); ctx.Err() != nil {
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // child processes of the script; usually there are none
 		}
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == commandNotFound {
+		return fmt.Errorf("%s: %w (in a shell: command not found)", cmd.Args[0], err)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", cmd.Args[0], err)

@@ -48,6 +48,13 @@ func TestRunTellsTheStatus(t *testing.T) {
 	}
 }
 
+func TestRunExplainsStatus127(t *testing.T) {
+	t.Parallel()
+	if err := shell("no-such-command").Run(t.Context(), time.Minute); err == nil || !strings.Contains(err.Error(), "exit status 127 (in a shell: command not found)") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestRunAddsToTheEnvironment(t *testing.T) {
 	s := shell(`test "$ADDED" = "two words" && test "$KEPT" = yes`)
 	t.Setenv("KEPT", "yes")

@@ -66,7 +66,7 @@ func TestSimBackupWithAFailedCheck(t *testing.T) {
 		line, stop string
 	}{
 		{-20, health.Degraded, "NOT ready: on n2 script check is down (-20)", "because on n2 script check is down (-20)"},
-		{20, health.OK, "failover ready", "on n2 script check is down (no +20). If that is normal"},
+		{20, health.OK, "failover ready", "on n2 script check is down (its +20 is not added). If that is normal"},
 	} {
 		eachWeighted(t, permitting, c.weight, func(s stage, n1, n2 *sim.Host) {
 			n2.Script(false)

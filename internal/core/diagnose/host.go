@@ -22,6 +22,8 @@ type Host struct {
 	AuthorityEnds             bool   // the authority's certificate ends before the host's own
 	ReloadError, ReloadRemedy string
 	LeftOut, Yielding         []ConfigError // the blocks that are not used; the instances that yield to all other nodes
+	DisabledScripts           []string      // the tracked scripts that were unusable when the configuration was read, once for each instance
+	UnstartedScripts          []string      // those that have become unusable since
 	TakeOverError             string        // why the former program still runs
 	NewerRecord               error         // about a record of a newer release at the witness
 	Missing                   []status.Missing
@@ -79,7 +81,7 @@ func (h Host) Problems() []health.Problem {
 	if h.NewerRecord != nil {
 		all.add(newerRecord, subject{about: "witness"}, h.NewerRecord.Error())
 	}
-	all = slices.Concat(all, h.signatures(), h.problems())
+	all = slices.Concat(all, h.signatures(), h.problems(), h.scripts())
 	for _, w := range h.Warnings {
 		all.add(serviceWarns, subject{claim: w.Claim, about: w.Guard}, w.Text, w.Remedy)
 	}
@@ -109,6 +111,17 @@ func (h Host) Problems() []health.Problem {
 		default:
 			all.add(unserved, subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
 		}
+	}
+	return all
+}
+
+// scripts returns the problems of tracked scripts that do not run.
+func (h Host) scripts() (all problems) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(h.DisabledScripts))) {
+		all.add(scriptDisabled, subject{about: name})
+	}
+	for _, name := range h.UnstartedScripts {
+		all.add(scriptUnstarted, subject{about: name})
 	}
 	return all
 }

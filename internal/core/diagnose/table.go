@@ -137,6 +137,8 @@ var (
 	arpFilter       = Row{health.Network, health.Degraded, "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on", "sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead"}
 	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work ({1})", "start the program that reads it"}
 	portFails       = Row{health.Unwatched, health.Degraded, "it cannot listen on {about} for the metrics or the API ({1})", "ss -ltnp; then correct the configuration, and reload"}
+	scriptDisabled  = Row{health.Unwatched, health.Degraded, "script {about} is disabled until a reload, so a failure of what it checks would not be noticed", "solovip config check, which says why; when the script is repaired: systemctl reload solovip"}
+	scriptUnstarted = Row{health.Unwatched, health.Degraded, "script {about} cannot be started, so a failure of what it checks would not be noticed", "solovip config check; if that finds nothing: journalctl -u solovip --grep tracked"}
 	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
 	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
 	belowQuorum     = Row{health.Balancing, health.Degraded, "virtual server {1} has lost its quorum: {2}", "solovip lvs list"}

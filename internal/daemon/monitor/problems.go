@@ -28,7 +28,7 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		Other: slices.Concat(m.alerts.Problems("solovip"), m.unsent(), m.Cluster.History.Problems()), Holds: m.holds(),
 	}
 	h.Lacks, h.Altnames, h.Filters = m.Lacks.All(), m.Lacks.Altnames, m.filters()
-	h.Warnings = m.Guards.Warnings()
+	h.Warnings, h.UnstartedScripts = m.Guards.Warnings(), m.Trackers.Unstarted()
 	h.Signatures, h.ByAdverts = m.Sockets.Troubles(), s.Node.Mode == arbiter.ModeVRRP
 	h.Empty = len(s.Config.Instances)+len(s.Config.Virtual.Servers)+len(s.Config.LeftOut) == 0
 	if len(s.Config.Virtual.Servers) > 0 { // a worker that was killed leaves its socket
@@ -49,6 +49,7 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		h.LeftOut = append(h.LeftOut, diagnose.ConfigError{Name: name, At: s.Config.Flaw})
 	}
 	for _, in := range s.Config.Instances {
+		h.DisabledScripts = append(h.DisabledScripts, in.DisabledScripts...)
 		if in.Doubt != "" {
 			h.Yielding = append(h.Yielding, diagnose.ConfigError{Name: in.Name, At: in.Doubt})
 		}

@@ -45,6 +45,7 @@ func New(bg *background.Group, claims *executor.Claims, host *hostnet.Host) *Tra
 type runningTracker struct {
 	settings.Tracker
 	cancel context.CancelFunc
+	starts *failedStarts
 }
 
 // Configure starts the trackers of the present settings and stops all others. One that is already running with the same settings
@@ -81,7 +82,8 @@ func (tr *Trackers) Configure(keepFiles bool) {
 			continue
 		}
 		ctx, cancel := context.WithCancel(tr.bg.Ctx)
-		tr.running[t.Tracker] = runningTracker{t, cancel}
+		failed := new(failedStarts)
+		tr.running[t.Tracker] = runningTracker{t, cancel, failed}
 		switch t.Kind {
 		case node.File:
 			t.File.Overwrite = t.File.Overwrite && !keepFiles
@@ -103,7 +105,7 @@ func (tr *Trackers) Configure(keepFiles bool) {
 		state := hysteresis{rise: t.Script.Rise, fall: t.Script.Fall}
 		state.up, state.known = tr.up[node.Script][t.Name] // from the previous run, or from before a reload that changed the script
 		tr.bg.Go(func() {
-			tr.watchScript(ctx, t, state)
+			tr.watchScript(ctx, t, state, failed)
 		})
 	}
 	tr.bfd.Resume(nil) // what the previous run has left is stale at the next reload

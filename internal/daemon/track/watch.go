@@ -83,7 +83,7 @@ func (tr *Trackers) watchProcesses(ctx context.Context, t settings.Tracker, up, 
 
 // watchScript runs a script at its interval until ctx ends. If a run takes longer than the interval, the runs that
 // were due in the meantime are skipped, as in keepalived.
-func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state hysteresis) {
+func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state hysteresis, starts *failedStarts) {
 	s := t.Script
 	ticker := time.NewTicker(s.Interval)
 	defer ticker.Stop()
@@ -93,7 +93,9 @@ func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state h
 		if ctx.Err() != nil {
 			return
 		}
-		if unstarted := script.Unstarted(err); unstarted && state.known { // somebody may be replacing it; keepalived takes that for a success
+		unstarted := script.Unstarted(err)
+		starts.note(!unstarted)
+		if unstarted && state.known { // somebody may be replacing it; keepalived takes that for a success
 			tr.bg.Limited.Warn("a tracked script cannot be run: its last result stays valid", "script", s.Name, "err", err)
 		} else if unstarted {
 			tr.bg.Limited.Warn("a tracked script cannot be run: it has no result yet", "script", s.Name, "err", err)
