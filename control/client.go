@@ -65,7 +65,7 @@ type Client struct {
 // Dial returns a client for the daemon that uses the run directory. Its error is meant for an operator and wraps
 // ErrUnreachable.
 func Dial(runDir string) (*Client, error) {
-	remedy := "start it with 'systemctl start solovip', on a witness with 'systemctl start solovip-witness', or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. If it does not start, 'journalctl -u solovip' says why"
+	remedy := "start it with 'systemctl start solovip', on a witness with 'systemctl start solovip-witness', or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. If it does not start, 'journalctl -u solovip -u solovip-witness' says why"
 	if unitname.Unit() == unitname.KeepalivedUnit {
 		remedy = "start it with 'systemctl start keepalived', or name another directory with --run-dir. If it does not start, 'journalctl -u keepalived' says why"
 	}

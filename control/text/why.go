@@ -54,7 +54,7 @@ func fencedText(f *status.Fenced) string {
 	}
 	text += "This node waits for " + f.WaitsFor
 	if f.RemainingMS > 0 {
-		text += ". clear_after ends in " + span(f.RemainingMS)
+		text += ". The shortest time that it stays fenced (clear_after) ends in " + span(f.RemainingMS)
 	}
 	return text
 }

@@ -57,7 +57,7 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 			if p.Cause.Kind != "" {
 				caveat = ". This node reaches no other member"
 			}
-			p.Text, p.Next = p.Text+caveat, "solovip status, on another member; "+p.Next
+			p.Text, p.Next = p.Text+caveat, n.regainContact()+"; "+p.Next
 		}
 		all = append(all, p)
 	}
@@ -67,6 +67,14 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 		}
 	}
 	return all
+}
+
+// regainContact says what to try first on a node that reaches no other member. It is safe, so it comes before a forced takeover.
+func (n *Node) regainContact() string {
+	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness && p.Report.Leaving }); i >= 0 {
+		return "on " + n.Peers[i].Name + ": systemctl start solovip-witness"
+	}
+	return "solovip status, on another member; if it runs, check the network, and look for a firewall at mesh_port (7946): nft list ruleset, on each host"
 }
 
 // onlyHere reports whether other nodes are active, and none of them has the claim.

@@ -43,6 +43,19 @@ func TestRenamedNode(t *testing.T) {
 	}
 }
 
+// TestSafeRemedyComesFirst: a node that is alone names the stopped witness or the firewall before it offers a forced takeover.
+func TestSafeRemedyComesFirst(t *testing.T) {
+	for stopped, want := range map[bool]string{true: "on w1: systemctl start solovip-witness", false: "nft list ruleset"} {
+		n := Node{Name: "lb02", Mode: arbiter.ModeLease, Uptime: startupGrace, Peers: []Peer{{Name: "lb01"}, {Name: "w1", Witness: true}}}
+		n.Peers[1].Report.Leaving = stopped
+		n.Holdings = []Holding{{Name: "web", Vacancy: &Vacancy{Rescuable: true}}}
+		next := n.vacancies(false, nil)[0].Next
+		if first, _, forces := strings.Cut(next, "solovip take web"); !forces || !strings.Contains(first, want) {
+			t.Errorf("the remedy is %q, want %q before the takeover", next, want)
+		}
+	}
+}
+
 // TestNoChainOfColons: what is added to a problem continues its sentence.
 func TestNoChainOfColons(t *testing.T) {
 	spare := problems{fault.of(subject{member: "lb02"}, "VI_1", "script chk is down"), status.Absent("lb03", false, false, false)}
