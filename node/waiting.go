@@ -154,7 +154,7 @@ func (s sight) endWait(off []string) (text string, err error) {
 	s.services.off = append(s.services.off, silent...)
 	why := "an operator confirms that these are off: " + strings.Join(silent, ", ")
 	s.noteWord(why)
-	s.n.tell(Warning, s.cfg.Name, "not waiting for the guarded services of the former holder", why)
+	s.n.tell(Warning, s.cfg.Name, "starting the guarded services without proof that they have stopped on the former holder", why)
 	return fmt.Sprintf("starting the guarded services of %s: %s", s.cfg.Name, why), nil
 }
 

@@ -128,7 +128,7 @@ func (f *follower) warn(last entry, err error) {
 	case last.known:
 		f.log.Warn("track_file cannot be read: its last number stays valid", "file", f.path, "err", err, "number", last.number)
 	default:
-		f.log.Warn("track_file cannot be read: it has no number yet", "file", f.path, "err", err)
+		f.log.Warn("track_file cannot be read: it has no number yet, so its instances do not preempt, and with weight 0 do not become master", "file", f.path, "err", err)
 	}
 	f.warned = err.Error()
 }

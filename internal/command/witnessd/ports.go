@@ -32,7 +32,7 @@ func (p sharedPorts) open(at netip.AddrPort, log *slog.Logger) (*sharedPort, err
 	go func() {
 		defer close(shared.ended)
 		if shared.err = port.Run(ctx); shared.err != nil {
-			log.Error("the mesh port has failed: this witness is missing in all clusters that use it", "address", at, "err", shared.err)
+			log.Error("the witness no longer listens on its mesh port: the clusters that use this port see it as unreachable, and get no vote from it", "address", at, "err", shared.err)
 		}
 	}()
 	p[at] = shared

@@ -33,7 +33,7 @@ var (
 	ServiceRecovering      = Row{health.SpareService, health.Degraded, "its guarded services have failed here, and it takes the VIP {2}", watch}
 	ServiceStaysOut        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "when it has the holder's data: solovip guard clear {1}"}
 	ServiceRejoins         = Row{health.SpareService, health.Degraded, "it does not take over until it has rejoined as a replica, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
-	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "bring the node with the newest data back; only if that is permanently lost: solovip guard clear {1}"}
+	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "bring the node with the newest data back; only if that node is permanently lost, accept the loss of its data: solovip guard clear {1}"}
 	ServiceUnpromoted      = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
 	ServiceRejoinFails     = Row{health.SpareService, health.Degraded, "it does not take over, because it cannot rejoin as a replica ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
 	ServiceUnsure          = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
