@@ -113,7 +113,7 @@ func (l *link) probed(now time.Time, ev AddressesProbed) {
 		why = ev.Err.Error()
 	}
 	if why != "" && why != l.trouble {
-		l.c.n.tell(Warning, l.c.cfg.Name, "cannot probe the link for the addresses", why)
+		l.c.n.tell(Warning, l.c.cfg.Name, "cannot ask by ARP or neighbour discovery whether another host uses the VIPs", why)
 	}
 	l.trouble = why
 }

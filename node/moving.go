@@ -155,7 +155,7 @@ func (m *move) advance(now time.Time) {
 	}
 	if why := m.obstacle(now); why != "" {
 		m.until = time.Time{}
-		from.n.tell(Warning, m.from.name(), "a reload has changed the sync group of an instance, and the instance cannot stay master meanwhile", why)
+		from.n.tell(Warning, m.from.name(), "a reload has changed the sync group of an instance, and the instance has to release its VIPs for that change", why)
 		from.n.emit(Moved{Instance: m.from.name()})
 		return
 	}

@@ -65,7 +65,7 @@ func (l *line) rejoined(now time.Time, err error) {
 		return
 	}
 	if c.n.keeper.Runs.Clear(l.guard(), l.rejoinsUpTo); !l.keepsOut() {
-		c.n.tell(Info, c.cfg.Name, "this node has rejoined", "the rejoin command of "+l.guard()+" has succeeded")
+		c.n.tell(Info, c.cfg.Name, "this node has rejoined as a replica", "the rejoin command of "+l.guard()+" has succeeded")
 	}
 }
 

@@ -146,7 +146,7 @@ func (s *services) tune(now time.Time, next ClaimConfig) {
 func (s *services) elsewhere(now time.Time) bool {
 	may, why := s.c.at(now).servedElsewhere()
 	if why != "" && why != s.told {
-		s.c.n.tell(Warning, s.c.cfg.Name, "this node has the VIP, but does not start its guarded services: another node may still run them", why)
+		s.c.n.tell(Warning, s.c.cfg.Name, "this node has the VIP, but does not start its guarded services: they might still be running on another node", why)
 	}
 	s.told = why
 	return may
@@ -203,9 +203,9 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 	switch outcome := s.Observe(now, s.rules(), m, o); outcome {
 	case service.Started:
 		if o.Unseen != "" {
-			c.n.tell(Warning, c.cfg.Name, "the guarded services are started, but solovip would not notice if they crashed", unseenWhy(o.Unseen))
+			c.n.tell(Warning, c.cfg.Name, "the guarded services have started, but solovip would not notice if they crashed", unseenWhy(o.Unseen))
 		} else if !always {
-			c.n.tell(Info, c.cfg.Name, "the guarded services are started", strings.Join(c.cfg.Guards, ", "))
+			c.n.tell(Info, c.cfg.Name, "the guarded services have started", strings.Join(c.cfg.Guards, ", "))
 		}
 	case service.Ended, service.NotStarted:
 		s.tellBroken(m, outcome)

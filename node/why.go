@@ -177,7 +177,7 @@ func (s sight) change() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, "this node waits for "+f.ban.Waits()+". `solovip fence clear "+shellword.Quote(s.cfg.Name)+"` clears the fencing at once")
 	}
 	if why := s.barred(); why.Code != "" {
-		why.Text = "nothing changes while " + why.Text
+		why.Text = "a change: this node takes no VIP while " + why.Text
 		return why
 	}
 	switch v := s.verdict; v.Do {

@@ -169,7 +169,7 @@ func New(cfg Config) (*Guard, error) {
 	rec, err := loadRecord(runFile(cfg.RunDir, cfg.Name))
 	switch {
 	case errors.Is(err, errDamaged):
-		cfg.Logger.Error("run file of a guarded service is damaged; searching for its processes", "err", err)
+		cfg.Logger.Error("solovip's record of a guarded service in the run directory is damaged; searching for its processes", "err", err)
 	case err != nil && !errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("guard %s: read its run file: %w", cfg.Name, err)
 	case rec != nil && rec.Systemd != cfg.Systemd:

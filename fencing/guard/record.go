@@ -190,7 +190,7 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 	for _, file := range slices.Compact(files) {
 		rec, err := loadRecord(file)
 		if errors.Is(err, errDamaged) {
-			log.Error("run file of a guarded service is damaged; searching for its processes", "err", err)
+			log.Error("solovip's record of a guarded service in the run directory is damaged; searching for its processes", "err", err)
 		}
 		if damaged := errors.Is(err, errDamaged); damaged || errors.Is(err, os.ErrNotExist) {
 			if rec, err = seek(file); rec == nil && err == nil {

@@ -201,7 +201,7 @@ func (pl *Placer) without(claim string, h *held, missing []holding.Address, why 
 		return why
 	}
 	if len(missing) != len(h.missing) && len(missing) > 0 {
-		pl.Log.Warn("this host cannot have all VIPs of the resource group: it holds the others", "claim", claim, "err", why)
+		pl.Log.Warn("some VIPs of the resource group cannot be added on this host: it holds the rest of them", "claim", claim, "err", why)
 	}
 	h.missing = missing
 	return nil

@@ -117,7 +117,7 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			inherited := slices.Contains(p.inherited, holding.Address{Prefix: e.Prefix, Interface: e.Interface})
 			if before := p.all[place]; inherited || before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, there) {
 				now.host, now.there = e.Prefix, true
-				p.log.Warn("an address of the configuration is this host's own, and stays as it is", "claim", now.claim, "address", e.String())
+				p.log.Warn("an address of the configuration is this host's own: solovip neither adds nor removes it", "claim", now.claim, "address", e.String())
 			}
 		}
 	}

@@ -106,7 +106,7 @@ func (x *Executor) shut(c *Claim) {
 		return
 	}
 	if err := x.Gate.Shut(Gated(x.Placer.Answers(c.Name, c.Settings.Addresses))); err != nil {
-		x.Log.Error("blocking the VIP in nftables failed: the kernel blocks it by itself when this node's permission expires", "claim", c.Name, "err", err)
+		x.Log.Error("blocking the VIP in nftables failed, but the kernel blocks it anyway when this node's permission to hold it expires", "claim", c.Name, "err", err)
 	}
 }
 

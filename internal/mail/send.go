@@ -92,7 +92,7 @@ func (s *sender) round(ctx context.Context) bool {
 		return false
 	}
 	if !s.since.IsZero() {
-		s.log.Info("mail alerts are sent again", "relay", relay.Relay, "after", time.Since(s.since).Round(time.Second))
+		s.log.Info("the relay accepts mail alerts again", "relay", relay.Relay, "after", time.Since(s.since).Round(time.Second))
 		s.since = time.Time{}
 	}
 	return true

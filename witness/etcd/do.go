@@ -252,7 +252,7 @@ func (c *Client) complain(key string, err error, bad map[string]bool) {
 	switch {
 	case known:
 	case format.Refused(err):
-		c.log.Error("the witness stores data that a newer release wrote: this node takes no part in what it describes", "key", key, "err", err)
+		c.log.Error("the witness stores data that a newer release wrote: this node takes no part in the resource group or cluster that the key names", "key", key, "err", err)
 	default:
 		c.log.Error("the witness has an unreadable record: the resource group or node in it cannot take part until the record is deleted", "key", key, "err", err)
 	}

@@ -115,7 +115,7 @@ func (m *migration) mark(ctx context.Context, kv clientv3.KV) error {
 	if _, err := kv.Put(ctx, m.to+witness.MigratedKey, m.from); err != nil {
 		return err
 	}
-	m.log.Info("the witness's records of format 1 are migrated", "from", m.from, "to", m.to)
+	m.log.Info("the witness's records of format 1 have been migrated", "from", m.from, "to", m.to)
 	m.end(true)
 	return nil
 }

@@ -34,7 +34,7 @@ var (
 	ServiceStaysOut        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "when it has the holder's data: solovip guard clear {1}"}
 	ServiceRejoins         = Row{health.SpareService, health.Degraded, "it does not take over until it has rejoined as a replica, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
 	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "bring the node with the newest data back; only if that node is permanently lost, accept the loss of its data: solovip guard clear {1}"}
-	ServiceUnpromoted      = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guards and release, then: systemctl reload solovip"}
+	ServiceUnpromoted      = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guard blocks and the same version of solovip, then: systemctl reload solovip"}
 	ServiceRejoinFails     = Row{health.SpareService, health.Degraded, "it does not take over, because it cannot rejoin as a replica ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
 	ServiceUnsure          = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
 	ServiceDoubted         = Row{health.Service, health.Degraded, "{2}", "{3}"}
@@ -107,7 +107,7 @@ var (
 	missingHere   = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so that would not be served here", sameFiles}
 	missingThere  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so clients do not get that from this node", sameFiles}
 	layoutDiffers = Row{health.FilesDiffer, health.Degraded, "its configuration and that of {about} have different addresses or guarded services, so not all would be served after a failover", sameFiles}
-	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever is behind, and there: systemctl reload solovip"}
+	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever has the outdated configuration, and there: systemctl reload solovip"}
 
 	// For holders.go.
 	forcedHold  = Row{health.Word, health.Unsafe, "it is held by a forced takeover. Keep {1} powered off until the network works, or risk split brain", "repair the network first; the forced takeover ends by itself when the witness or enough members answer again"}

@@ -22,7 +22,7 @@ func NameUnits(ctx context.Context, cfg *config.Config, log *slog.Logger) {
 		if g := &cfg.Guards[i]; g.Systemd != "" {
 			name, err := guard.UnitName(ctx, SystemdUnits, g.Systemd)
 			if err != nil {
-				log.Warn("systemd was not asked whether a guarded unit is an alias", "unit", g.Systemd, "err", err)
+				log.Warn("asking systemd whether a guarded unit is an alias failed", "unit", g.Systemd, "err", err)
 			}
 			g.Systemd = name
 		}

@@ -22,7 +22,7 @@ func (rec *Records) openHistory() map[string]status.Event {
 	rec.history = history.New(rec.dir)
 	holders, err := background.Within(historyAnswers, func() (map[string]status.Event, error) { return history.Holders(rec.dir) })
 	if err != nil {
-		rec.bg.Log.Warn("the event history file cannot be read: every holder is recorded again", "err", err)
+		rec.bg.Log.Warn("the event history file cannot be read: the current holders may get a second entry", "err", err)
 	}
 	for claim, e := range holders {
 		e.At = boottime.Now().Add(time.Until(e.Time))

@@ -18,7 +18,7 @@ func (r *Recovery) killGuards(ctx context.Context, names []string, which func(*g
 	left, err := guard.Adopt(r.runDir, names, guarding.SystemdUnits, r.bg.Log)
 	if err != nil {
 		r.unsure = true
-		r.bg.Log.Error("a run file of a guarded service cannot be used; its service is stopped when the configuration has been read", "err", err)
+		r.bg.Log.Error("solovip's record of a guarded service in the run directory cannot be used; the service will be stopped when the configuration has been read", "err", err)
 	}
 	var all sync.WaitGroup
 	var mu sync.Mutex // guards killed and alive

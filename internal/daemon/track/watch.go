@@ -144,7 +144,7 @@ func (h *hysteresis) result(ok bool) (up, changed bool) {
 // watchStatic reports whether everything that a track_group tracks is present.
 func (tr *Trackers) watchStatic(ctx context.Context, t settings.Tracker) {
 	tr.host.Routing.Follow(ctx, t.Name, func(whole bool) {
-		tr.bg.Log.Info("the static addresses, routes and rules of a track_group have a new state", "group", t.Name, "whole", whole)
+		tr.bg.Log.Info("a track_group has a new state: whole says whether all its static addresses, routes and rules are present", "group", t.Name, "whole", whole)
 		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(whole)})
 	})
 }
