@@ -39,7 +39,7 @@ func (p *page) claim(s status.Snapshot, c status.Claim, others []status.Claim, n
 		if held(c) {
 			p.line("  conflict    ", conflict(other))
 		} else { // it may be the holder, which this node cannot reach
-			p.line("  answers     ", fmt.Sprintf("%s has %s, last seen %s ago", other.Station, other.Address, span(other.LastMS)))
+			p.line("  answers     ", fmt.Sprintf("%s answered for %s, last seen %s ago", other.Station, other.Address, span(other.LastMS)))
 		}
 	}
 	if p.verbose {

@@ -104,7 +104,7 @@ func Reported(c arbiter.ClaimReport) string {
 	}
 	text += fmt.Sprintf(" prio %d token %d", c.Priority, c.Token)
 	if c.Guards {
-		text += ", with services"
+		text += ", services may run"
 	}
 	if c.Barred != "" {
 		text += ", would not take it: " + c.Barred
