@@ -30,6 +30,8 @@ func unconnected(c *virtual.Checker, err error) error {
 	why := bare(err)
 	if call, ok := errors.AsType[*os.SyscallError](err); ok && (call.Syscall == "socket" || call.Syscall == "bind") {
 		why = unmadeError{why}
+	} else if c.Bind.Port() != 0 && errors.Is(err, unix.EADDRNOTAVAIL) {
+		why = unmadeError{fmt.Errorf("bind_port %d: %w: give each check of this server its own port", c.Bind.Port(), why)}
 	}
 	return fmt.Errorf("connect %s: %w", c.Target, why)
 }
@@ -81,9 +83,13 @@ func setOptions(c virtual.Checker, fd int) error {
 		}
 	}
 	if c.Bind.Port() != 0 {
-		// The previous connection may still be in TIME_WAIT.
+		// Checks of other servers may use the same port.
 		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 			return fmt.Errorf("SO_REUSEADDR: %w", err)
+		}
+		// End the connection with a reset. After a normal close the kernel can refuse the same pair of ports for a minute.
+		if err := unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}); err != nil {
+			return fmt.Errorf("SO_LINGER: %w", err)
 		}
 	} else if c.Bind.Addr().IsValid() {
 		// Let the kernel choose the port when the target is known. Otherwise checks of many targets from one

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
@@ -33,6 +34,37 @@ func TestBindIfAndMark(t *testing.T) {
 		got := attempt(t, row.c)
 		if got.OK != (row.why == "") || got.Unknown != row.unknown || !strings.Contains(got.Why, row.why) {
 			t.Errorf("%s: %+v, want %q", row.name, got, row.why)
+		}
+	}
+}
+
+// TestBindPortIsFreeAgain: a check from a fixed port succeeds each time, even if the server never closes its side of the last connection.
+func TestBindPortIsFreeAgain(t *testing.T) {
+	ownNetwork(t)
+	sysctl(t, "ipv4/tcp_timestamps", "0") // as with a server that has none: the kernel then reuses no connection in TIME_WAIT
+	target := listen(t, "127.0.0.1:0", func(conn net.Conn) {
+		<-t.Context().Done()
+		closeIt(conn)
+	})
+	c := virtual.Checker{Check: virtual.TCPCheck{}, Target: target, Bind: netip.MustParseAddrPort("127.0.0.7:1024")}
+	for range 3 {
+		verdict(t, attempt(t, c), "", "")
+		verdict(t, (&tcpProber{c}).Probe(t.Context()), "", "") // the way of the checks that are not polled
+	}
+}
+
+// TestBindPortIsTaken: while another check uses the port for the same server, an attempt says nothing about that server.
+func TestBindPortIsTaken(t *testing.T) {
+	ownNetwork(t)
+	c := virtual.Checker{Check: virtual.TCPCheck{}, Target: listen(t, "127.0.0.1:0", closeIt), Bind: netip.MustParseAddrPort("127.0.0.7:1024")}
+	other, err := dial(t.Context(), c, "tcp")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeIt(other)
+	for _, got := range []Outcome{attempt(t, c), (&tcpProber{c}).Probe(t.Context())} {
+		if !got.Unknown || !strings.Contains(got.Why, "bind_port 1024") {
+			t.Errorf("%+v, want an unknown result that names the port", got)
 		}
 	}
 }
