@@ -65,6 +65,10 @@ func acceptAll() error {
 	if err != nil {
 		return err
 	}
+	// Connections of the previous run may still be in TIME_WAIT.
+	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
+		return err
+	}
 	if err := unix.Bind(fd, &unix.SockaddrInet4{Port: benchPort}); err != nil {
 		return err
 	}
