@@ -1,8 +1,11 @@
 package node
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/health"
 )
 
 // TestSlowHandoverIsExplained: while the former holder stops its service, it neither holds the claim nor refuses to take it.
@@ -23,5 +26,20 @@ func TestCutOffNodeSuspectsTheHolder(t *testing.T) {
 	c := scene(t, "node mode=lease peers=n2\nwitness down\npeer n2 silent\nstation 02:00:00:00:00:99\nstart\nrun 10s").Claims[0]
 	if !strings.Contains(c.Needs, "restore the connection to n2") || strings.Contains(c.Needs, "switch it off") {
 		t.Error(c.Needs)
+	}
+}
+
+// TestFencedSaysWhatEndsIt: the status asks for an operator only if the fencing does not end by itself.
+func TestFencedSaysWhatEndsIt(t *testing.T) {
+	const cutOff = "\nwitness down\npeer n2 silent\nrun 10s"
+	for story, want := range map[string]string{
+		"\nfence VI_1\nrun 1s": "until an operator clears it",
+		cutOff:                 "while it cannot get permission",
+		cutOff + "\nlease n2 on\nlease n2 take VI_1\nrun 4s\npeer n2 state=MASTER holds token=2\nwitness up\nrun 5s": "to end by itself",
+	} {
+		problems := scene(t, "node mode=lease peers=n2\n"+holderScene+story).Problems
+		if !slices.ContainsFunc(problems, func(p health.Problem) bool { return p.Kind == health.Fenced && strings.Contains(p.Text, want) }) {
+			t.Errorf("%q: want %q in %+v", story, want, problems)
+		}
 	}
 }

@@ -102,6 +102,7 @@ func (s sight) claimFacts() diagnose.Claim {
 	}
 	if f := s.n.fencings.open[c.Name]; f != nil {
 		c.Fencing, c.Rescuable, c.CutOff = &f.record, rescuable(s), s.n.outOfReach(s.now) != ""
+		c.Manual = f.ban.Until.IsZero()
 	}
 	for _, in := range s.instances {
 		if refused := in.machine.Refused(); len(refused) > 0 && c.Discarded == nil && !s.is(Held) && hearing(s.now, s.instances) == nil {

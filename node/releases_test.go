@@ -59,7 +59,7 @@ func TestOtherReleaseEnds(t *testing.T) {
 // A standby that has just started takes nothing at the witness for a whole wait. To stop the holder then would cost as much.
 func TestStandbyThatHasJustStarted(t *testing.T) {
 	const story = "node mode=lease peers=n2\nstart\npeer n2 holds token=4\nrun "
-	if s := scene(t, story+"2500ms"); s.Verdict != health.Degraded || !strings.Contains(s.Why, "could not take over yet") {
+	if s := scene(t, story+"2500ms"); s.Verdict != health.Degraded || !strings.Contains(s.Why, "could not take over at once") {
 		t.Errorf("within the wait: %v: %s", s.Verdict, s.Why)
 	}
 	if s := scene(t, story+"3100ms"); s.Verdict != health.OK {

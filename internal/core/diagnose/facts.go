@@ -91,6 +91,7 @@ type Claim struct {
 	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
 	Fencing   *fencing.Record
 	Rescuable bool       // with Fencing: only `solovip take` would help
+	Manual    bool       // with Fencing: only an operator can clear it
 	CutOff    bool       // with Fencing: nobody could give this node permission
 	Instances []Instance // those with a fault or a failing check
 }

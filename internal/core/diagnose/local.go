@@ -36,6 +36,19 @@ func Local(n *Node) []health.Problem {
 	return all
 }
 
+// fencingEnds says what the open fencing waits for.
+func (c *Claim) fencingEnds() string {
+	switch {
+	case c.Fencing.Result != fencing.Done:
+		return "has not finished releasing the VIP and its services"
+	case c.Manual:
+		return "stays fenced until an operator clears it"
+	case c.CutOff:
+		return "stays fenced while it cannot get permission"
+	}
+	return "waits for the fencing to end by itself"
+}
+
 func (all *problems) addClaim(node string, c *Claim) {
 	for _, met := range c.Conflicts {
 		if c.Rival != "" {
@@ -57,7 +70,7 @@ func (all *problems) addClaim(node string, c *Claim) {
 		} else if f.Result != fencing.Done || c.CutOff {
 			r = r.remedy("solovip fence why {claim}") // clearing it would not help
 		}
-		all.add(r, subject{claim: c.Name}, f.Cause.InWords())
+		all.add(r, subject{claim: c.Name}, f.Cause.InWords(), c.fencingEnds())
 	}
 	for _, in := range c.Instances {
 		if f := in.Fault; f.Code != "" {

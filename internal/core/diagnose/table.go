@@ -55,7 +55,7 @@ var (
 	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here, so clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
 	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts without taking part in this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2}), so priorities do not count", sameFiles}
-	fenced           = Row{health.Fenced, health.Degraded, "it was fenced when {1}, and takes no part until that is cleared", "solovip fence clear {claim}"}
+	fenced           = Row{health.Fenced, health.Degraded, "it was fenced when {1}, and {2}", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT because {2}", "journalctl -u solovip --grep {4}"}
 	interfaceFault   = fault.remedy("ip address show dev {word 3}")
 	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
@@ -72,7 +72,7 @@ var (
 	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may lose its VIPs if the other one fails", "check the network path to the store, or use a nearer one: it has to answer within 0.4 s"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
 	partingEnds    = Row{health.Witness, health.Degraded, "its majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, and this node releases its VIPs in {2}", "start {1} or the witness before then"}
-	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over yet, because it or the witness has just started", watch}
+	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over at once, because it or the witness has just started", watch}
 
 	// For members.go.
 	unsafeMode     = Row{health.Mode, health.Unsafe, "{1}", "configure a cluster with a third member: `solovip init` on it, `solovip join` here"}

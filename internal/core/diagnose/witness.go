@@ -70,7 +70,7 @@ func (n *Node) mergeWitness(all problems) problems {
 	return slices.Delete(all, silent, silent+1)
 }
 
-// warmUp finds that this node could not take over yet. A rolling restart has to wait for that.
+// warmUp finds that this node could not take over at once. A rolling restart has to wait for that.
 func (n *Node) warmUp() (all problems) {
 	holds := func(p Peer) bool {
 		return p.active() && slices.ContainsFunc(p.Report.Claims, func(c arbiter.ClaimReport) bool { return c.Holds })
