@@ -46,7 +46,7 @@ func (l *loader) readScript(block *syntax.Node) {
 		l.Warn(name, `write script "/path/to/program arguments"`, "vrrp_script %s has no script: keepalived removes it", quote(name.Text))
 	}
 	s.Timeout = cmp.Or(s.Timeout, s.Interval)
-	l.scripts[s.Name] = usable && l.Runnable(command, s.Command, s.User, "the script is disabled until a reload, and never fails") &&
+	l.scripts[s.Name] = usable && l.Runnable(command, s.Command, s.User, "a start or reload in this state disables the script, so it never fails") &&
 		l.MayRun(command, s.Command, s.User, "it is ignored, and so never fails")
 	l.cfg.Scripts = append(l.cfg.Scripts, s)
 }

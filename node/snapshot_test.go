@@ -535,7 +535,7 @@ func TestManyVacantClaimsAreOneLine(t *testing.T) {
 
 // TestGivenAwayByAnOperator: whoever gave the claim away wonders later why the preferred node does not take it back.
 func TestGivenAwayByAnOperator(t *testing.T) {
-	const want = "an operator has handed it over, so n2 keeps it, although the priority is higher here: `solovip handover VI_1` on n2 gives it back"
+	const want = "an operator has moved the VIP, so n2 keeps it, although the priority is higher here: `solovip handover VI_1` on n2 gives it back"
 	const away = "\npeer n2 priority=100\nhandover VI_1 n2\nrun 50ms\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=2 priority=100\nadvert n2 100\nrun 10s"
 	if got := sceneClaim(t, "node mode=lease peers=n2\n"+holderScene+away); got.Why != want {
 		t.Errorf("%q, want %q", got.Why, want)

@@ -111,7 +111,7 @@ func keepsAway(s sight) string {
 	if r, _ := p.report.Claim(s.cfg.Name); r.Priority >= s.priority() {
 		return ""
 	}
-	return fmt.Sprintf("an operator has handed it over, so %s keeps it, although the priority is higher here: `solovip handover %s` on %[1]s gives it back", holder, shellword.Quote(s.cfg.Name))
+	return fmt.Sprintf("an operator has moved the VIP, so %s keeps it, although the priority is higher here: `solovip handover %s` on %[1]s gives it back", holder, shellword.Quote(s.cfg.Name))
 }
 
 // needs says what has to happen before the verdict changes, and which command does it.

@@ -121,6 +121,8 @@ func (r *Reader) Runnable(n *syntax.Node, c Command, user, effect string) bool {
 	remedy := "write its full path; it must exist and be executable on this host"
 	if flaw, ok := errors.AsType[*script.NotRunnableError](err); ok {
 		remedy = flaw.Remedy
+	} else if errors.Is(err, fs.ErrPermission) {
+		remedy = "run chmod +x on it, and check that the script's user may enter its directories"
 	}
 	missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, exec.ErrNotFound)
 	r.add(missing && n.Keyword() == trackedScript, syntax.Warning, n.Args()[0], remedy, "%s: %v: %s", syntax.Brief(c.Args[0]), err, effect) // the same for each keyword with this program

@@ -31,6 +31,8 @@ func TestScriptCannotRun(t *testing.T) {
 
 	n1.write("ready", fromWindows, 0o755)
 	allSay(both, "DEGRADED: n1: script ready cannot be started")
+	n1.write("ready", "\x7fELF, cut short", 0o755)
+	b.await(20*time.Second, "the new cause in the log", func() bool { return n1.told("exec format error") > 0 }, n1)
 	n1.write("ready", sound, 0o755)
 	allSay(both, "OK: ")
 	if n1.told("a tracked script cannot be run") == 0 || n1.told("MASTER -> ") > 0 {

@@ -69,6 +69,8 @@ func (all *problems) addClaim(node string, c *Claim) {
 			r = r.remedy("if all unreachable members are off: solovip take {claim}")
 		} else if f.Result != fencing.Done || c.CutOff {
 			r = r.remedy("solovip fence why {claim}") // clearing it would not help
+		} else if !c.Manual {
+			r = r.remedy("wait for clear_after, or end it now: solovip fence clear {claim}")
 		}
 		all.add(r, subject{claim: c.Name}, f.Cause.InWords(), c.fencingEnds())
 	}

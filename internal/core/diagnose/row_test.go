@@ -15,7 +15,7 @@ import (
 func TestRemediesQuoteNames(t *testing.T) {
 	const name, word = "`a b`", "'`a b`'"
 	for want, c := range map[string]Claim{
-		"solovip fence clear " + word:          {Fencing: &fencing.Record{Result: fencing.Done}},
+		"solovip fence clear " + word:          {Fencing: &fencing.Record{Result: fencing.Done}, Manual: true},
 		"solovip guard resume " + word:         {Services: Services{Problem: ServicePaused}},
 		"if n2 is off: solovip take " + word:   {Services: Services{Problem: ServiceWaiting, Unheard: []string{"n2"}}},
 		`systemctl status 'a\x2db.service'`:    {Services: Services{Problem: ServiceDown, IDs: []string{`a\x2db.service`}}},

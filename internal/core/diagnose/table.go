@@ -72,7 +72,7 @@ var (
 	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may lose its VIPs if the other one fails", "check the network path to the store, or use a nearer one: it has to answer within 0.4 s"}
 	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
 	partingEnds    = Row{health.Witness, health.Degraded, "its majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, and this node releases its VIPs in {2}", "start {1} or the witness before then"}
-	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over at once, because it or the witness has just started", watch}
+	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over at once, because it has only just connected to the witness", watch}
 
 	// For members.go.
 	unsafeMode     = Row{health.Mode, health.Unsafe, "{1}", "configure a cluster with a third member: `solovip init` on it, `solovip join` here"}

@@ -32,7 +32,7 @@ func New(ctx context.Context, log *slog.Logger, beat func()) *Group {
 	}
 	g := &Group{
 		Events: make(chan node.Event, Queue), Heart: Heart{Tell: beat}, Log: log,
-		Limited: repeats.New(log, "claim", "why", "what", "of", "found", "instance", "process", "script", "reference", "node", "agent"),
+		Limited: repeats.New(log, "claim", "why", "what", "of", "found", "instance", "process", "reference", "node", "agent"),
 	}
 	g.Work, g.Ctx = errgroup.WithContext(ctx)
 	g.Lanes = lanes.New(g.Ctx, g.Work)

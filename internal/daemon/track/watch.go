@@ -7,6 +7,7 @@ import (
 	"time"
 
 	bfdspeaker "github.com/solovip/solovip/bfd/speaker"
+	"github.com/solovip/solovip/internal/repeats"
 	"github.com/solovip/solovip/internal/script"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -87,6 +88,7 @@ func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state h
 	s := t.Script
 	ticker := time.NewTicker(s.Interval)
 	defer ticker.Stop()
+	log := repeats.New(tr.bg.Log, "err") // a new cause is logged at once
 	for {
 		env := []string{"SOLOVIP_CLAIM=" + t.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", tr.Tokens.token(t.Claim))}
 		err := script.Script{Args: s.Command.Args, User: s.User, Env: env, Bound: true}.Run(ctx, s.Timeout)
@@ -96,9 +98,9 @@ func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state h
 		unstarted := script.Unstarted(err)
 		starts.note(!unstarted)
 		if unstarted && state.known { // somebody may be replacing it; keepalived takes that for a success
-			tr.bg.Limited.Warn("a tracked script cannot be run: its last result stays valid", "script", s.Name, "err", err)
+			log.Warn("a tracked script cannot be run: its last result stays valid", "script", s.Name, "err", err)
 		} else if unstarted {
-			tr.bg.Limited.Warn("a tracked script cannot be run: it has no result yet", "script", s.Name, "err", err)
+			log.Warn("a tracked script cannot be run: it has no result yet", "script", s.Name, "err", err)
 		} else if up, changed := state.result(err == nil); changed {
 			attrs := []slog.Attr{slog.String("script", s.Name), slog.Bool("up", up)}
 			if err != nil {
