@@ -248,6 +248,7 @@ func TestPostgreSQLOfARelease(t *testing.T) {
 	} else if err != nil {
 		t.Fatal(err)
 	}
+	awaitDatabaseTurn(t)
 	sample := sampleSiteOf(t, filepath.Join(source, "deploy/examples/postgresql"), map[string]string{"n1": "db1", "n2": "db2", "w1": "w1"})
 	s := &replicatedSite{bootedSite: sample.bootedSite}
 	t.Cleanup(s.logServers)

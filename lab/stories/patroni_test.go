@@ -25,6 +25,7 @@ type patroniSite struct{ followingSite }
 func newPatroniSite(tb testing.TB, timing patroniTiming) *patroniSite {
 	tb.Helper()
 	needs.Programs(tb, "patroni", "etcd", "curl", "psql")
+	awaitDatabaseTurn(tb)
 	s := &patroniSite{followingSite{sampleSite: newSampleSite(tb, "patroni", patroniMembers)}}
 	s.leads = func(name string) bool { return s.query(name, "select pg_is_in_recovery()") == "f" }
 	s.lackedBy = func(name string) []confirmedRow { return s.writer.lackedBy(s.node(name)) }

@@ -2,6 +2,7 @@ package stories_test
 
 import (
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -69,10 +70,22 @@ func commandsOf(tb testing.TB, page, heading string, want int) (blocks []string)
 
 const pairPage = "../../docs/postgresql.md"
 
+// databasePairs has a place for each pair of databases that may run at a time. Six of them fill two cores so that the daemons of
+// other stories stall for seconds, and fence themselves.
+var databasePairs = make(chan struct{}, runtime.NumCPU()+1)
+
+// awaitDatabaseTurn takes a place in databasePairs until the test ends.
+func awaitDatabaseTurn(tb testing.TB) {
+	tb.Helper()
+	databasePairs <- struct{}{}
+	tb.Cleanup(func() { <-databasePairs })
+}
+
 // newJoinedSite returns a cluster that init and join have made. Its nodes have PostgreSQL as its package leaves it, and n1 has a user.
 func newJoinedSite(tb testing.TB) *replicatedSite {
 	tb.Helper()
 	needs.Programs(tb, "/usr/lib/postgresql/15/bin/pg_rewind")
+	awaitDatabaseTurn(tb)
 	s := &replicatedSite{bootedSite: bootSite(tb, sampleNet, sampleVIP)}
 	tb.Cleanup(s.logServers)
 	const install = "dpkg --force-unsafe-io -i /srv/1.1.0.deb\n"
