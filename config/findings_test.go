@@ -3,6 +3,8 @@ package config
 import (
 	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -419,5 +421,23 @@ func TestZonesOfAdverts(t *testing.T) {
 	in := cfg.Instances[0]
 	if got := fmt.Sprint(in.UnicastSrc, in.UnicastPeers); got != "fe80::1 [fe80::2]" || len(report.Findings) != 1 || !strings.Contains(out, "remedy: remove %eth0") {
 		t.Errorf("%s\n%s", got, out)
+	}
+}
+
+// TestScriptWithoutExecuteBit: the path is right, so the remedy is about the mode. Following it ends the warning.
+func TestScriptWithoutExecuteBit(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "notify.sh")
+	if err := os.WriteFile(script, []byte("#!/bin/sh\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	opt := Options{Dir: "/", FS: oneFile("vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nnotify " + script + "\nvirtual_ipaddress {\n10.0.0.3\n}\n}\n")}
+	if _, report := Load("x.conf", opt); len(report.Findings) != 1 || !strings.HasPrefix(report.Findings[0].Remedy, "run chmod +x on it") {
+		t.Errorf("findings %+v, want one that names chmod", report.Findings)
+	}
+	if err := os.Chmod(script, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, report := Load("x.conf", opt); len(report.Findings) != 0 {
+		t.Errorf("after chmod: %+v", report.Findings)
 	}
 }

@@ -37,7 +37,7 @@ func Local(n *Node) []health.Problem {
 }
 
 // fencingEnds says what the open fencing waits for.
-func (c *Claim) fencingEnds() string {
+func (c Claim) fencingEnds() string {
 	switch {
 	case c.Fencing.Result != fencing.Done:
 		return "has not finished releasing the VIP and its services"

@@ -33,6 +33,26 @@ func TestRemediesQuoteNames(t *testing.T) {
 	}
 }
 
+// TestRemedyForAFencing: the status offers to clear a fencing only if that helps, and says if waiting helps, too.
+func TestRemedyForAFencing(t *testing.T) {
+	done := &fencing.Record{Result: fencing.Done}
+	for _, c := range []struct {
+		claim      Claim
+		says, next string
+	}{
+		{Claim{Fencing: done}, "end by itself", "wait for clear_after, or end it now: solovip fence clear web"},
+		{Claim{Fencing: done, Manual: true}, "until an operator clears it", "solovip fence clear web"},
+		{Claim{Fencing: done, CutOff: true}, "while it cannot get permission", "solovip fence why web"},
+		{Claim{Fencing: &fencing.Record{}}, "has not finished releasing", "solovip fence why web"},
+	} {
+		c.claim.Name = "web"
+		all := Local(&Node{Claims: []Claim{c.claim}})
+		if len(all) != 1 || !strings.Contains(all[0].String(), c.says) || all[0].Next != c.next {
+			t.Errorf("%#v, want %q with the remedy %q", all, c.says, c.next)
+		}
+	}
+}
+
 // TestRenamedNode: the members have agreed on the new name, so the first advice must not be to undo that.
 func TestRenamedNode(t *testing.T) {
 	n := Node{Name: "lb02", Mode: arbiter.ModeLease, Excluded: arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: "lb05"}}
