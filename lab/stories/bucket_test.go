@@ -187,7 +187,7 @@ func TestPairJoinsByABucket(t *testing.T) {
 // BenchmarkBucket measures a pair whose store is 50 ms away: the take-over after a power failure beside mode lease, and its requests.
 func BenchmarkBucket(b *testing.B) {
 	b.Run("power-off", func(b *testing.B) {
-		took := takeovers(b, fmt.Sprintf(powerOff, "1"), "lease", "bucket")
+		took := takeovers(b, 3, fmt.Sprintf(powerOff, "1"), "lease", "bucket")
 		b.ReportMetric(milliseconds(quantile(took["bucket"], 0.5)), "median-ms")
 		b.ReportMetric(milliseconds(quantile(took["lease"], 0.5)), "lease-median-ms")
 		b.ReportMetric(float64(quantile(took["bucket"], 0.5))/float64(quantile(took["lease"], 0.5)), "median-ratio")

@@ -91,7 +91,11 @@ expect vrrp keepalived
 func BenchmarkPowerOff(b *testing.B) {
 	for _, advert := range []string{"1", "0.1", "0.02"} {
 		b.Run(advert, func(b *testing.B) {
-			took := takeovers(b, fmt.Sprintf(powerOff, advert), "keepalived", "vrrp", "lease")
+			jobs := 3
+			if advert == "0.02" {
+				jobs = 1 // the start of another run delays the holder enough for a false failover
+			}
+			took := takeovers(b, jobs, fmt.Sprintf(powerOff, advert), "keepalived", "vrrp", "lease")
 			for _, system := range []string{"keepalived", "vrrp", "lease"} {
 				b.Run(system, func(b *testing.B) {
 					for name, share := range map[string]float64{"median": 0.5, "p99": 0.99} {
@@ -106,8 +110,8 @@ func BenchmarkPowerOff(b *testing.B) {
 	}
 }
 
-// takeovers plays a scenario again and again, and returns the sorted times of each system's take-overs.
-func takeovers(b *testing.B, scenario string, systems ...string) map[string][]time.Duration {
+// takeovers plays a scenario again and again, jobs runs at a time, and returns the sorted times of each system's take-overs.
+func takeovers(b *testing.B, jobs int, scenario string, systems ...string) map[string][]time.Duration {
 	b.Helper()
 	needs.Programs(b, "keepalived")
 	bin, err := binary()
@@ -118,13 +122,14 @@ func takeovers(b *testing.B, scenario string, systems ...string) map[string][]ti
 	if err := os.WriteFile(file, []byte(scenario), 0o644); err != nil {
 		b.Fatal(err)
 	}
-	args := []string{"lab", "run", "--json", "--jobs", "3", "--repeat", strconv.Itoa(*powerOffs)}
+	args := []string{"lab", "run", "--json", "--jobs", strconv.Itoa(jobs), "--repeat", strconv.Itoa(*powerOffs)}
 	for _, system := range systems {
 		args = append(args, "--system", system)
 	}
 	out, failed := exec.Command(bin, append(args, file)...).Output()
 	var runs []struct {
 		System  string
+		Error   string
 		Verdict struct {
 			Failures []string
 			Figures  struct {
@@ -140,7 +145,7 @@ func takeovers(b *testing.B, scenario string, systems ...string) map[string][]ti
 	took := map[string][]time.Duration{}
 	for _, r := range runs {
 		if v := r.Verdict; len(v.Failures) > 0 || len(v.Figures.Takeovers) == 0 {
-			b.Errorf("%s: %d take-overs, %q", r.System, len(v.Figures.Takeovers), v.Failures)
+			b.Errorf("%s: %d takeovers, failures %q, error %q", r.System, len(v.Figures.Takeovers), v.Failures, r.Error)
 			continue
 		}
 		took[r.System] = append(took[r.System], r.Verdict.Figures.Takeovers[0].ARP)
