@@ -39,6 +39,9 @@ func (l *link) ask(now time.Time) {
 	wants := l.c.want != arbiter.WantNone || slices.ContainsFunc(l.c.instances, func(in *instance) bool { return in.machine.Wants() })
 	unheard := slices.ContainsFunc(l.c.instances, l.c.at(now).unheard)      // the link may not have been ready at the first probe
 	soon := !wants && l.unmet() != "" && hearing(now, l.c.instances) == nil // the answer is to be there when the adverts are overdue
+	if l.c.at(now).forcible(wants) {
+		l.probe(now) // only a recent answer refutes `solovip take`: rule S19
+	}
 	if !wants && !unheard && !soon || l.c.at(now).barred().Code != "" {
 		return
 	}
@@ -52,6 +55,16 @@ func (l *link) ask(now time.Time) {
 	if unclaimed, _ := l.unclaimed(now); state != arbiter.No || soon || l.unmet() != "" && unclaimed == arbiter.Unknown && l.c.permission.Permitted(now) {
 		l.probe(now)
 	}
+}
+
+// forcible reports whether an operator may be about to force a takeover: this node misses a master or was fenced,
+// and cannot take the claim by itself while members are unreachable.
+func (s sight) forcible(wants bool) bool {
+	if why := s.unable().Code; why != arbiter.ReasonFenced && (why != "" || !wants) {
+		return false
+	}
+	holder, _ := s.holder()
+	return holder == "" && (s.orphaned() || s.barred().Code != "" && len(s.n.peers.unheard(s.now, s.n.keeper.Fresh())) > 0)
 }
 
 // unmet returns a member that was not heard since this node's start, unless the claim was seen to be held in this cluster since then.
