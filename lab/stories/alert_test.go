@@ -5,16 +5,24 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
 
-const alertConf = `cluster edge {
+const alertConf = `global_defs {
+    router_id %s
+    smtp_server 127.0.0.1
+    notification_email {
+        oncall@example.com
+    }
+}
+cluster edge {
     node n1 10.97.0.11
     node n2 10.97.0.12
     witness w1 10.97.0.13
     key_file %s
-    alert "%s"
+    %s
 }
 vrrp_instance VI_1 {
     interface eth0
@@ -28,27 +36,35 @@ vrrp_instance VI_1 {
 }
 `
 
+// startWithAlerts starts a cluster, and adds the alert by a reload when all is well. On a busy disk the first start can take
+// long enough to be an incident of its own.
+func startWithAlerts(n1, n2, w1 *machine, alert string) {
+	b := n1.b
+	b.t.Helper()
+	key, priority := b.meshKey(), map[*machine]int{n1: 150, n2: 100, w1: 100}
+	conf := func(m *machine, line string) string {
+		return m.write("solovip.conf", fmt.Sprintf(alertConf, m.name, key, line, priority[m]), 0o644)
+	}
+	w1.witness(conf(w1, ""))
+	n1.solovip(conf(n1, ""))
+	n2.solovip(conf(n2, ""))
+	b.await(30*time.Second, "all is well", func() bool { _, code := n1.command("status"); return code == 0 }, n1, n2, w1)
+	for _, m := range []*machine{n1, n2, w1} {
+		conf(m, fmt.Sprintf("alert %q", alert))
+		m.signal(syscall.SIGHUP)
+	}
+}
+
 // TestAlert: the spare is stopped, and comes back. Of three members that could tell, one tells people of that, once, and
 // once that it is over.
 func TestAlert(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "10.97.0")
-	key := b.meshKey()
 	n1, n2, w1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13)
 	told := filepath.Join(t.TempDir(), "told")
 	page := n1.write("page.sh", fmt.Sprintf("#!/bin/sh\nprintf '%%s\\n--\\n' \"$SOLOVIP_TEXT\" >>%s\n", told), 0o755)
-	conf := func(m *machine, priority int) string {
-		return m.write("solovip.conf", fmt.Sprintf(alertConf, key, page, priority), 0o644)
-	}
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	w1.start(bin, "witness", "-f", conf(w1, 100), "--run-dir", filepath.Join(w1.dir, "run"), "--state-dir", filepath.Join(w1.dir, "state"))
-	n1.solovip(conf(n1, 150))
-	n2.solovip(conf(n2, 100))
+	startWithAlerts(n1, n2, w1, page)
 	well := func() bool { _, code := n1.command("status"); return code == 0 }
-	b.await(30*time.Second, "all is well", well, n1, n2, w1)
 	pages := func(n int) func() bool {
 		return func() bool {
 			text, _ := os.ReadFile(told)
@@ -57,7 +73,7 @@ func TestAlert(t *testing.T) {
 	}
 	n2.stop()
 	b.await(60*time.Second, "people are told", pages(1), n1, w1)
-	n2.solovip(conf(n2, 100))
+	n2.solovip(filepath.Join(n2.dir, "solovip.conf"))
 	b.await(30*time.Second, "all is well again", well, n1, n2, w1)
 	b.await(60*time.Second, "people are told that it is over", pages(2), n1, n2, w1)
 	text, err := os.ReadFile(told)
@@ -72,17 +88,9 @@ func TestAlert(t *testing.T) {
 func TestAlertByMail(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "10.97.0")
-	key := b.meshKey()
 	n1, n2, w1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13)
-	conf := func(m *machine, priority int) string {
-		const relay = "global_defs {\n router_id %s\n smtp_server 127.0.0.1\n notification_email {\n oncall@example.com\n }\n}\n"
-		return m.write("solovip.conf", fmt.Sprintf(relay+alertConf, m.name, key, "smtp", priority), 0o644)
-	}
 	box := w1.postbox()
-	w1.witness(conf(w1, 100))
-	n1.solovip(conf(n1, 150))
-	n2.solovip(conf(n2, 100))
-	b.await(30*time.Second, "all is well", func() bool { _, code := n1.command("status"); return code == 0 }, n1, n2, w1)
+	startWithAlerts(n1, n2, w1, "smtp")
 	n2.stop()
 	b.await(90*time.Second, "people get a mail", func() bool { return len(box.Mails()) > 0 }, n1, w1)
 	if got := box.Mails()[0]; got.To != "oncall@example.com" || got.Subject != "[w1] edge: DEGRADED" || !strings.Contains(got.Body, "n2: solovip was stopped there") {
