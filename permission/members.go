@@ -199,6 +199,9 @@ func (ms *membership) founding(now time.Time) string {
 		return "this is the first start of this node, and the cluster block names no other: if the others are a cluster already, run `solovip member add` there; " +
 			"if there are none, or all are off, run `solovip member reset` here"
 	}
+	if !ms.roll.draft.Founding {
+		return "this is the first start of this node: it waits until its disk has stored the list of members"
+	}
 	return fmt.Sprintf("this is the first start of this node: it takes no VIP until it has reached every member, and all have the same cluster block; missing: %s; "+
 		"if the others are a cluster already, run `solovip member add` there, or `solovip member replace` if they know this name by another address; if one of them is permanently gone, leave it out of the cluster block and reload",
 		strings.Join(ms.roll.Unfounded(now), ", "))
