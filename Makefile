@@ -145,6 +145,13 @@ explore: ## play all stories of two nodes and a witness that have up to FAULTS (
 mutants: ## plant each bug that the simulation has to find, and tell at which seed it does
 	$(GO) test -count=1 -timeout 60m -v -run "^TestPlantedBugs$$" ./lab/sim ./lab/explore
 
+PACKAGES ?= ./permission
+SAMPLE ?= 20
+SEED ?= 1
+.PHONY: conditions
+conditions: ## take SAMPLE (20) conditions out of PACKAGES (./permission), one at a time, drawn by SEED (1), and list those that no quick test notices
+	GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/conditions -sample $(SAMPLE) -seed $(SEED) $(PACKAGES)
+
 .PHONY: demo
 demo: build ## show in under a minute what solovip does where keepalived splits (no root needed); PAGE=1: watch it in a browser
 	bin/solovip lab demo $(if $(PAGE),--page 127.0.0.1:9650)

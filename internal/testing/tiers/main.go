@@ -38,19 +38,15 @@ func main() {
 
 // run runs the tests of the target that args names. The error is for a run that could not begin.
 func run(ctx context.Context, table string, args []string, out io.Writer) (passed bool, err error) {
+	if len(args) > 0 && args[0] == "list" {
+		err := list(ctx, table, args[1:], out)
+		return err == nil, err
+	}
 	want, err := parseTarget(args)
 	if err != nil {
 		return false, err
 	}
-	rules, err := parseTable(table)
-	if err != nil {
-		return false, err
-	}
-	source, err := readModule(ctx, ".")
-	if err != nil {
-		return false, err
-	}
-	jobs, err := plan(rules, source, want)
+	jobs, err := planHere(ctx, table, want)
 	if err != nil {
 		return false, err
 	}
@@ -75,6 +71,19 @@ func run(ctx context.Context, table string, args []string, out io.Writer) (passe
 	stop()
 	r.report.addRaces(races + ".*")
 	return r.report.finish(os.Getenv("CI") == "true"), nil
+}
+
+// planHere returns the jobs of a target for the module in the working directory.
+func planHere(ctx context.Context, table string, want target) ([]job, error) {
+	rules, err := parseTable(table)
+	if err != nil {
+		return nil, err
+	}
+	source, err := readModule(ctx, ".")
+	if err != nil {
+		return nil, err
+	}
+	return plan(rules, source, want)
 }
 
 // runner runs jobs.

@@ -120,6 +120,16 @@ func TestDies(t *testing.T) { t.Log("last words"); os.Exit(3) }
 	wantRun(t, table, "test", false, "      FAIL a TestChild\n    a_test.go:3: the child says no\n", "--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
 }
 
+func TestList(t *testing.T) {
+	const tests = "package p\nfunc TestOne() {}\nfunc TestTwo() {}\nfunc TestLong() {}\n"
+	smallModule(t, map[string]string{"a/a_test.go": tests, "b/b_test.go": tests})
+	var out strings.Builder
+	ok, err := run(t.Context(), "quick alone a TestOne\nquick waits a TestTwo", []string{"list", "quick"}, &out)
+	if !ok || out.String() != "a TestOne TestTwo\n" {
+		t.Errorf("ok %t: %v\n%s", ok, err, out.String())
+	}
+}
+
 func TestSkipsAreNamedAndFailInCI(t *testing.T) {
 	smallModule(t, map[string]string{"a/a_test.go": `package a_test
 import "testing"
