@@ -63,8 +63,9 @@ type Debt struct {
 func (a *absence) Leave(now time.Time) bool {
 	if a.leaving == notLeft {
 		a.leaving = leftPlainly
-		if a.k.lease != nil && len(a.k.nodes) > 0 && (a.k.Silent(now) || a.unconfirmed()) {
+		if a.lastingVoteHelps(now) {
 			a.leaving = leftStoring
+			// Reports are relayed, so the vote may reach a node that this one does not hear. Every node is owed.
 			a.storeLeft(a.nodesAnd(slices.Concat(a.owed, a.k.returning.debts())))
 		} else if a.k.returning.part(now) {
 			a.leaving = partingNow
@@ -76,6 +77,23 @@ func (a *absence) Leave(now time.Time) bool {
 		}
 	}
 	return a.leaving != leftStoring && a.leaving != partingNow
+}
+
+// lastingVoteHelps reports whether another node may need an open-ended promise of this one, and is there to get it. A vote that
+// nobody gets would only keep this node waiting after its return. Without a vote the disk stays as it is, with the debts of earlier runs.
+func (a *absence) lastingVoteHelps(now time.Time) bool {
+	k := a.k
+	if k.lease == nil {
+		return false
+	}
+	votesNeeded := k.Silent(now) || a.unconfirmed()
+	return votesNeeded && slices.ContainsFunc(k.nodes, func(name string) bool { return k.others[name].mayListen(now) })
+}
+
+// mayListen reports whether a node may still get this node's last report. A few lost reports must not cost it the vote. After a whole
+// Wait without contact it has no vote of this node left to extend.
+func (o *other) mayListen(now time.Time) bool {
+	return !o.leaving && now.Sub(o.seen) <= max(freshFor, o.wait)
 }
 
 // LeftForGood reports whether this node has left an open-ended promise, which covers every claim.
@@ -141,7 +159,7 @@ func (a *absence) absent(now time.Time) string {
 
 // owing returns the first node that may still rely on this node's absence; empty: there is none.
 func (a *absence) owing() string {
-	if !a.left || len(a.owed) == 0 {
+	if len(a.owed) == 0 {
 		return ""
 	}
 	m := a.owed[0]

@@ -177,7 +177,7 @@ func (p *parting) settle(now time.Time) {
 	if w.Run == p.accepted {
 		return
 	}
-	if k.lease != nil && !k.Silent(now) {
+	if !k.Silent(now) {
 		p.grantedBy(now, w.by.Name)
 	}
 	// It may take one Wait from the first grant until all claims have one.
