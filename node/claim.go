@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -277,8 +279,12 @@ func (c *claim) drive(now time.Time, in vrrp.State, ev vrrp.Event) {
 // fails leaves the claim to others for a while, because an action that is needed for taking or holding it has failed
 // here. Otherwise a node that cannot serve would take it again and again.
 func (c *claim) fails(now time.Time, what string, err error) {
-	c.failed.backoff = backoff{arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s: %v", what, err)), now.Add(BrokenFor)}
+	c.failed.why = arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s: %v", what, err))
 	c.failed.respect.extend(now)
+	if errors.Is(err, grant.ErrLate) {
+		return // only the permission has expired, and there may be no other node to leave the claim to
+	}
+	c.failed.until = now.Add(BrokenFor)
 }
 
 // applyFaults passes the faults of the trackers to the VRRP machines. It is called only while the claim is not held:

@@ -16,6 +16,7 @@ import (
 	"github.com/google/nftables"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/repeats"
 )
 
@@ -25,7 +26,7 @@ var (
 	ErrGone = errors.New("the gate's nftables tables were changed or removed")
 
 	// ErrLate means that a deadline has passed or could not be set in time. The VIPs concerned are shut.
-	ErrLate = errors.New("too late for the deadline")
+	ErrLate = grant.ErrLate
 )
 
 // maxHold is the longest time for which a VIP may be armed. Permissions last seconds, so a longer time means

@@ -2,10 +2,12 @@ package executor
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -60,7 +62,7 @@ type Journal interface {
 	Forget(claim string)
 }
 
-var errLate = errors.New("the permission ended before the addresses were on: this process was stalled")
+var errLate = fmt.Errorf("%w: this process was stalled until its permission had ended", grant.ErrLate)
 
 // recordAll records the claims that are about to be taken, in a single write. If that fails, each claim tries again when its turn
 // comes, and reports the error.

@@ -97,7 +97,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"witness/etcd", "internal/format internal/recent internal/source internal/wait witness"},
 	{"witness/server", "internal/format internal/repeats internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
-	{"fencing/gate", "internal/boottime internal/host/ internal/repeats"},
+	{"fencing/gate", "internal/boottime internal/core/grant internal/host/ internal/repeats"},
 	{"fencing/guard", "internal/descriptor internal/durable internal/format internal/nearest internal/ocf internal/own internal/script internal/wait"},
 	{"fencing/watchdog", "internal/boottime"},
 	{"fencing/ledger", "fencing internal/format internal/linelog"},
@@ -119,7 +119,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status/history", "fencing fencing/ledger internal/format internal/linelog status"},
 
 	// The executor, which the daemon and the simulators share.
-	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
+	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/grant internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
 
 	// Tools for tests and the lab.
 	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness"}, // settings, former releases, small stores
@@ -144,8 +144,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/split", ""},
 	{"lab/netns", "health internal/boottime internal/testing/ lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter config fencing health holding holding/placer internal/bucket internal/executor/ internal/format internal/testing/ mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
-	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node node/settings permission vrrp witness"},                                              // as the simulator
+	{"lab/sim", "arbiter config fencing health holding holding/placer internal/bucket internal/core/grant internal/executor/ internal/format internal/testing/ mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
+	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node node/settings permission vrrp witness"},                                                                  // as the simulator
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},

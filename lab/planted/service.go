@@ -55,6 +55,21 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a parting vote has no end", sim.OneHolder, []Edit{
 		{"permission/parting.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},
 	}, "TestSimReturnApartFromTheHolder"},
+	{"a vote is left although no node is there to get it", sim.Live, []Edit{
+		{"permission/leave.go", "return k.others[name].mayListen(now)", "return true"},
+	}, "TestSimSiteReturnsWithoutItsBackup"},
+	{"only the nodes that are heard are owed", sim.OneHolder, []Edit{
+		{
+			"permission/leave.go", "a.storeLeft(a.nodesAnd(slices.Concat(a.owed, a.k.returning.debts())))",
+			"a.storeLeft(slices.DeleteFunc(a.nodesAnd(nil), func(d Debt) bool { return !a.k.others[d.Name].mayListen(now) }))",
+		},
+	}, "permission.TestALastingVoteOwesEveryNode"},
+	{"a stop without a vote forgets the debts of earlier runs", sim.OneHolder, []Edit{
+		{"permission/leave.go", "a.leaving = partingNow\n", "a.leaving = partingNow\n} else {\na.k.emit(StoreLeft{})\n"},
+	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
+	{"a node that was merely late sits out", sim.Live, []Edit{
+		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
+	}, "TestSimLastNodeIsMerelyLate"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},

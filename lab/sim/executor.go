@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/holding/placer"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
@@ -56,8 +56,6 @@ func (c bootClock) Wake() time.Time {
 // gate is the [executor.Gate] of a host.
 type gate struct{ h *Host }
 
-var errExpired = errors.New("the deadline has passed")
-
 // each calls do for these addresses. The checker sees all of a claim change at the same instant.
 func (g gate) each(addrs []netip.Addr, do func(k *kernel, a *slot)) {
 	for claim := range g.h.kernel {
@@ -86,7 +84,7 @@ func (g gate) Arm(until time.Time, addrs []netip.Addr) (err error) {
 	slack := g.h.world.upTo(gateSlack)
 	g.each(addrs, func(k *kernel, a *slot) {
 		if !a.arm(g.h.mono(), until.Sub(g.h.boot()), slack) {
-			err = errExpired
+			err = grant.ErrLate
 			return
 		}
 		k.until, a.until = until, until

@@ -74,3 +74,12 @@ func (h *Host) Yield() { h.daemon.handing[0] = true }
 
 // Script makes the tracked script succeed or fail.
 func (h *Host) Script(up bool) { h.setScript(up) }
+
+// StallInTake lets time pass until the node stores the token of a new holding of the first claim. Then it calls Stall.
+func (h *Host) StallInTake(effects int, length time.Duration) {
+	w := h.world
+	for end := w.Now + time.Minute; h.daemon.token[0] <= w.peak[0] && w.Now < end && w.Check.Fine(); {
+		w.Run(w.queue[0].at - w.Now)
+	}
+	h.Stall(effects, length)
+}
