@@ -59,6 +59,8 @@ type Host struct {
 	trouble              trouble
 
 	security []security // by claim
+
+	foundedAnew bool // see excuseFounder
 }
 
 // disk is what survives a power cut.
@@ -319,6 +321,10 @@ func (h *Host) sighting(claim int) Sighting {
 	if s.Guard {
 		g := &h.guards[claim]
 		s.Excused = g.excused || (h.able == notAble || g.failed) && h.overdue(claim) || h.risk > 0 && now < h.risk+h.world.most.GuardLimit
+	}
+	if h.foundedAnew {
+		s.Exposed = true
+		s.Excused = true
 	}
 	return s
 }

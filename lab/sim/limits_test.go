@@ -219,14 +219,14 @@ func TestSimNewMachineReachesAWipedWitnessFirst(t *testing.T) {
 	shape := sim.Plain(arbiter.ModeLease, 2)
 	shape.Spare = 1
 	s := cluster(t, shape)
-	s.Check.Only = sim.NoSpin
 	s.CutBoth("n1", "w1", sim.All()...)
 	s.CutBoth("n2", "w1", sim.All()...)
 	s.CutBoth("n1", "n2", sim.All()...)
 	s.await(10 * time.Second)
-	s.Store.Wipe()
-	s.Hosts[2].Rash = true
+	s.CutBoth("n3", "w1", sim.All()...)
 	s.Hosts[2].Start()
+	s.Store.Wipe()
+	s.Join("n3", "w1")
 	s.await(20*time.Second, "n3")
 	s.Join("n1", "n2")
 	s.await(5*time.Second, "n2", "n3")

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math/bits"
-	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -117,38 +116,46 @@ func (w *World) lost(h *Host, claim int, cause string) {
 	if !w.Shape.permits() {
 		return
 	}
-	if m, there := w.agreed().Member(h.Name); !there || m.Address != h.addr {
-		cause = "removed"
-	}
-	// The record of a node that has left counts for as long as that node's timing says. Its promise counts for as long
-	// as the holder's timing says.
-	if slices.ContainsFunc(w.Hosts, func(o *Host) bool {
-		r := w.Store.data.Claims[h.claimName(claim)].Record
-		return o.disk.Left && r.Holder == o.Name && !r.Released && o.file.Timing.Wait > h.file.Timing.Wait
-	}) {
-		cause = "it waits for the record of one with a slower timing"
-	}
-	// The node before it handed over by its promise while it did not reach the witness, and then froze. Its record counts for
-	// longer than its promise.
-	r := w.Store.data.Claims[h.claimName(claim)].Record
-	if r.Holder != "" && r.Holder != h.Name && !r.Released && w.Now-h.security[claim].taken <= w.most.Timing.Wait {
-		cause = "it waits for the record of the node before it"
-	}
-	// Two bid for it at the same time. A voter that promised it to the other one is free again some moments after this node's first
-	// permission has ended.
-	if w.Shape.Mode == arbiter.ModeQuorum && w.Now-h.security[claim].taken <= w.most.Timing.Wait {
-		cause = "a voter may still be bound to a rival"
-	}
-	// The fastest timing does not bear every stall that a slower one does: see decision 0017.
-	if d := h.daemon; d != nil && d.stalled != 0 && (w.Now-d.stalled).Abs() <= d.file.Timing.Late {
-		cause = "it has stalled for half of the fastest hold time"
-	}
-	if w.rivalRenews(h) {
-		cause = "both nodes hold something, and only one of them can by the bucket"
-	}
+	name := w.Shape.Claims[claim].Name
 	enough := 2*w.most.Timing.Wait + longDelay
-	w.Check.Lost(w.Now, w.Shape.Claims[claim].Name, h.Name, h.secure(claim), enough, cause)
+	unexplained := cause == "" && h.secure(claim) >= enough
+	if e := w.lossExcuse(h, claim); unexplained && e != "" {
+		w.excuseOutage(e, claim, enough+w.most.GuardLimit+w.most.Grace)
+		return
+	}
+	w.Check.Lost(w.Now, name, h.Name, h.secure(claim), enough, cause)
 	w.report()
+}
+
+// lossExcuse returns why a healthy holder may lose the claim now; empty: it may not.
+func (w *World) lossExcuse(h *Host, claim int) excuse {
+	member, there := w.agreed().Member(h.Name)
+	record := w.Store.data.Claims[h.claimName(claim)].Record
+	recorded := w.Host(record.Holder)
+	othersRecord := recorded != nil && recorded != h && !record.Released
+	justTaken := w.Now-h.security[claim].taken <= w.most.Timing.Wait
+	switch d := h.daemon; {
+	case !there || member.Address != h.addr:
+		return excuseRemoved
+	case othersRecord && recorded.disk.Left && recorded.file.Timing.Wait > h.file.Timing.Wait:
+		// The record of a node that has left counts for as long as that node's timing says. Its promise counts for as long
+		// as the holder's timing says.
+		return excuseSlowerRecord
+	case othersRecord && justTaken:
+		// The node before it handed over by its promise while it did not reach the witness, and then froze. Its record counts for
+		// longer than its promise.
+		return excuseFormerRecord
+	case w.Shape.Mode == arbiter.ModeQuorum && justTaken:
+		// Two bid for it at the same time. A voter that promised it to the other one is free again some moments after this node's first
+		// permission has ended.
+		return excuseBoundVoter
+	case d != nil && d.stalled != 0 && (w.Now-d.stalled).Abs() <= d.file.Timing.Late:
+		// The fastest timing does not bear every stall that a slower one does: see decision 0017.
+		return excuseStall
+	case w.rivalRenews(h):
+		return excuseRivalAtBucket
+	}
+	return ""
 }
 
 // distrust says that the witness has lost its memory. What it permits counts from now on.

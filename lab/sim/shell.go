@@ -204,7 +204,7 @@ func (d *daemon) probe(a node.ProbeAddresses) {
 func (d *daemon) took(claim int) {
 	w, h := d.host.world, d.host
 	w.note("%s holds %s with token %d", h.Name, w.Shape.Claims[claim].Name, d.token[claim])
-	if w.Shape.permits() && w.Now >= h.risk {
+	if w.Shape.permits() && w.Now >= h.risk && !h.foundedAnew {
 		w.Check.Took(w.Now, w.Shape.Claims[claim].Name, h.Name, d.token[claim], d.told[claim])
 		w.report()
 	}

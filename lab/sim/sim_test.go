@@ -47,8 +47,10 @@ func TestSimStories(t *testing.T) {
 	begin := time.Now()
 	played, failed := int64(0), int64(0)
 	overlap, exposures := time.Duration(0), 0
+	excuses := sim.Excuses{}
 	stories(0, func(seed uint64, w *sim.World) bool {
 		played++
+		excuses.Add(w)
 		overlap += w.Check.Overlap
 		exposures += w.Check.Exposures
 		if w.Digest != nil {
@@ -62,6 +64,7 @@ func TestSimStories(t *testing.T) {
 	})
 	t.Logf("%d seeds of %v, %.1f seeds per second; documented exposures: two guards for %v in all, two answers after a suspension %d times",
 		played, *length, float64(played)/time.Since(begin).Seconds(), overlap.Round(time.Second), exposures)
+	t.Log(excuses)
 }
 
 // TestSimSomeStories plays a twentieth of the random stories, for those who cannot wait for all.

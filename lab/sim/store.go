@@ -95,12 +95,6 @@ func (s *Store) put(r records) {
 	s.world.Check.Forgot()
 	s.hangUp()
 	s.world.distrust()
-	for _, h := range s.world.Hosts {
-		if h.daemon != nil && h.misled() { // it was started before, and has not reached the witness yet
-			h.Crash()
-			h.Start()
-		}
-	}
 }
 
 // hangUp ends all connections. Messages that are still on their way do not arrive.
@@ -117,9 +111,12 @@ func (s *Store) hangUp() {
 func (s *Store) do(by *daemon, swap witness.Swap) witness.Outcome {
 	done := s.data.Fits(swap)
 	// A new machine cannot tell a wiped witness from that of a new cluster, and knows no token of the holdings since the wipe: see
-	// "Lost disks" in docs/limits.md. Two holders are an error all the same.
+	// "Lost disks" in docs/limits.md.
 	if done && swap.Members != nil && s.data.Members.Version == 0 && by.host.disk.Enrolled.Members.Epoch == 0 {
 		s.world.Check.Forgot()
+		if by.host.misled() {
+			s.world.excuseFounder(by.host)
+		}
 	}
 	// The list that the node followed when it sent the swap counts. It may have heard of a newer one since.
 	own := slices.IndexFunc(swap.Nodes, func(r witness.NodeRecord) bool { return r.Node == by.host.Name && r.Epoch != 0 })

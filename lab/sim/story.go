@@ -28,6 +28,13 @@ func (s Story) Tell(w *World) {
 
 // act plays some faults, ends them, judges the result, and starts the next act.
 func (w *World) act() {
+	if w.outages > 0 { // new faults would hide how long an excused outage lasts
+		w.After(time.Second, w.act)
+		return
+	}
+	for _, h := range w.Hosts {
+		h.foundedAnew = false
+	}
 	w.tended = false
 	length := w.spread(40*time.Second) + time.Second
 	for range 1 + w.Rand.IntN(10) {
@@ -108,21 +115,10 @@ func (s Shape) Bound() time.Duration {
 
 // judge has the checker look whether one node holds each claim, and whether it is the right one.
 func (w *World) judge(want string, after time.Duration) {
-	if w.anyLeft() || w.founding() {
-		return // a node that left a promise for good takes nothing until it hears the node that has the promise
-	}
 	for i, c := range w.Shape.Claims {
 		holders := w.Holders(i)
-		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.banned(i) }) {
-			continue // only the operator can end that
-		}
-		if len(holders) == 0 && slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.runsGuard(i) && !h.stalled(i) }) {
-			continue // the claim is being handed over, and its guard is stopping
-		}
-		if len(holders) == 0 && w.Check.guardStoppedWithin(w.Now, c.Name, handoverLimit) {
-			continue // the rest of that handover: the release and the successor's take
-		}
-		if len(holders) == 0 && w.newDisk() {
+		if e := w.vacancyExcuse(i); len(holders) == 0 && e != "" {
+			w.excuseOutage(e, i, w.Shape.Bound())
 			continue
 		}
 		w.Check.Held(w.Now, c.Name, holders, want, after)

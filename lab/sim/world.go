@@ -49,6 +49,9 @@ type World struct {
 	begins      int                        // how many answers in a row have advised a reset of the cluster
 	peak        []arbiter.Token            // by claim: the highest token of any holding
 	minted      []map[arbiter.Token]string // by claim: to whom the witness has granted each token
+
+	excused excuses
+	outages int // how many excused outages last now
 }
 
 // witnessName is the host of the etcd and of the mesh witness.
@@ -68,7 +71,7 @@ func NewWorld(seed uint64, shape Shape) *World {
 	}
 	w := &World{
 		Rand: rand.New(rand.NewPCG(seed, 1)), Shape: shape, net: quiet(),
-		most: shape.most(), least: shape.least(),
+		most: shape.most(), least: shape.least(), excused: excuses{},
 		Check: NewChecker(shape.permits()), peak: make([]arbiter.Token, len(shape.Claims)),
 	}
 	for range shape.Claims {
