@@ -1,7 +1,10 @@
 package lab
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"os"
 	"runtime"
 	"slices"
 
@@ -9,6 +12,7 @@ import (
 
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/scenario"
+	"github.com/solovip/solovip/lab/verify"
 )
 
 func demoCommand() *cli.Command {
@@ -40,9 +44,27 @@ func Demo(c *cli.Context) error {
 	if err := p.useBinary(c.String("binary"), false); err != nil {
 		return cli.Exit(err, exitBroken)
 	}
+	if err := checkRights(c.Context, p.runs[0]); err != nil {
+		return cli.Exit(err, exitBroken)
+	}
 	if c.String("page") != "" {
 		p.runs = slices.DeleteFunc(p.runs, func(r *run) bool { return !r.System.Solovip() })
 	}
 	_, _ = fmt.Fprintf(c.App.Writer, "Playing %d faults on real daemons. That takes under a minute.\n", len(p.runs)) // nobody reads an error
 	return perform(c, p, false)
+}
+
+// checkRights sets up the network of a run, and plays nothing in it. So a host that refuses it is reported once, and not by each
+// run. Any other error is left to the runs.
+func checkRights(ctx context.Context, r *run) error {
+	empty := r.scenario
+	empty.Steps = []scenario.Step{{Do: scenario.MarkReady}}
+	_, err := netns.Run(ctx, netns.Job{Scenario: empty, System: r.System, Solovip: r.solovip, Lab: r.lab}, func(verify.Mark) {})
+	switch {
+	case !errors.Is(err, os.ErrPermission):
+		return nil
+	case os.Geteuid() == 0:
+		return err
+	}
+	return fmt.Errorf("%w:\n\n    sudo %s lab demo", err, r.lab)
 }

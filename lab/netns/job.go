@@ -69,11 +69,13 @@ type Log struct {
 	Tail []string `json:"tail"`
 }
 
-// message is one line from the stage to the runner. Exactly one field is set.
+// message is one line from the stage to the runner. Exactly one of Mark, Result and Error is set.
 type message struct {
 	Mark   *verify.Mark `json:"mark,omitempty"`
 	Result *Result      `json:"result,omitempty"`
 	Error  string       `json:"error,omitempty"`
+
+	Refused bool `json:"refused,omitempty"` // the Error is a refusedError
 }
 
 // leaving is how long the stage may take to clean up. After that it is killed.
@@ -81,7 +83,7 @@ const leaving = 5 * time.Second
 
 // Run plays a job and returns what was observed. It calls progress with each mark as soon as it is made. An error means
 // that the lab itself failed; mistakes of the system under test are in the history. Run returns when everything that it
-// started has ended.
+// started has ended. If the host refuses the namespaces, or their set-up, the error matches os.ErrPermission.
 func Run(ctx context.Context, job Job, progress func(verify.Mark)) (_ Result, err error) {
 	if err := job.Scenario.Validate(); err != nil {
 		return Result{}, err
@@ -137,10 +139,8 @@ func startStage(ctx context.Context, binary string) (*stage, error) {
 		GidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getegid(), Size: 1}},
 		Setpgid:     true, // Ctrl-C at the terminal reaches only the runner, which ends the stage in order
 	})
-	if errors.Is(err, unix.EPERM) || errors.Is(err, unix.ENOSPC) {
-		return nil, fmt.Errorf("make private namespaces: %w; this kernel does not grant them to an ordinary user "+
-			"(see sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone and "+
-			"kernel.apparmor_restrict_unprivileged_userns): run the lab as root", err)
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, unix.ENOSPC) {
+		return nil, refusedError{fmt.Errorf("make private namespaces: %w", err)}.withRemedy()
 	}
 	return s, err
 }
@@ -203,6 +203,8 @@ func (s *stage) read(progress func(verify.Mark)) (Result, error) {
 			progress(*m.Mark)
 		case m.Result != nil:
 			return *m.Result, nil
+		case m.Refused:
+			return Result{}, refusedError{errors.New(m.Error)}.withRemedy()
 		default:
 			return Result{}, errors.New(m.Error)
 		}

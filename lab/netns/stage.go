@@ -63,7 +63,8 @@ func Stage(in io.Reader, out io.Writer) error {
 			_ = os.RemoveAll(job.Dir) // the runner does the same, but may have ended
 		}
 	case err != nil:
-		r.send(message{Error: err.Error()})
+		_, refused := errors.AsType[refusedError](err)
+		r.send(message{Error: err.Error(), Refused: refused})
 	default:
 		kept.Store(job.Keep)
 		r.send(message{Result: &result})
@@ -118,7 +119,7 @@ func beInit() error {
 // play prepares the stage, plays the job and returns what was observed.
 func play(ctx context.Context, job Job, progress func(verify.Mark)) (result Result, err error) {
 	if err := privateMounts(job); err != nil {
-		return Result{}, err
+		return Result{}, markRefusal(err)
 	}
 	if !job.Keep {
 		defer func() { _ = unix.Unmount(job.Dir, unix.MNT_DETACH) }() // without a mount it is removed as a directory
@@ -142,11 +143,11 @@ func play(ctx context.Context, job Job, progress func(verify.Mark)) (result Resu
 		}
 	}()
 	if err := p.setUp(); err != nil {
-		return Result{}, err
+		return Result{}, markRefusal(err)
 	}
 	watched, err := p.watch(ctx)
 	if err != nil {
-		return Result{}, err
+		return Result{}, markRefusal(err)
 	}
 	// If the oracle fails, the scenario ends with an error, too, but the oracle's error says more.
 	err = p.playSteps(watched)
