@@ -25,6 +25,7 @@ import (
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/internal/testing/release"
 )
 
@@ -215,6 +216,7 @@ func inOwnNetwork(t *testing.T) bool {
 	cmd.Env = append(os.Environ(), inside+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	if os.Geteuid() != 0 {
+		needs.OwnNamespaces(t)
 		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
 		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
 		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}

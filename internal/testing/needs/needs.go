@@ -78,7 +78,7 @@ func OwnNamespaces(tb testing.TB) {
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}},
 	}
 	if err := try(tb.Context(), attr, "mount --make-rprivate /"); err != nil {
-		tb.Skipf("needs root or user namespaces: %v", err)
+		tb.Skipf("needs root, since this host restricts user namespaces: %v", err)
 	}
 }
 
