@@ -122,7 +122,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/grant internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
 
 	// Tools for tests and the lab.
-	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness"}, // settings, former releases, small stores
+	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness " + // settings, releases, stores
+		"health internal/authority internal/await status"}, // clusters of real daemons
 	{"internal/deadfs", "internal/testing/"},
 
 	// The parts of the daemons. None knows the loop.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,86 +13,32 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
-// built is the directory of the solovip under test; empty: it was not built.
-var built string
+const binaryEnv = cluster.BinaryEnv
 
-// binaryEnv names the environment variable with the path of the binary in a virtual machine, where it cannot be built.
-const binaryEnv = "SOLOVIP_BINARY"
+var binary = cluster.Binary
 
-// binary returns the path of the solovip under test. It is built only once.
-var binary = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv(binaryEnv); path != "" {
-		return path, nil
-	}
-	dir, err := os.MkdirTemp("", "solovip-stories-")
-	if err != nil {
-		return "", err
-	}
-	built = dir
-	path := filepath.Join(dir, "solovip")
-	cmd := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-o", path+".built", "../../cmd/solovip")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is shipped
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build solovip: %w: %s", err, out)
-	}
-	return path, install(path+".built", path)
-})
+func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
 
-// install writes a program as dpkg does, 32 KiB at a time. Linux keeps the linker's own file in pieces of megabytes, and
-// counts a whole piece as the memory of a process that uses one page of it.
-func install(from, to string) error {
-	program, err := os.ReadFile(from)
-	if err != nil {
-		return err
-	}
-	syscall.ForkLock.RLock() // a process that is started meanwhile would keep the file open for writing, and it could not be run
-	defer syscall.ForkLock.RUnlock()
-	file, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o755)
-	if err != nil {
-		return err
-	}
-	for piece := range slices.Chunk(program, 32<<10) {
-		if _, err = file.Write(piece); err != nil {
-			break
-		}
-	}
-	return errors.Join(err, file.Close())
-}
-
-func TestMain(m *testing.M) {
-	await.Together(8)
-	code := m.Run()
-	if built != "" {
-		_ = os.RemoveAll(built) // a temporary directory
-	}
-	os.Exit(code)
-}
-
-// bench is a set of machines on one switch, usually two load balancers and a client.
+// bench is a set of machines on one switch, usually two load balancers and a client. A new story uses package cluster instead.
 type bench struct {
 	t   testing.TB
 	dir string
-	net string // the first three octets
-	tag string // part of the names of its namespaces
+	net string           // the first three octets
+	lan *cluster.Network // nil: it has no switch
 }
-
-// benches counts the benches.
-var benches atomic.Int32
 
 // machine is a network namespace with its daemon.
 type machine struct {
 	b    *bench
+	host *cluster.Host
 	name string // n1, n2 or c1
 	addr string
 	dir  string
@@ -110,16 +55,11 @@ type machine struct {
 func newBench(tb testing.TB, net string) *bench {
 	tb.Helper()
 	needs.Programs(tb, "ip", "/usr/sbin/nginx")
-	needs.Namespaces(tb)
-	b := &bench{t: tb, dir: tb.TempDir(), net: net, tag: fmt.Sprintf("sv%d-%d-", os.Getpid(), benches.Add(1))}
-	b.run("ip", "netns", "add", b.ns("sw"))
-	tb.Cleanup(func() { _ = exec.Command("ip", "netns", "del", b.ns("sw")).Run() })
-	b.run("ip", "-n", b.ns("sw"), "link", "add", "br0", "type", "bridge")
-	b.run("ip", "-n", b.ns("sw"), "link", "set", "br0", "up")
-	return b
+	lan := cluster.NewNetwork(tb, net)
+	return &bench{t: tb, dir: lan.Dir, net: net, lan: lan}
 }
 
-func (b *bench) ns(name string) string { return b.tag + name }
+func (b *bench) ns(name string) string { return b.lan.Namespace(name) }
 
 func (b *bench) run(args ...string) {
 	b.t.Helper()
@@ -143,21 +83,16 @@ func (b *bench) meshKey() string {
 // machine adds a machine with this last octet.
 func (b *bench) machine(name string, octet int) *machine {
 	b.t.Helper()
-	m := &machine{b: b, name: name, addr: fmt.Sprintf("%s.%d", b.net, octet), dir: filepath.Join(b.dir, name)}
-	if err := os.MkdirAll(m.dir, 0o755); err != nil {
-		b.t.Fatal(err)
-	}
-	b.run("ip", "netns", "add", b.ns(name))
-	b.t.Cleanup(func() {
-		m.kill()
-		_ = exec.Command("ip", "netns", "del", b.ns(name)).Run()
-	})
-	b.run("ip", "-n", b.ns("sw"), "link", "add", "p"+name, "type", "veth", "peer", "name", "eth0", "netns", b.ns(name))
-	b.run("ip", "-n", b.ns("sw"), "link", "set", "p"+name, "master", "br0", "up")
-	b.run("ip", "-n", b.ns(name), "addr", "add", m.addr+"/24", "dev", "eth0")
-	b.run("ip", "-n", b.ns(name), "link", "set", "eth0", "up")
-	b.run("ip", "-n", b.ns(name), "link", "set", "lo", "up")
+	host := b.lan.Add(name, octet)
+	m := &machine{b: b, host: host, name: name, addr: host.Addr, dir: host.Dir}
+	b.t.Cleanup(m.kill)
 	return m
+}
+
+// oneHolder fails the test if two hosts ever answer this machine for the address.
+func (m *machine) oneHolder(tb testing.TB, addr string) {
+	tb.Helper()
+	m.host.ForbidTwoHolders(tb, addr)
 }
 
 // write writes a file to the machine's directory, and replaces @DIR@ in the text by that directory.

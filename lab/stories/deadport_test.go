@@ -46,28 +46,3 @@ func TestDeadPort(t *testing.T) {
 	b.sh("sw", "nft delete table bridge port")
 	b.await(30*time.Second, "n1 serves again", func() bool { return n1.has(vip, "") }, n1, n2)
 }
-
-// TestOKToStop asks each member, as a patch script does.
-func TestOKToStop(t *testing.T) {
-	t.Parallel()
-	b := newBench(t, "10.93.1")
-	n1, n2, w1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13)
-	startAll("lease", w1, []*machine{n1, n2}, func(m *machine) string {
-		return oneInstance("10.93.1.100", map[*machine]int{n1: 150, n2: 100}[m], time.Second)
-	})
-	allSay([]*machine{n1}, "OK: ", "failover ready: n2")
-	for _, m := range []*machine{n1, n2, w1} {
-		m.must("ok-to-stop", "--wait", "30s")
-	}
-	n2.stop()
-	for m, why := range map[*machine]string{n1: "NO: no other node would serve VI_1", w1: "NO: cluster edge: n1 would lose its permission"} {
-		if out, code := m.command("ok-to-stop"); code != 3 || !strings.HasPrefix(out, why) { // a script does not wait either
-			t.Errorf("%s: exit code %d: %s", m.name, code, out)
-		}
-	}
-	if out, code := n2.command("ok-to-stop"); code != 1 {
-		t.Errorf("without a daemon: exit code %d: %s", code, out)
-	}
-	n2.solovip(n2.dir + "/a.conf")
-	w1.must("ok-to-stop", "--wait", "30s")
-}

@@ -178,7 +178,7 @@ func (s *databaseSite) freeze() {
 }
 
 // TestPostgreSQL guards Debian's PostgreSQL on two hosts with systemd. Two servers never run at once, and none is killed while its
-// node has permission. `make test` plays only the first two steps.
+// node has permission. `make test-more` plays only the first two steps.
 func TestPostgreSQL(t *testing.T) {
 	t.Parallel()
 	s := newDatabaseSite(t)

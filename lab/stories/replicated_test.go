@@ -43,7 +43,7 @@ func (s *replicatedSite) replaceProgram() {
 }
 
 // TestReplicatedPostgreSQL runs the sample through faults. Two servers are never writable, no confirmed row is lost, and the other node
-// becomes a spare again by itself. `make test` plays only the first two steps.
+// becomes a spare again by itself. `make test-more` plays only the first two steps.
 func TestReplicatedPostgreSQL(t *testing.T) {
 	t.Parallel()
 	s := newReplicatedSite(t)

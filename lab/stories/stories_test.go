@@ -160,65 +160,6 @@ func stopNginx(m *machine) {
 	}
 }
 
-const simpleNode = `! Configuration File for keepalived
-global_defs {
-router_id simplehttp_%[1]s
-}
-vrrp_script check {
-script "@DIR@/check.sh"
-interval 1
-}
-vrrp_instance VI_1 {
-state BACKUP
-nopreempt
-interface eth0
-virtual_router_id 51
-priority %[2]d
-advert_int 1
-authentication {
-auth_type PASS
-auth_pass 1111
-}
-virtual_ipaddress {
-172.16.75.11
-}
-track_script {
-check
-}
-}
-`
-
-// TestSimpleHTTPPair has two nodes with nopreempt and a check without weight. A node whose service dies loses the
-// address, and takes nothing back when the service returns.
-func TestSimpleHTTPPair(t *testing.T) {
-	t.Parallel()
-	eachDaemon(t, func(t *testing.T, start starter) {
-		b := newBench(t, "172.16.75")
-		n1, n2 := b.machine("n1", 170), b.machine("n2", 171)
-		conf := map[*machine]string{}
-		for m, priority := range map[*machine]int{n1: 100, n2: 70} {
-			m.write("check.sh", "#!/bin/sh\ntest -f @DIR@/alive\n", 0o755)
-			m.write("alive", "", 0o644)
-			conf[m] = m.write("keepalived.conf", fmt.Sprintf(simpleNode, m.name, priority), 0o644)
-		}
-		holds := func(m *machine) func() bool {
-			return func() bool { return m.has("172.16.75.11", "") }
-		}
-		start(n1, conf[n1])
-		b.await(await.Patience, "n1 is master", holds(n1), n1)
-		start(n2, conf[n2])
-		if err := os.Remove(filepath.Join(n1.dir, "alive")); err != nil {
-			t.Fatal(err)
-		}
-		b.await(await.Patience, "n2 takes over when n1's service dies", holds(n2), n1, n2)
-		b.await(await.Patience, "n1 lets go", func() bool { return !n1.has("172.16.75.11", "") }, n1, n2)
-		n1.write("alive", "", 0o644)
-		b.never(8*time.Second, "n1 took the address back in spite of nopreempt", holds(n1), n1, n2)
-		n2.stop()
-		b.await(await.Patience, "n1 takes over when n2 is stopped", holds(n1), n1, n2)
-	})
-}
-
 const plainNode = `vrrp_instance VI_1 {
     state BACKUP
     interface eth0

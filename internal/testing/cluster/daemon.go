@@ -1,0 +1,118 @@
+package cluster
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/needs"
+)
+
+// tailOfLog is how many bytes of each log a failed test prints. The logs of three hosts fit into the report of `make test`.
+const tailOfLog = 3000
+
+type daemon struct {
+	process *os.Process
+	ended   chan struct{}
+}
+
+// StartNode starts `solovip node`, and does not wait for it.
+func (h *Host) StartNode() {
+	h.tb.Helper()
+	h.start(program(h.tb), "node", "-D", "-f", h.Path(ConfFile), "--run-dir", h.Path("run"), "--state-dir", h.Path("state"))
+}
+
+// StartWitness starts `solovip witness`, and does not wait for it.
+func (h *Host) StartWitness() {
+	h.tb.Helper()
+	h.start(program(h.tb), "witness", "-f", h.Path(ConfFile), "--run-dir", h.Path("run"), "--state-dir", h.Path("state"))
+}
+
+// StartKeepalived starts the real keepalived, for VRRP alone. It skips the test where that is not installed.
+func (h *Host) StartKeepalived() {
+	h.tb.Helper()
+	needs.Programs(h.tb, "keepalived")
+	h.start("keepalived", "-n", "-l", "-P", "-f", h.Path(ConfFile), "-p", h.Path("k.pid"), "-r", h.Path("v.pid"))
+}
+
+func (h *Host) start(argv ...string) {
+	h.tb.Helper()
+	log, err := os.OpenFile(h.Path("log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		h.tb.Fatal(err)
+	}
+	defer log.Close()
+	cmd := command(h.inside(argv...)...)
+	cmd.Stdout = log
+	cmd.Stderr = log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // what it sends to its group must not reach the test
+	if err := cmd.Start(); err != nil {
+		h.tb.Fatal(err)
+	}
+	ended := make(chan struct{})
+	h.daemon = &daemon{process: cmd.Process, ended: ended}
+	go func() {
+		_ = cmd.Wait() // the log says how it ended
+		close(ended)
+	}()
+}
+
+// Stop stops the daemon in order, and waits until it has ended.
+func (h *Host) Stop() {
+	h.tb.Helper()
+	if err := h.daemon.process.Signal(syscall.SIGTERM); err != nil {
+		h.tb.Fatalf("stop %s: %v", h.Name, err)
+	}
+	select {
+	case <-h.daemon.ended:
+	case <-time.After(await.Patience):
+		h.tb.Fatalf("%s does not stop", h.Name)
+	}
+}
+
+// Log returns all that the host's daemons have logged.
+func (h *Host) Log() string {
+	text, _ := os.ReadFile(h.Path("log")) // there is none before the first start
+	return string(text)
+}
+
+// killAll kills the processes in the host's namespace. Unlike the daemon's process group, these include guarded services.
+func (h *Host) killAll() {
+	h.tb.Helper()
+	if h.daemon != nil {
+		_ = h.daemon.process.Kill() // it may have ended, or not have entered the namespace yet
+		<-h.daemon.ended
+	}
+	h.network.Await("the processes of "+h.Name+" end", func() bool {
+		pids := h.processes()
+		for _, pid := range pids {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		}
+		return len(pids) == 0
+	})
+}
+
+func (h *Host) processes() (pids []int) {
+	h.tb.Helper()
+	for word := range strings.FieldsSeq(h.network.run("ip", "netns", "pids", h.network.Namespace(h.Name))) {
+		pid, err := strconv.Atoi(word)
+		if err == nil && pid != os.Getpid() { // the test's own main thread may have entered the namespace
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+func (h *Host) cleanUp() {
+	if h.daemon == nil {
+		return
+	}
+	if h.tb.Failed() {
+		log := h.Log()
+		h.tb.Logf("log of %s:\n%s", h.Name, log[max(0, len(log)-tailOfLog):])
+	}
+	h.killAll()
+}

@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/status"
+)
+
+// Answer is what a command has printed, and how it has ended.
+type Answer struct {
+	Text string // standard output and standard error
+	Code int    // the exit code; -1: it was killed, or could not be started
+}
+
+// Solovip types a command for the host's daemon, such as "standby", "on". Any goroutine may call it.
+func (h *Host) Solovip(args ...string) Answer {
+	path, err := Binary()
+	if err != nil {
+		return Answer{Text: err.Error(), Code: -1}
+	}
+	cmd := command(slices.Concat(h.inside(path), args, []string{"--run-dir", h.Path("run")})...)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		return Answer{Text: err.Error(), Code: -1}
+	}
+	return Answer{Text: string(out), Code: cmd.ProcessState.ExitCode()}
+}
+
+// Must types a command that has to succeed, and returns what it has printed.
+func (h *Host) Must(args ...string) string {
+	h.tb.Helper()
+	answer := h.Solovip(args...)
+	if answer.Code != 0 {
+		h.tb.Fatalf("%s: solovip %s: exit code %d: %s", h.Name, strings.Join(args, " "), answer.Code, answer.Text)
+	}
+	return answer.Text
+}
+
+// Status returns the status of the host's node, and whether the node has answered.
+func (h *Host) Status() (snapshot status.Snapshot, answers bool) {
+	err := json.Unmarshal([]byte(h.Solovip("status", "--json").Text), &snapshot) // the exit code is the verdict
+	return snapshot, err == nil && snapshot.Node != ""
+}
