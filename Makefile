@@ -35,6 +35,8 @@ ARCHES ?= amd64 arm64 arm7
 DIST ?= dist
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
+# With -trimpath this shares Go's build cache with the program. Only the few packages that its tag changes are compiled again.
+DOCUMENT = $(GO) run -trimpath ./cmd/solovip
 
 # The same source gives the same packages, byte for byte, with or without git: nothing in them has the time or the place
 # of the build. Their files have the date of the last release.
@@ -42,9 +44,9 @@ INSTALL_NFPM = GOBIN=$(CURDIR)/bin $(GO) install -trimpath $(NFPM)
 package: export SOURCE_DATE_EPOCH ?= $(shell date -u +%s -d $(lastword $(shell tail -n 1 RELEASES)))
 package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and solovip-keepalived: .deb and .rpm
 	rm -rf $(DIST) && mkdir -p $(DIST)
-	$(GO) run ./cmd/solovip manual | gzip -9n >$(DIST)/solovip.8.gz
-	$(GO) run ./cmd/solovip manual-conf docs/configuration.md | gzip -9n >$(DIST)/solovip.conf.5.gz
-	$(GO) run ./cmd/solovip fish >$(DIST)/solovip.fish
+	$(DOCUMENT) manual | gzip -9n >$(DIST)/solovip.8.gz
+	$(DOCUMENT) manual-conf docs/configuration.md | gzip -9n >$(DIST)/solovip.conf.5.gz
+	$(DOCUMENT) fish >$(DIST)/solovip.fish
 	mkdir -p $(DIST)/doc/deploy && cp -r README.md README.zh.md docs $(DIST)/doc && cp -r deploy/README.md deploy/alerts deploy/examples deploy/prometheus deploy/grafana $(DIST)/doc/deploy
 	chmod -R u=rwX,go=rX $(DIST)/doc && find $(DIST)/doc -exec touch -d @$(SOURCE_DATE_EPOCH) {} +
 	$(INSTALL_NFPM)
