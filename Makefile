@@ -19,7 +19,7 @@ help: ## print this
 	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: deps
-deps: ## install what the tests run (Debian packages, as root; no server is started), download a kernel and the Go modules
+deps: ## install what all tests run (Debian packages, as root; no server is started), download a kernel and the Go modules
 	@sh lab/deps.sh
 	@sh lab/vm/kernel.sh || echo "deps: no kernel, so the tests in virtual machines are left out"
 	@sh deploy/schemas.sh || echo "deps: no schemas, so the tests of the samples against them are left out"
@@ -90,12 +90,16 @@ TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/ti
 quick: ## run the tests that need neither root nor anything installed; about a minute
 	$(TIERS) quick $(TESTFLAGS)
 
+# The Debian packages that the tier "test" runs. Go downloads the modules that it compiles.
+MAIN_DEPS := iproute2 keepalived nftables util-linux
+
 .PHONY: test
-test: deps ## install what the tests need, and run the main ones; without root it says what it leaves out
+test: ## run the quick tests, and the main job on real daemons; as root it installs what those run, else it says what it leaves out
+	@sh lab/deps.sh $(MAIN_DEPS)
 	@$(TIERS) test $(TESTFLAGS)
 
 .PHONY: test-more
-test-more: deps ## run what CI adds to `make test`: packages, upgrades, samples, more scenarios; needs root and the git history
+test-more: deps ## run what CI adds to `make test`: adapters, commands, packages, upgrades, more stories; needs root and the git history
 	@$(TIERS) more $(TESTFLAGS)
 
 .PHONY: test-all
@@ -105,7 +109,7 @@ test-all: deps ## run every test: those two, and the longest
 	@SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
 
 .PHONY: race
-race: deps ## run the tests of `make test` under the race detector, in the packages that have goroutines
+race: deps ## run `make test` and the tier "raced" of `make test-more` under the race detector, in the packages that have goroutines
 	@$(TIERS) race $(TESTFLAGS)
 
 # Without a limit most of the time goes into making inputs shorter that are merely new.
@@ -155,7 +159,7 @@ conditions: ## take SAMPLE (20) conditions out of PACKAGES (./permission), one a
 	GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/conditions -sample $(SAMPLE) -seed $(SEED) $(PACKAGES)
 
 .PHONY: demo
-demo: build ## show in under a minute what solovip does where keepalived splits (no root needed); PAGE=1: watch it in a browser
+demo: build ## build, then show in under a minute what solovip does where keepalived splits; PAGE=1: watch it in a browser
 	bin/solovip lab demo $(if $(PAGE),--page 127.0.0.1:9650)
 
 .PHONY: keywords

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs the Debian packages that the tests run, and starts and enables none of their servers: the tests start their
 # own, in namespaces. Where it cannot install, it says what is missing and succeeds; the tests that need that are skipped.
+# With arguments it installs those packages alone.
 set -eu
 
 # A real VRRP peer, packet tools, services to guard, servers to check, a browser, and a virtual machine.
@@ -21,7 +22,7 @@ if [ -z "$missing" ]; then
   echo "deps: all packages are installed"
   exit 0
 elif [ "$(id -u)" != 0 ]; then
-  echo "deps: only root can install these packages, by 'sudo sh lab/deps.sh':" $missing
+  echo "deps: only root can install these packages, by 'sudo sh lab/deps.sh${*:+ $*}':" $missing
   exit 0
 fi
 

@@ -11,14 +11,16 @@ import (
 	"github.com/solovip/solovip/lab/scenario"
 )
 
-// mainRuns show solovip's main job.
-var mainRuns = []string{
-	"lease/vrrp-blocked", "lease/power-off", "lease/master-isolated", "lease/peers-cut", "lease/freeze", "lease/handover",
-	"lease/orderly-stop", "lease/worker-killed", "lease/service-killed", "lease/witness-stopped", "lease/restart",
+// mainRuns show solovip's main job: a split by firewall, a failover, the gate, a guarded service and the witness.
+var mainRuns = []string{"lease/vrrp-blocked", "lease/power-off", "lease/freeze", "lease/service-killed", "lease/witness-stopped"}
+
+// commonRuns are the other common faults, and the other modes.
+var commonRuns = []string{
+	"lease/master-isolated", "lease/peers-cut", "lease/handover", "lease/orderly-stop", "lease/worker-killed", "lease/restart",
 	"quorum/power-off", "quorum/master-isolated", "veto/vrrp-blocked", "vrrp/failover",
 }
 
-// racedRuns are those of mainRuns that `make race` plays, one after the other.
+// racedRuns are those of mainRuns and commonRuns that `make race` plays, one after the other.
 var racedRuns = []string{"lease/handover", "lease/power-off", "lease/worker-killed", "quorum/master-isolated"}
 
 // variantRuns are mostly variants of another run.
@@ -34,16 +36,21 @@ var variantRuns = []string{
 	"vrrp/forged-advert", "vrrp/killed",
 }
 
-func TestSolovip(t *testing.T) {
-	runs := mainRuns
-	if raced {
-		runs = racedRuns
+func TestSolovipMainJob(t *testing.T) { playRuns(t, among(mainRuns)) }
+
+func TestSolovip(t *testing.T) { playRuns(t, among(commonRuns)) }
+
+// among chooses the runs of a list. In `make race` it chooses only those that are also racedRuns.
+func among(runs []string) func(run string) bool {
+	return func(run string) bool {
+		affordable := !raced || slices.Contains(racedRuns, run)
+		return affordable && slices.Contains(runs, run)
 	}
-	playRuns(t, func(run string) bool { return slices.Contains(runs, run) })
 }
 
 func TestSolovipMore(t *testing.T) {
-	playRuns(t, func(run string) bool { return !slices.Contains(mainRuns, run) && !slices.Contains(variantRuns, run) })
+	listed := slices.Concat(mainRuns, commonRuns, variantRuns)
+	playRuns(t, func(run string) bool { return !slices.Contains(listed, run) })
 }
 
 func TestSolovipVariants(t *testing.T) {
@@ -85,7 +92,7 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 		others[s.Name] = s
 		runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
 	}
-	for _, run := range slices.Concat(mainRuns, racedRuns, variantRuns) {
+	for _, run := range slices.Concat(mainRuns, commonRuns, racedRuns, variantRuns) {
 		if system, name, _ := strings.Cut(run, "/"); !slices.Contains(runs[scenario.System(system)], name) {
 			t.Fatalf("there is no run %s: correct or remove its name", run)
 		}

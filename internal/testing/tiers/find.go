@@ -29,7 +29,8 @@ func readModule(ctx context.Context, root string) (module, error) {
 		return module{}, err
 	}
 	const each = `{{$.Dir}}/{{.}}{{"\n"}}{{end}}`
-	list := exec.CommandContext(ctx, "go", "list", "-f", "{{range .GoFiles}}"+each+"{{range .TestGoFiles}}"+each+"{{range .XTestGoFiles}}"+each, "./...")
+	const format = "{{range .GoFiles}}" + each + "{{range .TestGoFiles}}" + each + "{{range .XTestGoFiles}}" + each
+	list := exec.CommandContext(ctx, "go", "list", "-find", "-f", format, "./...") // -find follows no imports, so it downloads nothing
 	list.Dir, list.Stderr = root, os.Stderr
 	files, err := list.Output()
 	if err != nil {

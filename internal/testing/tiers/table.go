@@ -15,14 +15,15 @@ type tier int
 const (
 	tierQuick tier = iota
 	tierTest
+	tierRaced
 	tierMore
 	tierAll
 )
 
 func parseTier(word string) (tier, error) {
-	i := slices.Index([]string{"quick", "test", "more", "all"}, word)
+	i := slices.Index([]string{"quick", "test", "raced", "more", "all"}, word)
 	if i < 0 {
-		return 0, fmt.Errorf("%q is no tier: write quick, test, more or all", word)
+		return 0, fmt.Errorf("%q is no tier: write quick, test, raced, more or all", word)
 	}
 	return tier(i), nil
 }
@@ -31,6 +32,7 @@ func parseTier(word string) (tier, error) {
 type target struct {
 	from, to tier
 	race     bool // only the concurrent packages, under the race detector
+	apart    bool // each tier has its own jobs, so that short stories do not run beside hosts that boot
 }
 
 // parseTarget reads the first argument.
@@ -42,11 +44,11 @@ func parseTarget(args []string) (target, error) {
 		case "test":
 			return target{to: tierTest}, nil
 		case "more":
-			return target{from: tierMore, to: tierMore}, nil
+			return target{from: tierRaced, to: tierMore, apart: true}, nil
 		case "all":
 			return target{to: tierAll}, nil
 		case "race":
-			return target{to: tierTest, race: true}, nil
+			return target{to: tierRaced, race: true}, nil
 		}
 	}
 	return target{}, errors.New("name a target: quick, test, more, all or race")
@@ -105,14 +107,25 @@ type job struct {
 // plan returns the jobs of a target, in the order of the rules. A pattern that decides about no test is an error,
 // whatever its tier.
 func plan(rules []rule, source module, want target) ([]job, error) {
+	type jobKey struct {
+		pkg  string
+		lane lane
+		tier tier
+	}
 	var jobs []job
+	index := map[jobKey]int{}
 	add := func(t tier, l lane, pkg string, names []string) {
 		if t < want.from || t > want.to || want.race && (!source.concurrent[pkg] || l == computes) {
 			return
 		}
-		if i := slices.IndexFunc(jobs, func(j job) bool { return j.pkg == pkg && j.lane == l }); i >= 0 {
+		key := jobKey{pkg: pkg, lane: l}
+		if want.apart {
+			key.tier = t
+		}
+		if i, planned := index[key]; planned {
 			jobs[i].tests = append(jobs[i].tests, names...)
 		} else if len(names) > 0 {
+			index[key] = len(jobs)
 			jobs = append(jobs, job{pkg, l, names})
 		}
 	}
@@ -128,7 +141,7 @@ func plan(rules []rule, source module, want target) ([]job, error) {
 		}
 	}
 	for _, pkg := range slices.Sorted(maps.Keys(left)) {
-		add(tierTest, waits, pkg, left[pkg])
+		add(tierRaced, waits, pkg, left[pkg])
 	}
 	return jobs, errors.Join(stale...)
 }

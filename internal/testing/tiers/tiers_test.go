@@ -41,16 +41,23 @@ quick waits    b Fuzz*
 more  crowds   b TestLong
 `
 	for which, want := range map[string][]string{
-		"more":  {"{b crowds [TestLong]}"},
+		"more":  {"{b crowds [TestLong]}", "{a waits [TestNew]}", "{b waits [TestNew]}"},
 		"race":  {"{b alone [TestGap]}", "{b waits [FuzzParse TestNew]}"},
 		"quick": {"{b waits [FuzzParse]}"},
-		"test":  {"{b alone [TestGap]}", "{b computes [TestVMOne]}", "{b waits [FuzzParse TestNew]}", "{a waits [TestNew]}"},
+		"test":  {"{b alone [TestGap]}", "{b computes [TestVMOne]}", "{b waits [FuzzParse]}"},
 		"all":   {"{b alone [TestGap]}", "{b computes [TestVMOne TestVMTwo]}", "{b waits [FuzzParse TestNew]}", "{b crowds [TestLong]}", "{a waits [TestNew]}"},
 	} {
 		got, err := planned(table, which)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("target %s: %v\n%s", which, err, diff)
 		}
+	}
+}
+
+func TestMoreKeepsItsTiersApart(t *testing.T) {
+	got, err := planned("more crowds b TestLong\nraced crowds b TestGap\nall waits a *\nall waits b *", "more")
+	if diff := cmp.Diff([]string{"{b crowds [TestLong]}", "{b crowds [TestGap]}"}, got); err != nil || diff != "" {
+		t.Errorf("%v\n%s", err, diff)
 	}
 }
 
@@ -114,10 +121,11 @@ func TestChild(t *testing.T) { if exec.Command("/bin/sh", "../child.sh").Run() !
 func TestDies(t *testing.T) { t.Log("last words"); os.Exit(3) }
 `})
 	const table = "all alone a TestDies"
-	wantRun(t, table, "test", true, "[  1/1] ok   a ", "1 passed, 0 failed, 0 skipped")
+	wantRun(t, table, "more", true, "[  1/1] ok   a ", "1 passed, 0 failed, 0 skipped")
 	wantRun(t, table, "all", false, "last words", "1 passed, 1 failed, 0 skipped")
 	write(t, "child.sh", "exit 1")
-	wantRun(t, table, "test", false, "      FAIL a TestChild\n    a_test.go:3: the child says no\n", "--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
+	wantRun(t, table, "more", false, "      FAIL a TestChild\n    a_test.go:3: the child says no\n",
+		"--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
 }
 
 func TestList(t *testing.T) {
@@ -137,9 +145,9 @@ func TestRoot(t *testing.T) { t.Log("begun"); t.Skip("needs root") }
 func TestRelays(t *testing.T) { t.Log("--- SKIP: TestInside (0.00s)") }
 `})
 	texts := []string{"  needs root\n      a TestRoot\n", "a TestInside\n", "1 passed, 0 failed, 2 skipped"}
-	wantRun(t, "", "test", true, texts...)
+	wantRun(t, "", "more", true, texts...)
 	t.Setenv("CI", "true")
-	wantRun(t, "", "test", false, texts...)
+	wantRun(t, "", "more", false, texts...)
 }
 
 // The race is in a program that a test builds and starts, and whose end the test ignores.
@@ -165,7 +173,7 @@ func TestHangs(t *testing.T) { t.Parallel(); close(begun); select {} }
 func TestPasses(t *testing.T) { t.Parallel(); <-begun }
 `})
 	var out strings.Builder
-	passed, err := run(t.Context(), "", []string{"test", "-timeout=2s", "-parallel=2"}, &out)
+	passed, err := run(t.Context(), "", []string{"more", "-timeout=2s", "-parallel=2"}, &out)
 	if passed || err != nil || !strings.Contains(out.String(), "a_test.TestHangs(") || !strings.Contains(out.String(), "not ended: TestHangs\n") {
 		t.Errorf("passed %t: %v\n%s", passed, err, out.String())
 	}
