@@ -38,11 +38,11 @@ func TestPatchDay(t *testing.T) {
 	})
 }
 
-// TestPartingVoteWhileMixed: backup and witness return with the newest release, which knows no parting vote. They are cut off from the
+// TestPartingVoteWhileMixed: backup and witness return with release 0.3.0, which knows no parting vote. They are cut off from the
 // holder, and must not take its address.
 func TestPartingVoteWhileMixed(t *testing.T) {
 	t.Parallel()
-	old := newestRelease(t)
+	old := firstOfFormat(t, 3)
 	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
 		s := withoutBackupAndWitness(t, mode)
 		token, mend := s.token, s.cut("n1")

@@ -76,13 +76,13 @@ func TestStateOfReleases(t *testing.T) {
 				}
 				s := frozenSite(t, r, mode)
 				s.b.run("tar", "-C", s.b.dir, "-xf", archive)
-				s.opensFrozenState(underTest(t))
+				s.opensFrozenState(r, underTest(t))
 			})
 		}
 	})
 }
 
-func (s *mixedSite) opensFrozenState(next program) {
+func (s *mixedSite) opensFrozenState(r release.Release, next program) {
 	t := s.t
 	var n1 struct{ Tokens map[string]arbiter.Token }
 	if err := json.Unmarshal([]byte(textOf(t, s.plain("n1").path("state/node.json"))), &n1); err != nil || n1.Tokens["VI_1"] < frozenToken {
@@ -100,6 +100,14 @@ func (s *mixedSite) opensFrozenState(next program) {
 		return strings.Contains(out, "drain")
 	})
 	s.must("n2", "standby", "off")
+	if leftAVote := release.Compare(r.Number, "0.4.0") >= 0; leftAVote {
+		s.await("n2 keeps to its parting vote, and waits for n1", func() bool {
+			out, _ := s.hosts["n2"].solovip("status", "--json") // the exit code is the verdict
+			return strings.Contains(out, "may still hold by the vote")
+		})
+		s.b.never(failoverGap, "n2 holds in spite of its vote", s.hosts["n2"].holds)
+		s.must("n2", "take", "VI_1", "--yes")
+	}
 	s.awaitHolder("n2")
 	s.hosts["n1"].install(next)
 	s.awaitHolder("n1")
