@@ -125,7 +125,7 @@ LINTED_SINCE := 18dbe309e2ca50d338560b22145cf0c7812b4bd3
 
 .PHONY: lint
 lint: export GOFLAGS += -trimpath
-lint: ## run go vet and gofmt, and golangci-lint on new code (minutes at the first time, to build it)
+lint: packed ## run `make packed`, go vet and gofmt, and golangci-lint on new code (minutes at the first time, to build it)
 	$(GO) vet ./...
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted" >&2; exit 1; fi
@@ -133,8 +133,14 @@ lint: ## run go vet and gofmt, and golangci-lint on new code (minutes at the fir
 	GOFLAGS= GOBIN=$(CURDIR)/bin $(GO) install $(GOLANGCI_LINT)
 	bin/golangci-lint run --new-from-rev=$(LINTED_SINCE)
 
+PACKED_SINCE := a833e62127124a31974ce926b1a26cf10d95e89c
+
+.PHONY: packed
+packed: ## find packed code in new lines: over 140 columns, an effect in the first clause of an if, && mixed with ||
+	$(GO) run -trimpath ./internal/testing/packed $(PACKED_SINCE)
+
 .PHONY: api
-api: ## check that programs which use the Go packages of a release still compile
+api: ## check that programs which use the Go packages of a release still compile, and that each new exported name is listed
 	.ci/apidiff
 
 .PHONY: sim
