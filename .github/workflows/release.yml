@@ -1,4 +1,5 @@
 # A tag such as v1.2.0 becomes a release with the packages, what is in them, and checksums.
+# The program has to have that version, and the tests have to pass.
 name: release
 
 on:
@@ -6,10 +7,23 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 jobs:
+  version:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/check-tag "$GITHUB_REF_NAME"
+
+  test:
+    needs: version
+    uses: ./.github/workflows/test.yml
+
   release:
+    needs: [version, test]
+    permissions:
+      contents: write
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
