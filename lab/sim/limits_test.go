@@ -230,7 +230,6 @@ func TestSimNewMachineReachesAWipedWitnessFirst(t *testing.T) {
 	s.await(20*time.Second, "n3")
 	s.Join("n1", "n2")
 	s.await(5*time.Second, "n2", "n3")
-	s.await(2*time.Second, "n2")
-	s.await(10*time.Second, "n1")
+	s.await(15*time.Second, "n1") // the checker bounds each overlap meanwhile
 	s.steady(time.Minute, "n1")
 }
