@@ -91,7 +91,7 @@ quick: ## run the tests that need neither root nor anything installed; about a m
 	$(TIERS) quick $(TESTFLAGS)
 
 # The Debian packages that the tier "test" runs. Go downloads the modules that it compiles.
-MAIN_DEPS := iproute2 keepalived nftables util-linux
+MAIN_DEPS := iproute2 keepalived nftables nginx-light util-linux
 
 .PHONY: test
 test: ## run the quick tests, and the main job on real daemons; as root it installs what those run, else it says what it leaves out
