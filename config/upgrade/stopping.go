@@ -76,6 +76,7 @@ func (a aliases) stop(text string) string {
 		if s = leading().ReplaceAllString(s, ""); saying().MatchString(s) && !strings.Contains(s, "xargs") {
 			continue
 		}
+		mentions := onlyMentions(s)
 		s = plain(variable().ReplaceAllStringFunc(s, func(v string) string {
 			if value, known := a[strings.Trim(v, "${}")]; known {
 				return value
@@ -83,7 +84,7 @@ func (a aliases) stop(text string) string {
 			return v
 		}))
 		for _, found := range stopping().FindAllString(s, -1) {
-			if !sparing().MatchString(found) {
+			if !mentions && !sparing().MatchString(found) {
 				return strings.TrimRight(found, " ;&|")
 			}
 		}
@@ -101,12 +102,44 @@ func (a aliases) stop(text string) string {
 func (w *writer) stops(s config.Script) []line {
 	var all []line
 	known := aliases{}
-	for _, l := range w.lines(s.Command) {
+	for _, l := range withoutPrintedText(w.lines(s.Command)) {
 		if command := known.stop(l.text); command != "" {
 			all = append(all, line{l.at, command})
 		}
 	}
 	return all
+}
+
+// tracksOf returns the entries by which instances track a script.
+func (w *writer) tracksOf(s config.Script) []config.Track {
+	var tracks []config.Track
+	for _, in := range w.cfg.Instances {
+		tracks = append(tracks, in.TrackScripts...)
+	}
+	return slices.DeleteFunc(tracks, func(t config.Track) bool { return t.Name != s.Name })
+}
+
+// stopRemedy says what replaces a command that stops keepalived. With a weight a failure may leave the node the higher priority.
+// A script that ends in `test && stop` fails while all is well, which a weight has hidden.
+func stopRemedy(s config.Script, tracks []config.Track) string {
+	var weights []string
+	for _, t := range tracks {
+		if t.Weight == 0 {
+			continue
+		}
+		if t.HasWeight {
+			weights = append(weights, "at "+place(t.Pos))
+		}
+		if s.Weight != 0 { // it applies once the entry has none
+			weights = append(weights, "in the block at "+place(s.Pos))
+		}
+	}
+	change := "write exit 1 instead"
+	if len(weights) > 0 {
+		slices.Sort(weights)
+		change += ", and track the script without a weight (delete it " + strings.Join(slices.Compact(weights), " and ") + ")"
+	}
+	return change + ": the instance then goes to FAULT, and another node takes over. While all is well the script has to exit with 0"
 }
 
 // CheckScripts returns a warning for each tracked vrrp_script that gives the address up by stopping keepalived. Under
@@ -115,18 +148,11 @@ func CheckScripts(cfg *config.Config, readFile func(path string) ([]byte, error)
 	w := &writer{Options: Options{ReadFile: readFile}, cfg: cfg}
 	var all []config.Finding
 	for _, s := range cfg.Scripts {
-		var tracks []config.Track
-		for _, in := range cfg.Instances {
-			tracks = append(tracks, in.TrackScripts...)
-		}
-		tracks = slices.DeleteFunc(tracks, func(t config.Track) bool { return t.Name != s.Name })
+		tracks := w.tracksOf(s)
 		if len(tracks) == 0 {
 			continue
 		}
-		remedy := "write exit 1 instead: the instance then goes to FAULT, and another node takes over"
-		if slices.ContainsFunc(tracks, func(t config.Track) bool { return t.Weight != 0 }) {
-			remedy = "write exit 1 instead, and track the script without a weight: the instance then goes to FAULT, and another node takes over"
-		}
+		remedy := stopRemedy(s, tracks)
 		for _, l := range w.stops(s) {
 			where := l.text
 			if l.at != place(s.Command.Pos) {

@@ -8,8 +8,12 @@ import (
 // stopIn returns the first command of a script that stops keepalived.
 func stopIn(script string) string {
 	known := aliases{}
+	var lines []line
 	for text := range strings.SplitSeq(script, "\n") {
-		if command := known.stop(text); command != "" {
+		lines = append(lines, line{text: text})
+	}
+	for _, l := range withoutPrintedText(lines) {
+		if command := known.stop(l.text); command != "" {
 			return command
 		}
 	}
@@ -31,6 +35,9 @@ func TestStopsKeepalived(t *testing.T) {
 		"pidof nginx || killall keepalived # it's down", `echo "nginx is down # now" && pkill keepalived`, "if [ $# -eq 0 ]; then killall keepalived; fi",
 		"killall -0 nginx||killall keepalived", "/bin/sh -c 'killall -0 nginx || killall keepalived'", "bash -c 'echo down; systemctl stop keepalived; exit 1'",
 		`os.system("systemctl stop keepalived")`, `subprocess.call(["systemctl", "stop", "keepalived"])`,
+		"sh <<END\nkillall keepalived\nEND", "cat <<END | sudo sh\nkillall keepalived\nEND", "cat <<END\ndown\nEND\npkill keepalived",
+		"cat <<END\npkill keepalived", `msg="$(systemctl stop keepalived)"`, "text='pkill keepalived'\n$text",
+		"grep keepalived /run/list | xargs kill", `run "systemctl stop keepalived"`, `cmd="pkill keepalived"`,
 	} {
 		if stopIn(script) == "" {
 			t.Errorf("%q is not recognised", script)
@@ -44,6 +51,9 @@ func TestStopsKeepalived(t *testing.T) {
 		"# killall keepalived", "exit 1 # was: systemctl stop keepalived, but that's no use", "exit 1;#pkill keepalived",
 		`echo "do not run systemctl stop keepalived"`, `[ -e /x ] || logger "down; killall keepalived by hand"`, "ps ax | grep -v keepalived | xargs kill",
 		"P=$(pidof keepalived)\nP=$(pidof nginx)\nkill $P", "LOG=/var/log/keepalived.log\nkill $P >>$LOG",
+		`mail -s "please kill keepalived" root`, `grep -q "systemctl stop keepalived" /var/log/x`, `send_alert "do not kill keepalived"`,
+		`curl -d "text=run systemctl stop keepalived" $HOOK`, "MSG='run systemctl stop keepalived'\necho $MSG",
+		"cat >&2 <<-'END'\nFor maintenance: systemctl stop keepalived\n\tEND", ": <<OLD\nkillall keepalived\nOLD",
 	} {
 		if got := stopIn(script); got != "" {
 			t.Errorf("%q is said to stop keepalived by %q", script, got)

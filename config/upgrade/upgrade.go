@@ -191,10 +191,11 @@ func (w *writer) leftOver() {
 	for _, s := range w.cfg.Scripts {
 		if stops := w.stops(s); len(stops) > 0 && !slices.Contains(w.replaces, s.Name) {
 			w.line("")
-			w.line("# %s stops keepalived, which does not run any more. Write exit 1 instead, which releases the address:", s.Name)
+			w.line("# %s stops keepalived, which does not run any more:", s.Name)
 			for _, l := range stops {
 				w.line("#   %s: %s", l.at, l.text)
 			}
+			w.line("# Remedy: %s.", stopRemedy(s, w.tracksOf(s)))
 		}
 	}
 	if len(w.unclear) > 0 {

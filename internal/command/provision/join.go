@@ -69,7 +69,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	mode := j.runningMode(ctx)
 	j.runs = mode != ""
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
-	if err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx)); err != nil {
+	if err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx), j.checkScripts(unitname.Unit(), standalone)); err != nil {
 		return err
 	}
 	if !j.runs {

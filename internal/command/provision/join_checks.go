@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/command/trial"
+	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -62,6 +64,27 @@ func (j joiner) checkNothingIsLost(ctx context.Context) error {
 			strings.Join(lost, ", "), j.opt.KeepalivedConf, j.conf())
 	}
 	return nil
+}
+
+// checkScripts returns an error if a check gives the VIP up by stopping keepalived, which would do nothing after the join.
+// unit is the one that runs solovip here. standalone says that no member of a cluster runs here yet.
+func (j joiner) checkScripts(unit string, standalone bool) error {
+	if unit == unitname.KeepalivedUnit {
+		return nil // solovip has that name here, before the join and after it
+	}
+	var found strings.Builder
+	for _, f := range upgrade.CheckScripts(j.cfg, ReadScript) {
+		fmt.Fprintf(&found, "%s: %s\n  remedy: %s\n", f.Pos, f.Text, f.Remedy)
+	}
+	if found.Len() == 0 {
+		return nil
+	}
+	if !standalone { // the join takes nothing away, and the member may need it for a new certificate
+		j.progress("%s", found.String())
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: a failed check would not move the VIP.\n%sChange that on each balancer, and run this again",
+		found.String())
 }
 
 // confirmDrops shows what the checks of the virtual servers have found. It returns an error if solovip would take real servers out that
