@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/solovip/solovip/lab/internal/runlogs"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/report"
 	"github.com/solovip/solovip/lab/scenario"
@@ -132,6 +133,7 @@ const attempts = 3
 // perform first makes the run at the same time as others. If an overloaded machine makes it inconclusive, it is
 // repeated alone.
 func (r *run) perform(ctx context.Context, crowd *turns.Turns, progress func(verify.Mark)) {
+	defer r.keepLogs(progress)
 	for i := range attempts {
 		if ctx.Err() != nil {
 			return
@@ -150,13 +152,22 @@ func (r *run) perform(ctx context.Context, crowd *turns.Turns, progress func(ver
 }
 
 // provesNothing reports whether the run has to be repeated. With a plain service only seconds matter, so a busy machine is no
-// excuse unless the lab saw nothing, and never one for two holders.
+// excuse unless the lab saw nothing. A run with two holders is never inconclusive.
 func (r *run) provesNothing() bool {
 	if r.Error != "" || !r.Verdict.Inconclusive {
 		return false
 	}
-	f := r.Verdict.Figures
-	return !r.scenario.Plain || f.Blind > verify.BlindLimit && f.TwoHolders <= r.scenario.Expect[r.System].TwoAtMost
+	return !r.scenario.Plain || r.Verdict.Figures.Blind > verify.BlindLimit
+}
+
+// keepLogs saves the logs of a run that has failed, and leaves only their last lines for the report.
+func (r *run) keepLogs(progress func(verify.Mark)) {
+	if !r.Verdict.Pass() && !r.keep {
+		if err := runlogs.Save(&r.Result); err != nil {
+			progress(verify.Mark{At: r.Result.History.End, Kind: verify.Missed, Text: err.Error()})
+		}
+	}
+	runlogs.Shorten(r.Result.Logs)
 }
 
 func (r *run) once(ctx context.Context, progress func(verify.Mark)) {

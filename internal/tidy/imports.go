@@ -150,7 +150,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},
-	{"lab", "internal/nearest lab/netns lab/report lab/scenario lab/turns lab/verify lab/vm"},
+	{"lab/internal/runlogs", "lab/netns"},
+	{"lab", "internal/nearest lab/internal/runlogs lab/netns lab/report lab/scenario lab/turns lab/verify lab/vm"},
 
 	// Packages that contain only tests.
 	{"lab/stories", ""},
@@ -173,7 +174,7 @@ var testsToo = map[string]string{ //nolint:gochecknoglobals // a table
 	"fencing/guard":     "lab/vm lab/vmtest",                                           // the oldest kernel
 	"lab/sim":           "lab/planted",                                                 // proves that it finds bugs
 	"lab/explore":       "lab/planted",                                                 // as the line above
-	"lab/netns":         "lab/planted lab/turns",                                       // plays several at the same time
+	"lab/netns":         "lab/internal/runlogs lab/planted lab/turns",                  // plays several at the same time
 	"lab/vm":            "lab/vmtest",                                                  // skips tests under the same conditions
 	"lab/stories":       "arbiter bfd health status lab/vm lab/vmtest vrrp vrrp/rawip", // a machine with a watchdog; a neighbour that speaks VRRP
 	"fencing/watchdog":  "lab/vm lab/vmtest",                                           // a machine to be reset

@@ -382,8 +382,8 @@ func (h *host) stateDir() string { return filepath.Join(h.dir, "state") }
 
 func (h *host) logPath() string { return filepath.Join(h.dir, "log") }
 
-// tailLines is how many lines of a log a report shows.
-const tailLines = 25
+// tailLines is how many lines of a log a result has. The file ends with the stage, before anybody knows whether the run has failed.
+const tailLines = 100_000
 
 // log returns the end of the output of the host's daemons.
 func (h *host) log() Log {

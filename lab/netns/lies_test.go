@@ -25,6 +25,7 @@ func TestPlantedLies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	keepLogs(t, result)
 	failures := verify.Judge(result.History, s.Expect[scenario.Lease]).Failures
 	for _, lie := range []string{"n2 says OK", "w1 says OK", "n1 released the VIP cleanly"} {
 		if !slices.ContainsFunc(failures, func(f string) bool { return strings.Contains(f, lie) }) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/internal/runlogs"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/turns"
@@ -77,7 +78,7 @@ func withSlack(e verify.Expect) verify.Expect {
 }
 
 // play runs a scenario and judges it by its expectations for the system. If the machine has stopped the lab's observer,
-// the run has no result, and is played alone.
+// the run has no result, and is played alone, unless it saw two holders.
 func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip string) verify.Verdict {
 	t.Helper()
 	needs.OwnNamespaces(t)
@@ -91,36 +92,50 @@ func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip str
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	const attempts = 4
-	for i := range attempts {
+	for i := 1; ; i++ {
 		job := netns.Job{Scenario: s, System: system, Solovip: solovip, Lab: binary}
 		var result netns.Result
 		var err error
-		crowd.Take(i > 0 || raced && solovip != "", func() { result, err = netns.Run(ctx, job, func(verify.Mark) {}) })
+		alone := i > 1 || (raced && solovip != "")
+		crowd.Take(alone, func() { result, err = netns.Run(ctx, job, func(verify.Mark) {}) })
 		if err != nil {
 			t.Fatal(err)
 		}
 		v := verify.Judge(result.History, withSlack(s.Expect[system]))
-		if v.Figures.Blind > verify.BlindLimit {
+		stalled := v.Inconclusive && v.Figures.Blind > verify.BlindLimit
+		if stalled && i < attempts {
 			t.Logf("the observer stood still for %v: once more (%q)", v.Figures.Blind, v.Failures)
 			continue
 		}
 		t.Log(v)
+		keepLogs(t, result)
 		if !v.Pass() {
 			t.Errorf("%q", v.Failures)
 			for _, m := range result.History.Marks {
 				t.Logf("%8.3f s %s: %s", m.At.Seconds(), m.Kind, m.Text)
 			}
-			for _, log := range result.Logs {
-				for _, line := range log.Tail {
-					t.Logf("%s: %s", log.Host, line)
-				}
-			}
 		}
 		wantShown(t, s, system, result, v.Figures.Start)
 		return v
 	}
-	t.Fatalf("the machine held the lab up %d times", attempts)
-	return verify.Verdict{}
+}
+
+// keepLogs saves the logs of a run if the test fails, and shows their last lines.
+func keepLogs(t *testing.T, result netns.Result) {
+	t.Helper()
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		if err := runlogs.Save(&result); err != nil {
+			t.Error(err)
+		}
+		runlogs.Shorten(result.Logs)
+		for _, log := range result.Logs {
+			t.Logf("last lines of %s:\n%s", log.Host, strings.Join(log.Tail, "\n"))
+		}
+		t.Logf("the logs are kept in %s", result.Dir)
+	})
 }
 
 // wantShown checks the parts of a report that do not affect the verdict: what the first holder's daemon said, and the

@@ -32,6 +32,7 @@ func TestClockStep(t *testing.T) {
 		Error   string
 		Verdict struct{ Failures []string }
 		Result  struct {
+			Dir  string
 			Logs []struct {
 				Host string
 				Tail []string
@@ -42,6 +43,9 @@ func TestClockStep(t *testing.T) {
 		t.Fatalf("%v: %v\n%s\n%s", failed, err, out, complaints.String())
 	}
 	run := runs[0]
+	if run.Result.Dir != "" {
+		t.Logf("the logs are kept in %s", run.Result.Dir)
+	}
 	if failed != nil {
 		err := fmt.Errorf("%w: %s%s", failed, run.Error, strings.Join(run.Verdict.Failures, "; "))
 		if strings.Contains(run.Error, vm.ErrMissing.Error()) {

@@ -130,6 +130,7 @@ func takeovers(b *testing.B, jobs int, scenario string, systems ...string) map[s
 	var runs []struct {
 		System  string
 		Error   string
+		Result  struct{ Dir string }
 		Verdict struct {
 			Failures []string
 			Figures  struct {
@@ -145,7 +146,8 @@ func takeovers(b *testing.B, jobs int, scenario string, systems ...string) map[s
 	took := map[string][]time.Duration{}
 	for _, r := range runs {
 		if v := r.Verdict; len(v.Failures) > 0 || len(v.Figures.Takeovers) == 0 {
-			b.Errorf("%s: %d takeovers, failures %q, error %q", r.System, len(v.Figures.Takeovers), v.Failures, r.Error)
+			b.Errorf("%s: %d takeovers, failures %q, error %q, logs in %q",
+				r.System, len(v.Figures.Takeovers), v.Failures, r.Error, r.Result.Dir)
 			continue
 		}
 		took[r.System] = append(took[r.System], r.Verdict.Figures.Takeovers[0].ARP)

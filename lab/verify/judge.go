@@ -62,6 +62,7 @@ type Verdict struct {
 	Failures []string `json:"failures,omitempty"`
 	// Inconclusive says that the run should be repeated. Either the lab itself was held up for longer than BlindLimit,
 	// so that the run proves nothing. Or the run only exceeded times, and an overloaded machine may be the reason.
+	// It is never set if the run saw two holders, or two guarded services, that were not expected: no delay excuses them.
 	Inconclusive bool `json:"inconclusive,omitempty"`
 	// Slow says that the run only exceeded times. Other runs at the same time may be the reason.
 	Slow bool `json:"slow,omitempty"`
@@ -95,6 +96,7 @@ func Judge(h History, e Expect) Verdict {
 	}
 	parts := h.Parts()
 	crowded := false
+	final := false // two holders were seen
 	for i, part := range parts {
 		one, exceeded := judgeOne(part, e.of(i))
 		for _, text := range one.Failures {
@@ -104,6 +106,7 @@ func Judge(h History, e Expect) Verdict {
 			fail("%s", text)
 		}
 		times += exceeded
+		final = final || e.of(i).unsafe(one.Figures)
 		crowded = crowded || busy(part)
 		if i == 0 {
 			v.Figures = one.Figures
@@ -122,10 +125,19 @@ func Judge(h History, e Expect) Verdict {
 	if apart := apart(parts); e.Whole && apart > e.TwoAtMost {
 		fail("the group's addresses were on two nodes for %d ms, at most %d ms expected", apart.Milliseconds(), e.TwoAtMost.Milliseconds())
 		v.Figures.TwoHolders = max(v.Figures.TwoHolders, apart)
+		final = true
 	}
 	v.Slow = times > 0 && times == len(v.Failures)
-	v.Inconclusive = v.Inconclusive || v.Slow && crowded
+	overloaded := v.Slow && crowded
+	v.Inconclusive = !final && (v.Inconclusive || overloaded)
 	return v
+}
+
+// unsafe reports whether two nodes have held one VIP, or run its guarded service, beyond what is expected.
+func (e Expect) unsafe(f Figures) bool { return f.TwoHolders > e.TwoAtMost || e.servedTwice(f) }
+
+func (e Expect) servedTwice(f Figures) bool {
+	return f.TwoServing > 0 && e.TwoAtMost == 0 && !e.TwoServices
 }
 
 // of returns the expectations for one VIP, numbered as in History.Parts.
@@ -156,7 +168,7 @@ func judgeOne(h History, e Expect) (v Verdict, times int) {
 	if _, ready := h.ready(); !ready {
 		e = Expect{TwoAtMost: e.TwoAtMost} // the run did not get far enough to try the rest
 	}
-	if f.Blind > BlindLimit {
+	if f.Blind > BlindLimit && !e.unsafe(f) {
 		v.Inconclusive = true
 		fail("the lab was held up for %d ms and saw nothing: the run proves nothing, let it run with less beside it", f.Blind.Milliseconds())
 	}
@@ -171,7 +183,7 @@ func judgeOne(h History, e Expect) (v Verdict, times int) {
 	case two < e.TwoAtLeast:
 		fail("two holders for %d ms, at least %d ms expected", two.Milliseconds(), e.TwoAtLeast.Milliseconds())
 	}
-	if f.TwoServing > 0 && e.TwoAtMost == 0 && !e.TwoServices {
+	if e.servedTwice(f) {
 		fail("two guarded services ran for %d ms", f.TwoServing.Milliseconds())
 	}
 	certain := len(v.Failures)
