@@ -82,9 +82,14 @@ type Report struct {
 	Format format.Version `json:"format,omitempty"`
 	// Runs says who last ran the guarded services, as far as the member has that on its disk.
 	Runs succession.List `json:"runs,omitempty"`
-	// Answering has the third parties that steadily answer the node on the links of its addresses. Silent has those that used to.
+	// Answering has the third parties that steadily answer the node on the links of its addresses. Silent has those that do not answer.
 	Answering []netip.Addr `json:"answering,omitempty"`
 	Silent    []netip.Addr `json:"silent,omitempty"`
+	// Ranks says that the node's release reports Findings. Those here concern all its claims.
+	Ranks    bool     `json:"ranks,omitempty"`
+	Findings Findings `json:"findings,omitempty"`
+	// Passing has the checks with a positive weight that pass on the node.
+	Passing []string `json:"passing,omitempty"`
 
 	// The fields below are for people. No permission depends on them; Needs can only postpone a failback.
 
@@ -98,7 +103,13 @@ type Report struct {
 	Rehearsal   Rehearsal  `json:"rehearsal,omitzero"`
 	Needs       []string   `json:"needs,omitempty"`    // the members without which it would have to let go of what it holds
 	MeshKey     string     `json:"mesh_key,omitempty"` // the fingerprint of the mesh keys that it uses. The mesh sets it
+	// FailoverMS is how long it would need to take over from a holder that is lost now; 0: it could not, or does not say.
+	FailoverMS int64 `json:"failover_ms,omitempty"`
 }
+
+// Findings has what would keep a node from serving, one to a line. A line has a code and its subjects, separated by tabs. It is a text,
+// so that a ClaimReport can be compared.
+type Findings string
 
 // Alert is what a member has told people about an incident. The zero Alert is nothing.
 type Alert struct {
@@ -131,6 +142,14 @@ type ClaimReport struct {
 	Lacks bool `json:"lacks,omitempty"`
 	// Lowered says that a tracker lowers Priority.
 	Lowered bool `json:"lowered,omitempty"`
+	// Findings has what would keep the node from serving the claim, one to a line: a code and its subjects, separated by tabs.
+	Findings Findings `json:"findings,omitempty"`
+	// Confirmed says that each tracker that lowers Priority has failed at least twice in a row.
+	Confirmed bool `json:"confirmed,omitempty"`
+	// NoPreempt says that the node does not ask a holder of lower priority for the claim.
+	NoPreempt bool `json:"nopreempt,omitempty"`
+	// LastResort says that Barred ends as soon as no other node has the claim or would take it.
+	LastResort bool `json:"last_resort,omitempty"`
 	// Always says that the claim has guarded services that run on every node. It is for people only.
 	Always bool `json:"always,omitempty"`
 	// Since is when the claim was taken, on the clock of Report.Clock; 0: it is not held. It is for people only.
@@ -170,6 +189,7 @@ func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
 		r.Leaving == other.Leaving && r.Left == other.Left && r.Parting == other.Parting && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
 		r.Format == other.Format && r.Runs == other.Runs && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems) &&
+		r.Ranks == other.Ranks && r.Findings == other.Findings && slices.Equal(r.Passing, other.Passing) &&
 		slices.Equal(r.Answering, other.Answering) && slices.Equal(r.Silent, other.Silent)
 }
 

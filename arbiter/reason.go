@@ -35,7 +35,7 @@ const (
 	ReasonUnanswered ReasonCode = "unanswered" // a peer or the link has not answered yet
 	ReasonIsolated   ReasonCode = "isolated"   // a peer is not reached, and on_isolation does not allow a take
 	ReasonReference  ReasonCode = "reference"  // the reference address does not answer
-	ReasonRehearsal  ReasonCode = "rehearsal"  // a check of what a takeover needs has failed
+	ReasonRehearsal  ReasonCode = "rehearsal"  // the node would take the claim, but has found that it would not serve
 )
 
 // Because returns a Reason without a subject, or the zero Reason if text is empty.

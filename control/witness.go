@@ -45,6 +45,8 @@ type WitnessCluster struct {
 	status.Judgement
 	Claims []WitnessClaim `json:"claims"`         // by name
 	Stop   *status.Stop   `json:"stop,omitempty"` // whether the cluster can do without this witness now; nil: it does not say
+	// Failover is as on a node; nil: the nodes' reports do not tell.
+	Failover *status.Failover `json:"failover,omitempty"`
 }
 
 // Departure says when a host last stopped being a member.

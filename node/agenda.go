@@ -239,6 +239,10 @@ const (
 func (a *agenda) concern(n *Node, ev Event) reach {
 	switch ev := ev.(type) {
 	case Tick, Rehearse, Rehearsed:
+	case Passed:
+		if ev.Began.Before(n.checks.awaited) {
+			return allNow
+		}
 	case PeerReport:
 		if p := n.peers.by[ev.Report.Node]; p != nil {
 			n.agenda.around.heard(p.report, ev.Report)

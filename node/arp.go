@@ -186,7 +186,7 @@ func (l *link) giveWay(now time.Time) {
 			place++
 		}
 	}
-	l.c.failed.backoff = backoff{l.c.verdict.Reason(), now.Add(time.Duration(place) * outsideApart)}
+	l.c.yielded = yielded{l.c.verdict.Reason(), now.Add(time.Duration(place) * outsideApart)}
 }
 
 // settle logs stations that use the addresses of a claim held here, and announces the addresses against them from

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/readiness"
 )
 
 // asking is how this node asks the peers whether they hold the claim.
@@ -105,8 +107,7 @@ const failbackAfter = 5 * time.Second
 // whose checks fail is asked all the same.
 func (c *claim) postponeFailback(now time.Time) {
 	self, holder := c.n.cfg.Name, c.n.peers.by[c.verdict.Peer]
-	r, _ := holder.report.Claim(c.cfg.Name)
-	sound := !r.Lowered && !r.Lacks && r.Services != arbiter.Failing
+	sound := c.at(now).judgePeer(holder.name).Level == readiness.Ready
 	alone := holder.report.Rehearsal.At != 0 && !slices.Contains(holder.report.Needs, self) // an older release does not say
 	if !sound {
 		c.request.postponed = time.Time{}
@@ -114,13 +115,20 @@ func (c *claim) postponeFailback(now time.Time) {
 	if !sound || !alone || c.at(now).forecast().after(self, true, holder.name).blocked.Code != arbiter.ReasonPermission {
 		return
 	}
-	c.failed.why = arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s would lose the VIP if %s failed, while %[2]s can keep it alone", self, holder.name))
 	c.request.postponed = now.Add(failbackAfter)
 	c.again(now.Add(askEvery))
 }
 
 // failbackFrom returns from when on this node may ask a holder for the claim.
-func (c *claim) failbackFrom() time.Time { return later(c.failed.respect.until, c.request.postponed) }
+func (c *claim) failbackFrom() time.Time { return later(c.backoff.Failback(), c.request.postponed) }
+
+// whyPostponed says why that time has not come.
+func (c *claim) whyPostponed(now time.Time) string {
+	if now.Before(c.request.postponed) {
+		return fmt.Sprintf("%s would lose the VIP if %s failed, while %[2]s can keep it alone", c.n.cfg.Name, c.verdict.Peer)
+	}
+	return c.backoff.Last.Why
+}
 
 // askHandover asks the holder to let go in favour of this node. Before that this node shows that it can store a
 // token: otherwise the holder would let go in vain, again and again.
@@ -128,8 +136,8 @@ func (c *claim) askHandover(now time.Time) {
 	switch r := &c.request; {
 	case r.given: // and yet another node holds it: the others have refused it to this node
 		r.given = false
-		c.failed.why = arbiter.Because(arbiter.ReasonOther, "the last holder has released the VIP, but this node got no permission")
-		c.failed.respect.extend(now)
+		const why = "the last holder has released the VIP, but this node got no permission"
+		c.backoff.Fail(now, backoff.Failure{Cause: backoff.Permission, Why: why})
 	case now.Sub(r.at) < retryEvery, !r.inTurn(now, c):
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/backoff"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -36,9 +38,13 @@ type claim struct {
 	services services
 	asking   asking
 	moves
-	rival  rival
-	link   link
-	failed failure // the last one to take or hold it here
+	rival rival
+	link  link
+
+	backoff   backoff.State // after failures to serve it here
+	yielded   yielded
+	lack      string // see Lacking
+	unfitness unfitness
 }
 
 // lifetime says until when this host answers for the claim even if the daemon dies, and for which addresses.
@@ -55,37 +61,14 @@ type moves struct {
 	offer   offer
 	given   given
 	vacancy vacancy
+
+	preemption preemption
 }
 
-// backoff is the reason why this node leaves a claim to others for a while.
-type backoff struct {
+// yielded is why this node leaves a claim to a member outside the cluster for a while.
+type yielded struct {
 	why   arbiter.Reason
 	until time.Time
-}
-
-// failure is a failure to take or hold a claim.
-type failure struct {
-	backoff
-	respect respect
-	lack    lack
-}
-
-// respect is for how long this node does not take the claim away from a live holder after failures here. It doubles with each failure.
-// Otherwise a node of higher priority that cannot serve would interrupt the service every few seconds.
-type respect struct {
-	length time.Duration
-	until  time.Time
-}
-
-// respectMost is the longest respect. A failure counts as a new one if the last respect ended longer ago than this.
-const respectMost = 10 * time.Minute
-
-// extend counts a failure.
-func (r *respect) extend(now time.Time) {
-	if r.length = min(2*r.length, respectMost); r.length == 0 || now.After(r.until.Add(respectMost)) {
-		r.length = BrokenFor
-	}
-	r.until = now.Add(r.length)
 }
 
 // given says when this node last let go of the claim in favour of another node.
@@ -97,9 +80,9 @@ type given struct {
 
 // review ends an operator's order when a check of the new holder has begun to fail, and those of this node pass. The operator has chosen
 // that holder as it was then. Otherwise a check with a weight could not move the claim any more.
-func (g *given) review(holder arbiter.ClaimReport, lowered bool) {
+func (g *given) review(holder readiness.Node, lowered bool) {
 	g.best = max(g.best, holder.Priority)
-	g.ordered = !holder.Lowered || holder.Priority == g.best || lowered
+	g.ordered = !holder.Lowered() || holder.Priority == g.best || lowered
 }
 
 func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
@@ -213,6 +196,8 @@ func (c *claim) settle(now time.Time) {
 	peers := known.peers()
 	c.remember(now, peers)
 	c.vacancy.watch(now, c, peers)
+	c.preemption.watch(now, c, peers)
+	c.unfitness.watch(known)
 	in := known.complete(peers)
 	c.verdict, c.want = arbiter.Decide(in), in.Want
 	c.rival.hear(now, in)
@@ -246,8 +231,7 @@ func (c *claim) remember(now time.Time, peers []arbiter.Peer) {
 		p := c.n.peers.by[e.Name]
 		c.link.Heard(now, p.seen, e.Name, e.Holds)
 		if c.given.ordered && e.Holds == arbiter.Yes {
-			r, _ := p.report.Claim(c.cfg.Name)
-			c.given.review(r, c.lowered())
+			c.given.review(c.at(now).judgePeer(e.Name), c.lowered())
 		}
 		if c.n.cfg.Isolation == arbiter.IsolationFence {
 			p.shot = c.at(now).shot(e)
@@ -276,15 +260,14 @@ func (c *claim) drive(now time.Time, in vrrp.State, ev vrrp.Event) {
 	}
 }
 
-// fails leaves the claim to others for a while, because an action that is needed for taking or holding it has failed
-// here. Otherwise a node that cannot serve would take it again and again.
+// fails counts the failure of an action that is needed for taking or holding the claim. Otherwise a node that cannot serve would take it
+// again and again.
 func (c *claim) fails(now time.Time, what string, err error) {
-	c.failed.why = arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("%s: %v", what, err))
-	c.failed.respect.extend(now)
+	failure := backoff.Failure{Cause: backoff.Take, Why: fmt.Sprintf("%s: %v", what, err)}
 	if errors.Is(err, grant.ErrLate) {
-		return // only the permission has expired, and there may be no other node to leave the claim to
+		failure.Cause = backoff.Permission
 	}
-	c.failed.until = now.Add(BrokenFor)
+	c.backoff.Fail(now, failure)
 }
 
 // applyFaults passes the faults of the trackers to the VRRP machines. It is called only while the claim is not held:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/backoff"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/permission"
@@ -64,6 +65,8 @@ type Restored struct {
 	Trusted uint64
 	// Standby says that an operator has put the node into standby.
 	Standby bool
+	// CommonChecks has the checks with a positive weight that have passed on two nodes at once.
+	CommonChecks []string
 	// Former has the claims that a previous run may have held when it died. See former.go.
 	Former map[string]Former
 	// Kept has the claims that the previous run left in place for this one to adopt. See adopt.go.
@@ -144,7 +147,7 @@ type InstanceConfig struct {
 // Limits that the daemon has to respect too.
 const (
 	// BrokenFor is how long this node leaves a claim to others after it has failed to take or hold it.
-	BrokenFor = 10 * time.Second
+	BrokenFor = backoff.AfterTake
 	// ShortestLifetime is the shortest lifetime of an address. The loop extends lifetimes once a second, and may be
 	// late because it is busy.
 	ShortestLifetime = 2 * time.Second

@@ -136,8 +136,8 @@ func (s sight) unable() arbiter.Reason {
 			return arbiter.Because(arbiter.ReasonOther, "another resource group is still releasing "+in.name())
 		}
 	}
-	if s.early(s.failed.until) {
-		return s.failed.why
+	if s.early(s.yielded.until) {
+		return s.yielded.why
 	}
 	if name := s.untried(); name != "" {
 		return arbiter.Because(arbiter.ReasonOther, name+" has no result yet")
@@ -205,20 +205,21 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		return arbiter.WantOffered
 	}
 	want := arbiter.WantNone
+	byAdverts := false
 	for _, in := range s.instances {
 		switch {
 		case !in.machine.Wants() && !s.n.cfg.Mode.Consults():
 			return arbiter.WantNone // as in keepalived: the adverts of one instance show that the group has a master
 		case !in.machine.Wants():
-		case in.preempts && s.given.ordered:
-			// An operator gave the claim away, so it is not preempted.
-		case in.preempts && (s.leavesForLack() != "" || s.leavesForLink() != ""):
-		case in.preempts && s.backsOff(): // it only offers itself, and the holder decides when its own services have failed often enough
 		case in.preempts:
-			want = max(want, arbiter.WantPreempt)
+			byAdverts = true
 		default:
 			want = arbiter.WantVacant
 		}
+	}
+	outranks := (byAdverts && want == arbiter.WantNone) || s.outranksByReports()
+	if outranks && s.restraint() == unrestrained {
+		want = arbiter.WantPreempt
 	}
 	if want < arbiter.WantVacant && !backed(in) && s.hollow() {
 		return arbiter.WantVacant
@@ -290,42 +291,6 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	return s.deserted() || lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name
 }
 
-// hindrance says why a node would not take the claim even if it were handed over; zero: it would.
-func (s sight) hindrance(name string) arbiter.Reason {
-	p, text := s.n.peers.by[name], ""
-	if name == s.n.cfg.Name {
-		if why := s.barred(); why.Code != "" || s.agreed(vrrp.StateBackup) {
-			return why
-		}
-		return arbiter.Because(arbiter.ReasonOther, "it is "+s.state().String())
-	}
-	switch r, known := p.report.Claim(s.cfg.Name); {
-	case p.report.Leaving:
-		text = "solovip was stopped there"
-	case !p.heard(s.now, s.n.keeper.Fresh()):
-		text = "it is unreachable"
-	case !known:
-		text = "its configuration does not have this instance or sync group"
-	case r.Barred != "":
-		return r.Reason()
-	case r.State != vrrp.StateBackup.String():
-		text = "it is " + r.State
-	}
-	return arbiter.Because(arbiter.ReasonOther, text)
-}
-
-// successor returns the best candidate among the peers: of those that have no hindrance, the one with the highest priority; empty: there
-// is none.
-func (s sight) successor() (name string) {
-	var best uint8
-	for _, p := range s.n.peers.nodes {
-		if r, _ := s.n.peers.by[p].report.Claim(s.cfg.Name); s.hindrance(p).Code == "" && (name == "" || r.Priority > best) {
-			best, name = r.Priority, p
-		}
-	}
-	return name
-}
-
 // untried returns the name of a tracker that has no result yet and is needed before a take; empty: there is none.
 func (s sight) untried() string {
 	if !s.is(Idle) {
@@ -347,16 +312,9 @@ func (s sight) untried() string {
 // before it.
 func (s sight) wish() permission.Wish {
 	w := permission.Wish{Priority: s.priority(), Offered: s.offer.toThis && s.offered(s.now) || inherits(s.claim)}
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		cr, ok := p.report.Claim(s.cfg.Name)
-		if !ok || cr.Holds || p.alive == arbiter.No || !p.heard(s.now, s.n.keeper.Fresh()) {
-			continue
-		}
-		w.Stopping = w.Stopping || cr.Guards
-		if s.hindrance(name).Code == "" && permission.ComesFirst(arbiter.Request{From: name, Priority: cr.Priority}, w.Priority, s.n.cfg.Name) {
-			w.Before++
-		}
+	if s.claim.want != arbiter.WantNone {
+		w.Stopping = s.peerThat(func(r arbiter.ClaimReport) bool { return r.Guards && !r.Holds }) != ""
+		w.Before = s.ranking().Ahead(s.n.cfg.Name)
 	}
 	return w
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -25,7 +26,7 @@ func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem
 
 // judgement returns how the cluster stands.
 func (v view) judgement(facts *diagnose.Node) status.Judgement {
-	own := arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk}
+	own := arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk, Ranks: true}
 	for i, c := range v.n.inOrder() {
 		own.Claims = append(own.Claims, c.at(v.now).report())
 		if h := &facts.Holdings[i]; h.Holder != "" && v.n.keeper.Needed() { // in plain VRRP other nodes are not known
@@ -113,7 +114,7 @@ func (s sight) claimFacts() diagnose.Claim {
 		var checks []diagnose.Check
 		for _, t := range in.cfg.Tracks {
 			if value, known := s.n.tracked[t.Tracker]; (known || t.Kind == Interface) && t.lowers(value) {
-				checks = append(checks, diagnose.Check{ID: t.String(), Name: t.Name, Effect: t.inWords(value), Bonus: t.Weight > 0})
+				checks = append(checks, diagnose.Check{ID: t.String(), Name: t.Name, Effect: t.inWords(value), Bonus: s.n.downByDesign(t)})
 			}
 		}
 		if in.fault.Code != "" || checks != nil {
@@ -129,6 +130,7 @@ func (s sight) holdingFacts() diagnose.Holding {
 		Forced: s.is(Held) && s.n.keeper.Needed() && s.permission.Vouched(s.now), AdvertsOnly: s.is(Idle) && s.keepalived() && !s.early(s.hollowFrom()),
 	}
 	h.Holder, _ = s.holder()
+	h.FutileChecks = s.futileChecks()
 	if m := hearing(s.now, s.instances); m != nil && h.Holder == m.MasterAddr().String() {
 		h.Advertiser, _ = stationed(s, m.MasterAddr())
 	}
@@ -142,7 +144,8 @@ func (s sight) holdingFacts() diagnose.Holding {
 	}
 	if h.Holder == "" {
 		h.Vacancy = &diagnose.Vacancy{Barred: s.barred(), Needs: s.needs(), Rescuable: rescuable(s)}
-		h.Vacancy.Able = h.Vacancy.Barred.Code == "" || s.n.cfg.Mode.Consults() && s.elsewhere() && len(s.n.keeper.AgreedBefore().List) == 0
+		anotherWould := s.peerRanking().AnyWilling() && len(s.n.keeper.AgreedBefore().List) == 0
+		h.Vacancy.Able = h.Vacancy.Barred.Code == "" || anotherWould
 	}
 	return h
 }
@@ -163,29 +166,20 @@ func rescuable(s sight) bool {
 
 // noSpare says why no node would take the claim over from its holder, or returns the zero Reason.
 func (s sight) noSpare(holder string) arbiter.Reason {
-	why := arbiter.Because(arbiter.ReasonOther, "there is no other node")
-	if holder != s.n.cfg.Name {
-		if why = s.hindrance(s.n.cfg.Name); why.Code == "" || !s.is(Idle) && s.barred().Code == "" {
+	next := s.ranking().Without(holder)
+	for _, n := range next.Nodes {
+		renews := n.Unreachable && view{s.n, s.now}.renews(s.n.peers.by[n.Name]) // a lease needs no mesh
+		if n.Barred.Code == "" || n.LastResort || renews {
 			return arbiter.Reason{}
 		}
-		why.Text = about(s.n.cfg.Name, why.Text)
 	}
-	for _, name := range s.n.peers.nodes {
-		switch theirs := s.cannotTake(name); {
-		case name == holder:
-		case theirs.Code == "" || view{s.n, s.now}.renews(s.n.peers.by[name]): // a lease needs no mesh
-			return arbiter.Reason{}
-		case holder == s.n.cfg.Name:
-			why = theirs
-		}
+	switch self := s.n.cfg.Name; {
+	case len(next.Nodes) == 0:
+		return arbiter.Because(arbiter.ReasonOther, "there is no other node")
+	case holder == self:
+		return s.cannotTake(next.Nodes[0].Name)
+	default:
+		why := next.Of(self).Barred
+		return arbiter.Because(why.Code, readiness.About(self, why.Text))
 	}
-	return why
-}
-
-// about returns a node's reason for not taking a claim as a clause that names the node.
-func about(node, reason string) string {
-	if named := status.Named(reason, node); named != reason {
-		return named
-	}
-	return "on " + node + " " + reason
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/backoff"
 )
 
 // A claim that was let go of by force leaves two things behind: a record for the ledger, and a ban that keeps this
@@ -181,8 +182,9 @@ func (l *fencings) settle(now time.Time, c *claim) {
 	}
 	if at := c.at(now); s.Present == "" {
 		s.Holder, _ = at.holder()
-		s.Unserved = s.Holder != "" && at.elsewhere() && !at.servedWell()
-		if at.elsewhere() || c.hadHolder() && l.n.missesNodes(now) { // its first report after the outage may be on its way
+		s.Unserved = s.Holder != "" && at.others() == backoff.Failing
+		unheard := c.hadHolder() && l.n.missesNodes(now) // its first report after the outage may be on its way
+		if at.others() != backoff.Nobody || unheard {
 			s.Ready = "another node"
 		}
 	}

@@ -2,29 +2,43 @@ package node
 
 import (
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/backoff"
 )
 
-// unfit says why this node should not have the claim because its guarded services do not run here. Zero: they run,
-// or no other node could have the claim; an address without its service is better than none.
-func (s sight) unfit() arbiter.Reason {
-	code, why, better := arbiter.ReasonOther, "", s.elsewhere
-	switch a := &s.services.Always; {
-	case s.early(s.services.Ill.Until):
-		if why = s.services.Ill.Why; !s.early(s.services.Ill.Retry) {
-			better = s.servedWell
-		}
-	case s.is(Idle) && !s.cfg.Stateful.Roles && s.services.Held.Blind() != "": // a server may only be in its recovery
-		why = s.services.Held.Blind()
-	case !s.failsAlways():
-	case !a.Up():
-		why = a.Why()
-	case s.early(a.SteadyAt()):
-		code, why, better = arbiter.ReasonRecovering, a.Why()+"; "+again, s.servedWell
-	}
-	if why == "" || !better() {
+// staysOut says why this node leaves the claim alone after a failure; zero: it does not.
+func (s sight) staysOut() arbiter.Reason {
+	if !s.early(s.backoff.Until(backoff.Serving)) || !s.early(s.backoff.Until(s.others())) {
 		return arbiter.Reason{}
 	}
+	if last := s.backoff.Last; last.Cause != backoff.Service {
+		return arbiter.Because(arbiter.ReasonOther, last.Why)
+	}
+	return servicesFailed(arbiter.ReasonOther, s.backoff.Unproven)
+}
+
+func servicesFailed(code arbiter.ReasonCode, why string) arbiter.Reason {
 	return arbiter.Because(code, "its guarded services failed on this node ("+why+")")
+}
+
+// unfit says why this node should not have the claim because it has failed to serve it. Zero: it has not, or no other node would do
+// better; an address without its service is better than none.
+func (s sight) unfit() arbiter.Reason {
+	if why := s.staysOut(); why.Code != "" {
+		return why
+	}
+	always := &s.services.Always
+	blind := s.isBlind() && !s.cfg.Stateful.Roles // a server with roles may only be in its recovery
+	switch {
+	case blind && s.others() != backoff.Nobody:
+		return servicesFailed(arbiter.ReasonOther, s.services.Held.Blind())
+	case !s.failsAlways():
+	case !always.Up() && s.others() != backoff.Nobody:
+		return servicesFailed(arbiter.ReasonOther, always.Why())
+	case always.Up() && s.early(always.SteadyAt()) && s.others() == backoff.Serving:
+		return servicesFailed(arbiter.ReasonRecovering, always.Why()+"; "+again)
+	}
+	return arbiter.Reason{}
 }
 
 // again is when a node takes a claim whose guarded services run on every node, and failed here.
@@ -36,22 +50,32 @@ func (s sight) failsAlways() bool {
 	return s.cfg.GuardTries > 0 && failures >= s.cfg.GuardTries
 }
 
-// elsewhere reports whether another node has the claim or would take it. In plain VRRP that is not known, and
-// assumed.
-func (s sight) elsewhere() bool {
-	return !s.n.cfg.Mode.Consults() || s.peerThat(willing) != ""
+// others returns the best that the other nodes offer. In plain VRRP that is not known, and one is assumed to serve.
+func (s sight) others() backoff.Others {
+	if !s.n.cfg.Mode.Consults() {
+		return backoff.Serving
+	}
+	return s.peerRanking().Offer(!s.is(Idle, Storing))
 }
 
-func willing(r arbiter.ClaimReport) bool { return r.Holds || r.Barred == "" }
-
-// servedWell is elsewhere without a holder that is letting go, or whose guarded services fail.
-func (s sight) servedWell() bool {
-	return !s.n.cfg.Mode.Consults() || s.peerThat(func(r arbiter.ClaimReport) bool { return r.Barred == "" && r.Services != arbiter.Failing }) != ""
+// lastResort reports whether what bars this node ends as soon as no other node has the claim or would take it.
+func (s sight) lastResort(barred arbiter.Reason) bool {
+	if barred.Code == "" || !s.is(Idle) {
+		return false
+	}
+	if barred.Code != arbiter.ReasonFenced {
+		return barred == s.unfit()
+	}
+	fenced := s.n.fencings.open[s.cfg.Name]
+	timed := fenced.record.Result == fencing.Done && !fenced.ban.Until.IsZero()
+	return timed && !s.services.succession.keepsOut() && !s.services.Paused(s.now)
 }
 
 // backsOff reports whether the guarded services have failed here lately.
 func (s sight) backsOff() bool {
-	return s.n.cfg.Mode.Consults() && (s.early(s.services.Ill.Until) || s.failsAlways() && !s.services.Always.Steady(s.now))
+	failed := s.backoff.Unproven != "" && s.early(s.backoff.Failback())
+	recovers := s.failsAlways() && !s.services.Always.Steady(s.now)
+	return s.n.cfg.Mode.Consults() && (failed || recovers)
 }
 
 // unstoppable says why a handover could not finish; empty: it could. The address would be off, and no other node could add it.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/grant"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -48,6 +48,7 @@ type outcome struct {
 	grant.Chance
 	blocked arbiter.Reason // why it would not hold the claim; zero: it would
 	shoots  bool           // it would first have a fence agent switch the lost node off
+	serves  time.Duration  // how long it would take at most until it starts the services; 0: it would not, or that is not known
 }
 
 // after returns what a node would decide if those members and sources were lost. holds says that it has the claim now.
@@ -69,6 +70,14 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	})}
 	if p := n.peers.by[node]; p != nil {
 		o.Lag = time.Duration(p.report.Rehearsal.LagMS) * time.Millisecond
+		// This node's own links say nothing about those of its peer, which has played the loss of the holder itself.
+		itCould := p.report.FailoverMS > 0 && !holds && slices.Equal(lost, []string{f.holder.name})
+		if itCould && o.By == arbiter.ByNothing && in.Mode.Permits() {
+			o.serves = time.Duration(p.report.FailoverMS) * time.Millisecond
+			o.After = grant.TakeOver(in.Mode, n.cfg.Timing, advert, f.patience())
+			o.After.Latest = max(o.After.Latest, o.serves-f.guardsWait())
+			return o
+		}
 	}
 	o.Lag = o.Lag.Truncate(lagStep)
 	o.After.Latest += o.Lag
@@ -97,12 +106,16 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 		r := n.peers.by[node].report
 		o.blocked = arbiter.Because(r.BlockedCode, status.Named(r.Blocked, node))
 	}
+	if o.blocked.Code == "" && !o.shoots && !holds {
+		o.serves = o.After.Latest + f.guardsWait()
+	}
 	return o
 }
 
 // ifHolderLost returns what this node would decide if a holder were lost now, unless it is barred. That is the same for all claims.
 func (n *Node) ifHolderLost(now time.Time) outcome {
-	if i := slices.IndexFunc(n.inOrder(), func(c *claim) bool { return c.is(Idle) && c.said.Barred == "" }); i >= 0 {
+	couldTake := func(c *claim) bool { return c.is(Idle) && (c.said.Barred == "" || c.said.LastResort) }
+	if i := slices.IndexFunc(n.inOrder(), couldTake); i >= 0 {
 		if f := n.inOrder()[i].at(now).forecast(); f.holder.name != "" {
 			return f.after(n.cfg.Name, false, f.holder.name)
 		}
@@ -110,39 +123,34 @@ func (n *Node) ifHolderLost(now time.Time) outcome {
 	return outcome{}
 }
 
-// candidates returns the nodes other than the holder in the order in which they would take the claim; those that would
-// not come last, with the reason.
-func (f forecast) candidates() (all []status.Candidate) {
-	for _, name := range append([]string{f.n.cfg.Name}, f.n.peers.nodes...) {
-		if name == f.holder.name || name == f.giver {
-			continue
+// line ranks the nodes other than the holder, with what would block each of them if the holder were lost.
+func (f forecast) line() readiness.Ranking {
+	holder := cmp.Or(f.holder.name, f.giver)
+	nodes := f.ranking().Without(holder).Nodes
+	for i, n := range nodes {
+		nodes[i].Blocked = arbiter.Reason{}
+		if n.Barred.Code == "" || n.LastResort {
+			nodes[i].Blocked = f.after(n.Name, false, holder).blocked
 		}
-		why := f.hindrance(name)
-		c := status.Candidate{Name: name, Priority: f.priority(), Barred: why.Text, Follower: why.Code == arbiter.ReasonFollower}
-		if p := f.n.peers.by[name]; p != nil {
-			r, _ := p.report.Claim(f.cfg.Name)
-			c.Priority = r.Priority
-		}
-		if why.Code == "" {
-			rehearsal, _ := f.rehearsalOf(name)
-			why = cmp.Or(f.after(name, false, cmp.Or(f.holder.name, f.giver)).blocked, arbiter.Because(arbiter.ReasonRehearsal, rehearsal.Failed))
-			c.Blocked, c.BlockedCode = why.Text, why.Code
-		}
-		all = append(all, c)
 	}
-	takes := func(c status.Candidate) bool { return c.Refusal() == "" || c.BlockedCode == arbiter.ReasonRehearsal } // if only in vain
-	slices.SortFunc(all, func(a, b status.Candidate) int {
-		ready := takes(a)
-		if alike := ready == takes(b); !alike && ready || alike && permission.ComesFirst(arbiter.Request{From: a.Name, Priority: a.Priority}, b.Priority, b.Name) {
-			return -1
-		}
-		return 1
-	})
-	return all
+	return readiness.Rank(nodes)
 }
 
-// show fills in the part of the status that is about the future. next are the candidates.
-func (f forecast) show(c *status.Claim, next []status.Candidate) {
+// candidateOf returns a node of the line as the status shows it.
+func candidateOf(n readiness.Node) status.Candidate {
+	c := status.Candidate{Name: n.Name, Priority: n.Priority, Barred: n.Barred.Text, Follower: n.Follows(), Finding: n.Worst().String()}
+	blocked := n.Blocked
+	if !n.Serves() {
+		blocked = cmp.Or(blocked, arbiter.Because(arbiter.ReasonRehearsal, c.Finding))
+	}
+	if n.Barred.Code == "" {
+		c.Blocked, c.BlockedCode = blocked.Text, blocked.Code
+	}
+	return c
+}
+
+// show fills in the part of the status that is about the future. next is the line.
+func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	n, third := f.n, slices.Clone(f.n.peers.witnesses)
 	for _, source := range n.keeper.States(f.now) {
 		if !source.Member {
@@ -160,7 +168,10 @@ func (f forecast) show(c *status.Claim, next []status.Candidate) {
 	if c.PeersLost = f.ofThisNode(n.peers.nodes); len(n.peers.by) == 0 {
 		return
 	}
-	c.Next, c.LettingGo = next, f.giver
+	c.LettingGo = f.giver
+	for _, candidate := range next.Nodes {
+		c.Next = append(c.Next, candidateOf(candidate))
+	}
 	for _, name := range append(slices.Sorted(slices.Values(append([]string{n.cfg.Name}, n.peers.nodes...))), third...) {
 		l := status.Loss{Member: name}
 		l.Holder, l.Follows = f.ofCluster(next, name)
@@ -190,7 +201,7 @@ func (f forecast) ofThisNode(lost []string) string {
 }
 
 // ofCluster returns who would hold the claim if those members and sources lost power now, and says so in words.
-func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, follows string) {
+func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder, follows string) {
 	holder = cmp.Or(f.holder.name, f.giver)
 	switch {
 	case view{f.n, f.now}.unlisted():
@@ -201,8 +212,8 @@ func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, fo
 		taker, o := f.taker(next, lost)
 		switch {
 		case taker != "":
-			if r, _ := f.rehearsalOf(taker); r.Failed != "" {
-				return taker, f.takes(taker, o) + ", but " + about(taker, r.Failed)
+			if n := next.Of(taker); !n.Serves() {
+				return taker, f.takes(taker, o) + ", but " + readiness.About(taker, n.Worst().String())
 			}
 			return taker, f.takes(taker, o)
 		case o.blocked.Code == "" && f.n.reports.differs():
@@ -210,8 +221,8 @@ func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, fo
 		}
 		return "", "nobody would hold the VIP: " + cmp.Or(o.blocked.Text, "no other node is ready to take it")
 	case f.giver != "":
-		if i := slices.IndexFunc(next, func(c status.Candidate) bool { return c.Barred == "" && !slices.Contains(lost, c.Name) }); i >= 0 {
-			return next[i].Name, next[i].Name + " takes the VIP when the guarded services have stopped on " + holder
+		if to := next.Successor(lost...).Name; to != "" {
+			return to, to + " takes the VIP when the guarded services have stopped on " + holder
 		}
 		return "", "no other node would be ready to take the VIP from " + holder
 	}
@@ -233,9 +244,9 @@ func (f forecast) ofCluster(next []status.Candidate, lost ...string) (holder, fo
 }
 
 // taker returns the first of the candidates that would take the claim after the loss. If none would, the outcome says what blocks the first.
-func (f forecast) taker(next []status.Candidate, lost []string) (name string, first outcome) {
-	for _, c := range next {
-		if c.Barred != "" || slices.Contains(lost, c.Name) {
+func (f forecast) taker(next readiness.Ranking, lost []string) (name string, first outcome) {
+	for _, c := range next.Nodes {
+		if (!c.Takes() && !c.LastResort) || slices.Contains(lost, c.Name) {
 			continue
 		}
 		o := f.after(c.Name, false, lost...)

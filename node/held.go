@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/permission"
 )
 
@@ -40,7 +41,12 @@ func (c *claim) keeps(now time.Time) bool {
 }
 
 func (h *held) settle(now time.Time, c *claim) {
-	if !c.keeps(now) || c.handsOverForLack(now) || c.handsOverForLink(now) {
+	if !c.keeps(now) {
+		return
+	}
+	if to, why := (sight{c, now, &c.turn.wake}).relief(); to != "" {
+		c.unfitness.gaveWay = true
+		c.letGo(now, farewell{to: to, why: fmt.Sprintf("%v, and %s would serve better", why, to)}, "")
 		return
 	}
 	until := deadline(c)
@@ -107,6 +113,10 @@ func (h *held) bid(now time.Time, c *claim, r arbiter.Request) (why string) {
 		return fmt.Sprintf("the asking node's priority %d is not higher than the holder's %d", r.Priority, c.priority())
 	case !c.n.peers.isNode(r.From):
 		return r.From + " cannot hold it"
+	}
+	ranking := c.at(now).ranking()
+	if taker := ranking.Of(r.From); !ranking.MayPreempt(taker, ranking.Of(c.n.cfg.Name)) {
+		return readiness.About(r.From, taker.Worst().String())
 	}
 	if now.Sub(h.bidderAt) > 2*retryEvery || permission.ComesFirst(r, h.bidder.Priority, h.bidder.From) {
 		h.bidder, h.bidderAt = r, now

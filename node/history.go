@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
@@ -284,7 +285,7 @@ func (h *history) end(now time.Time, c *claim, former string, since time.Time) (
 			why = p.why
 		}
 		if why != "" && why == c.at(now).barred().Text { // the same words as the other nodes have
-			why = about(former, why)
+			why = readiness.About(former, why)
 		}
 		return endedForCause, why
 	}
@@ -313,7 +314,7 @@ func (h *history) end(now time.Time, c *claim, former string, since time.Time) (
 	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Reason().Code == arbiter.ReasonStopping {
 		return endedByStop, "solovip was stopped on " + former
 	} else if ok && r.Barred != "" {
-		return endedForCause, about(former, r.Barred)
+		return endedForCause, readiness.About(former, r.Barred)
 	}
 	return endedInOrder, former + " released it cleanly"
 }
@@ -386,8 +387,8 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	if t.vague || why == "" {
 		why = "no holder has been seen since the start"
 	}
-	if barred := c.at(now).barred().Text; barred != "" && about(h.n.cfg.Name, barred) != status.Named(t.why, h.n.cfg.Name) {
-		why += "; " + about(h.n.cfg.Name, barred)
+	if barred := c.at(now).barred().Text; barred != "" && readiness.About(h.n.cfg.Name, barred) != status.Named(t.why, h.n.cfg.Name) {
+		why += "; " + readiness.About(h.n.cfg.Name, barred)
 	}
 	unsure := h.n.missesNodes(now) || t.holder != "" && !t.let
 	if unsure {

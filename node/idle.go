@@ -32,7 +32,12 @@ func (i *idle) settle(now time.Time, c *claim) {
 	i.explain(now, c)
 	c.link.ask(now)
 	wish := c.at(now).wish()
-	c.permission.Review(now, c.want, c.verdict.Do, wish, c.n.peers.saidGoodbye)
+	want := c.want
+	if want == arbiter.WantVacant && c.preemption.holder != "" {
+		// Without adverts VRRP wants the claim all the time, but the turns have to begin anew with each vacancy.
+		want = arbiter.WantNone
+	}
+	c.permission.Review(now, want, c.verdict.Do, wish, c.n.peers.saidGoodbye)
 	if c.n.keeper.Needed() && c.at(now).barred().Code == "" {
 		c.again(c.permission.Foresee(now))
 	}
@@ -87,7 +92,7 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 		c.prepare(now)
 		return
 	}
-	if c.early(now, c.failed.respect.until) {
+	if c.early(now, c.backoff.Failback()) {
 		return
 	}
 	c.enter(now, &storing{})
@@ -111,7 +116,7 @@ func (i *idle) explain(now time.Time, c *claim) {
 		}
 	}
 	switch {
-	case key == "" || c.verdict.Do == arbiter.Hold:
+	case (key == "" && c.verdict.Do != arbiter.Handover) || c.verdict.Do == arbiter.Hold:
 		i.told = ""
 	case c.at(now).orphaned():
 		if i.news(now, "nobody") {
@@ -119,11 +124,12 @@ func (i *idle) explain(now time.Time, c *claim) {
 		}
 	case c.verdict.Do == arbiter.Handover && (now.Before(c.failbackFrom()) || c.n.outOfReach(now) != ""):
 		if i.news(now, "respect") {
-			c.n.tell(Info, c.cfg.Name, "leaving the VIP to its holder for now, although this node has the higher priority", cmp.Or(c.n.outOfReach(now), c.failed.why.Text))
+			why := cmp.Or(c.n.outOfReach(now), c.whyPostponed(now))
+			c.n.tell(Info, c.cfg.Name, "leaving the VIP to its holder for now, although this node has the higher priority", why)
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, "asking for a handover")
-	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.given.ordered && c.at(now).leavesForLack()+c.at(now).leavesForLink() == ""):
+	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.at(now).restraint().lasts()):
 		i.tellOnce(now, c, key+" "+c.verdict.Peer, text)
 	}
 }

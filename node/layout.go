@@ -50,7 +50,12 @@ func heldWithout(c *claim, a netip.Addr) bool {
 // count until they are off.
 func (r *reports) layOut() {
 	var all strings.Builder
+	r.n.listBonuses()
+	r.configured = map[string]bool{}
 	for _, c := range r.n.inOrder() {
+		for _, address := range c.cfg.addresses() {
+			r.configured[address] = true
+		}
 		fmt.Fprintf(&all, "%s %s\n", c.cfg.Name, strings.Join(slices.Concat(c.cfg.addresses(), c.sharing.removed, c.cfg.services()), " "))
 	}
 	sum := sha256.Sum256([]byte(all.String()))

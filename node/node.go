@@ -29,14 +29,17 @@ type Node struct {
 	peers   peers
 	tracked trackers
 
-	reference reference
-	targets   Targets
-	rehearsal rehearsal
-	reports   reports
-	fencings  fencings
-	watchdog  watchdog
-	former    former
-	history   history
+	reference  reference
+	targets    Targets
+	neighbours Neighbours
+	found      hostFindings
+	checks     checkHistory
+	rehearsal  rehearsal
+	reports    reports
+	fencings   fencings
+	watchdog   watchdog
+	former     former
+	history    history
 
 	out []Action // of the present Step
 }
@@ -46,7 +49,8 @@ func New(cfg Config, kept Restored) (*Node, error) { return newNode(cfg, kept, n
 
 // newNode is New with a source of permission besides those of the mode.
 func newNode(cfg Config, kept Restored, source grant.Source) (*Node, error) {
-	n := &Node{cfg: cfg, kept: kept, claims: map[string]*claim{}, tracked: trackers{}}
+	n := &Node{cfg: cfg, kept: kept, claims: map[string]*claim{}, tracked: trackers{}, found: hostFindings{}}
+	n.checks = checkHistory{passed: map[Tracker]time.Time{}, together: map[Tracker]time.Time{}}
 	n.reports.n, n.watchdog.n, n.former.n, n.history.n = n, n, n, n
 	n.fencings = fencings{n: n, open: map[string]*fenced{}, counts: map[fencing.Cause]int{}}
 	var err error
@@ -138,14 +142,8 @@ func (n *Node) apply(now time.Time, ev Event) {
 		}
 	case Speaks, Link, Tracked:
 		n.applyTracked(now, ev)
-	case Lacking:
-		n.noteLack(now, ev)
-	case Targets:
-		n.targets = ev
-	case Rehearse:
-		n.rehearse(now, ev.Checks)
-	case Rehearsed:
-		n.rehearsal.note(now, ev)
+	case Lacking, Findings, Targets, Neighbours, Passed, Rehearse, Rehearsed:
+		n.applyFound(now, ev)
 	case PeerReport, PeerOther, PeerRelease, PeerAlive, PeerAsked, PeerAnswered:
 		n.applyMesh(now, ev)
 	case PeerShot:

@@ -91,8 +91,8 @@ func (o order) handover(ev Handover) (text string, err error) {
 	if to == "" && len(o.n.peers.nodes) > 0 {
 		return "", fmt.Errorf("no other node is ready to take %s: `solovip status` shows why", ev.Claim)
 	}
-	if p := o.n.peers.by[to]; p != nil && p.report.Rehearsal.Failed != "" {
-		return "", fmt.Errorf("a takeover would fail on %s, because %s; repair that, or move it anyway by `solovip standby on`", to, p.report.Rehearsal.Failed)
+	if why := c.at(o.now).peerRanking().Of(to).Refusal(); why.Code != "" {
+		return "", fmt.Errorf("a takeover would fail on %s, because %v; repair that, or move it anyway by `solovip standby on`", to, why)
 	}
 	c.given.ordered = true
 	c.letGo(o.now, farewell{to: to, why: "an operator hands it over", planned: true}, "")
@@ -111,7 +111,7 @@ func (s sight) cannotTake(name string) arbiter.Reason {
 	if !s.n.peers.isNode(name) {
 		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("there is no node %q in the cluster; the nodes are: %s", name, strings.Join(s.n.peers.nodes, ", ")))
 	}
-	why := s.hindrance(name)
+	why := s.judgePeer(name).Barred
 	if why.Code != "" {
 		why.Text = fmt.Sprintf("%s would not take %s: %s", name, s.cfg.Name, why.Text)
 	}

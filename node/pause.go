@@ -67,8 +67,8 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return "", o.noClaim(ev.Name)
 	case !c.cfg.Guarded && !c.cfg.GuardedAlways:
 		return "", fmt.Errorf("%s has no guarded services", c.cfg.Name)
-	case ev.For == 0 && c.services.Ill.Length > 0 && !c.is(Held) && c.services.PausedUntil.IsZero():
-		c.services.Ill.Until, c.services.Ill.Length = o.now, 0
+	case ev.For == 0 && c.backoff.Unproven != "" && !c.is(Held) && c.services.PausedUntil.IsZero():
+		c.backoff.Forget()
 		if why := c.at(o.now).unfit().Text; why != "" {
 			return fmt.Sprintf("this node takes %s %s", c.cfg.Name, again), nil
 		}

@@ -16,7 +16,7 @@ func (*preparing) is() Phase { return Adding }
 
 // prepare begins to put the claim in place, now that its token is stored.
 func (c *claim) prepare(now time.Time) {
-	c.services.Ill.Until = time.Time{} // else it would hand services that work to the first node that is ready again
+	c.backoff.Taken()
 	if !c.comesEarly() {
 		c.add(now)
 		return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/readiness"
 )
 
 // A node tests what a takeover would need while nothing is wrong. That binds nobody and starts nothing. No failover depends on it.
@@ -82,47 +83,65 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 	}
 	oldest := now
 	for _, check := range n.rehearsal.checks {
-		last, limit := n.rehearsal.results[check], staleAfter
-		if check == arbiter.CheckDisk {
-			limit = diskStaleAfter
-		}
-		switch {
-		case now.Sub(last.at) > limit:
-			failed = diagnose.Failure{Why: fmt.Sprintf("its check of the %s has stopped running", check), Next: "journalctl -u solovip; if it lasts: systemctl restart solovip"}
-		case last.failures > 1:
-			failed = diagnose.Failure{Why: last.Err.Error(), Next: last.Next}
+		last := n.rehearsal.results[check]
+		switch failure := last.failure(now, check); {
+		case failure.Why != "":
+			failed = failure
 		case last.Skipped || last.Err != nil:
 			sum.Unchecked = append(sum.Unchecked, check)
 		case last.at.Before(oldest):
 			oldest = last.at
 		}
 	}
-	if c := n.blindClaim(); c != nil {
-		why := fmt.Sprintf("solovip cannot tell whether %s runs (%s)", called(c.cfg), c.services.Held.Blind())
-		failed = diagnose.Failure{Why: why, Next: "journalctl -u solovip"}
+	if i := slices.IndexFunc(n.inOrder(), (*claim).isBlind); i >= 0 {
+		failed = diagnose.Failure{Why: n.inOrder()[i].blindFinding().String(), Next: "journalctl -u solovip"}
 	}
-	if iface, why := n.deadLink(now); why != "" {
-		failed = diagnose.Failure{Why: why, Next: "check the cable and the switch port of " + iface, Link: true}
+	for _, t := range slices.Backward(n.targets) {
+		if dead := n.linkFinding(now, t); dead.Code != "" {
+			failed = diagnose.Failure{Why: dead.String(), Next: "check the cable and the switch port of " + t.Interface, Link: true}
+		}
 	}
 	sum.At, sum.Failed = oldest.UnixMilli(), cmp.Or(failed.Why, n.roleWarning())
 	return sum, failed
 }
 
-// blindClaim returns a claim whose services should be stopped here, and whose driver cannot tell; nil: there is none. Their start would fail.
-func (n *Node) blindClaim() *claim {
-	for _, c := range n.inOrder() {
-		if c.cfg.Guarded && c.is(Idle) && c.services.Held.Blind() != "" {
-			return c
+// failure returns why a check counts as failed; zero: it does not.
+func (r result) failure(now time.Time, check arbiter.Check) diagnose.Failure {
+	limit := staleAfter
+	if check == arbiter.CheckDisk {
+		limit = diskStaleAfter
+	}
+	switch {
+	case now.Sub(r.at) > limit:
+		const next = "journalctl -u solovip; if it lasts: systemctl restart solovip"
+		return diagnose.Failure{Why: fmt.Sprintf("its check of the %s has stopped running", check), Next: next}
+	case r.failures > 1:
+		return diagnose.Failure{Why: r.Err.Error(), Next: r.Next}
+	}
+	return diagnose.Failure{}
+}
+
+// rehearsalFindings returns the failed checks that concern all claims.
+func (n *Node) rehearsalFindings(now time.Time) (all []readiness.Finding) {
+	unitsAreNamed := n.found[readiness.UnitMasked] != nil || n.found[readiness.UnitNotLoaded] != nil
+	for _, check := range n.rehearsal.checks {
+		switch why := n.rehearsal.results[check].failure(now, check).Why; {
+		case why == "":
+		case check == arbiter.CheckUnits && unitsAreNamed: // one masked unit must not stop the failback of every claim
+		case check == arbiter.CheckVoters:
+			all = append(all, readiness.Found(readiness.VoterLate, why))
+		default:
+			all = append(all, readiness.Found(readiness.RehearsalFails, why))
 		}
 	}
-	return nil
+	return all
 }
 
 // roleWarning names a replica on this node whose role command warns; empty: there is none. The daemon reports the warning itself.
 func (n *Node) roleWarning() string {
 	for _, c := range n.inOrder() {
 		if guard := c.services.roles.warns; guard != "" {
-			return "the role command of " + guard + " warns"
+			return readiness.Found(readiness.RoleWarns, guard).String()
 		}
 	}
 	return ""

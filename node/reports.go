@@ -8,6 +8,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/readiness"
 )
 
 // reports sends this node's reports to the mesh.
@@ -26,6 +27,8 @@ type reports struct {
 	// different.
 	layout string
 	differ bool
+
+	configured map[string]bool // the addresses of all claims
 }
 
 const (
@@ -87,10 +90,12 @@ func (r *reports) publish(now time.Time) {
 		return
 	}
 	r.at = now
+	r.n.learnCommonChecks(now)
 	next := r.report(now)
 	if !next.Same(r.last) || !now.Before(r.next) {
 		o := r.n.ifHolderLost(now)
 		next.Blocked, next.BlockedCode = o.blocked.Text, o.blocked.Code
+		next.FailoverMS = o.serves.Milliseconds()
 		if next.Rehearsal, _ = r.n.rehearsed(now); r.n.rehearsal.checks != nil {
 			next.Needs, next.Rehearsal.LagMS = r.n.needed(now), o.Lag.Milliseconds()
 		}
@@ -126,6 +131,9 @@ func (r *reports) report(now time.Time) arbiter.Report {
 	}
 	next.Layout, next.Disk, next.Runs = r.layout, n.disk, n.keeper.Runs.List()
 	next.Answering, next.Silent = n.targets.in(TargetAnswers), n.targets.in(TargetSilent)
+	next.Ranks = true
+	next.Findings = readiness.Encode(n.rehearsalFindings(now))
+	next.Passing = n.passingBonuses()
 	r.compare(now)
 	if members, digest := n.keeper.Members(); n.keeper.Needed() {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)
@@ -170,6 +178,7 @@ func (s sight) report() arbiter.ClaimReport {
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
 		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
 		Lacks: s.lacks(), Lowered: s.lowered(),
+		Findings: readiness.Encode(s.findings()), Confirmed: s.failureConfirmed(), NoPreempt: !s.mayPreempt(), LastResort: s.lastResort(why),
 	}
 	if s.is(Held) {
 		r.Since = shownSince(s.claim).UnixMilli()

@@ -75,7 +75,9 @@ func calm(now time.Time, c *claim, in arbiter.Input) bool {
 		return false
 	case !c.asking.since.IsZero() && (!c.is(Held) || now.Sub(c.asking.since) <= askFor): // a holder never clears it
 		return false
-	case c.lacks() || c.link.Disputed() || now.Sub(c.offer.at) < offerFor || now.Sub(c.given.at) < offerFor:
+	case !c.unfitness.since.IsZero(), !c.preemption.since.IsZero() && c.mayPreempt(): // the findings of any node may move it
+		return false
+	case c.link.Disputed() || now.Sub(c.offer.at) < offerFor || now.Sub(c.given.at) < offerFor:
 		return false
 	}
 	switch p := c.phase.(type) {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/service"
 )
 
@@ -33,14 +35,16 @@ func (s *services) rules() service.Rules {
 }
 
 // hasBackup reports whether the services should run here, and a healthy node would take the claim.
-func (s *services) hasBackup(now time.Time) bool { return s.c.serves() && s.c.at(now).servedWell() }
+func (s *services) hasBackup(now time.Time) bool {
+	return s.c.serves() && s.c.at(now).others() == backoff.Serving
+}
 
 // settle starts and stops the guarded services as the phase of the claim requires.
 func (s *services) settle(now time.Time) {
 	c := s.c
 	s.endPause(now)
-	if s.Held.Steady(now) {
-		s.Ill.Length = 0
+	if s.Held.Steady(now) && c.is(Held) && c.backoff.Until(backoff.Serving).Before(now) {
+		c.backoff.Forget()
 	}
 	if _, why := c.at(now).servedElsewhere(); why != "" && c.is(Held) && s.Held.MayRun() {
 		c.letGo(now, farewell{to: c.at(now).successor(), why: why}, "") // possible if the nodes did not hear each other before
@@ -255,12 +259,12 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 // (early) is not restarted while clients can reach this host, so its failure always ends the holding.
 func (s *services) failed(now time.Time, m *service.Machine, early bool) (gaveUp bool) {
 	failures, why := m.Failures()
-	if tries := s.c.cfg.GuardTries; tries > 0 && (early || failures >= tries) && s.c.at(now).elsewhere() {
+	if early {
+		s.c.backoff.Fail(now, backoff.Failure{Cause: backoff.EarlyGuard, Why: "a guard that comes before the address has failed (" + why + ")"})
+	}
+	if tries := s.c.cfg.GuardTries; tries > 0 && (early || failures >= tries) && s.c.at(now).others() == backoff.Serving {
 		s.giveUp(now, m)
 		gaveUp = true
-	}
-	if early {
-		s.c.failed.backoff = backoff{arbiter.Because(arbiter.ReasonOther, "a guard that comes before the address has failed ("+why+")"), now.Add(retryEvery)}
 	}
 	return gaveUp
 }
@@ -269,5 +273,9 @@ func (s *services) failed(now time.Time, m *service.Machine, early bool) (gaveUp
 // lets go in an orderly way. In plain VRRP the time does not grow, because it is not known whether there is another node.
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, "giving the VIP up: its guarded services fail here", m.Why())
-	s.GiveUp(now, m.Why(), s.c.n.cfg.Mode.Consults())
+	next := s.c.at(now).peerRanking().Successor()
+	s.c.backoff.Fail(now, backoff.Failure{
+		Cause: backoff.Service, Why: m.Why(), Everywhere: next.Has(readiness.ServiceFailed), Alone: !s.c.n.cfg.Mode.Consults(),
+	})
+	s.GiveUp()
 }

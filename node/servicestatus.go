@@ -116,8 +116,8 @@ func (s sight) serviceFacts() diagnose.Services {
 		return is(diagnose.ServiceDownOnBackup, "", always.Why())
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:
 		return is(diagnose.ServiceRecovering, "", again)
-	case s.services.Ill.Length > 0 && !s.is(Held) && (s.cfg.Guarded || !always.Steady(s.now)): // until they have run well here, or an operator says that they would
-		return is(diagnose.ServiceFailedBefore, "", s.services.Ill.Why)
+	case s.unproven():
+		return is(diagnose.ServiceFailedBefore, "", s.backoff.Unproven)
 	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
 		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}
@@ -148,7 +148,7 @@ func (s sight) successionFacts() diagnose.Services {
 	line := &s.services.succession
 	f := diagnose.Services{Names: line.guard(), IDs: s.cfg.Services}
 	switch why, unread := line.waits(s); {
-	case line.keepsOut() && s.peerThat(willing) == "":
+	case line.keepsOut() && !s.peerRanking().AnyWilling():
 		f.Problem, f.Detail = diagnose.ServiceOrphaned, line.whyOut()
 	case line.keepsOut() && s.services.Rejoin.Why() != "":
 		f.Problem, f.Detail = diagnose.ServiceRejoinFails, s.services.Rejoin.Why()

@@ -48,10 +48,10 @@ func (v view) snapshot() status.Snapshot {
 	var unserved string
 	for _, c := range v.n.inOrder() {
 		shown, f := v.claim(c), c.at(v.now).forecast()
-		next := f.candidates()
+		next := f.line()
 		f.show(&shown, next)
 		failover := f.failover(next)
-		s.Claims, unserved = append(s.Claims, shown), cmp.Or(unserved, f.handoverFails(next, failover))
+		s.Claims, unserved = append(s.Claims, shown), cmp.Or(unserved, f.stopCosts(next))
 		if len(v.n.peers.by) > 0 && !v.unlisted() {
 			s.Failover = s.Failover.Worse(failover)
 		}

@@ -326,7 +326,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other one has another advert_int", "node mode=lease peers=n2 v2\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nstart\nrun 3s\nadvert n2 100 2s\nrun 1s",
-			"VI_1 on n1: adverts of 10.0.0.12 are discarded here (advertisement interval 2s, ours is 1s), so priorities do not count",
+			"VI_1 on n1: adverts of 10.0.0.12 are discarded here (advertisement interval 2s, ours is 1s)",
 		},
 		{
 			"the holder has let go, and its last advert was lost", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene + "\nadvert n2 off\npeer w1 promises=no\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
@@ -381,7 +381,7 @@ func TestOthersAreTold(t *testing.T) {
 		{"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s", "nobody is known to hold it"},
 		{
 			"adverts are lost", "start\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nrun 30s",
-			"adverts of n2 do not arrive here (VI_1 on eth0), so priorities do not count",
+			"adverts of n2 do not arrive here (VI_1 on eth0)",
 		},
 		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "its configuration and that of n2 have different addresses or guarded services, so not all would be served after a failover"},
 	} {

@@ -1,29 +1,36 @@
 package node
 
 import (
-	"fmt"
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/readiness"
 )
 
 // A backup that misses adverts may itself be the one with the dead port, so it never takes for that. Each node asks third parties on the
-// links of the addresses, such as the router, and reports which ones answer. Only the holder acts on a difference, by a handover.
+// links of the addresses, such as the router, and reports which ones answer. A difference between the nodes is a finding. A port on which
+// two nodes reach each other is not dead, whatever the router answers: it may limit ARP.
 
-// Targets has the third parties that have answered this host since its start. It replaces the last Targets.
+// Targets has the third parties that this host asks. It replaces the last Targets.
 type Targets []Target
 
 func (Targets) event() {}
 
+// Neighbours has, by interface, the other nodes that this one reaches there in both directions. It replaces the last Neighbours.
+type Neighbours map[string][]string
+
+func (Neighbours) event() {}
+
 // Target is a third party on a link.
 type Target struct {
-	Address   netip.Addr // a link-local one has its MAC address as the zone, because other links have the same
+	Address   netip.Addr // a link-local one has a zone that all nodes give its link, because other links have the same address
 	Interface string
 	Claims    map[string]bool // those with addresses on that link
 	State     TargetState
-	Answered  time.Time // with TargetSilent: when it last answered
+	Answered  time.Time // with TargetSilent: when the link last worked, or else when the questions began
 }
 
 // TargetState says how a target has answered the last few questions.
@@ -51,66 +58,53 @@ func reaches(r *arbiter.Report, t Target) bool {
 	return slices.Contains(r.Answering, t.Address) && !slices.Contains(r.Silent, t.Address)
 }
 
-// deadLink returns a target that has fallen silent here and answers another node, in words; empty: there is none. A port that receives
+// answersBeyond reports whether a target answers a peer that this node does not reach on the target's link.
+func (n *Node) answersBeyond(t Target, peer string) bool {
+	return reaches(&n.peers.by[peer].report, t) && !slices.Contains(n.neighbours[t.Interface], peer)
+}
+
+// linkFinding returns the finding of a target that is silent here and answers another node; zero: there is none. A port that receives
 // nothing silences that node, too. Its reports still go out, so they have to say it.
-func (n *Node) deadLink(now time.Time) (iface, why string) {
-	for _, t := range n.targets {
-		for _, name := range n.peers.nodes {
-			switch p := n.peers.by[name]; {
-			case t.State != TargetSilent || !reaches(&p.report, t):
-			case p.heard(now, n.keeper.Fresh()):
-				return t.Interface, t.inWords(name)
-			case p.seen.Sub(t.Answered).Abs() < n.keeper.Fresh() && !p.report.Leaving:
-				return t.Interface, fmt.Sprintf("%v has stopped answering on %s, and the peer %s became unreachable at the same time", t.Address.WithZone(""), t.Interface, name)
-			}
+func (n *Node) linkFinding(now time.Time, t Target) readiness.Finding {
+	if t.State != TargetSilent {
+		return readiness.Finding{}
+	}
+	target := t.Address.WithZone("").String()
+	for _, name := range n.peers.nodes {
+		switch p := n.peers.by[name]; {
+		case !n.answersBeyond(t, name):
+		case p.heard(now, n.keeper.Fresh()):
+			return readiness.Found(readiness.DeadLink, t.Interface, target, name)
+		case p.seen.Sub(t.Answered).Abs() < n.keeper.Fresh() && !p.report.Leaving:
+			return readiness.Found(readiness.DeafLink, t.Interface, target, name)
 		}
 	}
-	return "", ""
+	return readiness.Finding{}
 }
 
-func (t Target) inWords(peer string) string {
-	return fmt.Sprintf("%v has stopped answering on %s, and still answers %s", t.Address.WithZone(""), t.Interface, peer)
-}
-
-// nearer returns the best node that reaches the clients while this holder does not, and why; empty: there is none.
-func (s sight) nearer() (name, why string) {
-	var best uint8
+// deadLink returns such a finding for a link of the claim, with its target.
+func (s sight) deadLink() (Target, readiness.Finding) {
 	for _, t := range s.n.targets {
-		if t.State != TargetSilent || !t.Claims[s.cfg.Name] || s.early(later(t.Answered, s.since).Add(s.patience())) {
-			continue
-		}
-		for _, other := range s.n.peers.nodes {
-			theirs := &s.n.peers.by[other].report
-			loses := func(o Target) bool {
-				return o.Claims[s.cfg.Name] && o.State != TargetSilent && slices.Contains(theirs.Silent, o.Address)
-			}
-			r, _ := theirs.Claim(s.cfg.Name)
-			if r.Priority > best && reaches(theirs, t) && !slices.ContainsFunc(s.n.targets, loses) && s.cannotTake(other).Code == "" {
-				best, name, why = r.Priority, other, t.inWords(other)
-			}
+		if f := s.n.linkFinding(s.now, t); f.Code != "" && t.Claims[s.cfg.Name] {
+			return t, f
 		}
 	}
-	return name, why
+	return Target{}, readiness.Finding{}
 }
 
-// handsOverForLink lets go of a held claim in favour of such a node.
-func (c *claim) handsOverForLink(now time.Time) bool {
-	to, why := sight{c, now, &c.turn.wake}.nearer()
-	if to == "" || !c.mayHandOver(now) {
-		return false
-	}
-	c.letGo(now, farewell{to: to, why: why}, "")
-	return true
-}
-
-// leavesForLink says why this node does not preempt the holder: a target answers there, and not steadily here. Empty: it does not matter.
-func (s sight) leavesForLink() (why string) {
+// unshownLink returns an interface of the claim that is not shown to work; empty: all are. Adverts show it, or the mesh, or a target.
+func (s sight) unshownLink(holder string) string {
 	for _, t := range s.n.targets {
-		if t.State == TargetAnswers || !t.Claims[s.cfg.Name] {
-			continue
+		if t.Claims[s.cfg.Name] && t.State != TargetAnswers && s.n.answersBeyond(t, holder) {
+			return t.Interface // adverts may still arrive at a port that sends nothing
 		}
-		if holder := s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds }); holder != "" && reaches(&s.n.peers.by[holder].report, t) {
-			return t.inWords(holder) + ", which keeps the VIP"
+	}
+	for _, in := range s.instances {
+		iface := in.cfg.Interface
+		answers := func(t Target) bool { return t.Interface == iface && t.State == TargetAnswers }
+		byAdverts := in.preempts || s.hearsAdverts(in)
+		if !byAdverts && !slices.Contains(s.n.neighbours[iface], holder) && !slices.ContainsFunc(s.n.targets, answers) {
+			return cmp.Or(iface, "the link of "+in.name())
 		}
 	}
 	return ""

@@ -76,6 +76,11 @@ type Track struct {
 	Reverse bool
 	// Leader says that it succeeds only on the node that another program has chosen. Its fault is then no problem.
 	Leader bool
+	// Advisory says that its failure is not meant to move the claim.
+	Advisory bool
+	// Fall is how many runs of a script have to fail in a row, and FallTakes how long it takes until a failure counts.
+	Fall      int
+	FallTakes time.Duration
 }
 
 // mostWeight limits what a file can add or subtract. If it would subtract more, that is a fault.
@@ -118,6 +123,14 @@ func (t Track) lowers(value int) bool {
 
 // inWords returns what the value does to the priority, as in "script check is down (-2)"; empty: nothing.
 func (t Track) inWords(value int) string {
+	if state := t.stateInWords(value); state != "" {
+		return t.String() + " " + state
+	}
+	return ""
+}
+
+// stateInWords is inWords without the tracker's name.
+func (t Track) stateInWords(value int) string {
 	add, _ := t.effect(value)
 	is := "down"
 	switch {
@@ -128,11 +141,11 @@ func (t Track) inWords(value int) string {
 	}
 	switch {
 	case add != 0 && t.Kind == File:
-		return fmt.Sprintf("%v %s (%+d)", t.Tracker, is, add)
+		return fmt.Sprintf("%s (%+d)", is, add)
 	case add != 0:
-		return fmt.Sprintf("%v is %s (%+d)", t.Tracker, is, add)
+		return fmt.Sprintf("is %s (%+d)", is, add)
 	case t.Weight > 0 && t.Kind != File && !t.Reverse:
-		return fmt.Sprintf("%v is %s (its %+d is not added)", t.Tracker, is, t.Weight)
+		return fmt.Sprintf("is %s (its %+d is not added)", is, t.Weight)
 	}
 	return ""
 }

@@ -94,24 +94,23 @@ func (s sight) follows() string {
 	return why
 }
 
-// keepsAway says that this node does not take the claim back, because an operator has given it away or the host lacks a part of it;
-// empty: it would.
+// keepsAway says why this node does not take the claim from a holder of lower priority; empty: it would.
 func keepsAway(s sight) string {
-	if holder := s.leavesForLack(); holder != "" {
-		return fmt.Sprintf("%s would be missing here, so %s keeps it", s.failed.lack.what, holder)
-	}
-	if why := s.leavesForLink(); why != "" {
-		return why
-	}
 	holder := tenant(s).name
-	p := s.n.peers.by[holder]
-	if p == nil || !s.given.ordered {
+	if !s.n.peers.isNode(holder) || s.judgePeer(holder).Priority >= s.priority() {
 		return ""
 	}
-	if r, _ := p.report.Claim(s.cfg.Name); r.Priority >= s.priority() {
-		return ""
+	switch s.restraint() {
+	case byOperator:
+		const moved = "an operator has moved the VIP, so %s keeps it, although the priority is higher here: "
+		return fmt.Sprintf(moved+"`solovip handover %s` on %[1]s gives it back", holder, shellword.Quote(s.cfg.Name))
+	case byFinding:
+		return fmt.Sprintf("%s keeps the VIP, because on this node %v", holder, s.judgeSelf().Worst())
+	case byLink:
+		return fmt.Sprintf("%s keeps the VIP, because nothing shows that clients reach this node on %s", holder, s.unshownLink(holder))
+	case unrestrained, byBackoff:
 	}
-	return fmt.Sprintf("an operator has moved the VIP, so %s keeps it, although the priority is higher here: `solovip handover %s` on %[1]s gives it back", holder, shellword.Quote(s.cfg.Name))
+	return ""
 }
 
 // needs says what has to happen before the verdict changes, and which command does it.
@@ -188,7 +187,7 @@ func (s sight) change() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, "the "+third.Name+" or enough nodes have to give permission")
 	case arbiter.Handover:
 		if s.now.Before(s.failbackFrom()) {
-			return arbiter.Because(arbiter.ReasonOther, "the failback is postponed: "+s.failed.why.Text)
+			return arbiter.Because(arbiter.ReasonOther, "the failback is postponed: "+s.whyPostponed(s.now))
 		}
 		return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, and is being asked")
 	case arbiter.Consult:

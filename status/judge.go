@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/shellword"
 )
 
@@ -128,6 +129,9 @@ func Meet(all []Heard) []health.Problem {
 			met[i].Text = p.About + " is down here, where the VIP is held, and up on no other node"
 		} else if backup := healthyBackup(all, p.Claim); backup != "" && !slices.Contains(failing[p.About], backup) { // 0.2.0 does not report Lowered
 			met[i].Level = health.Degraded
+			if rank(all, p.Claim).Holder().Has(readiness.CheckFails) {
+				met[i].Level = health.Down
+			}
 			met[i].Text += ", while " + backup + " passes its checks"
 			met[i].Next += "; to move the VIP: solovip handover " + shellword.Quote(p.Claim)
 		}
@@ -143,11 +147,22 @@ func Meet(all []Heard) []health.Problem {
 	return once(met)
 }
 
-// healthyBackup returns a node that could take the claim, and passes all its checks for it; empty: there is none.
+// rank ranks the nodes for a claim.
+func rank(all []Heard, claim string) readiness.Ranking {
+	var nodes []readiness.Node
+	for i := range all {
+		if r := &all[i].Report; !r.Witness {
+			nodes = append(nodes, readiness.Judge(readiness.Member{Name: r.Node, Report: r, Heard: all[i].Fresh}, claim))
+		}
+	}
+	return readiness.Rank(nodes)
+}
+
+// healthyBackup returns the best node that could take the claim, and has no finding; empty: there is none.
 func healthyBackup(all []Heard, claim string) string {
-	for _, h := range all {
-		if c, _ := h.Report.Claim(claim); h.Fresh && !h.Report.Leaving && c.State == "BACKUP" && c.Barred == "" && !c.Lowered {
-			return h.Report.Node
+	for _, n := range rank(all, claim).Nodes {
+		if n.Takes() && n.Level == readiness.Ready {
+			return n.Name
 		}
 	}
 	return ""
@@ -294,7 +309,8 @@ func Survey(all []Heard) Judgement {
 				holders[c.Claim] = h.Report.Node
 			default:
 				holders[c.Claim] = holder
-				spares[c.Claim] = spares[c.Claim] || here && (c.Barred == "" && c.State == "BACKUP" || c.BarredCode == arbiter.ReasonFollower)
+				n := readiness.Judge(readiness.Member{Report: &h.Report, Heard: h.Fresh}, c.Claim)
+				spares[c.Claim] = spares[c.Claim] || n.Takes() || n.LastResort || n.Follows()
 			}
 		}
 	}

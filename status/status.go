@@ -268,9 +268,12 @@ type Candidate struct {
 	Priority uint8  `json:"priority"`
 	Barred   string `json:"barred,omitempty"`   // why it would not take the claim; empty: it would
 	Follower bool   `json:"follower,omitempty"` // it is barred only because it is not the leader that another program has chosen
-	// Blocked says why it could not take over from a holder that is lost now, although a handover would work; empty: it could.
+	// Blocked says why it could not serve in place of a holder that is lost now, although it is not barred; empty: it could. With the code
+	// rehearsal it would take the claim in vain. With any other code only a handover would work.
 	Blocked     string             `json:"blocked,omitempty"`
 	BlockedCode arbiter.ReasonCode `json:"blocked_code,omitempty"`
+	// Finding is the worst thing that may keep it from serving once it has the claim; empty: none is known.
+	Finding string `json:"finding,omitempty"`
 }
 
 // Refusal says why the node would not take over from a holder that is lost now; empty: it would.

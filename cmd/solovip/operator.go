@@ -47,7 +47,7 @@ func handoverCommand() *cli.Command {
 			}
 			idle := func(of status.Claim) bool { return of.Name == claim && of.Phase == status.Idle }
 			if !slices.ContainsFunc(s.Claims, idle) { // an idle claim needs no answer: the node refuses, and says who holds it
-				err = confirm(c, fmt.Sprintf("%s from this node to %s.", whatMoves(s, claim), whom)+failedChecks(s, claim, to))
+				err = confirm(c, fmt.Sprintf("%s from this node to %s.", whatMoves(s, claim), whom)+moveWarning(s, claim, to))
 			}
 			if err != nil {
 				return err
@@ -75,18 +75,6 @@ func whatMoves(s status.Snapshot, claim string) string {
 		return claim + " and its guarded services move"
 	}
 	return claim + " moves"
-}
-
-// failedChecks warns of each node that may get the claim although a check fails there. to is empty for any node.
-func failedChecks(s status.Snapshot, claim, to string) string {
-	var warning strings.Builder
-	fails := func(c arbiter.ClaimReport) bool { return c.Claim == claim && c.Lowered }
-	for _, p := range s.Peers {
-		if p.Heard && (to == "" || to == p.Name) && slices.ContainsFunc(p.Claims, fails) {
-			fmt.Fprintf(&warning, " A check fails on %s, so clients may get no service there.", p.Name)
-		}
-	}
-	return warning.String()
 }
 
 // moved returns who holds the claim, once that is another node.
@@ -120,7 +108,8 @@ func standbyCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			on := c.Args().First() == "on"
 			if on {
-				if err := confirm(c, "This node hands over all its VIPs, and takes none until 'solovip standby off'."); err != nil {
+				s, _ := snapshot(c) // if the daemon does not answer, the command itself says so
+				if err := confirm(c, "This node hands over all its VIPs, and takes none until 'solovip standby off'."+standbyWarning(s)); err != nil {
 					return err
 				}
 			}

@@ -183,7 +183,9 @@ func leave(c *cli.Context, h provision.Host) error {
 	if err := h.CheckLeave(s); err != nil {
 		return err
 	}
-	if err := confirm(c, leaves(s, provision.MemberNamed(s, s.Node), arbiter.Member{})+" solovip stops here, and the keys in "+configDir+" are removed."); err != nil {
+	question := leaves(s, provision.MemberNamed(s, s.Node), arbiter.Member{}) +
+		" solovip stops here, and the keys in " + configDir + " are removed."
+	if err := confirm(c, question+standbyWarning(s)); err != nil {
 		return err
 	}
 	return h.Leave(c.Context, s.Node, func() error {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
 )
@@ -39,6 +40,9 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 	takes := false
 	for _, n := range c.Next {
 		switch {
+		case n.BlockedCode == arbiter.ReasonRehearsal:
+			takes = true
+			p.line("", fmt.Sprintf("%s takes it if no better node does, but would not serve: %s.", n.Name, status.Named(n.Blocked, n.Name)))
 		case n.Blocked != "" && c.Holder != "":
 			p.line("", fmt.Sprintf("%s takes it only by a handover. It would not take over if the holder were lost: %s.", n.Name, status.Named(n.Blocked, n.Name)))
 		case n.Refusal() != "":

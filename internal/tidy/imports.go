@@ -59,12 +59,15 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
 	{"checks", "lvs"},
-	{"status", "arbiter fencing health internal/format internal/shellword"},
+	{"internal/core/backoff", ""},
+	{"internal/core/readiness", "arbiter health internal/core/backoff internal/format"},
+	{"status", "arbiter fencing health internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
-	{"internal/core/service", "status"},
+	{"internal/core/service", "internal/core/backoff status"},
 	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
-	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/shellword lvs permission status vrrp witness"},
-	{"node", "arbiter fencing health internal/bucket internal/core/diagnose internal/core/grant internal/core/service internal/format internal/shellword internal/succession permission status vrrp witness"},
+	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status vrrp witness"},
+	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant internal/core/readiness " +
+		"internal/core/service internal/format internal/shellword internal/succession permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.

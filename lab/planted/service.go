@@ -5,10 +5,10 @@ import "github.com/solovip/solovip/lab/sim"
 // service has bugs in the rules that keep clients served.
 var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a handover to a node that the target does not answer either", sim.Live, []Edit{
-		{"node/targets.go", "r.Priority > best && reaches(theirs, t) && ", "r.Priority > best && "},
+		{"node/targets.go", "case !n.answersBeyond(t, name):", "case false:"},
 	}, "TestSimAnythingLessMovesNothing"},
 	{"a node with a dead port preempts", sim.Live, []Edit{
-		{"node/targets.go", "if t.State == TargetAnswers || !t.Claims[s.cfg.Name] {", "if true {"},
+		{"node/preemption.go", `case s.unshownLink(holder.Name) != "":`, "case false:"},
 	}, "TestSimHolderWithADeadPortHandsOver"},
 	{"an old result counts as a proof", sim.Live, []Edit{
 		{"node/rehearsal.go", "case now.Sub(last.at) > limit:", "case now.Sub(last.at) > 100*limit:"},
@@ -20,7 +20,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/vacancy.go", "v.from = now.Add(desertedAfter)", "v.from = now.Add(time.Hour)"},
 	}, "node.TestBackupAsksWhenNobodyHolds"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
-		{"node/fitness.go", "!s.early(s.services.Ill.Retry) {", "false {"},
+		{"internal/core/backoff/backoff.go", "if others >= Serving {", "if others >= Failing {"},
 	}, "TestSimRepairedNodeDoesNotStayOut"},
 	{"a node's own late write ends its series", sim.Live, []Edit{
 		{"internal/bucket/pacer.go", "own >= 0 && o.Record.Node == p.Node", "own >= 0 && false"},
@@ -69,6 +69,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
 	{"a node that was merely late sits out", sim.Live, []Edit{
 		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
+		{"internal/core/backoff/backoff.go", "min(Pause(s.retries), AfterTake)", "AfterTake"},
 	}, "TestSimLastNodeIsMerelyLate"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},

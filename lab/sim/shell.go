@@ -36,7 +36,7 @@ func (d *daemon) Do(a node.Action) node.Event {
 	case node.StoreWitness:
 		d.trusts = a.Cluster // whether or not this can be stored
 		d.persist(a)
-	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreMembers, node.StoreRuns:
+	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreChecks, node.StoreMembers, node.StoreRuns:
 		d.persist(a)
 	case node.AskPower:
 		d.askPower(a.Peer)

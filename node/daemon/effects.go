@@ -32,7 +32,7 @@ func (d effects) Do(a node.Action) node.Event {
 		d.prober.AskReference()
 	case node.StoreToken:
 		d.records.StoreToken(a)
-	case node.StoreMembers, node.StoreLeft, node.StoreStandby, node.StoreWitness:
+	case node.StoreMembers, node.StoreLeft, node.StoreStandby, node.StoreChecks, node.StoreWitness:
 		d.cluster.Do(a)
 		d.records.Keep(a)
 	case node.StoreRuns:

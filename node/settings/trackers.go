@@ -2,6 +2,7 @@ package settings
 
 import (
 	"slices"
+	"time"
 
 	"github.com/solovip/solovip/bfd"
 	"github.com/solovip/solovip/bfd/speaker"
@@ -47,8 +48,15 @@ func (s *Settings) tracks(claim string, in config.Instance) []node.Track {
 			if of.kind != node.Interface && !s.follow(Tracker{Tracker: what}, claim) {
 				continue // not configured: keepalived ignores it too, and the configuration has a warning
 			}
-			leader := func(c config.Script) bool { return of.kind == node.Script && c.Name == t.Name && c.Leader }
-			all = append(all, node.Track{Tracker: what, Weight: t.Weight, Reverse: t.Reverse, Leader: slices.ContainsFunc(s.Config.Scripts, leader)})
+			track := node.Track{Tracker: what, Weight: t.Weight, Reverse: t.Reverse}
+			named := func(c config.Script) bool { return of.kind == node.Script && c.Name == t.Name }
+			if i := slices.IndexFunc(s.Config.Scripts, named); i >= 0 {
+				script := s.Config.Scripts[i]
+				track.Leader = script.Leader
+				track.Fall = script.Fall
+				track.FallTakes = time.Duration(script.Fall) * max(script.Interval, script.Timeout)
+			}
+			all = append(all, track)
 		}
 	}
 	for _, group := range in.TrackStatic {

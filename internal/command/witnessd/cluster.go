@@ -20,6 +20,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/mesh"
@@ -237,7 +238,8 @@ func (c *cluster) snapshot() control.WitnessCluster {
 	var heard []status.Heard
 	if c.voter != nil {
 		heard = c.heard()
-		snap.Judgement, snap.Claims, snap.Formats = status.Survey(heard), claimsOf(heard), status.AgreeOnFormat(c.me, heard)
+		snap.Judgement, snap.Failover = diagnose.Survey(heard)
+		snap.Claims, snap.Formats = claimsOf(heard), status.AgreeOnFormat(c.me, heard)
 		snap.Judge(slices.Concat(c.voter.abstention(), c.voter.alerts.Problems(witnessUnit)), snap.Why)
 		snap.Stop = status.StopOf(c.me, heard, snap.Judgement)
 		if why := outside(arbiter.Member{Name: c.me, Address: c.self.Addr}, *c.members.Load()); why != "" {
@@ -275,7 +277,8 @@ func outside(self arbiter.Member, members arbiter.Members) string {
 // around returns what the alerts of a witness have to know.
 func (c *cluster) around() member.Surroundings {
 	heard := c.heard()
-	now := member.Surroundings{Member: c.me, Judgement: status.Survey(heard)}
+	now := member.Surroundings{Member: c.me}
+	now.Judgement, _ = diagnose.Survey(heard)
 	for _, h := range heard {
 		if h.Fresh {
 			now.Add(h.Report.Alerted.Told, h.Report.Alerted.Count, !h.Report.Witness || h.Report.Node < c.me)

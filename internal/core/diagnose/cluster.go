@@ -11,7 +11,7 @@ import (
 // Observed returns the problems between this node and others that only this node may see, so that it has to report them.
 func Observed(n *Node) []health.Problem {
 	return slices.Concat(n.vacancies(true, nil), n.otherModes(), n.lostQuorum(), n.ignoredBlock(), n.outsiders(), n.lostPaths(),
-		n.differentClaims(), n.differentTimings(), n.warmUp(), n.partingVote())
+		n.differentClaims(), n.differentTimings(), n.warmUp(), n.partingVote(), n.futileChecks())
 }
 
 // Cluster returns how the cluster stands, by the reports of all members and what this node sees. own is this node's report,
@@ -36,8 +36,14 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	} else if !n.Mode.Permits() { // with a claim it would be unsafe
 		well = "this node has no vrrp_instance, so it holds no VIP"
 	}
-	if j.Judge(all, well); j.Verdict == health.OK && n.Failover != nil && !n.Failover.Ready { // whatever the rules above have missed
-		j.Judge(problems{noFailover.of(subject{claim: n.Failover.Claim}, n.Failover.Why)}, well)
+	j.Judge(all, well)
+	return WithFailover(j, n.Failover)
+}
+
+// WithFailover makes sure that a cluster is not OK while a failover would not work. So a finding needs no problem of its own.
+func WithFailover(j status.Judgement, f *status.Failover) status.Judgement {
+	if j.Verdict == health.OK && f != nil && !f.Ready {
+		j.Judge(problems{noFailover.of(subject{claim: f.Claim}, f.Why)}, j.Why)
 	}
 	return j
 }

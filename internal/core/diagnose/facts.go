@@ -119,7 +119,7 @@ type Instance struct {
 // Check is a tracker that lowers the priority of an instance.
 type Check struct {
 	ID, Name, Effect string // "script chk", "chk", "script chk is down (-2)"
-	Bonus            bool   // its weight is positive
+	Bonus            bool   // its weight is positive, and it may be up on one node by design
 }
 
 // Holding is the state of a claim in the cluster.
@@ -135,6 +135,7 @@ type Holding struct {
 	Addresses, Services []string       // as in reports; only while the layouts differ
 	NoSpare             arbiter.Reason // why nobody would take it over; only Cluster needs it
 	Vacancy             *Vacancy
+	FutileChecks        *FutileChecks
 }
 
 // Vacancy is what this node knows about a claim that has no holder.

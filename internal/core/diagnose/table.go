@@ -12,6 +12,7 @@ const (
 	sameFiles     = "make the configurations the same, then: systemctl reload solovip"
 	checkFile     = "solovip config check; correct the configuration, then: systemctl reload solovip"
 	compareClocks = "timedatectl, here and on {about}; then have both clocks set by NTP"
+	ifIntended    = "; if that is intended, name the check after advisory_checks in the cluster block; then: systemctl reload solovip"
 	noLeases      = "there is no automatic failover until it is back"
 	nobody        = "nobody is known to hold it"
 	modeText      = "its file sets mode {1}, and the members have agreed on {2}"
@@ -54,7 +55,7 @@ var (
 	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog is {1}, and would not reset this machine in time ({2})", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
 	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here, so clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
 	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts without taking part in this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
-	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2}), so priorities do not count", sameFiles}
+	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2})", sameFiles}
 	fenced           = Row{health.Fenced, health.Degraded, "it was fenced when {1}, and {2}", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT because {2}", "journalctl -u solovip --grep {4}"}
 	interfaceFault   = fault.remedy("ip address show dev {word 3}")
@@ -94,7 +95,7 @@ var (
 	otherKey       = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
 	neverJoined    = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}"}
 	relayedOnly    = Row{health.Unheard, health.Degraded, "it reaches {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
-	advertsLost    = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2}), so priorities do not count", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
+	advertsLost    = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})", "compare virtual_router_id in the two configurations; if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"}
 	meshBlocked    = Row{health.Unheard, health.Degraded, "it runs, but is unreachable in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
 	witnessUnheard = Row{health.Unheard, health.Degraded, "it is unreachable in the mesh, though the witness's etcd answers", "open TCP and UDP at mesh_port (7946) between {member} and the other members; if that etcd runs elsewhere: systemctl status solovip-witness"}
 	advertsOnly    = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}"}
@@ -116,6 +117,16 @@ var (
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
 	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}, because {2}", "solovip fence why {claim}"}
 	noFailover  = Row{health.NoSpare, health.Degraded, "a failover would not work, because {1}", "solovip fence why {claim}"}
+
+	// For checks.go.
+	weightTooSmall = Row{
+		health.Unwatched, health.Degraded, "the VIP would stay here if {about} failed: the priority would be {1}, and {2} has {3}",
+		"make the weight stronger by {4} or more, or remove it" + ifIntended,
+	}
+	weightWithoutPreemption = Row{
+		health.Unwatched, health.Degraded, "the VIP would stay here if {about} failed: a weight only lowers the priority, and {2} has nopreempt",
+		"remove the weight, so that a failure gives the VIP up" + ifIntended,
+	}
 
 	// For signatures.go.
 	signatureDiffers = Row{health.FilesDiffer, health.Degraded, "adverts of {about} are discarded here, because {1}", "compare auth_hmac and its keys here and on {about}, then: systemctl reload solovip"}

@@ -10,7 +10,6 @@ type Group struct {
 	Held   Machine // run only where the claim is held
 	Always Machine // run on every node, unless it is fenced
 	Rejoin Rejoin
-	Ill    BackOff
 
 	PausedUntil time.Time // an operator's pause; zero: there is none
 }
@@ -75,7 +74,7 @@ func (g *Group) StepHeld(now time.Time, rules Rules, to Goal) (step Step, again 
 	switch {
 	case !to.Run:
 		if m.why, m.repairs = "", false; !m.MayRun() { // these say nothing about the next holding
-			m.series = series{}
+			m.series = 0
 		}
 	case g.Paused(now), rules.Roles && g.Always.busy():
 		return step, again
@@ -98,27 +97,5 @@ func (g *Group) StepAlways(now time.Time, rules Rules, to Goal) (step Step, agai
 // busy reports whether a step is under way that starts or stops something.
 func (m *Machine) busy() bool { return m.state == Stopping || m.state == Starting && !m.begun.goesOn }
 
-// GiveUp notes that this node leaves the claim to others, because the services fail here. The time becomes much longer with each failure,
-// if grows is set. Otherwise a preferred node that cannot serve would interrupt the service again and again.
-func (g *Group) GiveUp(now time.Time, why string, grows bool) {
-	b := &g.Ill
-	if b.Length = min(max(illAtLeast, 4*b.Length), illAtMost); !grows {
-		b.Length = illAtLeast
-	}
-	b.Why, b.Until, b.Retry = why, now.Add(b.Length), now.Add(min(b.Length/retrySooner, illAtLeast))
-	g.Held.failures = 0
-}
-
-// BackOff is the time for which this node leaves a claim to others after its services have failed here.
-type BackOff struct {
-	Why    string
-	Length time.Duration // 0: the services have run well here since
-	Until  time.Time
-	Retry  time.Time // from then on it counts only against a node whose services work
-}
-
-const (
-	illAtLeast, illAtMost = 30 * time.Second, time.Hour
-	// retrySooner is how many times sooner this node tries again if the services fail on the holder, too.
-	retrySooner = 16
-)
+// GiveUp notes that this node leaves the claim to others. Its next holding has all restarts again.
+func (g *Group) GiveUp() { g.Held.failures = 0 }

@@ -1,6 +1,10 @@
 package service
 
-import "time"
+import (
+	"time"
+
+	"github.com/solovip/solovip/internal/core/backoff"
+)
 
 const (
 	// SteadyAfter is how long services have to run before earlier failures are forgotten.
@@ -14,22 +18,16 @@ type Machine struct {
 	state    State
 	since    time.Time // when they were last started
 	retry    time.Time // no step is repeated before then
-	series   series
-	failures int    // how many times in a row they failed to start, or ended by themselves
-	why      string // the reason of the last failure
-	strays   int    // how often they were found running although this node had not started them
-	unseen   string // the guards that were started, but cannot see their services
+	series   int       // the steps that have failed in a row
+	failures int       // how many times in a row they failed to start, or ended by themselves
+	why      string    // the reason of the last failure
+	strays   int       // how often they were found running although this node had not started them
+	unseen   string    // the guards that were started, but cannot see their services
 	doubt    doubt
 	begun    begun
 	recheck  bool // some may not run that should: a start is due, which leaves alone what runs
 	repairs  bool // they have failed after they were healthy, and have not been healthy since
 	missed   bool // they have failed during a pause
-}
-
-// series is the steps that have failed in a row.
-type series struct {
-	length int
-	since  time.Time // of the last one that was retried quickly
 }
 
 // doubt is a sign of trouble that is no failure yet.
@@ -113,7 +111,7 @@ func (m *Machine) Resume() Step { return m.start(Goal{}) }
 // that is under way: the driver aborts the start.
 func (m *Machine) step(now time.Time, to Goal) (step Step, again time.Time) {
 	if m.Steady(now) {
-		m.series = series{}
+		m.series = 0
 	}
 	due := !now.Before(m.retry)
 	switch {
@@ -123,7 +121,7 @@ func (m *Machine) step(now time.Time, to Goal) (step Step, again time.Time) {
 	case m.state == Unstopped:
 		again = m.retry
 	case m.MayRun() && !to.Run:
-		m.repairs, m.series = false, series{}
+		m.repairs, m.series = false, 0
 		if soon := now.Add(retryAtLeast); m.retry.After(soon) {
 			m.retry = soon // the next holding does not inherit a long pause
 		}
@@ -200,7 +198,7 @@ func (m *Machine) broke(now time.Time, o Observation) Outcome {
 	switch {
 	case m.Up(), m.state == Prepared:
 		if m.Steady(now) {
-			m.failures, m.series = 0, series{}
+			m.failures, m.series = 0, 0
 		}
 		outcome, m.repairs = Ended, true
 	case m.state != Starting:
@@ -251,12 +249,8 @@ func (m *Machine) doubted(now time.Time, o Observation) Outcome {
 	return Unchanged
 }
 
-// backOff sets the timer after a failure. After the first few, the pause is a quarter of the time for which the failures have gone on.
-// So a repair is soon noticed, and a command that keeps failing is seldom run.
+// backOff sets the timer after a failure.
 func (m *Machine) backOff(now time.Time) {
-	const quickly = 3
-	if m.series.length++; m.series.length <= quickly {
-		m.series.since = now
-	}
-	m.retry = now.Add(min(max(now.Sub(m.series.since)/4, retryAtLeast), retryAtMost))
+	m.series++
+	m.retry = now.Add(backoff.Pause(m.series))
 }

@@ -97,7 +97,7 @@ func TestRetriesBackOff(t *testing.T) {
 		b.see(service.Broken)
 		pauses = append(pauses, b.restart())
 	}
-	if pauses[0] != 0 || pauses[3] != time.Second || pauses[len(pauses)-1] != 30*time.Second || len(pauses) > 150 {
+	if pauses[0] != 0 || pauses[3] != 2*time.Second || pauses[len(pauses)-1] != 30*time.Second || len(pauses) > 150 {
 		t.Errorf("the pauses are %v", pauses)
 	}
 	b.see(service.Broken)

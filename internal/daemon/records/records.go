@@ -81,6 +81,8 @@ func (rec *Records) keep(a node.Action) {
 		rec.bg.Post(node.RunsStored{Kept: a.Kept, Err: err})
 	case node.StoreLeft:
 		rec.bg.Post(node.LeftStored{Err: err})
+	case node.StoreChecks:
+		forgets = "which checks pass on all nodes"
 	case node.StoreStandby:
 		forgets = "the standby mode"
 	case node.StoreWitness:

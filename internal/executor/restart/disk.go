@@ -30,6 +30,8 @@ type Disk struct {
 	Beat uint64 `json:"beat,omitempty"`
 	// Standby is set while an operator has the node in standby.
 	Standby bool `json:"standby,omitempty"`
+	// CommonChecks has the checks with a positive weight that have passed on two nodes at once.
+	CommonChecks []string `json:"common_checks,omitempty"`
 	// Runs says who last ran the guarded services.
 	Runs succession.Kept `json:"runs,omitzero"`
 }
@@ -56,6 +58,7 @@ func (d *Disk) Restored(before uint64) node.Restored {
 	return node.Restored{
 		Incarnation: d.Incarnation, Before: before, Lost: d.Lost, Beat: d.Beat, Enrolled: d.Enrolled, Tokens: maps.Clone(d.Tokens),
 		Bind: d.Next(), Left: d.Left, Owed: slices.Clone(d.Owed), Parting: d.Parting, Trusted: d.Witness, Standby: d.Standby, Runs: d.Runs,
+		CommonChecks: slices.Clone(d.CommonChecks),
 	}
 }
 
@@ -71,6 +74,8 @@ func (d *Disk) Keep(a node.Action) {
 		d.Runs = a.Kept
 	case node.StoreLeft:
 		d.Left, d.Owed, d.Parting = a.Left, a.Owed, a.Parting
+	case node.StoreChecks:
+		d.CommonChecks = a.Common
 	case node.StoreStandby:
 		d.Standby = a.On
 	case node.StoreWitness:

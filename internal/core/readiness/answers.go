@@ -1,0 +1,60 @@
+package readiness
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// Failover is what would follow if the holder lost power.
+type Failover struct {
+	Taker Node   // its Name is empty if nobody would take the claim
+	Why   string // why clients would not be served; empty: they would
+	Led   bool   // another program chooses the leader, so the ranking cannot tell
+}
+
+// Without ranks the other nodes as they would stand without the named one.
+func (r Ranking) Without(name string) Ranking {
+	return Rank(slices.DeleteFunc(slices.Clone(r.Nodes), func(n Node) bool { return n.Name == name }))
+}
+
+// Failover returns what would follow if the holder lost power. The ranking has to be without the holder.
+func (r Ranking) Failover() Failover {
+	next := r.first(func(Node) bool { return true })
+	taker := r.first(Node.TakesOver)
+	switch {
+	case taker.Name != "" && taker.Serves():
+		return Failover{Taker: taker}
+	case taker.Name != "":
+		return Failover{Taker: taker, Why: About(taker.Name, taker.Worst().String())}
+	case slices.ContainsFunc(r.Nodes, Node.Follows):
+		return Failover{Led: true}
+	case next.Name == "":
+		return Failover{Why: "there is no other node"}
+	case next.Unreachable:
+		return Failover{Why: next.Name + " is unreachable"}
+	case next.Takes() && next.Blocked.Code == arbiter.ReasonPermission: // the reason names what is missing, which may be the witness
+		return Failover{Why: next.Blocked.Text}
+	}
+	return Failover{Why: About(next.Name, cmp.Or(next.Barred.Text, next.Blocked.Text, "it holds the VIP too"))}
+}
+
+// TakesOver reports whether the node would take the claim if the holder were lost, and no better node did.
+func (n Node) TakesOver() bool { return (n.Takes() || n.LastResort) && n.Blocked.Code == "" }
+
+// OnlyHope reports whether the holder does not serve in full, and the named backup is the only node that would.
+func (r Ranking) OnlyHope(backup string) bool {
+	sound := func(n Node) bool { return n.Barred.Code == "" && n.Level == Ready }
+	another := r.first(func(n Node) bool { return n.Name != backup && sound(n) })
+	return r.Holder().Level != Ready && sound(r.Of(backup)) && another.Name == ""
+}
+
+// About returns what a node says of itself as a clause that names the node.
+func About(node, clause string) string {
+	if named := strings.ReplaceAll(clause, "this node", node); named != clause {
+		return named
+	}
+	return "on " + node + " " + clause
+}

@@ -1,0 +1,30 @@
+package readiness
+
+// Obstacle is why a claim would stay on its holder if all checks failed there.
+type Obstacle uint8
+
+// The obstacles.
+const (
+	NoObstacle     Obstacle = iota // it would move, or the reports do not tell
+	WeightTooSmall                 // the holder's priority would still be the highest
+	NoPreemption                   // no node of a higher priority preempts
+)
+
+// IfChecksFail says whether the claim would move if its holder's priority fell to the given one. It also returns the backup that is
+// nearest to taking it.
+func (r Ranking) IfChecksFail(priority uint8) (Obstacle, Node) {
+	for _, n := range r.Nodes {
+		moves := n.Preempts && n.Priority > priority
+		unknown := !n.Takes() || n.Lowered() // its priority may be higher when it is well
+		if !n.Holds && (moves || unknown) {
+			return NoObstacle, n
+		}
+	}
+	if n := r.first(func(n Node) bool { return n.Takes() && n.Preempts }); n.Name != "" {
+		return WeightTooSmall, n
+	}
+	if n := r.first(Node.Takes); n.Name != "" {
+		return NoPreemption, n
+	}
+	return NoObstacle, Node{}
+}

@@ -1,0 +1,115 @@
+package readiness
+
+import (
+	"slices"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// Member is a node as some member of the cluster knows it.
+type Member struct {
+	Name   string
+	Report *arbiter.Report // its last one
+	Heard  bool            // that report is recent
+}
+
+// Node is how one node stands for one claim.
+type Node struct {
+	Name     string
+	Priority uint8
+	Holds    bool
+	Level    Level
+	Findings []Finding // the worst first
+
+	Barred  arbiter.Reason // why it would not take the claim, or is letting it go; zero: it would
+	Blocked arbiter.Reason // why it could not take over from a holder that is lost, although a handover would work
+	// LastResort says that Barred ends as soon as no other node has the claim or would take it.
+	LastResort bool
+
+	Willing     bool // it is heard, and says that nothing bars it. It may still be between two states
+	Unreachable bool // it is not heard, and has not said that it stops
+	Preempts    bool // it asks a holder of lower priority for the claim, or does not say
+	Confirmed   bool // a check that lowers its priority has failed at least twice in a row
+	Older       bool // its release does not rank
+	Untold      bool // its release does not even say what it lacks
+}
+
+// Judge returns how a member stands for a claim.
+func Judge(m Member, claim string) Node {
+	said, configured := m.Report.Claim(claim)
+	n := Node{Name: m.Name, Priority: said.Priority, Level: Ready}
+	switch {
+	case m.Report.Leaving:
+		n.Barred = arbiter.Because(arbiter.ReasonOther, "solovip was stopped there")
+	case !m.Heard:
+		n.Barred = arbiter.Because(arbiter.ReasonOther, "it is unreachable")
+		n.Unreachable = true
+	case !configured:
+		n.Barred = arbiter.Because(arbiter.ReasonOther, "its configuration does not have this instance or sync group")
+	default:
+		return JudgeClaim(m, said)
+	}
+	return n
+}
+
+// JudgeClaim is Judge for a member that is heard, by what it says of the claim. A node judges itself by what it is about to report.
+func JudgeClaim(m Member, said arbiter.ClaimReport) Node {
+	n := Node{
+		Name: m.Name, Priority: said.Priority, Holds: said.Holds, Level: Ready, Barred: said.Reason(), LastResort: said.LastResort,
+		Preempts: !said.NoPreempt, Confirmed: said.Confirmed, Older: !m.Report.Ranks, Willing: said.Barred == "",
+	}
+	if n.Older {
+		n.Findings = olderFindings(m.Report, said)
+		n.Untold = !saysWhatItLacks(m.Report)
+	} else {
+		n.Findings = append(Decode(said.Findings), Decode(m.Report.Findings)...)
+	}
+	if n.Holds {
+		n.Findings = slices.DeleteFunc(n.Findings, func(f Finding) bool { return f.Code.row().OnHolder == Harmless })
+	} else {
+		n.Blocked = arbiter.Because(m.Report.BlockedCode, m.Report.Blocked)
+	}
+	if n.Takes() && said.State != "BACKUP" {
+		n.Barred = arbiter.Because(arbiter.ReasonOther, "it is "+said.State)
+	}
+	if len(n.Findings) > 0 {
+		slices.SortStableFunc(n.Findings, worstFirst)
+		n.Level = n.Findings[0].Code.row().Level
+	}
+	return n
+}
+
+// Takes reports whether the node would take the claim if it were handed over.
+func (n Node) Takes() bool { return !n.Holds && n.Barred.Code == "" }
+
+// Serves reports whether nothing is known that would keep the node from serving, once it has the claim.
+func (n Node) Serves() bool { return n.Level >= Doubtful }
+
+// Follows reports whether the node is barred only because another program has chosen another leader.
+func (n Node) Follows() bool { return n.Barred.Code == arbiter.ReasonFollower }
+
+// Has reports whether the node has a finding of this code.
+func (n Node) Has(code Code) bool {
+	return slices.ContainsFunc(n.Findings, func(f Finding) bool { return f.Code == code })
+}
+
+// Worst returns the finding that decides the level; zero: there is none.
+func (n Node) Worst() Finding { return n.first(func(Row) bool { return true }) }
+
+// Lowered reports whether a tracker lowers the node's priority.
+func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }
+
+// Refusal returns the finding for which an operator's handover to the node is refused; zero: there is none.
+func (n Node) Refusal() Finding { return n.first(func(r Row) bool { return r.Refuses }) }
+
+// Unfit returns the finding for which the node, as the holder, offers the claim to a better one; zero: there is none.
+func (n Node) Unfit() Finding { return n.first(func(r Row) bool { return r.OnHolder == HandsOver }) }
+
+func (n Node) first(such func(Row) bool) Finding {
+	for _, f := range n.Findings {
+		if such(f.Code.row()) {
+			return f
+		}
+	}
+	return Finding{}
+}

@@ -1,0 +1,130 @@
+package readiness
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/solovip/solovip/internal/core/backoff"
+)
+
+// Ranking has the nodes of a claim, the best first. Those that are barred come last.
+type Ranking struct {
+	Nodes []Node
+	whole bool // some node serves in full, or would
+}
+
+// Rank orders the nodes, in place.
+func Rank(nodes []Node) Ranking {
+	r := Ranking{Nodes: nodes}
+	r.whole = slices.ContainsFunc(nodes, func(n Node) bool { return n.Barred.Code == "" && n.Level == Ready })
+	slices.SortFunc(nodes, func(a, b Node) int {
+		return cmp.Or(
+			falseFirst(a.Barred.Code != "", b.Barred.Code != ""),
+			r.byClass(a, b),
+			falseFirst(a.Blocked.Code != "", b.Blocked.Code != ""),
+			byPriority(a, b),
+		)
+	})
+	return r
+}
+
+func (r Ranking) byClass(a, b Node) int { return cmp.Compare(r.class(b), r.class(a)) }
+
+// byPriority breaks a tie as the voters do.
+func byPriority(a, b Node) int {
+	return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(b.Name, a.Name))
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// class returns the level by which a node is ranked. Within a class the priority decides.
+//
+// Nobody can tell whether a missing route is worse than a failing check. So an impairment counts only while some node has neither.
+// That depends on all nodes, and not on a pair of them: otherwise three nodes could each be better than the next.
+func (r Ranking) class(n Node) Level {
+	demoted := n.Level == Broken || (n.Level < Weak && r.whole)
+	if demoted {
+		return n.Level
+	}
+	return Ready
+}
+
+// first returns the best node of some kind; its Name is empty if there is none.
+func (r Ranking) first(such func(Node) bool) Node {
+	if i := slices.IndexFunc(r.Nodes, such); i >= 0 {
+		return r.Nodes[i]
+	}
+	return Node{Level: Ready}
+}
+
+// Of returns a node by its name.
+func (r Ranking) Of(name string) Node { return r.first(func(n Node) bool { return n.Name == name }) }
+
+// Holder returns the node that says that it holds the claim; its Name is empty if there is none.
+func (r Ranking) Holder() Node { return r.first(func(n Node) bool { return n.Holds }) }
+
+// Successor returns the best node that would take the claim, except for the named ones; its Name is empty if there is none.
+func (r Ranking) Successor(except ...string) Node {
+	return r.first(func(n Node) bool { return n.Takes() && !slices.Contains(except, n.Name) })
+}
+
+// AnyWilling reports whether any node has the claim or would take it, however well it would serve.
+func (r Ranking) AnyWilling() bool {
+	return slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Holds || n.Willing })
+}
+
+// Ahead returns how many nodes would take a claim without a holder before the named one. What blocked them beside a holder is out of date.
+func (r Ranking) Ahead(name string) (count int) {
+	self := r.Of(name)
+	for _, n := range r.Nodes {
+		if n.Takes() && cmp.Or(r.byClass(n, self), byPriority(n, self)) < 0 {
+			count++
+		}
+	}
+	return count
+}
+
+// MayPreempt reports whether a higher priority may move the claim from the holder to the taker. The taker asks only then, and the
+// holder agrees only then.
+func (r Ranking) MayPreempt(taker, holder Node) bool {
+	if taker.Level == Broken {
+		return false
+	}
+	return taker.Level == Unproven || r.class(taker) >= r.class(holder)
+}
+
+// Relief returns the node to which the holder offers the claim unasked; its Name is empty if the holder keeps it.
+//
+// That node is of a better class, so MayPreempt keeps the claim from coming back.
+func (r Ranking) Relief(holder Node) Node {
+	better := func(n Node) bool {
+		// An older release would hand the claim back for its own impairment, or may have the same one without saying so.
+		unsure := n.Untold || (n.Older && n.Level <= Impaired)
+		return n.Takes() && r.class(n) > r.class(holder) && !unsure
+	}
+	return r.first(func(n Node) bool { return holder.Unfit().Code != "" && better(n) })
+}
+
+// Offer returns the best that the nodes offer to another one that has failed. holds says that this other node has the claim.
+func (r Ranking) Offer(holds bool) backoff.Others {
+	best := backoff.Nobody
+	for _, n := range r.Nodes {
+		// Two backups that have both failed must not stay out for each other.
+		failedToo := n.Level == Unproven && !holds
+		switch {
+		case n.Willing && n.Level != Broken && !failedToo:
+			return backoff.Serving
+		case n.Holds:
+			best = backoff.Failing
+		}
+	}
+	return best
+}

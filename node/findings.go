@@ -1,0 +1,139 @@
+package node
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/internal/shellword"
+)
+
+// This file collects what would keep this node from serving. Package readiness says what follows from it.
+
+// Findings is what a part of the daemon has found. It replaces the last Findings of the same code.
+type Findings struct {
+	Code     string            // as in arbiter.Findings
+	Subjects map[string]string // by the claims that it concerns
+}
+
+func (Findings) event() {}
+
+// applyFound handles the result of a test of this host.
+func (n *Node) applyFound(now time.Time, ev Event) {
+	switch ev := ev.(type) {
+	case Lacking:
+		n.noteLack(ev)
+	case Findings:
+		n.found.note(ev)
+	case Targets:
+		n.targets = ev
+	case Neighbours:
+		n.neighbours = ev
+	case Passed:
+		n.checks.passed[ev.Tracker] = ev.Began
+	case Rehearse:
+		n.rehearse(now, ev.Checks)
+	case Rehearsed:
+		n.rehearsal.note(now, ev)
+	default: // no such result
+	}
+}
+
+// hostFindings has the subjects of the Findings that concern any claim, by code and claim.
+type hostFindings map[readiness.Code]map[string]string
+
+func (h hostFindings) note(ev Findings) {
+	if len(ev.Subjects) == 0 {
+		delete(h, readiness.Code(ev.Code))
+		return
+	}
+	h[readiness.Code(ev.Code)] = ev.Subjects
+}
+
+func (h hostFindings) of(claim string) (all []readiness.Finding) {
+	if len(h) == 0 {
+		return nil
+	}
+	for _, code := range slices.Sorted(maps.Keys(h)) {
+		if subject, found := h[code][claim]; found {
+			all = append(all, readiness.Found(code, subject))
+		}
+	}
+	return all
+}
+
+// findings returns what would keep this node from serving the claim.
+func (s sight) findings() []readiness.Finding {
+	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings())
+	if _, dead := s.deadLink(); dead.Code != "" {
+		all = append(all, dead)
+	}
+	if s.lacks() {
+		all = append(all, readiness.Found(readiness.MissingPart, s.lack))
+	}
+	if vip := s.missingVIP(); vip != "" {
+		all = append(all, readiness.Found(readiness.MissingVIP, vip))
+	}
+	if last := s.backoff.Last; last.Cause == backoff.Take && s.early(s.backoff.Until(backoff.Serving)) {
+		all = append(all, readiness.Found(readiness.TakeFailed, last.Why))
+	}
+	return all
+}
+
+func (s sight) serviceFindings() (all []readiness.Finding) {
+	always := &s.services.Always
+	downHere := always.Why() != "" && !always.Up() && always.State() != service.Starting
+	if downHere || s.condition() == arbiter.Failing {
+		all = append(all, readiness.Found(readiness.ServiceFails))
+	}
+	if s.isBlind() {
+		all = append(all, s.blindFinding())
+	}
+	if guard := s.services.roles.warns; guard != "" {
+		all = append(all, readiness.Found(readiness.RoleWarns, guard))
+	}
+	if s.unproven() {
+		all = append(all, readiness.Found(readiness.ServiceFailed, shellword.Quote(s.cfg.Name)))
+	}
+	return all
+}
+
+// isBlind reports whether the services should be stopped here, and their driver cannot tell. Their start would fail.
+func (c *claim) isBlind() bool { return c.cfg.Guarded && c.is(Idle) && c.services.Held.Blind() != "" }
+
+func (c *claim) blindFinding() readiness.Finding {
+	return readiness.Found(readiness.ServiceUnknown, called(c.cfg), c.services.Held.Blind())
+}
+
+// unproven reports whether the guarded services have failed here, and have not run well since. Those that run on every node can show
+// that without the claim.
+func (s sight) unproven() bool {
+	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
+	return s.backoff.Unproven != "" && !s.is(Held) && !proven
+}
+
+// missingVIP returns an address that the holder has with the claim, and that no claim has here; empty: there is none. A holder reports its
+// addresses while the files differ.
+func (s sight) missingVIP() string {
+	if !s.n.reports.differs() {
+		return ""
+	}
+	holder := s.n.peers.by[s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds })]
+	if holder == nil {
+		return ""
+	}
+	said, _ := holder.report.Claim(s.cfg.Name)
+	for name := range strings.FieldsSeq(said.Addresses) {
+		// The list also has services, and link-local addresses with the name of the holder's own interface.
+		if vip, err := netip.ParseAddr(name); err == nil && !vip.IsLinkLocalUnicast() && !s.n.reports.configured[name] {
+			return name
+		}
+	}
+	return ""
+}
