@@ -95,6 +95,8 @@ linters:
             - "${base-path}/internal/bucket/*.go"
             - "${base-path}/internal/core/diagnose/*.go"
             - "${base-path}/internal/core/grant/*.go"
+            - "${base-path}/internal/core/backoff/*.go"
+            - "${base-path}/internal/core/readiness/*.go"
             - "${base-path}/internal/core/service/*.go"
             - "${base-path}/internal/format/*.go"
             - "${base-path}/internal/nearest/*.go"
@@ -146,6 +148,8 @@ linters:
             - github.com/solovip/solovip/internal/bucket$
             - github.com/solovip/solovip/internal/core/diagnose$
             - github.com/solovip/solovip/internal/core/grant$
+            - github.com/solovip/solovip/internal/core/backoff$
+            - github.com/solovip/solovip/internal/core/readiness$
             - github.com/solovip/solovip/internal/core/service$
             - github.com/solovip/solovip/internal/format$
             - github.com/solovip/solovip/internal/nearest$
@@ -165,7 +169,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # The bans on clocks, chance and logs are the core's.
-      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/diagnose|internal/core/grant|internal/core/service|internal/format|internal/nearest|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
+      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/diagnose|internal/core/grant|internal/core/backoff|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
         linters: [forbidigo]
       - path: _test\.go$
         linters: [funlen, gochecknoglobals, noctx]

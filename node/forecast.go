@@ -59,6 +59,9 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	} else if n.cfg.Reference {
 		in.Reference = n.reference.last
 	}
+	if in.Barred != "" && f.lastResort(f.barred()) {
+		in.Barred, in.BarredCode = "", ""
+	}
 	var advert time.Duration
 	for _, one := range f.instances {
 		advert = cmp.Or(advert, one.cfg.VRRP.AdvertInterval)

@@ -87,19 +87,27 @@ func TestOperatorsCommands(t *testing.T) {
 	}
 }
 
-func TestHandoverWarnsOfAFailedCheck(t *testing.T) {
-	snap, dir := *lease().Load(), t.TempDir()
-	snap.Peers = []status.Peer{
-		{Name: "lb02", Heard: true, Claims: []arbiter.ClaimReport{{Claim: "VI_1", Lowered: true}}},
-		{Name: "lb03", Heard: true, Claims: []arbiter.ClaimReport{{Claim: "VI_1"}, {Claim: "VI_2", Lowered: true}}},
-	}
-	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
-	for args, want := range map[string]string{
-		"handover VI_1":           "another node. A check fails on lb02, so clients may get no service there. Nothing was done",
-		"handover VI_1 --to lb03": "to lb03. Nothing was done",
+func TestQuestionsBeforeAMovePrintTheRanking(t *testing.T) {
+	well := status.Candidate{Name: "lb02"}
+	sick := status.Candidate{Name: "lb03", Finding: "script web is down (-60)"}
+	away := status.Candidate{Name: "lb04", Barred: "it is unreachable"}
+	const unserved = ". Clients of VI_1 may get no service, because on lb03 script web is down (-60). Nothing was done"
+	for _, c := range []struct {
+		args string
+		next []status.Candidate
+		want string
+	}{
+		{"handover VI_1", []status.Candidate{well, sick}, "to another node. Nothing was done"},
+		{"handover VI_1 --to lb03", []status.Candidate{well, sick}, unserved},
+		{"standby on", []status.Candidate{well, away}, "standby off'. Nothing was done"},
+		{"standby on", []status.Candidate{sick, away}, unserved},
+		{"standby on", []status.Candidate{away}, "NO other node is ready for VI_1, so it may be DOWN (lb04: it is unreachable)."},
 	} {
-		if _, _, said := solovip(t, append(strings.Fields(args), "--run-dir", dir)...); !strings.Contains(said, want) {
-			t.Errorf("%s says %q, want %q", args, said, want)
+		snap, dir := *lease().Load(), t.TempDir()
+		snap.Claims = []status.Claim{{Name: "VI_1", Phase: status.Held, Next: c.next}}
+		serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
+		if _, _, said := solovip(t, append(strings.Fields(c.args), "--run-dir", dir)...); !strings.Contains(said, c.want) {
+			t.Errorf("%s says %q, want %q", c.args, said, c.want)
 		}
 	}
 }

@@ -131,6 +131,12 @@ func witnessText(s control.WitnessSnapshot) string {
 	out.WriteString("\n")
 	_ = members.Flush()
 	for _, c := range s.Clusters {
+		if c.Failover != nil {
+			if of := s.Of(c); of != "" {
+				fmt.Fprintf(&out, "\nVIPs%s:", of)
+			}
+			fmt.Fprintf(&out, "\n%v\n", c.Failover)
+		}
 		if note := c.Formats.Note(); note != "" {
 			fmt.Fprintf(&out, "\nupgrade%s: %s\n", s.Of(c), note)
 		}

@@ -9,7 +9,13 @@ func (s scrape) site(w control.WitnessSnapshot) {
 	served := s.gauge("solovip_witness_cluster_served", "Whether the witness takes part in the cluster: 1 or 0.", "cluster", "id")
 	alive := s.gauge("solovip_witness_member_alive", "Whether the witness finds the member of the cluster alive: 1 or 0.", "cluster", "id", "member")
 	judged := s.judgements("cluster", "id")
+	ready := s.gauge("solovip_witness_failover_ready",
+		"Whether a backup of the cluster would serve each VIP if its holder failed now: 1 or 0. Only if the nodes' reports tell.",
+		"cluster", "id")
 	for _, c := range w.Clusters {
+		if c.Failover != nil {
+			ready(one(c.Failover.Ready), c.Name, c.ID)
+		}
 		served(one(c.Trouble == ""), c.Name, c.ID)
 		if c.Trouble == "" { // else the witness knows nothing of it
 			judged(c.Judgement, c.Name, c.ID)

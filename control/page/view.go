@@ -296,6 +296,7 @@ func ofWitness(s control.WitnessSnapshot, events []status.Event, now time.Time) 
 	var tracks []track
 	for _, cluster := range s.Clusters {
 		of := s.Of(cluster)
+		v.Failover = v.Failover.Worse(cluster.Failover)
 		if note := cluster.Formats.Note(); note != "" {
 			v.Notes = append(v.Notes, "Upgrade"+of+": "+note+".")
 		}

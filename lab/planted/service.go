@@ -11,7 +11,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/preemption.go", `case s.unshownLink(holder.Name) != "":`, "case false:"},
 	}, "TestSimHolderWithADeadPortHandsOver"},
 	{"an old result counts as a proof", sim.Live, []Edit{
-		{"node/rehearsal.go", "case now.Sub(last.at) > limit:", "case now.Sub(last.at) > 100*limit:"},
+		{"node/rehearsal.go", "case now.Sub(r.at) > limit:", "case now.Sub(r.at) > 100*limit:"},
 	}, "TestSimOKMeansRehearsed"},
 	{"nobody asks after a lapse", sim.Live, []Edit{
 		{"node/vacancy.go", "return s.vacancy.dropped != 0 || !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)", "return false"},
@@ -71,6 +71,15 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
 		{"internal/core/backoff/backoff.go", "min(Pause(s.retries), AfterTake)", "AfterTake"},
 	}, "TestSimLastNodeIsMerelyLate"},
+	{"priorities count only by adverts", sim.Live, []Edit{
+		{"node/evidence.go", " || s.outranksByReports()", ""},
+	}, "TestSimWhoServesInSomeRows"},
+	{"the successor is chosen by its priority alone", sim.Live, []Edit{
+		{"internal/core/readiness/rank.go", "return cmp.Compare(r.class(b), r.class(a))", "return 0"},
+	}, "TestSimWhoServes"},
+	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
+		{"node/checks.go", "t.Fall < 2", "t.Fall < 1"},
+	}, "TestSimWhenAPriorityMovesTheVIP"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},

@@ -38,6 +38,7 @@ type daemon struct {
 	reloads int
 
 	placer *placer.Placer
+	tests  hostTests
 
 	holds    []bool           // by claim: the addresses were added
 	fenced   []fencing.Result // by claim: how far an uncleared fencing has come; empty: there is none
@@ -316,6 +317,7 @@ func (d *daemon) poll() {
 			d.host.disk.Pass(d.host.boot().Sub(d.began))
 		}
 		d.host.overstays()
+		d.testHost()
 		seeRole(d)
 		tendData(d)
 		if d.runs() && d.host.world.tended && (d.strange || d.parted || d.host.owesTheGone()) {

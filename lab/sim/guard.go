@@ -81,6 +81,10 @@ func (d *daemon) startGuards(a node.StartGuards) {
 	d.after(h.world.upTo(guardStart), func() {
 		switch {
 		case g.life != life:
+		case claim == 0 && h.impaired.startFails():
+			g.ready = false
+			d.ailing[claim] = true
+			d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errNotStarted})
 		case a.Before && h.trouble.promotionFails:
 			d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errNotPromoted, Before: true})
 		default:

@@ -60,6 +60,7 @@ type Host struct {
 
 	security []security // by claim
 
+	impaired    impairments
 	foundedAnew bool // see excuseFounder
 }
 

@@ -50,7 +50,7 @@ const leastLatency = 50 * time.Microsecond
 // passes reports whether a message of the kind gets from one member to another.
 func (w *World) passes(from, to int, k Kind) bool {
 	l := &w.net.links[from][to]
-	if l.cut[k] {
+	if l.cut[k] || !w.portsWork(from, to, k) {
 		return false
 	}
 	if k == Etcd {

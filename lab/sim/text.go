@@ -79,7 +79,7 @@ func (s Shape) loaded(set Setting) Setting {
 // text returns the host's file.
 func (h *Host) text() string {
 	s := h.world.Shape
-	blocks := []string{s.clusterText(h.file), s.fencingText(), "vrrp_script " + scriptName + " {\n script /bin/check\n}\n"}
+	blocks := []string{s.clusterText(h.file), s.fencingText(), h.world.site.scriptText()}
 	for claim := range s.Claims {
 		if !h.without[claim] {
 			blocks = append(blocks, h.claimText(claim), h.guardText(claim))
@@ -158,6 +158,7 @@ func (h *Host) claimText(claim int) string {
 		names = append(names, name)
 		fmt.Fprintf(&b, "vrrp_instance %s {\n interface %s\n version 3\n virtual_router_id %d\n priority %d\n advert_int %v\n mcast_dst_ip 224.0.0.%d\n",
 			name, linkName, vrid(claim, i), s.priority(claim, h.number), h.file.Advert.Seconds(), 18+h.revision[claim]%200)
+		b.WriteString(h.world.site.instanceLines())
 		fmt.Fprintf(&b, " virtual_ipaddress {\n  %v\n }\n track_script {\n  %s weight %d\n }\n}\n", vip.Prefix, scriptName, c.Weight)
 	}
 	if c.Group {

@@ -22,10 +22,17 @@ type voter struct {
 	file   file
 	disk   restart.Disk
 	began  time.Time // when the present run began
+
+	reports map[string]lastReport // by member, for its status
+}
+
+type lastReport struct {
+	arbiter.Report
+	at time.Duration
 }
 
 func newVoter(w *World) *voter {
-	return &voter{world: w, clock: clock{first: time.Hour, ppm: w.rate()}}
+	return &voter{world: w, clock: clock{first: time.Hour, ppm: w.rate()}, reports: map[string]lastReport{}}
 }
 
 func (v *voter) start() {
@@ -101,6 +108,7 @@ func (v *voter) talks() *membership { return &v.mesh }
 func (v *voter) notices(string, bool) {}
 
 func (v *voter) heard(r arbiter.Report, by arbiter.Path) {
+	v.reports[r.Node] = lastReport{r, v.world.Now}
 	v.keeper.Heard(v.now(), r, by)
 	v.settle()
 }

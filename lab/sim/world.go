@@ -50,6 +50,7 @@ type World struct {
 	peak        []arbiter.Token            // by claim: the highest token of any holding
 	minted      []map[arbiter.Token]string // by claim: to whom the witness has granted each token
 
+	site    *site // nil: the daemons do not test their hosts
 	excused excuses
 	outages int // how many excused outages last now
 }

@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/node"
+)
+
+// To hold a claim is not to serve it. This file has what keeps a host from serving the first claim, and the tests by which its daemon
+// finds that out.
+
+// site describes the clients' network, and the parts of the file that decide on preemption.
+type site struct {
+	Router       bool // there is a router to ask
+	MeshOnLink   bool // the nodes have a path of the mesh on that network
+	NoPreempt    bool
+	PreemptDelay time.Duration
+	Fall         int // of the tracked script
+}
+
+// impairments are what keeps a host from serving, besides its tracked script.
+type impairments struct {
+	DeadPort   bool // its port to the clients forwards nothing
+	Policed    bool // the router drops its ARP requests, and nothing else
+	LacksRoute bool
+	StartFails bool                    // its guarded service cannot be started, which no test shows beforehand
+	Found      map[readiness.Code]bool // whether a part of the daemon finds this
+}
+
+var errNotStarted = errors.New("exit status 1")
+
+// hostTests is what a daemon has last told its node about the host.
+type hostTests struct {
+	told      []node.Event
+	linkWorks time.Time // when the router last answered
+	scriptRan time.Time
+}
+
+// silentAfter is how long the link test needs to call a target silent.
+const silentAfter = 1200 * time.Millisecond
+
+// instanceLines returns the site's lines for each vrrp_instance.
+func (s *site) instanceLines() string {
+	switch {
+	case s == nil:
+		return ""
+	case s.NoPreempt:
+		return " nopreempt\n"
+	}
+	return fmt.Sprintf(" preempt_delay %v\n", s.PreemptDelay.Seconds())
+}
+
+// scriptText returns the block of the tracked script.
+func (s *site) scriptText() string {
+	fall := 1
+	if s != nil {
+		fall = max(fall, s.Fall)
+	}
+	return fmt.Sprintf("vrrp_script %s {\n script /bin/check\n fall %d\n}\n", scriptName, fall)
+}
+
+// portsWork reports whether traffic of this kind can pass the ports of two members.
+func (w *World) portsWork(from, to int, k Kind) bool {
+	dead := func(i int) bool { return i < len(w.Hosts) && w.Hosts[i].impaired.DeadPort }
+	return k != VRRP || (!dead(from) && !dead(to))
+}
+
+// finds reports whether the daemon finds something that has this meaning on a holder.
+func (i impairments) finds(meaning readiness.OnHolder) bool {
+	for code, found := range i.Found {
+		if found && readiness.Table[code].OnHolder == meaning {
+			return true
+		}
+	}
+	return false
+}
+
+// startFails reports whether the guarded service would not start. A running one goes on.
+func (i impairments) startFails() bool { return i.StartFails || i.finds(readiness.Harmless) }
+
+// losesClients reports whether clients get nothing even from a service that runs.
+func (i impairments) losesClients() bool {
+	return i.DeadPort || i.LacksRoute || i.finds(readiness.HandsOver)
+}
+
+// testHost tells the node what the daemon's tests of its host find.
+func (d *daemon) testHost() {
+	h := d.host
+	if h.world.site == nil {
+		return
+	}
+	lacking := node.Lacking{Claim: h.claimName(0)}
+	if h.impaired.LacksRoute {
+		lacking.What = "the route to 10.8.0.0/24"
+	}
+	results := []node.Event{d.askRouter(), d.neighbours(), lacking}
+	for _, code := range slices.Sorted(maps.Keys(h.impaired.Found)) {
+		found := node.Findings{Code: string(code)}
+		if h.impaired.Found[code] {
+			found.Subjects = map[string]string{h.claimName(0): "something"}
+		}
+		results = append(results, found)
+	}
+	if !reflect.DeepEqual(results, d.tests.told) {
+		d.tests.told = results
+		for _, result := range results {
+			d.step(result)
+		}
+	}
+	if !h.scriptDown && h.boot().Sub(d.tests.scriptRan) >= time.Second {
+		d.tests.scriptRan = h.boot()
+		d.step(node.Passed{Tracker: node.Tracker{Name: scriptName}, Began: h.boot()})
+	}
+}
+
+func (d *daemon) askRouter() node.Targets {
+	h := d.host
+	if !h.world.site.Router {
+		return nil
+	}
+	router := node.Target{Address: netip.AddrFrom4([4]byte{10, 0, 0, 1}), Interface: linkName, Claims: map[string]bool{h.claimName(0): true}}
+	answers := !h.impaired.DeadPort && !h.impaired.Policed
+	if answers || d.tests.linkWorks.IsZero() {
+		d.tests.linkWorks = h.boot()
+	}
+	if answers {
+		router.State = node.TargetAnswers
+	} else if h.boot().Sub(d.tests.linkWorks) >= silentAfter {
+		router.State = node.TargetSilent
+		router.Answered = d.tests.linkWorks
+	}
+	return node.Targets{router}
+}
+
+func (d *daemon) neighbours() node.Neighbours {
+	h, w := d.host, d.host.world
+	var names []string
+	for _, o := range w.Hosts {
+		if w.site.MeshOnLink && o != h && o.daemon != nil && w.portsWork(h.number, o.number, VRRP) {
+			names = append(names, o.Name)
+		}
+	}
+	return node.Neighbours{linkName: names}
+}

@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/status"
+)
+
+// These are for the stories that ask whether a client is served.
+type (
+	Site        = site
+	Impairments = impairments
+)
+
+// UseSite has the daemons test their hosts. Call it before they start.
+func (w *World) UseSite(s Site) { w.site = &s }
+
+// Impair changes what keeps the host from serving.
+func (h *Host) Impair(change func(*Impairments)) {
+	if h.impaired.Found == nil {
+		h.impaired.Found = map[readiness.Code]bool{}
+	}
+	change(&h.impaired)
+	h.world.note("%s is impaired by %+v", h.Name, h.impaired)
+	h.world.look()
+}
+
+// LackVIP takes the second instance of the sync group out of the host's file, or puts it back.
+func (h *Host) LackVIP(lacks bool) {
+	h.slim = lacks
+	h.reload()
+}
+
+// SetStandby has the operator begin or end standby mode.
+func (h *Host) SetStandby(on bool) { h.setStandby(on) }
+
+// Resume has the operator say that the guarded service is repaired.
+func (h *Host) Resume() { h.daemon.step(node.PauseGuards{Name: h.claimName(0)}) }
+
+// ServesClients reports whether a client of the first claim gets all that it needs from this host.
+func (h *Host) ServesClients() bool {
+	running := h.world.Shape.Claims[0].Alone || (h.runsGuard(0) && h.guards[0].ready)
+	return h.answers(0) && running && !h.scriptDown && !h.slim && !h.impaired.losesClients()
+}
+
+// CouldServe reports whether that would be so if the host got the claim now.
+func (h *Host) CouldServe() bool {
+	willing := h.daemon != nil && !h.standby
+	return willing && !h.scriptDown && !h.slim && !h.impaired.losesClients() && !h.impaired.startFails()
+}
+
+// WitnessStatus returns what the witness makes of the nodes' reports.
+func (w *World) WitnessStatus() (status.Judgement, *status.Failover) {
+	var all []status.Heard
+	for _, h := range w.Hosts {
+		last := w.voter.reports[h.Name]
+		all = append(all, status.Heard{Report: last.Sorted(), Fresh: w.Now-last.at < time.Second})
+	}
+	return diagnose.Survey(all)
+}
+
+// FailUnconfirmed makes the runs of the tracked script fail, but not yet so often that its state changes.
+func (h *Host) FailUnconfirmed() { h.scriptDown = true }
