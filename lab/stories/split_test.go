@@ -30,7 +30,8 @@ func TestSplitOnARealNode(t *testing.T) {
 	out := answer.Text
 	t.Log(out)
 	rest := out
-	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "held by NOBODY", "\nover after 15", "\n--- after\n"} {
+	inOrder := []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "held by NOBODY", "\nover after 15", "\n--- after\n"}
+	for _, want := range inOrder {
 		at := strings.Index(rest, want)
 		if at < 0 {
 			t.Fatalf("%q does not come, or not in its place, in\n%s", want, out)
