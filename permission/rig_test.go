@@ -63,21 +63,28 @@ type site struct {
 	disk     func(*permission.Restored)
 }
 
-// rig runs one Keeper with the claim "web". It plays the disk and the etcd, and the test plays the other members.
+// rig runs one Keeper with the claim "web". It plays the disk, the etcd and the bucket, and the test plays the other members.
 type rig struct {
 	*permission.Keeper
-	t   *testing.T
-	web *permission.Claim
-	now time.Time
+	t    *testing.T
+	web  *permission.Claim
+	db   *permission.Claim // nil until a story begins it
+	now  time.Time
+	self string
 
 	reports map[string]*arbiter.Report // of the members that are heard
 	votes   map[string]bool            // the members that give each vote that they are asked for
 	holding bool                       // "web" is renewed at each tick
+	habits  []step                     // what else happens at each tick
+
+	inquiry permission.Inquiry
 
 	etcd       tinyetcd.Records
 	etcdAway   bool
+	etcdLag    time.Duration
 	diskStalls bool
 	diskErr    error
+	store      objectStore
 
 	actions []permission.Action // all so far
 	pending []permission.Action // those without a result
@@ -113,6 +120,7 @@ func (s site) prepare(t *testing.T) *rig {
 		t.Fatal(err)
 	}
 	r.Keeper = keeper
+	r.self = self.Name
 	r.web = r.Begin("web")
 	return r
 }
@@ -182,6 +190,7 @@ func (r *rig) holds() {
 func (r *rig) run(length time.Duration) {
 	for range length / tick {
 		r.now = r.now.Add(tick)
+		do(r.habits...)(r)
 		for _, name := range slices.Sorted(maps.Keys(r.reports)) {
 			r.hear(name)
 		}
@@ -215,6 +224,8 @@ func (r *rig) answer() {
 			}
 		case permission.AskWitness:
 			r.swap(a.Operation)
+		case permission.AskBucket:
+			r.serve(a)
 		default:
 			r.write(action)
 		}
@@ -226,6 +237,7 @@ func (r *rig) swap(op witness.Operation) {
 		r.WitnessDone(r.now, op.ID, witness.Outcome{}, errEtcd, true)
 		return
 	}
+	r.now = r.now.Add(r.etcdLag)
 	done := r.etcd.Fits(op.Swap)
 	if done && op.Swap.Writes() {
 		r.etcd.Write(op.Swap)
