@@ -42,8 +42,9 @@ type Claim struct {
 
 // Begin starts to keep the permission for a claim. At first there is none.
 func (k *Keeper) Begin(name string) *Claim {
-	c := &Claim{k: k, name: name, tokens: k.tokensOf(name)}
+	c := &Claim{k: k, name: name}
 	k.claims[name], k.away = c, nil
+	c.tokens = k.tokensOf(name) // not earlier: the limit on the names spares only a claim that is known
 	for _, s := range k.sources {
 		c.permits = append(c.permits, s.Begin(name))
 	}
