@@ -194,5 +194,7 @@ func (s sight) futileChecks() *diagnose.FutileChecks {
 		return nil
 	}
 	checks := strings.Join(slices.Sorted(maps.Keys(names)), " and ")
-	return &diagnose.FutileChecks{Checks: checks, Obstacle: obstacle, Priority: lowest, Backup: backup.Name, BackupPriority: backup.Priority}
+	return &diagnose.FutileChecks{
+		Checks: checks, Obstacle: obstacle, Priority: lowest, Backup: backup.Name, BackupPriority: backup.Priority,
+	}
 }

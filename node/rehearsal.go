@@ -84,9 +84,11 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 	oldest := now
 	for _, check := range n.rehearsal.checks {
 		last := n.rehearsal.results[check]
-		switch failure := last.failure(now, check); {
-		case failure.Why != "":
-			failed = failure
+		switch found := last.finding(now); {
+		case found.Code == readiness.RehearsalStale:
+			failed = diagnose.Failure{Why: found.String(), Next: "journalctl -u solovip; if it lasts: systemctl restart solovip"}
+		case found.Code != "":
+			failed = diagnose.Failure{Why: found.String(), Next: last.Next}
 		case last.Skipped || last.Err != nil:
 			sum.Unchecked = append(sum.Unchecked, check)
 		case last.at.Before(oldest):
@@ -105,33 +107,35 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 	return sum, failed
 }
 
-// failure returns why a check counts as failed; zero: it does not.
-func (r result) failure(now time.Time, check arbiter.Check) diagnose.Failure {
+// isStale reports whether the result is too old to prove anything.
+func (r result) isStale(now time.Time) bool {
 	limit := staleAfter
-	if check == arbiter.CheckDisk {
+	if r.Check == arbiter.CheckDisk {
 		limit = diskStaleAfter
 	}
+	return now.Sub(r.at) > limit
+}
+
+// finding returns why a check counts as failed; zero: it does not.
+func (r result) finding(now time.Time) readiness.Finding {
 	switch {
-	case now.Sub(r.at) > limit:
-		const next = "journalctl -u solovip; if it lasts: systemctl restart solovip"
-		return diagnose.Failure{Why: fmt.Sprintf("its check of the %s has stopped running", check), Next: next}
-	case r.failures > 1:
-		return diagnose.Failure{Why: r.Err.Error(), Next: r.Next}
+	case r.isStale(now):
+		return readiness.Found(readiness.RehearsalStale, string(r.Check))
+	case r.failures < 2:
+		return readiness.Finding{}
+	case r.Check == arbiter.CheckVoters:
+		return readiness.Found(readiness.VoterLate, r.Err.Error())
 	}
-	return diagnose.Failure{}
+	return readiness.Found(readiness.RehearsalFails, r.Err.Error())
 }
 
 // rehearsalFindings returns the failed checks that concern all claims.
 func (n *Node) rehearsalFindings(now time.Time) (all []readiness.Finding) {
 	unitsAreNamed := n.found[readiness.UnitMasked] != nil || n.found[readiness.UnitNotLoaded] != nil
 	for _, check := range n.rehearsal.checks {
-		switch why := n.rehearsal.results[check].failure(now, check).Why; {
-		case why == "":
-		case check == arbiter.CheckUnits && unitsAreNamed: // one masked unit must not stop the failback of every claim
-		case check == arbiter.CheckVoters:
-			all = append(all, readiness.Found(readiness.VoterLate, why))
-		default:
-			all = append(all, readiness.Found(readiness.RehearsalFails, why))
+		toldByClaim := check == arbiter.CheckUnits && unitsAreNamed // one masked unit must not stop the failback of every claim
+		if found := n.rehearsal.results[check].finding(now); found.Code != "" && !toldByClaim {
+			all = append(all, found)
 		}
 	}
 	return all

@@ -178,7 +178,8 @@ func (s sight) report() arbiter.ClaimReport {
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
 		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
 		Lacks: s.lacks(), Lowered: s.lowered(),
-		Findings: readiness.Encode(s.findings()), Confirmed: s.failureConfirmed(), NoPreempt: !s.mayPreempt(), LastResort: s.lastResort(why),
+		Findings: readiness.Encode(s.findings()), Confirmed: s.failureConfirmed(),
+		NoPreempt: !s.mayPreempt(), LastResort: s.lastResort(why),
 	}
 	if s.is(Held) {
 		r.Since = shownSince(s.claim).UnixMilli()

@@ -260,7 +260,8 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 func (s *services) failed(now time.Time, m *service.Machine, early bool) (gaveUp bool) {
 	failures, why := m.Failures()
 	if early {
-		s.c.backoff.Fail(now, backoff.Failure{Cause: backoff.EarlyGuard, Why: "a guard that comes before the address has failed (" + why + ")"})
+		why = "a guard that comes before the address has failed (" + why + ")"
+		s.c.backoff.Fail(now, backoff.Failure{Cause: backoff.EarlyGuard, Why: why})
 	}
 	if tries := s.c.cfg.GuardTries; tries > 0 && (early || failures >= tries) && s.c.at(now).others() == backoff.Serving {
 		s.giveUp(now, m)

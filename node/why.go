@@ -198,6 +198,9 @@ func (s sight) change() arbiter.Reason {
 		if !s.agreed(vrrp.StateBackup) {
 			return arbiter.Because(arbiter.ReasonOther, "the instances have to be BACKUP: "+s.state().String())
 		}
+		if why := keepsAway(s); why != "" && s.restraint() != byOperator {
+			return arbiter.Because(arbiter.ReasonOther, "a repair: "+why)
+		}
 		if v.Peer != "" {
 			return arbiter.Because(arbiter.ReasonOther, v.Peer+" has to hand it over, or to be unreachable until its permission expires")
 		}

@@ -109,7 +109,8 @@ func standbyCommand() *cli.Command {
 			on := c.Args().First() == "on"
 			if on {
 				s, _ := snapshot(c) // if the daemon does not answer, the command itself says so
-				if err := confirm(c, "This node hands over all its VIPs, and takes none until 'solovip standby off'."+standbyWarning(s)); err != nil {
+				const question = "This node hands over all its VIPs, and takes none until 'solovip standby off'."
+				if err := confirm(c, question+standbyWarning(s)); err != nil {
 					return err
 				}
 			}

@@ -65,9 +65,11 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"internal/core/service", "internal/core/backoff status"},
 	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
-	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status vrrp witness"},
-	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant internal/core/readiness " +
-		"internal/core/service internal/format internal/shellword internal/succession permission status vrrp witness"},
+	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status " +
+		"vrrp witness"},
+	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant " +
+		"internal/core/readiness internal/core/service internal/format internal/shellword internal/succession " +
+		"permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.
@@ -122,7 +124,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status/history", "fencing fencing/ledger internal/format internal/linelog status"},
 
 	// The executor, which the daemon and the simulators share.
-	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/grant internal/succession node node/settings permission vrrp vrrp/vip"}, // with the decision at a restart, and the witness's voter
+	// With the decision at a restart, and the witness's voter.
+	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/grant internal/succession node node/settings " +
+		"permission vrrp vrrp/vip"},
 
 	// Tools for tests and the lab.
 	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness " + // settings, releases, stores
@@ -136,7 +140,14 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
 	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
-	{"internal/command/", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/metrics control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/core/diagnose internal/adapter/ internal/boottime internal/bucket internal/daemon/ internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/journal internal/latest internal/mail internal/outlet internal/own internal/repeats internal/smallpages internal/wait lvs lvs/ipvs lvs/settings mesh node node/guardian node/launch node/settings permission status status/history vrrp/vip witness witness/etcd witness/server"}, // what commands do besides running a node
+	// What commands do besides running a node.
+	{"internal/command/", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/metrics " +
+		"control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac " +
+		"internal/core/diagnose internal/adapter/ internal/boottime internal/bucket internal/daemon/ " +
+		"internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/journal " +
+		"internal/latest internal/mail internal/outlet internal/own internal/repeats internal/smallpages " +
+		"internal/wait lvs lvs/ipvs lvs/settings mesh node node/guardian node/launch node/settings permission " +
+		"status status/history vrrp/vip witness witness/etcd witness/server"},
 	{"node/daemon", "arbiter config control fencing/guard internal/boottime internal/command/ internal/daemon/ internal/executor/ internal/lanes internal/latest internal/own internal/shellword internal/wait node node/guardian node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
@@ -148,8 +159,12 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/split", ""},
 	{"lab/netns", "health internal/boottime internal/testing/ lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
-	{"lab/sim", "arbiter config fencing health holding holding/placer internal/core/diagnose internal/core/readiness internal/bucket internal/core/grant internal/executor/ internal/format internal/testing/ mesh/fresh node node/settings permission status vrrp vrrp/vip witness"}, // with the daemon's own executor and placer
-	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node node/settings permission vrrp witness"},                                                                  // as the simulator
+	// With the daemon's own executor and placer.
+	{"lab/sim", "arbiter config fencing health holding holding/placer internal/core/diagnose internal/core/readiness internal/bucket internal/core/grant internal/executor/ internal/format internal/testing/ mesh/fresh node " +
+		"node/settings permission status vrrp vrrp/vip witness"},
+	// As the simulator.
+	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node " +
+		"node/settings permission vrrp witness"},
 	{"lab/planted", "lab/sim"},
 	{"lab/report", "lab/netns lab/scenario lab/verify"},
 	{"lab/turns", ""},
@@ -160,7 +175,10 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/stories", ""},
 	{"deploy", ""},
 
-	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger fencing/selftest health internal/core/readiness internal/command/ internal/filewatch internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch node/settings status status/history witness"},
+	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing " +
+		"fencing/ledger fencing/selftest health internal/core/readiness internal/command/ internal/filewatch " +
+		"internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch " +
+		"node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

@@ -11,7 +11,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/preemption.go", `case s.unshownLink(holder.Name) != "":`, "case false:"},
 	}, "TestSimHolderWithADeadPortHandsOver"},
 	{"an old result counts as a proof", sim.Live, []Edit{
-		{"node/rehearsal.go", "case now.Sub(r.at) > limit:", "case now.Sub(r.at) > 100*limit:"},
+		{"node/rehearsal.go", "return now.Sub(r.at) > limit", "return now.Sub(r.at) > 100*limit"},
 	}, "TestSimOKMeansRehearsed"},
 	{"nobody asks after a lapse", sim.Live, []Edit{
 		{"node/vacancy.go", "return s.vacancy.dropped != 0 || !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)", "return false"},

@@ -107,9 +107,9 @@ func TestSimMovesBackOffIfTheServiceFailsEverywhere(t *testing.T) {
 	moves := 0
 	for end := s.Now + 5*time.Minute; s.Now < end; moves++ {
 		s.someoneHolds(5 * time.Second)
-		s.crashLoop(s.Holders(0)[0], time.Minute)
+		s.crashLoop(s.Holders(0)[0], 3*time.Minute)
 	}
-	if moves > 25 {
+	if moves > 10 {
 		t.Errorf("%d moves in five minutes", moves)
 	}
 }

@@ -118,7 +118,7 @@ func (w *World) excuseFounder(h *Host) {
 		lasted := w.Now - alone
 		w.excused.add(excuseMisled, excuseUse{longest: lasted})
 		if lasted > misledOverlap {
-			w.problem(OneHolder, "%s holds beside another node for %v, which is too long for the excuse that %s", h.Name, lasted, excuseMisled)
+			w.problem(OneHolder, "%s is a second holder for %v, which is too long for the excuse that %s", h.Name, lasted, excuseMisled)
 		}
 		if h.foundedAnew {
 			w.After(pollEvery, watch)

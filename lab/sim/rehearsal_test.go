@@ -58,7 +58,7 @@ func TestSimOKMeansRehearsed(t *testing.T) {
 	})
 }
 
-// A backup whose check fails would take the VIP, but nothing shows that it would serve. A positive weight may be meant that way.
+// A backup whose check fails would take the VIP, but nothing shows that it would serve. The check has passed on both nodes.
 func TestSimBackupWithAFailedCheck(t *testing.T) {
 	for _, c := range []struct {
 		weight     int
@@ -66,7 +66,7 @@ func TestSimBackupWithAFailedCheck(t *testing.T) {
 		line, stop string
 	}{
 		{-20, health.Degraded, "NOT ready: on n2 script check is down (-20)", "because on n2 script check is down (-20)"},
-		{20, health.OK, "failover ready", "on n2 script check is down (its +20 is not added). If that is normal"},
+		{20, health.Degraded, "NOT ready: on n2 script check is down (its +20", "because on n2 script check is down (its +20"},
 	} {
 		eachWeighted(t, permitting, c.weight, func(s stage, n1, n2 *sim.Host) {
 			n2.Script(false)
@@ -96,7 +96,8 @@ func TestSimHolderWithAFailedCheckIsNotOK(t *testing.T) {
 			s.steady(10*time.Second, "n1")
 			for _, h := range s.Hosts {
 				is, _ := h.Status()
-				if is.Verdict != health.Degraded || !strings.HasSuffix(is.Why, "while n2 passes its checks") || !strings.HasSuffix(is.Problems[0].Next, "solovip handover VI_1") {
+				namesBackup := strings.HasSuffix(is.Why, "while n2 passes its checks")
+				if is.Verdict != health.Down || !namesBackup || !strings.HasSuffix(is.Problems[0].Next, "solovip handover VI_1") {
 					t.Errorf("weight %d: %s says %v: %+v", weight, h.Name, is.Verdict, is.Problems)
 				}
 			}

@@ -280,7 +280,8 @@ func TestSimWhoServes(t *testing.T) {
 	for name, a := range ailments {
 		t.Run(name, func(t *testing.T) { playRows(t, a, 0, 1) })
 	}
-	for _, code := range []readiness.Code{readiness.UnitNotLoaded, readiness.ServiceUnknown, readiness.RoleWarns, readiness.RehearsalFails} {
+	likeMasked := []readiness.Code{readiness.UnitNotLoaded, readiness.ServiceUnknown, readiness.RoleWarns, readiness.RehearsalFails}
+	for _, code := range likeMasked {
 		t.Run(string(code), func(t *testing.T) { playRows(t, finding(code), 0, 7) })
 	}
 }

@@ -125,7 +125,7 @@ func (d *daemon) askRouter() node.Targets {
 	if !h.world.site.Router {
 		return nil
 	}
-	router := node.Target{Address: netip.AddrFrom4([4]byte{10, 0, 0, 1}), Interface: linkName, Claims: map[string]bool{h.claimName(0): true}}
+	router := node.Target{Address: netip.MustParseAddr("10.0.0.1"), Interface: linkName, Claims: map[string]bool{h.claimName(0): true}}
 	answers := !h.impaired.DeadPort && !h.impaired.Policed
 	if answers || d.tests.linkWorks.IsZero() {
 		d.tests.linkWorks = h.boot()

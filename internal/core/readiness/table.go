@@ -34,6 +34,7 @@ const (
 	MissingPart    Code = "missing-part"
 	MissingVIP     Code = "missing-vip"
 	RehearsalFails Code = "rehearsal-fails"
+	RehearsalStale Code = "rehearsal-stale"
 	VoterLate      Code = "voter-late"
 	ServiceFailed  Code = "service-failed"
 	TakeFailed     Code = "take-failed"
@@ -66,7 +67,10 @@ type Row struct {
 //nolint:gochecknoglobals // a table
 var Table = map[Code]Row{
 	DeadLink: {Level: Broken, Refuses: true, Text: "{2} does not answer on {1}, but answers {3}"},
-	DeafLink: {Level: Broken, Refuses: true, Text: "{2} has stopped answering on {1}, and the peer {3} became unreachable at the same time"},
+	DeafLink: {
+		Level: Broken, Refuses: true,
+		Text: "{2} has stopped answering on {1}, and the peer {3} became unreachable at the same time",
+	},
 
 	UnitMasked:    {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "its guarded unit {1} is masked"},
 	UnitNotLoaded: {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "systemd cannot load its guarded unit {1}"},
@@ -84,10 +88,11 @@ var Table = map[Code]Row{
 	},
 	TakeFailed: {Level: Unproven, OnHolder: Harmless, Text: "{1}"},
 
-	VoterLate:     {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
-	CheckFails:    {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
-	TrackerLowers: {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
-	BonusMissing:  {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
+	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its check of the {1} has stopped running"},
+	VoterLate:      {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
+	CheckFails:     {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
+	TrackerLowers:  {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
+	BonusMissing:   {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 }
 
 // row returns what the code means. A code of a later release moves nothing, but nobody counts on that node.
