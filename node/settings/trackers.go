@@ -48,15 +48,7 @@ func (s *Settings) tracks(claim string, in config.Instance) []node.Track {
 			if of.kind != node.Interface && !s.follow(Tracker{Tracker: what}, claim) {
 				continue // not configured: keepalived ignores it too, and the configuration has a warning
 			}
-			track := node.Track{Tracker: what, Weight: t.Weight, Reverse: t.Reverse}
-			named := func(c config.Script) bool { return of.kind == node.Script && c.Name == t.Name }
-			if i := slices.IndexFunc(s.Config.Scripts, named); i >= 0 {
-				script := s.Config.Scripts[i]
-				track.Leader = script.Leader
-				track.Fall = script.Fall
-				track.FallTakes = time.Duration(script.Fall) * max(script.Interval, script.Timeout)
-			}
-			all = append(all, track)
+			all = append(all, s.track(what, t))
 		}
 	}
 	for _, group := range in.TrackStatic {
@@ -65,6 +57,23 @@ func (s *Settings) tracks(claim string, in config.Instance) []node.Track {
 		all = append(all, node.Track{Tracker: what})
 	}
 	return all
+}
+
+// track returns an entry of a tracking list, with what the node has to know of its script or process.
+func (s *Settings) track(what node.Tracker, entry config.Track) node.Track {
+	track := node.Track{Tracker: what, Weight: entry.Weight, Reverse: entry.Reverse}
+	switch what.Kind {
+	case node.Script:
+		script, _ := named(s.Config.Scripts, what.Name, func(c config.Script) string { return c.Name })
+		track.Leader = script.Leader
+		track.Fall = script.Fall
+		track.FallTakes = time.Duration(script.Fall) * max(script.Interval, script.Timeout)
+	case node.Process:
+		process, _ := named(s.Config.TrackProcesses, what.Name, func(c config.TrackProcess) string { return c.Name })
+		track.FallTakes = process.DownDelay
+	case node.Interface, node.File, node.BFD, node.Static:
+	}
+	return track
 }
 
 // otherLinks returns the other interfaces that an instance needs. While one of them is down the instance is in FAULT, as

@@ -24,13 +24,14 @@ import (
 type Trackers struct {
 	Tokens Tokens
 
-	bg      *background.Group
-	claims  *executor.Claims
-	host    *hostnet.Host
-	running map[node.Tracker]runningTracker
-	up      map[node.TrackerKind]map[string]bool // last states of scripts, processes and BFD sessions
-	bfd     *bfdspeaker.Speaker
-	files   numberfile.Files
+	bg       *background.Group
+	claims   *executor.Claims
+	host     *hostnet.Host
+	running  map[node.Tracker]runningTracker
+	up       map[node.TrackerKind]map[string]bool // last states of scripts, processes and BFD sessions
+	bfd      *bfdspeaker.Speaker
+	files    numberfile.Files
+	weighted weightedScripts
 }
 
 // New returns Trackers of which none runs.
@@ -52,6 +53,7 @@ type runningTracker struct {
 // continues undisturbed. With keepFiles no file is overwritten: an operator may have taken this node out by it.
 func (tr *Trackers) Configure(keepFiles bool) {
 	trackers, user := tr.claims.Settings().Trackers, tr.claims.Settings().Config.Global.ScriptUser
+	tr.weighted.follow(tr.claims.Settings().Node)
 	wanted := map[node.Tracker]settings.Tracker{}
 	for _, t := range trackers {
 		s := &t.Script

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	bfdspeaker "github.com/solovip/solovip/bfd/speaker"
+	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/repeats"
 	"github.com/solovip/solovip/internal/script"
 	"github.com/solovip/solovip/node"
@@ -91,6 +92,7 @@ func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state h
 	log := repeats.New(tr.bg.Log, "err") // a new cause is logged at once
 	for {
 		env := []string{"SOLOVIP_CLAIM=" + t.Claim, fmt.Sprintf("SOLOVIP_TOKEN=%d", tr.Tokens.token(t.Claim))}
+		began := boottime.Now()
 		err := script.Script{Args: s.Command.Args, User: s.User, Env: env, Bound: true}.Run(ctx, s.Timeout)
 		if ctx.Err() != nil {
 			return
@@ -108,6 +110,9 @@ func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state h
 			}
 			tr.bg.Log.LogAttrs(ctx, slog.LevelInfo, "track script", attrs...)
 			tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
+		}
+		if err == nil && tr.weighted.has(t.Tracker) {
+			tr.bg.Post(node.Passed{Tracker: t.Tracker, Began: began})
 		}
 		select {
 		case <-ticker.C:

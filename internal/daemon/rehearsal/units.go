@@ -1,0 +1,145 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// unitsRest lets the units skip two rounds after a good result. systemd reads the files of an inactive unit at each question.
+const unitsRest = 5 * node.RehearseEvery / 2
+
+// unitsOf returns the claims of each guarded unit.
+func unitsOf(s *settings.Settings) map[string][]string {
+	all := map[string][]string{}
+	for name, c := range s.Claims {
+		for _, guard := range slices.Concat(c.Guards, c.Always) {
+			if guard.Systemd != "" {
+				all[guard.Systemd] = append(all[guard.Systemd], name)
+			}
+		}
+	}
+	return all
+}
+
+// unitState is a unit with its LoadState.
+type unitState struct{ name, load string }
+
+// code returns the finding about the unit; empty: it could be started.
+func (u unitState) code() readiness.Code {
+	switch u.load {
+	case "loaded":
+		return ""
+	case "masked":
+		return readiness.UnitMasked
+	}
+	return readiness.UnitNotLoaded
+}
+
+// unitTest asks systemd whether it could start the guarded units.
+type unitTest struct {
+	ask  func(context.Context, []string) ([]unitState, error)
+	post func(node.Event)
+
+	passed            *plan             // at the last good result
+	due               time.Time         // when that is tested again
+	states            []unitState       // systemd's last answer
+	masked, notLoaded map[string]string // as last posted
+}
+
+// round makes the check if it is due. The findings come first, so that the node does not hold one unit against all claims.
+func (t *unitTest) round(ctx context.Context, p *plan) {
+	if len(p.units) == 0 {
+		t.states = nil
+		t.postFindings(p)
+		return
+	}
+	if p == t.passed && time.Now().Before(t.due) {
+		return
+	}
+	result := t.check(ctx, p)
+	t.postFindings(p)
+	t.post(result)
+	if result.Err == nil {
+		t.passed = p
+		t.due = time.Now().Add(unitsRest)
+	}
+}
+
+// check asks systemd. Without an answer the last one stays valid.
+func (t *unitTest) check(ctx context.Context, p *plan) node.Rehearsed {
+	failed := func(next string, err error) node.Rehearsed {
+		return node.Rehearsed{Check: arbiter.CheckUnits, Err: err, Next: next}
+	}
+	states, err := t.ask(ctx, slices.Sorted(maps.Keys(p.units)))
+	if err != nil {
+		return failed("systemctl status", fmt.Errorf("systemd cannot be asked about its guarded units (%w)", err))
+	}
+	t.states = states
+	for _, u := range states {
+		word := shellword.Quote(u.name)
+		if u.code() == readiness.UnitMasked {
+			return failed("systemctl unmask "+word, fmt.Errorf("its guarded unit %s is masked", u.name))
+		}
+		if u.code() == readiness.UnitNotLoaded {
+			return failed("systemctl status "+word, fmt.Errorf("systemd cannot load its guarded unit %s (%s)", u.name, u.load))
+		}
+	}
+	return node.Rehearsed{Check: arbiter.CheckUnits}
+}
+
+func (t *unitTest) postFindings(p *plan) {
+	t.masked = t.postChange(p, readiness.UnitMasked, t.masked)
+	t.notLoaded = t.postChange(p, readiness.UnitNotLoaded, t.notLoaded)
+}
+
+// postChange returns the first unit with the code for each claim, and posts that unless it is as before.
+func (t *unitTest) postChange(p *plan, code readiness.Code, before map[string]string) map[string]string {
+	found := map[string]string{}
+	for _, u := range t.states {
+		if u.code() != code {
+			continue
+		}
+		for _, claim := range p.units[u.name] {
+			found[claim] = cmp.Or(found[claim], u.name)
+		}
+	}
+	if !maps.Equal(found, before) {
+		t.post(node.Findings{Code: string(code), Subjects: found})
+	}
+	return found
+}
+
+// loadStates asks systemd about the units.
+func loadStates(ctx context.Context, units []string) ([]unitState, error) {
+	ctx, cancel := wait.Limit{Name: "the time to ask systemd", Time: node.RehearseEvery}.Within(ctx)
+	defer cancel()
+	systemd, err := guarding.SystemdUnits(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer systemd.Close()
+	listed, err := systemd.ListUnitsByNamesContext(ctx, units)
+	if err != nil {
+		return nil, err
+	}
+	states := make([]unitState, len(listed))
+	for i, u := range listed {
+		states[i] = unitState{u.Name, u.LoadState}
+		if len(listed) == len(units) { // systemd answers in the same order, but calls an alias by its unit's name
+			states[i].name = units[i]
+		}
+	}
+	return states, nil
+}
