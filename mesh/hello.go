@@ -143,6 +143,7 @@ func (m *Mesh) judgeHello(l *link, addr netip.Addr, e envelope) (reply []byte) {
 	}
 	used := w.open && m.fails(p, now)
 	a.heard, w.misses, w.adverts, w.untold = now, time.Time{}, time.Time{}, 0
+	a.worked = bothWays(now, v.Said, helloEvery+m.cfg.Interval)
 	w.hear(now)
 	if h.Misses {
 		w.misses = now

@@ -68,6 +68,7 @@ type Path struct {
 	Interface     string // of this host; empty if it is not known
 	Local, Remote netip.Addr
 	Heard         time.Time // boot clock: when the member was last heard by it; zero: never
+	Worked        time.Time // boot clock: when it last worked in both directions; zero: never
 	State         PathState
 
 	// Standby says of an added path that it works, and would carry messages now if the configured one failed. It does not
@@ -84,12 +85,12 @@ func (m *Mesh) Paths() []Path {
 	for _, p := range *m.peers.Load() {
 		all = append(all, Path{
 			Member: p.Name, Interface: m.networks.Configured, Local: m.cfg.Bind.Addr(), Remote: p.Addr,
-			Heard: p.ways.configured, State: p.ways.state(p.ways.configured, now),
+			Heard: p.ways.configured, Worked: p.ways.worked, State: p.ways.state(p.ways.configured, now),
 		})
 		for _, a := range p.ways.added {
 			all = append(all, Path{
 				Member: p.Name, Added: true, Interface: a.link.Interface, Local: a.link.Own.Addr(), Remote: a.to.Addr(),
-				Heard: a.heard, State: p.ways.state(a.heard, now), Standby: p.ways.open && a.works(now),
+				Heard: a.heard, Worked: a.worked, State: p.ways.state(a.heard, now), Standby: p.ways.open && a.works(now),
 			})
 		}
 	}
@@ -109,14 +110,31 @@ type addedPath struct {
 	link  *link
 	to    netip.AddrPort
 	heard time.Time // when a hello last came by it; guarded by Mesh.mu
+
+	worked time.Time // see bothWays; guarded by Mesh.mu
 }
 
 func (a *addedPath) works(now time.Time) bool { return lately(a.heard, now) }
+
+// bothWays returns until when a path has worked in both directions, by a message that has come now. It echoes what this member sent at
+// the time echoed. This member sends once in a period, so an echo that is older shows a loss on the way there.
+func bothWays(now, echoed time.Time, period time.Duration) time.Time {
+	return echoed.Add(min(now.Sub(echoed), period))
+}
+
+// noteEcho notes the echo in a message that has come by the configured path.
+func (w *ways) noteEcho(now, echoed time.Time, period time.Duration) {
+	byDetour := lately(w.misses, now)
+	if at := bothWays(now, echoed, period); at.After(w.worked) && !byDetour {
+		w.worked = at
+	}
+}
 
 // ways is what is known about the paths to a peer. Guarded by Mesh.mu.
 type ways struct {
 	configured time.Time // when it was last heard by the configured path
 	last       time.Time // the same by any path, or through a third member
+	worked     time.Time // see bothWays; of the configured path
 	since      time.Time // since when it has been heard without a gap
 
 	offers []offer // its added networks

@@ -272,3 +272,23 @@ func FuzzParseHello(f *testing.F) {
 		}
 	})
 }
+
+// A host that still hears its peer by a path notices that the peer does not hear it there.
+func TestOneWayPathDoesNotWork(t *testing.T) {
+	t.Parallel()
+	inLab(t, func(t *testing.T, l *lab) {
+		a := newArmed(t, l, map[string][]string{"VI_1": {"eth1"}})
+		a.use(t)
+		awaitWorking := func(want ...bool) {
+			t.Helper()
+			matches := func(p Path, works bool) bool { return lately(p.Worked, boottime.Now()) == works }
+			await.That(t, fmt.Sprint("the paths work: ", want), func() bool {
+				return slices.EqualFunc(a.lb01.do(t, order{Paths: true}).Paths, want, matches)
+			})
+		}
+		awaitWorking(true, true, true)
+		a.lb02.deafen(t, "eth0")
+		a.lb02.deafen(t, "eth2")
+		awaitWorking(false, true, false)
+	})
+}

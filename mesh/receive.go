@@ -94,6 +94,7 @@ func (m *Mesh) open(sealed []byte, addr netip.Addr) (from *peer, e envelope, v f
 		m.mu.Lock()
 		from.ways.configured = boottime.Now()
 		from.ways.hear(from.ways.configured)
+		from.ways.noteEcho(from.ways.configured, v.Said, m.cfg.Interval)
 		m.mu.Unlock()
 	}
 	return from, e, v

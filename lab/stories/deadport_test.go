@@ -42,7 +42,27 @@ func TestDeadPort(t *testing.T) {
 
 	b.sh("sw", "nft add table bridge port; nft add chain bridge port in '{ type filter hook prerouting priority 0; }'; nft add rule bridge port in iifname pn1 drop")
 	b.await(20*time.Second, "n2 serves", func() bool { return n2.has(vip, "") }, n1, n2)
-	allSay(nodes, "DEGRADED: n1: clients may not reach it, because 10.93.0.1 has stopped answering on eth0", "failover NOT ready")
+	allSay(nodes, "DEGRADED: n1: clients may not reach it, because 10.93.0.1 does not answer on eth0", "failover NOT ready")
 	b.sh("sw", "nft delete table bridge port")
 	b.await(30*time.Second, "n1 serves again", func() bool { return n1.has(vip, "") }, n1, n2)
+}
+
+// TestStartWithADeadPort: the router has never answered the preferred node in this run, and that counts against the node.
+func TestStartWithADeadPort(t *testing.T) {
+	t.Parallel()
+	const vip = "10.93.0.100"
+	b := newBench(t, "10.93.0")
+	n1, n2, w1, router := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13), b.machine("r1", 1)
+	nodes := []*machine{n1, n2}
+	b.manage(n1, n2, w1)
+	for _, m := range nodes {
+		typed(m, "ip route add default via "+router.addr)
+	}
+	b.sh("sw", "ip link set pn1 nomaster")
+	startAll("lease", w1, nodes, func(m *machine) string {
+		return oneInstance(vip, map[*machine]int{n1: 150, n2: 100}[m], time.Second)
+	})
+	b.await(time.Minute, "n2 serves", func() bool { return n2.has(vip, "") }, n1, n2)
+	allSay(nodes, "10.93.0.1 does not answer on eth0", "failover NOT ready")
+	b.never(5*time.Second, "the VIP goes to the dead port", func() bool { return n1.has(vip, "") }, n1, n2)
 }

@@ -69,6 +69,10 @@ func (d *daemon) step(ev node.Event) {
 	switch ev := ev.(type) { //nolint:gochecksumtype // only those that a part has to know, too
 	case node.Tracked:
 		d.trackers.Note(ev)
+	case node.PeerReport:
+		d.rehearser.NoteReport(&ev.Report)
+	case node.Advert:
+		d.rehearser.NoteAdvert(ev)
 	case node.AddressSeen:
 		d.prober.Seen(ev)
 	case node.AddressesDone:

@@ -77,7 +77,7 @@ func (d *daemon) housekeep() {
 	d.host.GreetAgain(now)
 	d.host.KeepReturns()
 	d.survey(now)
-	d.rehearser.Follow(d.claims.Settings())
+	d.rehearser.Follow(d.claims.Settings(), d.cluster.Mesh)
 }
 
 const (

@@ -20,6 +20,15 @@ const ndSolicited = 0x40
 //
 // Unlike [Kernel.Probe] it asks as the kernel does. A neighbour that is starting would take a probe for a sign that its address is in use.
 func (k *Kernel) Solicit(ctx context.Context, iface string, from, neighbour netip.Addr, known MAC) (answerer MAC, err error) {
+	return k.solicit(iface, from, neighbour, known, func(int) bool { return ctx.Err() == nil })
+}
+
+// SolicitOnce is like [Kernel.Solicit], but sends one packet, and waits 200 ms at most.
+func (k *Kernel) SolicitOnce(iface string, from, neighbour netip.Addr, known MAC) (answerer MAC, err error) {
+	return k.solicit(iface, from, neighbour, known, func(sent int) bool { return sent == 0 })
+}
+
+func (k *Kernel) solicit(iface string, from, neighbour netip.Addr, known MAC, goesOn func(sent int) bool) (answerer MAC, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("ask for %s on %s: %w", neighbour, iface, err)
@@ -38,9 +47,9 @@ func (k *Kernel) Solicit(ctx context.Context, iface string, from, neighbour neti
 		return MAC{}, err
 	}
 	defer func() { _ = conn.Close() }() // nothing was written that could be lost
-	for ; answerer == (MAC{}) && err == nil && ctx.Err() == nil; known = (MAC{}) {
+	for sent := 0; answerer == (MAC{}) && err == nil && goesOn(sent); sent++ {
 		question := solicitation(mac, from, neighbour)
-		if known != (MAC{}) {
+		if sent == 0 && known != (MAC{}) {
 			question.to = known
 		}
 		if err = k.send(link, question); err == nil {

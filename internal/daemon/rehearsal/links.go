@@ -2,6 +2,8 @@ package rehearsal
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
 	"maps"
 	"net/netip"
 	"slices"
@@ -18,6 +20,7 @@ type links struct {
 	virtual   map[netip.Addr]bool // in a pair of gateways the router is a virtual address, and answers only the backup
 	nodes     map[netip.Addr]bool
 	reference netip.Addr
+	lowest    map[link]claimed
 }
 
 // link is an interface with a family of addresses. For a virtual MAC it is the interface below.
@@ -28,6 +31,7 @@ type link struct {
 
 func linksOf(s *settings.Settings) links {
 	all := links{claims: map[link]map[string]bool{}, virtual: map[netip.Addr]bool{}, nodes: map[netip.Addr]bool{}, reference: s.Config.Fencing.Reference}
+	all.lowest = map[link]claimed{}
 	bases := map[string]string{}
 	for _, in := range s.Instances {
 		for _, l := range in.Links {
@@ -41,12 +45,37 @@ func linksOf(s *settings.Settings) links {
 				all.claims[on] = map[string]bool{}
 			}
 			all.claims[on][name], all.virtual[a.Prefix.Addr()] = true, true
+			all.noteLowest(on, claimed{a.Prefix.Addr(), name})
 		}
 	}
 	for _, m := range s.Node.Members.List {
 		all.nodes[m.Address] = !m.Witness
 	}
 	return all
+}
+
+// claimed is a virtual address with its claim.
+type claimed struct {
+	address netip.Addr
+	claim   string
+}
+
+func (l links) noteLowest(on link, c claimed) {
+	lowest, known := l.lowest[on]
+	if !known || cmp.Or(c.address.Compare(lowest.address), cmp.Compare(c.claim, lowest.claim)) < 0 {
+		l.lowest[on] = c
+	}
+}
+
+// identity returns the address by which the nodes report a target. Many links have fe80::1, and each node may have another name for
+// the interface. So the zone comes from the link's lowest virtual address. It never equals that of release 0.4.0, a MAC address.
+func (l links) identity(q question) netip.Addr {
+	if !q.target.IsLinkLocalUnicast() {
+		return q.target
+	}
+	lowest := l.lowest[q.link]
+	sum := crc32.ChecksumIEEE(append(lowest.address.AsSlice(), lowest.claim...))
+	return q.target.WithZone(fmt.Sprintf("%08x", sum))
 }
 
 // question is a third party on a link, and the address from which this host asks it.

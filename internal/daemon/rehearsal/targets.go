@@ -1,115 +1,63 @@
 package rehearsal
 
 import (
-	"context"
-	"reflect"
-	"slices"
-	"sync"
+	"net/netip"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-const (
-	// askEvery is so short that the status shows a dead port within 2 s.
-	askEvery = 400 * time.Millisecond
-	askFor   = 300 * time.Millisecond // two questions begin within that
-	// inARow is how many rounds have to end alike before a target counts as answering, or as silent.
-	inARow = 3
-	// lookEvery is after how many rounds the routes are looked at again.
-	lookEvery = 75
-)
-
-// linkTest asks the third parties on the links.
-type linkTest struct {
-	*Rehearser
-	from    *plan
-	targets []*target
-	told    node.Targets
-}
+// broadcastsAfterMiss is how many questions go to all stations after one without an answer. The target may have another MAC address
+// now, or drop questions that are sent to it alone.
+const broadcastsAfterMiss = 60
 
 // target is a third party with its last answers.
 type target struct {
 	question
-	mac      vip.MAC // zero: it has never answered
-	answered time.Time
-	streak   int // of answers; negative: of silences
+	identity netip.Addr
+	state    node.TargetState
+	streak   int       // of answers; negative: of silences
+	worked   time.Time // as node.Target.Answered
+
+	mac        vip.MAC // zero: it has never answered
+	broadcasts int     // that are still to come
 }
 
-func (t *linkTest) run() {
-	tick := time.NewTicker(askEvery)
-	defer tick.Stop()
-	for round := 0; ; round++ {
-		if p := t.plan.Load(); p != t.from || round%lookEvery == 0 {
-			t.look(p)
-		}
-		t.ask()
-		now := t.sum()
-		changed := !reflect.DeepEqual(now, t.told)
-		if t.told = now; changed {
-			t.bg.Post(now)
-		}
-		if changed || round%int(node.RehearseEvery/askEvery) == 0 {
-			silent := func(one node.Target) bool { return one.State == node.TargetSilent }
-			t.bg.Post(node.Rehearsed{Check: arbiter.CheckLink, Skipped: len(now) == 0 || slices.ContainsFunc(now, silent)})
-		}
-		select {
-		case <-tick.C:
-		case <-t.bg.Ctx.Done():
-			return
-		}
+// addressee returns where the next question goes; zero: to all stations.
+func (t *target) addressee() vip.MAC {
+	if t.broadcasts > 0 {
+		return vip.MAC{}
+	}
+	return t.mac
+}
+
+// count notes the result of a question. The zero MAC is no answer.
+func (t *target) count(now time.Time, answerer vip.MAC) {
+	if answerer == (vip.MAC{}) {
+		t.streak = min(t.streak, 0) - 1
+		t.broadcasts = broadcastsAfterMiss
+		return
+	}
+	t.streak = max(t.streak, 0) + 1
+	t.broadcasts = max(t.broadcasts-1, 0)
+	t.mac = answerer
+	t.worked = now
+}
+
+// judge sets the state. So many results in a row are needed for a steady one.
+func (t *target) judge(needed int) {
+	switch {
+	case t.streak >= needed:
+		t.state = node.TargetAnswers
+	case t.streak <= -needed:
+		t.state = node.TargetSilent
+	case !t.confirmed(1):
+		t.state = node.TargetUnsteady
 	}
 }
 
-// look finds the targets, and keeps what is known of those that stay.
-func (t *linkTest) look(p *plan) {
-	before := t.targets
-	t.from, t.targets = p, nil
-	for _, q := range p.links.questions() {
-		one := &target{}
-		if i := slices.IndexFunc(before, func(o *target) bool { return o.link == q.link && o.target == q.target }); i >= 0 {
-			one = before[i]
-		}
-		one.question, t.targets = q, append(t.targets, one)
-	}
-}
-
-// ask asks all targets at once. A question that cannot be sent is one without an answer: the clients' packets would not pass either.
-func (t *linkTest) ask() {
-	ctx, cancel := context.WithTimeout(t.bg.Ctx, askFor)
-	defer cancel()
-	var asking sync.WaitGroup
-	for _, one := range t.targets {
-		asking.Go(func() {
-			if mac, _ := t.host.Kernel.Solicit(ctx, one.name, one.from, one.target, one.mac); mac == (vip.MAC{}) {
-				one.streak = min(one.streak, 0) - 1
-			} else {
-				one.mac, one.answered, one.streak = mac, boottime.Now(), max(one.streak, 0)+1
-			}
-		})
-	}
-	asking.Wait()
-}
-
-// sum returns the targets that have ever answered.
-func (t *linkTest) sum() (all node.Targets) {
-	for _, one := range t.targets {
-		is := node.Target{Address: one.target, Interface: one.name, Claims: t.from.links.claims[one.link]}
-		if one.target.IsLinkLocalUnicast() {
-			is.Address = one.target.WithZone(one.mac.String())
-		}
-		switch {
-		case one.mac == (vip.MAC{}):
-			continue
-		case one.streak >= inARow:
-			is.State = node.TargetAnswers
-		case one.streak <= -inARow:
-			is.State, is.Answered = node.TargetSilent, one.answered
-		}
-		all = append(all, is)
-	}
-	return all
+// confirmed reports whether the state is steady, and so many of the last results agree with it.
+func (t *target) confirmed(times int) bool {
+	return (t.state == node.TargetAnswers && t.streak >= times) || (t.state == node.TargetSilent && t.streak <= -times)
 }
