@@ -207,6 +207,8 @@ type (
 		Unknown, Hangs bool
 		Before         bool   // with On and Err: the guard that has failed, or its role, comes before the address
 		Unseen         string // after a start: the names of the guards that cannot see whether their services run
+		// Promotes says with Doubt that a promotion has begun which only the node limits.
+		Promotes bool
 	}
 )
 

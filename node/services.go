@@ -167,6 +167,8 @@ func (ev GuardsDone) observation() service.Observation {
 		o.Sign = service.Stray
 	case ev.Doubt && good:
 		o.Sign = service.Clear
+	case ev.Doubt && ev.Promotes:
+		o.Sign = service.Promoting
 	case ev.Doubt && ev.Hangs:
 		o.Sign = service.Mute
 	case ev.Doubt && ev.Unknown:

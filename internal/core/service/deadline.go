@@ -12,6 +12,8 @@ const (
 	repairBudget = 5 * time.Second
 	// roleBudget is how long a service may be up without saying which role it has.
 	roleBudget = 90 * time.Second
+	// promotionBudget is how long a promotion may take if its guard has no start_timeout.
+	promotionBudget = 90 * time.Second
 	// muteBudget is how long a status command may hang before its service is stopped.
 	muteBudget = 10 * time.Second
 )
@@ -19,6 +21,9 @@ const (
 // Overdue returns the failure of services that have been up but not ready for too long. Otherwise it returns when that will be so; zero:
 // never. The caller passes the failure to Observe, like one that the driver has seen.
 func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Observation, at time.Time) {
+	if m.state == Starting && m.doubt.Sign == Promoting && backup {
+		return m.endPromotion(now, rules)
+	}
 	if m.state != Starting || m.Doubt() == "" || !backup || rules.Tries == 0 || rules.Timed || !m.repairs && !rules.Roles {
 		return nil, at
 	}
@@ -33,6 +38,16 @@ func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Obs
 		m.failures = max(m.failures, rules.Tries-1) // a restart would only begin its recovery anew
 	}
 	return &Observation{Sign: overdue, Why: fmt.Sprintf("%s, %v after its start", m.Doubt(), budget)}, time.Time{}
+}
+
+// endPromotion is Overdue for a promotion. A start_timeout of another guard does not limit it, so Rules.Timed does not count.
+func (m *Machine) endPromotion(now time.Time, rules Rules) (failure *Observation, at time.Time) {
+	if due := m.doubt.since.Add(promotionBudget); now.Before(due) {
+		return nil, due
+	}
+	m.failures = max(m.failures, rules.Tries-1) // a restart would only begin it anew
+	why := fmt.Sprintf("%s after %v; a start_timeout can give it longer", m.doubt.Why, promotionBudget)
+	return &Observation{Sign: overdue, Why: why}, time.Time{}
 }
 
 // abandon returns the stop of services whose status command has hung for too long, or when that is due. The address stays until the stop

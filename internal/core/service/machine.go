@@ -83,7 +83,7 @@ func (m *Machine) Doubt() string {
 
 // Blind returns why the driver cannot tell whether the services run; empty: it can.
 func (m *Machine) Blind() string {
-	if m.doubt.Sign == Doubt {
+	if m.doubt.Sign == Doubt || m.doubt.Sign == Promoting {
 		return ""
 	}
 	return m.doubt.Why
@@ -163,7 +163,7 @@ func (m *Machine) Observe(now time.Time, o Observation) Outcome {
 		return m.broke(now, o)
 	case Down, NotDown:
 		return m.wentDown(now, o)
-	case Doubt, Blind, Mute, Clear:
+	case Doubt, Blind, Mute, Promoting, Clear:
 		return m.doubted(now, o)
 	case Stray:
 	}

@@ -174,3 +174,20 @@ func TestServerAndRoleTakeTurns(t *testing.T) {
 		t.Errorf("only %d promotions were played", promotions)
 	}
 }
+
+func TestPromotionIsLimitedOnlyBesideABackup(t *testing.T) {
+	for _, rules := range []service.Rules{{Tries: 3}, {Tries: 3, Timed: true}, {}} {
+		b := running(t, rules)
+		b.see(service.Broken)
+		b.restart()
+		b.see(service.Promoting)
+		late := b.now.Add(time.Hour)
+		if failure, _ := b.Held.Overdue(late, rules, false); failure != nil || b.Held.Doubt()+b.Held.Blind() != "" {
+			t.Errorf("%+v: on the last node the promotion is doubted, or fails: %v", rules, failure)
+		}
+		_, at := b.Held.Overdue(b.now, rules, true)
+		if failure, _ := b.Held.Overdue(late, rules, true); failure == nil || at.Sub(b.now) != 90*time.Second {
+			t.Errorf("%+v: beside a backup the failure %v is due after %v", rules, failure, at.Sub(b.now))
+		}
+	}
+}

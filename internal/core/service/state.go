@@ -63,16 +63,17 @@ type Sign uint8
 
 // The signs.
 const (
-	Up      Sign = iota // a start has succeeded, or all run again
-	Broken              // a start has failed, or a service has ended or is not healthy
-	Down                // a stop is verified
-	NotDown             // a stop is not
-	Stray               // they run, and this node has not started them
-	Doubt               // a health check has failed, which does not count yet. During a start: they are up, but not ready
-	Blind               // the driver cannot tell whether they run
-	Mute                // the same, because the service's status command hangs. That may end with the service
-	Clear               // the end of Doubt, Blind and Mute
-	overdue             // they have been up but not ready for too long
+	Up        Sign = iota // a start has succeeded, or all run again
+	Broken                // a start has failed, or a service has ended or is not healthy
+	Down                  // a stop is verified
+	NotDown               // a stop is not
+	Stray                 // they run, and this node has not started them
+	Doubt                 // a health check has failed, which does not count yet. During a start: they are up, but not ready
+	Blind                 // the driver cannot tell whether they run
+	Mute                  // the same, because the service's status command hangs. That may end with the service
+	Promoting             // a promotion has begun that the driver does not limit
+	Clear                 // the end of Doubt, Blind, Mute and Promoting
+	overdue               // they have been up but not ready for too long
 )
 
 // Observation is what a driver has seen.
