@@ -148,6 +148,10 @@ func (r *role) change(ctx context.Context, what string, c Command, to State) err
 	}
 }
 
+// ErrPromoting is passed to [Config.Doubted] when a promotion begins whose StartTimeout is [NoLimit], and nil when it has ended.
+// The caller decides how long it may take.
+var ErrPromoting = errors.New("is still being promoted")
+
 // start promotes the service. After an error the caller has to stop the guard.
 func (r *role) start(ctx context.Context, env []string) error {
 	r.mu.Lock()
@@ -164,7 +168,11 @@ func (r *role) start(ctx context.Context, env []string) error {
 	if s, err := r.awaitRole(ctx); s != Stopped {
 		return err
 	}
-	if r.cfg.times.Load().start == NoLimit { // a unit limits its own start, but nothing would limit the command
+	switch unlimited := r.cfg.times.Load().start == NoLimit; {
+	case unlimited && r.cfg.Doubted != nil:
+		r.cfg.Doubted(fmt.Errorf("guard %s %w", r.cfg.Name, ErrPromoting))
+		defer r.cfg.Doubted(nil)
+	case unlimited: // nobody else would limit the command
 		var cancel context.CancelFunc
 		ctx, cancel = limit{"start_timeout", Patience}.within(ctx)
 		defer cancel()
@@ -177,6 +185,8 @@ func (r *role) start(ctx context.Context, env []string) error {
 
 // awaitRole waits until the service says which role it has. A database says nothing during its recovery, and could not be promoted.
 func (r *role) awaitRole(ctx context.Context) (State, error) {
+	ctx, end := r.service.cfg.times.Load().toStart().within(ctx)
+	defer end()
 	doubted := false
 	for pause := r.cfg.paced(0); ; pause = r.cfg.paced(pause) {
 		once, cancel := limit{"the time for an answer", Patience}.within(ctx)

@@ -197,3 +197,23 @@ func TestRoleWarns(t *testing.T) {
 		t.Errorf("%v is left", set.Warnings())
 	}
 }
+
+func TestCallerLimitsAPromotionWithoutATimeout(t *testing.T) {
+	for _, timeout := range []time.Duration{guard.NoLimit, time.Minute} {
+		r := newReplica(t, promotes, demotes, "")
+		var doubts []error
+		role, err := guard.NewRole(guard.Config{
+			Name: "db", RunDir: r.dir, Start: script(t, r.dir, "unused", "false"), StartTimeout: timeout,
+			Stateful: guard.Stateful{Promote: script(t, r.dir, "raise", promotes), Role: script(t, r.dir, "ask", "cat @DIR@/is")},
+			Doubted:  func(err error) { doubts = append(doubts, err) },
+		}, r.service)
+		if err != nil {
+			t.Fatal(err)
+		}
+		start(t, role)
+		told := slices.EqualFunc(doubts, []error{guard.ErrPromoting, nil}, errors.Is)
+		if told != (timeout == guard.NoLimit) {
+			t.Errorf("with the timeout %v the caller is told %v", timeout, doubts)
+		}
+	}
+}

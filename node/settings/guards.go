@@ -39,6 +39,9 @@ func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 		}
 		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded) // they start together, so all have to allow it
 		c.Guarded, c.Services = true, append(c.Services, identity(g, s.Config.Cluster)...)
+		if fromFile := g.KillTimeout > 0; fromFile && g.HasRoles() && !g.Given.Start {
+			one.StartTimeout = guard.NoLimit // the node limits the promotion, while another one could serve
+		}
 		set.Guards = append(set.Guards, one)
 	}
 	c.GuardLimit, c.GuardKill = stopTimes(set.Guards)

@@ -175,7 +175,8 @@ func started(a node.StartGuards, err error) node.GuardsDone {
 // doubt returns the event for a sign of trouble, or with nil for its end.
 func doubt(claim string, always bool, err error) node.GuardsDone {
 	unknown, is := errors.AsType[guard.UnknownError](err)
-	return node.GuardsDone{Claim: claim, Always: always, Doubt: true, Err: err, Unknown: is, Hangs: unknown.Hangs}
+	promotes := errors.Is(err, guard.ErrPromoting)
+	return node.GuardsDone{Claim: claim, Always: always, Doubt: true, Err: err, Unknown: is, Hangs: unknown.Hangs, Promotes: promotes}
 }
 
 // Stop stops the services in reverse order. It first cancels a start that is under way.
