@@ -94,7 +94,8 @@ func (l *loader) readCluster(block *syntax.Node) {
 	}
 	l.clusters = append(l.clusters, c)
 	l.plainName(name, "cluster")
-	l.fields(block, []string{"node", "witness", "mesh_network"}, []string{"node", "witness", "alert", "mesh_network"}, func(n *syntax.Node, w syntax.Word) {
+	repeated := []string{"node", "witness", "mesh_network", "advisory_checks"}
+	l.fields(block, repeated, append([]string{"alert"}, repeated...), func(n *syntax.Node, w syntax.Word) {
 		switch n.Keyword() {
 		case "node":
 			l.readMember(c, n, &c.Nodes)
@@ -117,6 +118,8 @@ func (l *loader) readCluster(block *syntax.Node) {
 			if c.PartsAlways = w.Text == "always"; !c.PartsAlways && w.Text != "auto" {
 				l.Fail(w, "write parting_vote auto or parting_vote always", "unknown parting_vote %s", quote(w.Text))
 			}
+		case "advisory_checks":
+			l.dropped.readAdvisory(c, n)
 		case "metrics":
 			c.Metrics = l.listenAt(w, "metrics", 9650)
 		case "alert":
@@ -127,6 +130,12 @@ func (l *loader) readCluster(block *syntax.Node) {
 	if c.Metrics.Port() == c.MeshPort && !c.Metrics.Addr().IsValid() {
 		l.Fail(name, "write metrics and another port", "cluster %s has the port %d for metrics and for the mesh", quote(c.Name), c.MeshPort)
 	}
+	l.checkCluster(c, block)
+}
+
+// checkCluster checks that the cluster block has enough nodes, and a key.
+func (l *loader) checkCluster(c *Cluster, block *syntax.Node) {
+	name := block.Args()[0]
 	nodes := 0
 	for _, n := range block.Children {
 		if nearest.Word(n.Keyword(), []string{"node", "mode"}) == "node" {

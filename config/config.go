@@ -36,6 +36,8 @@ type Config struct {
 	Guards       []Guard
 	Fencing      Fencing
 	KeyFiles     []string `json:"-"` // the files that were read for keys of auth_hmac
+	// IdleChecks has each check once. Those in advisory_checks are left out.
+	IdleChecks []IdleCheck `json:"-"`
 	Defects
 }
 
@@ -220,6 +222,8 @@ type Cluster struct {
 	Quorum    bool // mode quorum: use promises even with fewer than three members
 	// PartsAlways is parting_vote always: the vote that a node leaves at a clean stop counts without a notice of the witness.
 	PartsAlways bool
+	// AdvisoryChecks are the names in advisory_checks: scripts and processes whose failure need not move a VIP.
+	AdvisoryChecks []string `json:",omitempty"`
 	// Metrics is where members serve metrics. Port 0: they do not. No address: each member uses its own.
 	Metrics netip.AddrPort
 	Alert   reading.Command // tells people about incidents

@@ -129,6 +129,7 @@ func (l *loader) replace(g Guard, w syntax.Word) {
 		if group := l.groupOf(in.Name); in.Name == g.Protects || group != nil && group.Name == g.Protects {
 			replaced := func(t Track) bool { return t.Name == w.Text }
 			in.TrackScripts, in.TrackProcs = slices.DeleteFunc(in.TrackScripts, replaced), slices.DeleteFunc(in.TrackProcs, replaced)
+			l.dropped.forget(in.Name, w.Text)
 			in.DisabledScripts = slices.DeleteFunc(in.DisabledScripts, func(name string) bool { return name == w.Text })
 		}
 	}

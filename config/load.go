@@ -255,6 +255,7 @@ type loader struct {
 	gate      syntax.Word       // the value of its gate
 
 	keyFiles map[string]keyFile // by path
+	dropped  droppedChecks
 
 	strange map[string]int           // the unknown keywords: how often each was found
 	idle    map[string][]syntax.Word // keywords without effect, by their note in the table
@@ -300,6 +301,7 @@ func (l *loader) read(nodes []*syntax.Node) {
 	l.Each(nodes, "vrrp_sync_group", l.readGroup)
 	l.readStatic(nodes)
 	l.finishInstances()
+	l.dropped.findUnread(l.cfg, nodes)
 	l.cfg.Virtual = virtual.Read(l.Reader, nodes, l.given())
 	l.Each(nodes, "witness", func(*syntax.Node) { l.leases = true })
 	l.Each(nodes, "bucket", l.readBucket)
@@ -311,6 +313,7 @@ func (l *loader) read(nodes []*syntax.Node) {
 	l.Each(nodes, "fencing", l.readFencing)
 	l.finishGate()
 	l.finishBucket()
+	l.dropped.finish(l.Reader, l.cfg)
 }
 
 // given returns what virtual servers depend on in the rest of the configuration.

@@ -111,6 +111,7 @@ func (l *loader) finishTracks(d *draft) {
 		s := l.cfg.Scripts[i]
 		if !l.scripts[t.Name] {
 			d.DisabledScripts = append(d.DisabledScripts, t.Name)
+			l.dropped.add(d.Name, scriptBlock, t.Name, s.Pos, dropDisabled)
 			continue // reported at the script
 		}
 		if !t.HasWeight {
@@ -121,6 +122,7 @@ func (l *loader) finishTracks(d *draft) {
 		}
 		if fixed := l.fixed(d, t); t.Weight != 0 && fixed != "" {
 			l.Warn(t.word, "track it without a weight, so that its failure is FAULT", "the script %s has no effect: its weight cannot change the priority of %s", quote(t.Name), fixed)
+			l.dropped.add(d.Name, scriptBlock, t.Name, t.Pos, dropWeighted)
 			continue
 		}
 		d.TrackScripts = append(d.TrackScripts, t.Track)
@@ -173,9 +175,11 @@ func tracked[T any](l *loader, d *draft, t trackDraft, kind string, all []T, abo
 	switch {
 	case i < 0:
 		l.Warn(t.word, reading.DidYouMean(t.Name, names), "there is no %s %s: the entry is ignored", kind, quote(t.Name))
+		l.dropped.add(d.Name, kind, t.Name, t.Pos, dropUndefined)
 	case l.places[places[i]] > l.places[block]:
 		l.Warn(t.word, "move it above this block, and try what happens when it fails",
 			"%s %s is defined below, at %s: the entry is ignored, as in keepalived", kind, quote(t.Name), places[i])
+		l.dropped.add(d.Name, kind, t.Name, places[i], dropLate)
 		return -1
 	}
 	return i
@@ -211,6 +215,7 @@ func (l *loader) finishProcessTracks(d *draft, list []trackDraft) {
 		}
 		if t.Weight != 0 && d.Priority == 255 {
 			l.Advise(t.word, "write weight 0 after it, so that its failure is FAULT", "the priority of %s does not change: the process %s has no effect", owner, quote(t.Name))
+			l.dropped.add(d.Name, processBlock, t.Name, t.Pos, dropWeighted)
 			continue
 		}
 		d.TrackProcs = append(d.TrackProcs, t.Track)

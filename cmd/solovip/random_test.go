@@ -141,6 +141,7 @@ mesh_network = 10.0.0.0/24 | 192.0.2.0/24 off | off || x
 mesh_port = 7946 | 1794# || 0
 insecure compact = off | on || maybe
 cluster/mode = quorum || lease
+advisory_checks = chk | chk other
 parting_vote = auto | always || on
 cluster/metrics = 9650 | 127.0.0.1:965# | [::1]:9650 || 0 | localhost:9650
 cluster/alert = "/bin/true ~" || /nowhere/page.sh

@@ -65,11 +65,13 @@ func (s *Settings) track(what node.Tracker, entry config.Track) node.Track {
 	switch what.Kind {
 	case node.Script:
 		script, _ := named(s.Config.Scripts, what.Name, func(c config.Script) string { return c.Name })
+		track.Advisory = s.Config.Advisory(what.Name)
 		track.Leader = script.Leader
 		track.Fall = script.Fall
 		track.FallTakes = time.Duration(script.Fall) * max(script.Interval, script.Timeout)
 	case node.Process:
 		process, _ := named(s.Config.TrackProcesses, what.Name, func(c config.TrackProcess) string { return c.Name })
+		track.Advisory = s.Config.Advisory(what.Name)
 		track.FallTakes = process.DownDelay
 	case node.Interface, node.File, node.BFD, node.Static:
 	}

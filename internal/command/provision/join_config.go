@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/internal/daemon/member"
 )
 
 // noAddress is the configuration of a host that had no keepalived.conf when it joined.
@@ -168,19 +168,8 @@ func ProposeConfig(old string) (string, error) {
 	return text, nil
 }
 
-// ReadScript returns the beginning of a file that a command names, which may also be a device, a pipe or a large log.
-func ReadScript(path string) ([]byte, error) {
-	const most = 1 << 20
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", path)
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = file.Close() }() // only read
-	return io.ReadAll(io.LimitReader(file, most))
-}
+// ReadScript reads a script as the daemon does.
+func ReadScript(path string) ([]byte, error) { return member.ReadScript(path) }
 
 // LoadForAnyHost loads a file so that a script is tracked even if this host lacks its program. It returns the
 // configuration even if the file has errors.

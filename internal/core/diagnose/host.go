@@ -22,10 +22,10 @@ type Host struct {
 	AuthorityEnds             bool   // the authority's certificate ends before the host's own
 	ReloadError, ReloadRemedy string
 	LeftOut, Yielding         []ConfigError // the blocks that are not used; the instances that yield to all other nodes
-	DisabledScripts           []string      // the tracked scripts that were unusable when the configuration was read, once for each instance
-	UnstartedScripts          []string      // those that have become unusable since
-	TakeOverError             string        // why the former program still runs
-	NewerRecord               error         // about a record of a newer release at the witness
+	IdleChecks                []IdleCheck
+	UnstartedScripts          []string // the tracked scripts that have become unusable since the configuration was read
+	TakeOverError             string   // why the former program still runs
+	NewerRecord               error    // about a record of a newer release at the witness
 	Missing                   []status.Missing
 	Signatures                []Signature
 	Warnings                  []Warning
@@ -47,6 +47,9 @@ type Path struct {
 
 // Warning is trouble of a guarded service that no restart would end.
 type Warning struct{ Claim, Guard, Text, Remedy string }
+
+// IdleCheck is a tracked script or process whose failure would do nothing.
+type IdleCheck struct{ Kind, Name, At, Why, Remedy string }
 
 // ConfigError names a block of the configuration, and the place of the error that affects it.
 type ConfigError struct{ Name, At string }
@@ -115,10 +118,14 @@ func (h Host) Problems() []health.Problem {
 	return all
 }
 
-// scripts returns the problems of tracked scripts that do not run.
+// scripts returns the problems of tracked checks that do not do their job.
 func (h Host) scripts() (all problems) {
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(h.DisabledScripts))) {
-		all.add(scriptDisabled, subject{about: name})
+	idle := checkIdle
+	if h.ByAdverts { // there is no cluster block
+		idle = idle.remedy(repairCheck + "; then: systemctl reload solovip")
+	}
+	for _, c := range h.IdleChecks {
+		all.add(idle, subject{about: c.Name}, c.Kind, c.Why, c.At, c.Remedy)
 	}
 	for _, name := range h.UnstartedScripts {
 		all.add(scriptUnstarted, subject{about: name})

@@ -82,6 +82,9 @@ func (l *Loader) readConfig(from fs.FS) (*config.Config, error) {
 	if err := cfg.Start(); err != nil {
 		return nil, l.opt.BrokenBy(report)
 	}
+	if l.opt.Keepalived == nil { // under that name such a check does stop solovip
+		cfg.IdleChecks = append(cfg.IdleChecks, stoppingChecks(cfg)...)
+	}
 	if len(cfg.Virtual.Servers) > 0 {
 		own.SpareSoon()
 	}

@@ -48,8 +48,10 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	for _, name := range s.Config.LeftOut {
 		h.LeftOut = append(h.LeftOut, diagnose.ConfigError{Name: name, At: s.Config.Flaw})
 	}
+	for _, c := range s.Config.IdleChecks {
+		h.IdleChecks = append(h.IdleChecks, diagnose.IdleCheck{Kind: c.Kind, Name: c.Name, At: c.Pos.String(), Why: c.Why, Remedy: c.Remedy})
+	}
 	for _, in := range s.Config.Instances {
-		h.DisabledScripts = append(h.DisabledScripts, in.DisabledScripts...)
 		if in.Doubt != "" {
 			h.Yielding = append(h.Yielding, diagnose.ConfigError{Name: in.Name, At: in.Doubt})
 		}

@@ -1,0 +1,54 @@
+package loader
+
+import (
+	"os"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/internal/daemon/member"
+)
+
+// stoppingChecks returns the tracked scripts that give the VIP up by stopping keepalived.
+func stoppingChecks(cfg *config.Config) (all []config.IdleCheck) {
+	var files scriptFiles
+	for _, s := range cfg.Scripts {
+		if cfg.Advisory(s.Name) {
+			continue
+		}
+		alone := config.Config{Scripts: []config.Script{s}, Instances: cfg.Instances}
+		if found := upgrade.CheckScripts(&alone, files.read); len(found) > 0 {
+			const why = "stops keepalived, which does not stop solovip"
+			all = append(all, config.IdleCheck{Kind: "script", Name: s.Name, Pos: found[0].Pos, Why: why, Remedy: found[0].Remedy})
+		}
+	}
+	return all
+}
+
+// scriptAnswers is how long a script's file may take. A check may name a file on the very mount that hangs, and no start waits for that.
+const scriptAnswers = 300 * time.Millisecond
+
+// scriptFiles reads the files that scripts name, until one hangs.
+type scriptFiles struct{ hangs bool }
+
+func (f *scriptFiles) read(path string) ([]byte, error) {
+	if f.hangs {
+		return nil, os.ErrDeadlineExceeded
+	}
+	type result struct {
+		text []byte
+		err  error
+	}
+	done := make(chan result, 1)
+	go func() {
+		text, err := member.ReadScript(path)
+		done <- result{text, err}
+	}()
+	select {
+	case r := <-done:
+		return r.text, r.err
+	case <-time.After(scriptAnswers):
+		f.hangs = true
+		return nil, os.ErrDeadlineExceeded
+	}
+}
