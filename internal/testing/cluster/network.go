@@ -26,6 +26,8 @@ type Network struct {
 	tb     testing.TB
 	prefix string
 	tag    string // begins the names of its namespaces
+
+	keptLogs string // the directory with the logs, once the test has failed
 }
 
 // NewNetwork makes a switch for a /24, which is given by its first three octets. It skips the test where that is impossible.
@@ -48,6 +50,7 @@ func (n *Network) Add(name string, octet int) *Host {
 		n.tb.Fatal(err)
 	}
 	n.addNamespace(name)
+	n.tb.Cleanup(h.keepLog)
 	n.tb.Cleanup(h.cleanUp)
 	n.ip(switchName, "link", "add", h.port(), "type", "veth", "peer", "name", "eth0", "netns", n.Namespace(name))
 	n.ip(switchName, "link", "set", h.port(), "master", "br0", "up")
