@@ -166,6 +166,7 @@ func (r *rules) action(now time.Time, a Action) string {
 				return "stopped while something of " + name + " may be on"
 			}
 		}
+	case StoreChecks:
 	case Begin, End, Moved, StoreMembers, UseMembers, SendAdvert, StoreToken, StoreLeft, StoreStandby, StoreWitness, Announce, Notify, AskReference, ProbeAddresses, ShootPeer, AskPower, Respond, OpenWatchdog, Tell:
 	}
 	return ""

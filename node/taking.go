@@ -25,6 +25,10 @@ func (s *storing) settle(now time.Time, c *claim) {
 	case c.permission.Durable() < c.token:
 	case !c.n.cfg.Mode.Consults() && c.early(now, c.since.Add(preemptLead)):
 	case c.n.keeper.Needed() && c.permission.Outdated(now, c.token):
+		// The token may be that of this node's own lease: others can tell of it before the witness's reply arrives.
+		if c.permission.Doubtful() && c.early(now, c.since.Add(askEvery)) {
+			return
+		}
 		s.abandon(now, c, fmt.Sprintf("fencing token %d has been used meanwhile", c.token))
 	case c.n.cfg.Mode.ByEvidence() && !s.alone(now, c):
 	default:

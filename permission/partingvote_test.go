@@ -242,7 +242,9 @@ func TestWhenTheNextRunOfTheWitnessIsAccepted(t *testing.T) {
 		{"it does not vote yet", quorumPair, func(*rig) {}, never},
 		{"it votes", quorumPair, func(r *rig) { r.votes["w1"] = true }, wait},
 		{"it refuses", quorumPair, func(r *rig) { r.Answered(r.now, arbiter.Answer{From: "w1", Claim: "web", Bind: wait}) }, never},
-		{"it answers another question", quorumPair, func(r *rig) { r.Answered(r.now, arbiter.Answer{From: "w1", Claim: "web", Yes: true}) }, never},
+		{"it answers another question", quorumPair, func(r *rig) {
+			r.Answered(r.now, arbiter.Answer{From: "w1", Claim: "web", Yes: true})
+		}, never},
 		{"only the other node votes", quorumPair, func(r *rig) { r.votes["n2"] = true }, never},
 		{"its etcd is silent", leasePair, func(*rig) {}, never},
 		{"its etcd answers", leasePair, func(r *rig) { r.etcdAway = false }, renew + wait},

@@ -160,7 +160,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/netns", "health internal/boottime internal/testing/ lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
 	// With the daemon's own executor and placer.
-	{"lab/sim", "arbiter config fencing health holding holding/placer internal/core/diagnose internal/core/readiness internal/bucket internal/core/grant internal/executor/ internal/format internal/testing/ mesh/fresh node " +
+	{"lab/sim", "arbiter config fencing health holding holding/placer internal/core/diagnose " +
+		"internal/core/readiness internal/bucket internal/core/grant internal/executor/ " +
+		"internal/format internal/testing/ mesh/fresh node " +
 		"node/settings permission status vrrp vrrp/vip witness"},
 	// As the simulator.
 	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node " +

@@ -80,6 +80,9 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
 		{"node/checks.go", "t.Fall < 2", "t.Fall < 1"},
 	}, "TestSimWhenAPriorityMovesTheVIP"},
+	{"a node takes its own lease for a rival's", sim.Live, []Edit{
+		{"node/taking.go", "if c.permission.Doubtful() && c.early(", "if false && c.early("},
+	}, "TestSimAHandoverOutlastsTheNewsOfItsOwnToken"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},

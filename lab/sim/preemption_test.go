@@ -249,3 +249,19 @@ func TestSimABackupThatWaitsForClearAfterWouldServe(t *testing.T) {
 		s.failf("the holder has said %q", said)
 	}
 }
+
+// The successor asks the witness and the other nodes at once. It may hear of its own lease from a peer before the witness's reply arrives.
+func TestSimAHandoverOutlastsTheNewsOfItsOwnToken(t *testing.T) {
+	shape := sim.Plain(arbiter.ModeLease, 3)
+	shape.Claims[0].Alone = true
+	s := servingCluster(t, 1, shape, clientNetwork{})
+	for i := range 300 {
+		from, to := s.Hosts[i%3], s.Hosts[(i+1)%3]
+		from.HandOverTo(to.Name)
+		s.await(time.Second, to.Name)
+		s.once(100 * time.Millisecond)
+	}
+	if strings.Contains(s.Timeline(100_000), "has been used meanwhile") {
+		t.Error("a takeover was cancelled")
+	}
+}

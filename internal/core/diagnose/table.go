@@ -18,6 +18,9 @@ const (
 	nobody        = "nobody is known to hold it"
 	modeText      = "its file sets mode {1}, and the members have agreed on {2}"
 	sameNames     = ", so the two configurations have different instances or groups"
+
+	letVRRPPass = "compare virtual_router_id in the two configurations; " +
+		"if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"
 )
 
 // The problems of guarded services. {1} is Services.Names, {2} Services.Detail, and {3} the command that shows their state.
@@ -91,16 +94,12 @@ var (
 	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
 
 	// For peers.go.
-	outsideHolder = Row{health.Mode, health.Unsafe, "it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
-	foreignHolder = Row{health.Mode, health.Unsafe, "{1} has the VIPs, and is not a member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
-	otherKey      = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
-	neverJoined   = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}"}
-	relayedOnly   = Row{health.Unheard, health.Degraded, "it reaches {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
-	advertsLost   = Row{
-		health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})",
-		"compare virtual_router_id in the two configurations; " +
-			"if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset",
-	}
+	outsideHolder  = Row{health.Mode, health.Unsafe, "it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
+	foreignHolder  = Row{health.Mode, health.Unsafe, "{1} has the VIPs, and is not a member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
+	otherKey       = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
+	neverJoined    = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}"}
+	relayedOnly    = Row{health.Unheard, health.Degraded, "it reaches {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
+	advertsLost    = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})", letVRRPPass}
 	meshBlocked    = Row{health.Unheard, health.Degraded, "it runs, but is unreachable in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
 	witnessUnheard = Row{health.Unheard, health.Degraded, "it is unreachable in the mesh, though the witness's etcd answers", "open TCP and UDP at mesh_port (7946) between {member} and the other members; if that etcd runs elsewhere: systemctl status solovip-witness"}
 	advertsOnly    = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}"}
