@@ -33,7 +33,7 @@ func TestChecksThatMoveNothing(t *testing.T) {
 	c.Await("n2 is ready", func() bool { return c.N2.Solovip("status", "--ready").Code == 0 })
 	for _, node := range c.Nodes() {
 		node.Shell("sed -i '/^cluster /a advisory_checks web mistyped' " + cluster.ConfFile)
-		node.Reload()
+		node.Must("node", "--reload")
 	}
 	c.AwaitReady()
 }

@@ -143,6 +143,7 @@ track_file load {
 }
 vrrp_track_process web {
 	process nginx
+	terminate_delay 7
 }
 bfd_instance router {
 	neighbor_ip 10.0.0.254
@@ -159,6 +160,9 @@ bfd_instance server {
 		track(node.Interface, "eth0", 0, false), track(node.Interface, "eth1", -10, false), track(node.Script, "check", 20, false),
 		track(node.File, "load", -1, true), track(node.Process, "web", 0, false), track(node.BFD, "router", 15, true),
 	}
+	want[2].Fall = 1
+	want[2].FallTakes = time.Second
+	want[4].FallTakes = 7 * time.Second
 	for _, c := range s.Node.Claims {
 		if got := c.Instances[0].Tracks; !slices.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", c.Name, got, want)

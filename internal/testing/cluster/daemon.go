@@ -73,14 +73,6 @@ func (h *Host) Stop() {
 	}
 }
 
-// Reload asks the daemon to read its configuration again, and does not wait for it.
-func (h *Host) Reload() {
-	h.tb.Helper()
-	if err := h.daemon.process.Signal(syscall.SIGHUP); err != nil {
-		h.tb.Fatalf("reload %s: %v", h.Name, err)
-	}
-}
-
 // Log returns all that the host's daemons have logged.
 func (h *Host) Log() string {
 	text, _ := os.ReadFile(h.Path("log")) // there is none before the first start
