@@ -27,7 +27,8 @@ func TestRouterLimitsARP(t *testing.T) {
 	c.AwaitReady()
 	for _, node := range c.Nodes() {
 		var sent int
-		if _, err := fmt.Sscanf(router.Shell("nft list counter arp limits "+node.Name+" | grep -o 'packets.*'"), "packets %d", &sent); err != nil {
+		counter := router.Shell("nft list counter arp limits " + node.Name + " | grep -o 'packets.*'")
+		if _, err := fmt.Sscanf(counter, "packets %d", &sent); err != nil {
 			t.Fatal(err)
 		}
 		const burst = 3 // of the start, or because a busy machine has held up the peer

@@ -12,6 +12,7 @@ const (
 	sameFiles     = "make the configurations the same, then: systemctl reload solovip"
 	checkFile     = "solovip config check; correct the configuration, then: systemctl reload solovip"
 	compareClocks = "timedatectl, here and on {about}; then have both clocks set by NTP"
+	movesNothing  = "{1} {about} {2}, so its failure would move no VIP ({3})"
 	repairCheck   = "solovip config check, which says more; {4}"
 	ifIntended    = "; if that is intended, name the check after advisory_checks in the cluster block; then: systemctl reload solovip"
 	noLeases      = "there is no automatic failover until it is back"
@@ -153,7 +154,7 @@ var (
 	arpFilter       = Row{health.Network, health.Degraded, "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on", "sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead"}
 	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work ({1})", "start the program that reads it"}
 	portFails       = Row{health.Unwatched, health.Degraded, "it cannot listen on {about} for the metrics or the API ({1})", "ss -ltnp; then correct the configuration, and reload"}
-	checkIdle       = Row{health.Unwatched, health.Degraded, "{1} {about} {2}, so its failure would move no VIP ({3})", repairCheck + ifIntended}
+	checkIdle       = Row{health.Unwatched, health.Degraded, movesNothing, repairCheck + ifIntended}
 	scriptUnstarted = Row{health.Unwatched, health.Degraded, "script {about} cannot be started, so a failure of what it checks would not be noticed", "solovip config check; if that finds nothing: journalctl -u solovip --grep tracked"}
 	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
 	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}

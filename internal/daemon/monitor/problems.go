@@ -49,7 +49,8 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		h.LeftOut = append(h.LeftOut, diagnose.ConfigError{Name: name, At: s.Config.Flaw})
 	}
 	for _, c := range s.Config.IdleChecks {
-		h.IdleChecks = append(h.IdleChecks, diagnose.IdleCheck{Kind: c.Kind, Name: c.Name, At: c.Pos.String(), Why: c.Why, Remedy: c.Remedy})
+		idle := diagnose.IdleCheck{Kind: c.Kind, Name: c.Name, At: c.Pos.String(), Why: c.Why, Remedy: c.Remedy}
+		h.IdleChecks = append(h.IdleChecks, idle)
 	}
 	for _, in := range s.Config.Instances {
 		if in.Doubt != "" {

@@ -91,7 +91,10 @@ func (h *heard) takeView(now time.Time, paths []mesh.Path) view {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.peers, func(_ string, p peer) bool { return now.Sub(p.at) > liveFor })
-	v := view{now: now, peers: maps.Clone(h.peers), neighbours: node.Neighbours{}, worked: map[string]time.Time{}, ceased: map[string]bool{}}
+	v := view{
+		now: now, peers: maps.Clone(h.peers),
+		neighbours: node.Neighbours{}, worked: map[string]time.Time{}, ceased: map[string]bool{},
+	}
 	for from, late := range h.adverts {
 		if now.After(late) {
 			v.ceased[from.iface] = true

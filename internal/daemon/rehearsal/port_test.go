@@ -63,7 +63,8 @@ func (p *pair) play(d time.Duration) {
 func (p *pair) round(e *end, theirs node.TargetState) {
 	said := map[node.TargetState][]netip.Addr{theirs: {e.router.identity}}
 	if !p.noReports {
-		e.heard.report(p.now, &arbiter.Report{Node: "n", Ranks: !p.older, Answering: said[node.TargetAnswers], Silent: said[node.TargetSilent]})
+		report := arbiter.Report{Node: "n", Ranks: !p.older, Answering: said[node.TargetAnswers], Silent: said[node.TargetSilent]}
+		e.heard.report(p.now, &report)
 	}
 	e.watch(e.heard.takeView(p.now, []mesh.Path{{Member: "n", Interface: "eth0", Worked: p.worked}}))
 	for _, t := range e.takeDue(p.now) {
