@@ -125,12 +125,12 @@ var (
 
 	// For checks.go.
 	weightTooSmall = Row{
-		health.Unwatched, health.Degraded, "the VIP would stay here if {about} failed: the priority would be {1}, and {2} has {3}",
+		health.Unwatched, health.Degraded, "the VIP would stay here if {about} failed, because the priority would be {1}, and {2} has {3}",
 		"make the weight stronger by {4} or more, or remove it" + ifIntended,
 	}
 	weightWithoutPreemption = Row{
 		health.Unwatched, health.Degraded,
-		"the VIP would stay here if {about} failed: a weight only lowers the priority, and {2} has nopreempt",
+		"the VIP would stay here if {about} failed, because a weight only lowers the priority, and {2} has nopreempt",
 		"remove the weight, so that a failure gives the VIP up" + ifIntended,
 	}
 
