@@ -32,16 +32,21 @@ func (h *Host) ForbidTwoHolders(tb testing.TB, addr string) {
 	})
 }
 
-// watchHolders does the work of ForbidTwoHolders. It needs a goroutine of its own.
-func (h *Host) watchHolders(tb testing.TB, ip net.IP, over *atomic.Bool) error {
-	tb.Helper()
+// enter moves the calling goroutine into the host's network for good.
+func (h *Host) enter() error {
 	ns, err := os.Open("/run/netns/" + h.network.Namespace(h.Name))
 	if err != nil {
 		return err
 	}
 	defer ns.Close()
 	runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-	if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
+	return unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
+}
+
+// watchHolders does the work of ForbidTwoHolders. It needs a goroutine of its own.
+func (h *Host) watchHolders(tb testing.TB, ip net.IP, over *atomic.Bool) error {
+	tb.Helper()
+	if err := h.enter(); err != nil {
 		return err
 	}
 	eth0, err := net.InterfaceByName("eth0")

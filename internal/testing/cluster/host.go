@@ -18,6 +18,9 @@ type Host struct {
 	Addr string // of eth0
 	Dir  string // has its configuration, its log, and the directories run and state
 
+	// Program is the solovip that the next start runs, such as a former release; empty: the one under test.
+	Program string
+
 	tb      testing.TB
 	network *Network
 	daemon  *daemon // the last one that was started; nil: there was none
