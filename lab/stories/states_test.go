@@ -24,7 +24,7 @@ import (
 const statesConf = `vrrp_script database {
     script "/usr/bin/test ! -e /run/no-database"
     interval 1
-    weight -20
+    weight -60
 }
 vrrp_instance web {
     interface eth0
@@ -70,7 +70,21 @@ var states = []state{
 	{what: "solovip was stopped on the spare", does: []string{"lb02: systemctl stop solovip"}, undo: []string{"lb02: systemctl start solovip"}, gone: []string{"lb02"}},
 	{what: "the web server is masked on the spare", does: []string{"lb02: systemctl mask nginx"}, undo: []string{"lb02: systemctl unmask nginx"}},
 	{what: "a check is down on the spare", does: []string{"lb02: touch /run/no-database"}, undo: []string{"lb02: rm /run/no-database"}},
-	{what: "a check is down on all balancers", does: []string{"lb01: touch /run/no-database", "lb02: touch /run/no-database"}, undo: []string{"lb01: rm /run/no-database", "lb02: rm /run/no-database"}},
+	{
+		what: "a check is down on all balancers",
+		does: []string{"lb02: touch /run/no-database", "lb01: touch /run/no-database"},
+		undo: []string{"lb01: rm /run/no-database", "lb02: rm /run/no-database"},
+	},
+	{
+		what: "a weight is too small",
+		does: []string{"lb01: " + saved + "sed -i 's/weight -60/weight -20/' " + conf + "; systemctl reload solovip"},
+		undo: []string{"lb01: " + restored},
+	},
+	{
+		what: "a check fails on the holder, and moves nothing",
+		does: []string{"lb01: " + saved + "sed -i 's/weight -60/weight -20/' " + conf + "; systemctl reload solovip; touch /run/no-database"},
+		undo: []string{"lb01: rm /run/no-database; " + restored},
+	},
 	{what: "a tracked interface is down", does: []string{"lb02: ip link set uplink down"}, undo: []string{"lb02: ip link set uplink up"}},
 	{what: "the web server cannot start on one balancer", does: []string{"lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack}},
 	{what: "the web server cannot start anywhere", does: []string{"lb02: " + noNginx, "lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack, "lb02: " + nginxBack, resumeAgain("lb01"), resumeAgain("lb02")}},
