@@ -142,7 +142,10 @@ func TestExposition(t *testing.T) {
 		}},
 		"witness": {Witness: func() control.WitnessSnapshot {
 			return control.WitnessSnapshot{Problems: []string{"one"}, Certificates: everything().Certificates, Clusters: []control.WitnessCluster{
-				{Name: "edge", ID: "1f", Members: []control.WitnessMember{{Name: "lb01", Alive: true}, {Name: "lb02"}}},
+				{
+					Name: "edge", ID: "1f", Members: []control.WitnessMember{{Name: "lb01", Alive: true}, {Name: "lb02"}},
+					Failover: &status.Failover{Why: "lb02 is unreachable"},
+				},
 				{Name: "core", ID: "2e", Trouble: "the port is in use"},
 			}}
 		}},
