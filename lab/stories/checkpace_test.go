@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	timedCheckBlock = "vrrp_script web {\nscript \"/bin/sh @DIR@/check\"\ninterval 1\nfall 2\nweight -60\n}\n"
+	timedCheckBlock = "vrrp_script web {\nscript \"/bin/sh @DIR@/check\"\ninterval 1\ntimeout 3\nfall 2\nweight -60\n}\n"
 
 	// timedCheck fails after as many seconds as the file ill says, and notes when. That shifts the failure against the adverts, and
 	// against the runs on the other node.
@@ -62,7 +62,7 @@ func checkedSolovip(b *testing.B, adverts bool) checkedPair {
 // fail lets the check fail on n1, once that node has served for an advert interval.
 func (p checkedPair) fail() {
 	p.Await("n1 serves", func() bool { return p.client.ServedBy(p.n1) && time.Since(p.client.Since()) > time.Second })
-	delay := rand.N(950 * time.Millisecond) // a run has to end within its interval
+	delay := rand.N(time.Second)
 	p.n1.Shell(fmt.Sprintf(": >failures; echo %.3f >delay; mv delay ill", delay.Seconds()))
 }
 

@@ -18,6 +18,6 @@
 // A story waits with [Network.Await], and shows with [Network.Never] that something stays as it is. The package's TestMain
 // calls [Main].
 //
-// The hosts share the file system, and have no systemd. Nothing here measures time: for that, write a scenario for the lab.
+// The hosts share the file system, and have no systemd. A story judges no times: for that, write a benchmark or a scenario.
 // No program imports the package. Start reading at TestServiceFollowsTheVIP in lab/stories.
 package cluster
