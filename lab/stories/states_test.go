@@ -62,6 +62,7 @@ const (
 	conf      = "/etc/keepalived/keepalived.conf"
 	saved     = "cp " + conf + " /run/saved; "
 	restored  = "cp /run/saved " + conf + "; systemctl reload solovip"
+	weakened  = saved + "sed -i 's/weight -60/weight -20/' " + conf + "; systemctl reload solovip"
 	power     = "power "
 )
 
@@ -77,12 +78,12 @@ var states = []state{
 	},
 	{
 		what: "a weight is too small",
-		does: []string{"lb01: " + saved + "sed -i 's/weight -60/weight -20/' " + conf + "; systemctl reload solovip"},
+		does: []string{"lb01: " + weakened},
 		undo: []string{"lb01: " + restored},
 	},
 	{
 		what: "a check fails on the holder, and moves nothing",
-		does: []string{"lb01: " + saved + "sed -i 's/weight -60/weight -20/' " + conf + "; systemctl reload solovip; touch /run/no-database"},
+		does: []string{"lb01: " + weakened + "; touch /run/no-database"},
 		undo: []string{"lb01: rm /run/no-database; " + restored},
 	},
 	{what: "a tracked interface is down", does: []string{"lb02: ip link set uplink down"}, undo: []string{"lb02: ip link set uplink up"}},

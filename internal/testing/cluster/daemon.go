@@ -23,13 +23,15 @@ type daemon struct {
 // StartNode starts `solovip node`, and does not wait for it.
 func (h *Host) StartNode() {
 	h.tb.Helper()
-	h.start(cmp.Or(h.Program, program(h.tb)), "node", "-D", "-f", h.Path(ConfFile), "--run-dir", h.Path("run"), "--state-dir", h.Path("state"))
+	solovip := cmp.Or(h.Program, program(h.tb))
+	h.start(solovip, "node", "-D", "-f", h.Path(ConfFile), "--run-dir", h.Path("run"), "--state-dir", h.Path("state"))
 }
 
 // StartWitness starts `solovip witness`, and does not wait for it.
 func (h *Host) StartWitness() {
 	h.tb.Helper()
-	h.start(cmp.Or(h.Program, program(h.tb)), "witness", "-f", h.Path(ConfFile), "--run-dir", h.Path("run"), "--state-dir", h.Path("state"))
+	solovip := cmp.Or(h.Program, program(h.tb))
+	h.start(solovip, "witness", "-f", h.Path(ConfFile), "--run-dir", h.Path("run"), "--state-dir", h.Path("state"))
 }
 
 // StartKeepalived starts the real keepalived, for VRRP alone. It skips the test where that is not installed.
