@@ -81,8 +81,8 @@ func (f forecast) stopCosts(next readiness.Ranking) string {
 	case f.n.keeper.WarmsUp(f.now, to.Name):
 		return "the witness or " + to.Name + " has just started, so a handover would take seconds"
 	case to.Level == readiness.Doubtful:
-		const remedy = ". If that is normal on a backup, move the VIP first: solovip handover "
-		return readiness.About(to.Name, to.Worst().String()) + remedy + shellword.Quote(f.cfg.Name)
+		remedy := ". If that is normal on a backup, move the VIP first: solovip handover " + shellword.Quote(f.cfg.Name)
+		return readiness.About(to.Name, to.Worst().String()) + remedy
 	}
 	return ""
 }
