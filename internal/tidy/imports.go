@@ -134,7 +134,15 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/deadfs", "internal/testing/"},
 
 	// The parts of the daemons. None knows the loop.
-	{"internal/daemon/", "arbiter bfd/speaker checks/probe config config/reading config/syntax config/upgrade config/virtual control control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/adapter/ internal/boottime internal/bucket internal/bus internal/core/diagnose internal/core/readiness internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/lanes internal/latest internal/mail internal/numberfile internal/ocf internal/own internal/repeats internal/script internal/shellword internal/source internal/wait lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd"}, // each has one type, and one job
+	// Each has one type, and one job.
+	{"internal/daemon/", "arbiter bfd/speaker checks/probe config config/reading config/syntax config/upgrade config/virtual control " +
+		"control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger " +
+		"fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/adapter/ " +
+		"internal/boottime internal/bucket internal/bus internal/core/diagnose internal/core/readiness " +
+		"internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/lanes " +
+		"internal/latest internal/mail internal/numberfile internal/ocf internal/own internal/repeats internal/script " +
+		"internal/shellword internal/source internal/wait lvs mesh node node/settings permission status status/dump " +
+		"status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd"},
 
 	// The shell: it connects everything above.
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
