@@ -114,6 +114,9 @@ func (c *commands) runStop(ctx context.Context) error {
 // cannotRun reports whether a shell uses this exit status for a command that it could not run.
 func cannotRun(code int) bool { return code == 126 || code == 127 }
 
+// unknownPause is the least pause after a status command that could not tell. It may ask a provider that is failing.
+const unknownPause = 500 * time.Millisecond
+
 // awaitStopped waits until the service is verified to be stopped, or ctx ends.
 func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 	for pause := 5 * time.Millisecond; ; pause = c.nextLook(pause, 200*time.Millisecond) {
@@ -126,6 +129,9 @@ func (c *commands) awaitStopped(ctx context.Context, stopErr error) bool {
 		}
 		if s == Running && err == nil && c.hasProcesses() {
 			pause = min(pause, 200*time.Millisecond) // no command is run while they live
+		}
+		if s == Unknown && c.cfg.Status.isSet() {
+			pause = max(pause, unknownPause)
 		}
 		if !wait.Pause(ctx, pause) {
 			return false

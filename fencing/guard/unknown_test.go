@@ -62,3 +62,19 @@ func TestABackupRunsTheStatusCommandOnceInAnInterval(t *testing.T) {
 		t.Errorf("it has run %d times", len(calls))
 	}
 }
+
+// Each run may be a request to a provider that is failing, and the node repeats the kill for as long as that lasts.
+func TestAKillSeldomRepeatsAStatusThatCannotTell(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	g := p.guard(Config{
+		Start: sh("true"), Stop: sh("true"), Status: sh("echo >>%s; exit 4", p.path("calls")),
+		StopTimeout: time.Second, HealthInterval: time.Hour,
+	})
+	wantError(t, g.Kill(t.Context()), "cannot be shown to be stopped")
+	calls, err := os.ReadFile(p.path("calls"))
+	check(t, err)
+	if len(calls) > 4 {
+		t.Errorf("it has run %d times", len(calls))
+	}
+}
