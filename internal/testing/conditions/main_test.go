@@ -89,7 +89,9 @@ func TestATestThatAlwaysFailsNoticesNothing(t *testing.T) {
 
 func TestTheSeedDecidesTheSample(t *testing.T) {
 	all := slices.Concat(slices.Repeat([]condition{{file: "a.go"}}, 50), slices.Repeat([]condition{{file: "b.go"}}, 50))
-	sample := func(seed uint64) []int { return draw(all, options{match: regexp.MustCompile(`^b\.go`), sample: 5, seed: seed}) }
+	sample := func(seed uint64) []int {
+		return draw(all, options{match: regexp.MustCompile(`^b\.go`), sample: 5, seed: seed})
+	}
 	first := sample(1)
 	if len(first) != 5 || first[0] < 50 {
 		t.Errorf("the sample %v is not five conditions of b.go", first)

@@ -65,8 +65,7 @@ func (t *test) runWithout(ctx context.Context, number int) (failed bool, err err
 	limited, cancel := context.WithTimeout(ctx, hangFactor*t.took+hangMargin)
 	defer cancel()
 	err = t.command(limited, outVariable, strconv.Itoa(number)).Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if _, exited := errors.AsType[*exec.ExitError](err); exited {
 		return true, ctx.Err()
 	}
 	return false, err
