@@ -93,6 +93,12 @@ func TestUpgradeFromFormat2(t *testing.T) {
 	upgradeByRestart(t, firstOfFormat(t, 2))
 }
 
+// TestUpgradeFromFormat3 does the same from the first release of that format, which knows no parting vote.
+func TestUpgradeFromFormat3(t *testing.T) {
+	t.Parallel()
+	upgradeByRestart(t, firstOfFormat(t, 3))
+}
+
 func upgradeByRestart(t *testing.T, old program) {
 	t.Helper()
 	next := underTest(t)
