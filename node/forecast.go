@@ -120,10 +120,24 @@ func (n *Node) ifHolderLost(now time.Time) outcome {
 	couldTake := func(c *claim) bool { return c.is(Idle) && (c.said.Barred == "" || c.said.LastResort) }
 	if i := slices.IndexFunc(n.inOrder(), couldTake); i >= 0 {
 		if f := n.inOrder()[i].at(now).forecast(); f.holder.name != "" {
-			return f.after(n.cfg.Name, false, f.holder.name)
+			o := f.after(n.cfg.Name, false, f.holder.name)
+			if o.serves > 0 {
+				o.serves = o.After.Latest + n.longestGuardsWait(now)
+			}
+			return o
 		}
 	}
 	return outcome{}
+}
+
+// longestGuardsWait returns how long the slowest claim would wait after a takeover before it starts its services.
+func (n *Node) longestGuardsWait(now time.Time) (longest time.Duration) {
+	for _, c := range n.inOrder() {
+		if c.cfg.Guarded && c.is(Idle) {
+			longest = max(longest, c.at(now).guardsWait())
+		}
+	}
+	return longest
 }
 
 // line ranks the nodes other than the holder, with what would block each of them if the holder were lost.

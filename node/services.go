@@ -43,7 +43,8 @@ func (s *services) hasBackup(now time.Time) bool {
 func (s *services) settle(now time.Time) {
 	c := s.c
 	s.endPause(now)
-	if s.Held.Steady(now) && c.is(Held) && c.backoff.Until(backoff.Serving).Before(now) {
+	steady := s.Of(!c.cfg.Guarded).Steady(now)
+	if steady && c.is(Held) && c.backoff.Until(backoff.Serving).Before(now) {
 		c.backoff.Forget()
 	}
 	if _, why := c.at(now).servedElsewhere(); why != "" && c.is(Held) && s.Held.MayRun() {

@@ -265,3 +265,13 @@ func TestSimAHandoverOutlastsTheNewsOfItsOwnToken(t *testing.T) {
 		t.Error("a takeover was cancelled")
 	}
 }
+
+func TestSimTheWitnessNamesTheTimeOfTheSlowestClaim(t *testing.T) {
+	shape := sim.Plain(arbiter.ModeLease, 2)
+	shape.Claims = []sim.ClaimShape{{Name: "VI_1", Alone: true}, {Name: "VI_2"}}
+	s := servingCluster(t, 1, shape, clientNetwork{})
+	_, atWitness := s.WitnessStatus()
+	if onNode := statusOf(s.Hosts[0]).Failover; atWitness.InMS != onNode.InMS {
+		t.Errorf("the witness says %q, and the holder %q", atWitness, onNode)
+	}
+}
