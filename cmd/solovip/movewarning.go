@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/status"
 )
@@ -43,6 +44,10 @@ func standbyWarning(s status.Snapshot) string {
 		if warning := moveWarning(s, c.Name, ""); c.Phase == status.Held && warning != "" {
 			all = append(all, warning)
 		}
+	}
+	holdsNothing := !slices.ContainsFunc(s.Claims, func(c status.Claim) bool { return c.Phase == status.Held })
+	if holdsNothing && s.Verdict == health.Down {
+		return " This node may be needed, because the cluster is DOWN (" + s.Why + ")."
 	}
 	const shown = 3
 	if len(all) > shown {

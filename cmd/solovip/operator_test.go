@@ -11,6 +11,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
 )
 
@@ -109,6 +110,16 @@ func TestQuestionsBeforeAMovePrintTheRanking(t *testing.T) {
 		if _, _, said := solovip(t, append(strings.Fields(c.args), "--run-dir", dir)...); !strings.Contains(said, c.want) {
 			t.Errorf("%s says %q, want %q", c.args, said, c.want)
 		}
+	}
+}
+
+func TestStandbyWarnsOnABackupWhileNobodyServes(t *testing.T) {
+	snap, dir := *lease().Load(), t.TempDir()
+	snap.Claims = []status.Claim{{Name: "VI_1", Phase: status.Idle}}
+	snap.Judgement = status.Judgement{Verdict: health.Down, Why: "script web is down"}
+	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
+	if _, _, said := solovip(t, "standby", "on", "--run-dir", dir); !strings.Contains(said, "DOWN (script web is down)") {
+		t.Errorf("the question is %q", said)
 	}
 }
 
