@@ -25,7 +25,7 @@ var (
 	pairs   = flag.Bool("bucket", false, "TestSimStories plays pairs with a bucket")
 	patches = flag.Bool("patches", false, "TestSimStories plays pairs whose members are rebooted again and again")
 	paths   = flag.Bool("paths", false, "TestSimStories plays clusters with two networks")
-	digest  = flag.Bool("digest", false, "print a digest of each story's events and actions, and one of its status")
+	digest  = flag.Bool("digest", false, "print three sums for each story: of its events and actions, its status, and its sentences")
 	detail  = flag.Duration("detail", 0, "from when on these lines have every event and action too, in simulated time")
 )
 
@@ -54,7 +54,7 @@ func TestSimStories(t *testing.T) {
 		overlap += w.Check.Overlap
 		exposures += w.Check.Exposures
 		if w.Digest != nil {
-			fmt.Printf("digest %d %016x %016x\n", seed, w.Digest.Steps, w.Digest.Status)
+			fmt.Printf("digest %d %v\n", seed, w.Digest)
 		}
 		if !w.Check.Fine() {
 			failed++
