@@ -96,6 +96,7 @@ linters:
             - "${base-path}/internal/core/diagnose/*.go"
             - "${base-path}/internal/core/grant/*.go"
             - "${base-path}/internal/core/backoff/*.go"
+            - "${base-path}/internal/core/quote/*.go"
             - "${base-path}/internal/core/readiness/*.go"
             - "${base-path}/internal/core/service/*.go"
             - "${base-path}/internal/format/*.go"
@@ -149,6 +150,7 @@ linters:
             - github.com/solovip/solovip/internal/core/diagnose$
             - github.com/solovip/solovip/internal/core/grant$
             - github.com/solovip/solovip/internal/core/backoff$
+            - github.com/solovip/solovip/internal/core/quote$
             - github.com/solovip/solovip/internal/core/readiness$
             - github.com/solovip/solovip/internal/core/service$
             - github.com/solovip/solovip/internal/format$
@@ -169,7 +171,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # The bans on clocks, chance and logs are the core's.
-      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/diagnose|internal/core/grant|internal/core/backoff|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
+      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/diagnose|internal/core/grant|internal/core/backoff|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
         linters: [forbidigo]
       - path: _test\.go$
         linters: [funlen, gochecknoglobals, noctx]

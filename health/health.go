@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Verdict sums up how a cluster stands, for the person on call. A higher one is worse.
@@ -59,6 +61,8 @@ type Problem struct {
 	Explains Kind `json:"explains,omitempty"`
 	// NoSpare is set once Text says that nobody would take over because of this problem.
 	NoSpare bool `json:"-"`
+	// MayBeOff is set if nothing shows that Member runs, so that the remedy is to start it.
+	MayBeOff bool `json:"-"`
 }
 
 // Cause identifies a problem by its kind and member.
@@ -70,9 +74,9 @@ type Cause struct {
 // Because returns p with another member's problem as its cause.
 func (p Problem) Because(cause Problem) Problem {
 	if cause.Kind == Fault || cause.Kind == SpareService { // these give a reason of their own
-		p.Text += ". " + cause.naming("On ")
+		p.Text += ". " + quote.Problem("On ", cause.Member, cause.Text)
 	} else {
-		p.Text += ", because " + cause.naming("on ")
+		p.Text += ", because " + quote.Problem("on ", cause.Member, cause.Text)
 	}
 	p.Cause = Cause{cause.Kind, cause.Member}
 	return p

@@ -3,6 +3,8 @@ package health
 import (
 	"strings"
 	"unicode"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // oneLine returns the text without control characters. A problem may quote a program's output, and goes to terminals and into the
@@ -19,21 +21,7 @@ func oneLine(text string) string {
 	}, strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
 }
 
-// naming returns the text as a clause that names its member, after the word on if the member is not its subject.
-func (p Problem) naming(on string) string {
-	switch first, rest, _ := strings.Cut(p.Text, " "); first {
-	case "it":
-		return p.Member + " " + rest
-	case "its":
-		return p.Member + "'s " + rest
-	}
-	return on + p.Member + " " + p.Text
-}
-
 // WithConsequence returns the text of a problem with one more consequence.
 func WithConsequence(text, consequence string) string {
-	if strings.Contains(text, ", so ") {
-		return text + ", and " + consequence
-	}
-	return text + ", so " + consequence
+	return quote.WithConsequence(text, consequence)
 }

@@ -1,10 +1,10 @@
 package status
 
 import (
-	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Event is one thing that has happened in the cluster, as one node saw it. It is a stable contract like Snapshot.
@@ -63,7 +63,8 @@ const (
 )
 
 // Named replaces "this node" in a node's own words by its name, for readers on other nodes.
-func Named(words, node string) string { return strings.ReplaceAll(words, "this node", node) }
+func Named(words, node string) string { return quote.Named(words, node) }
 
-// NoContact is the reason of a [NotHeard] about a member that this node has not heard since its start.
+// NoContact is the reason of a [NotHeard] about a member that this node has not heard since its start. It is a code: stored
+// histories have it, so it cannot be reworded.
 const NoContact = "no contact yet"

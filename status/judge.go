@@ -45,20 +45,10 @@ func (s *Judgement) Judge(more []health.Problem, well string) {
 func keepOff(problems []health.Problem) {
 	forced := slices.IndexFunc(problems, func(p health.Problem) bool { return p.Kind == health.Word })
 	for i, p := range problems {
-		if forced >= 0 && p.Kind == health.Unheard && advisesStart(p) {
+		if forced >= 0 && p.MayBeOff {
 			problems[i].Next = "start it only when its network to " + problems[forced].Member + " works; if it is lost, see Members in docs/cluster.md"
 		}
 	}
-}
-
-// advisesStart reports whether p has a remedy of [Absent]. A member that is known to run has another one, which stays.
-func advisesStart(p health.Problem) bool {
-	for _, witness := range []bool{false, true} {
-		if p.Next == Absent(p.Member, witness, false, false).Next || p.Next == Absent(p.Member, witness, true, false).Next {
-			return true
-		}
-	}
-	return false
 }
 
 // Heard is the last report of a member.
@@ -120,8 +110,7 @@ func Meet(all []Heard) []health.Problem {
 		}
 	}
 	for i, p := range met {
-		serves := strings.HasPrefix(p.About, "script ") || strings.HasPrefix(p.About, "process ")
-		if p.Kind != health.Check || !serves || !slices.Contains(holders[p.Claim], p.Member) {
+		if !trackerKindOf(p).checksService() || !slices.Contains(holders[p.Claim], p.Member) {
 			continue
 		}
 		if len(failing[p.About]) == nodes {
@@ -149,13 +138,11 @@ func Meet(all []Heard) []health.Problem {
 
 // rank ranks the nodes for a claim.
 func rank(all []Heard, claim string) readiness.Ranking {
-	var nodes []readiness.Node
+	members := make([]readiness.Member, len(all))
 	for i := range all {
-		if r := &all[i].Report; !r.Witness {
-			nodes = append(nodes, readiness.Judge(readiness.Member{Name: r.Node, Report: r, Heard: all[i].Fresh}, claim))
-		}
+		members[i] = readiness.Sender(&all[i].Report, all[i].Fresh)
 	}
-	return readiness.Rank(nodes)
+	return readiness.RankMembers(members, claim)
 }
 
 // healthyBackup returns the best node that could take the claim, and has no finding; empty: there is none.
@@ -201,6 +188,7 @@ const IfBlocksLost = "if only the cluster and witness blocks are lost: "
 // cluster needs a majority of them.
 func Absent(name string, witness, leaving, voters bool) health.Problem {
 	p := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Text: "it is unreachable", Next: "switch it on, or if it runs: systemctl status solovip"}
+	p.MayBeOff = true
 	if leaving {
 		p.Text, p.Next = "solovip was stopped there", "systemctl start solovip"
 		if !witness {

@@ -159,17 +159,17 @@ func withoutEtcd(s status.Snapshot) string {
 			names = append(names, p.Name)
 		}
 	}
-	does := "relays"
+	verb := "relay"
 	if s.Mode == arbiter.ModeQuorum.String() {
-		does = "votes"
+		verb = "vote"
 	}
 	switch len(names) {
 	case 0:
 		return "none is configured"
 	case 1:
-		return "no etcd; " + names[0] + " " + does
+		return "no etcd; " + names[0] + " " + verb + "s"
 	}
-	return "no etcd; " + strings.Join(names, " and ") + " " + strings.TrimSuffix(does, "s")
+	return "no etcd; " + strings.Join(names, " and ") + " " + verb
 }
 
 // agreed returns the list that the members have agreed on.

@@ -49,7 +49,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/browser", ""}, // for tests of pages
 
 	// The pure core: it decides.
-	{"health", ""},
+	{"internal/core/quote", ""},
+	{"health", "internal/core/quote"},
 	{"arbiter", "health internal/format internal/succession"},
 	{"vrrp", ""},
 	{"bfd", ""},
@@ -60,13 +61,13 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"internal/core/backoff", ""},
-	{"internal/core/readiness", "arbiter health internal/core/backoff internal/format"},
-	{"status", "arbiter fencing health internal/core/readiness internal/format internal/shellword"},
+	{"internal/core/readiness", "arbiter health internal/core/backoff internal/core/quote internal/format"},
+	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"internal/core/service", "internal/core/backoff status"},
 	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status " +
-		"vrrp witness"},
+		"internal/core/quote vrrp witness"},
 	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant " +
 		"internal/core/readiness internal/core/service internal/format internal/shellword internal/succession " +
 		"permission status vrrp witness"},

@@ -9,7 +9,7 @@ import (
 // pure has the packages that open nothing, start nothing, read no clock, use no randomness and log nothing. The linter checks what
 // they import and call: .golangci.yml has the same list.
 var pure = []string{ //nolint:gochecknoglobals // a table
-	"arbiter", "bfd", "checks", "control/text", "fencing", "health", "holding", "internal/bucket",
+	"arbiter", "bfd", "checks", "control/text", "fencing", "health", "holding", "internal/bucket", "internal/core/quote",
 	"internal/core/diagnose", "internal/core/grant", "internal/core/backoff", "internal/core/readiness", "internal/core/service",
 	"internal/format", "internal/nearest",
 	"internal/shellword", "internal/succession", "lab/scenario", "lab/verify", "lvs", "mesh/fresh", "node", "permission", "status", "vrrp", "witness",

@@ -7,6 +7,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/shellword"
 )
 
@@ -106,10 +107,9 @@ func (s Services) command(claim string) string {
 		}
 		return strings.Join(words, " ")
 	}
-	for word := range strings.FieldsSeq(s.Names + " " + s.Detail) {
-		if word = strings.TrimRight(word, ":"); strings.HasSuffix(word, ".service") {
-			return "systemctl status " + shellword.Quote(word)
-		}
+	unit := quote.Unit(s.Names + " " + s.Detail)
+	if unit != "" {
+		return "systemctl status " + shellword.Quote(unit)
 	}
 	return "journalctl -u solovip"
 }

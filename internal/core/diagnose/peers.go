@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/status"
@@ -56,12 +55,21 @@ func (n *Node) lostPaths() (all problems) {
 			all.add(relayedOnly, subject{about: p.Name}, n.Name)
 		}
 	}
-	var told []string
+	if n.Rehearsal.Link { // this node's dead port explains all lost adverts
+		return all
+	}
+	var reported []string
 	for _, h := range n.Holdings {
-		if name := h.AdvertsLost; n.peer(name).active() && !slices.Contains(told, name) && !n.Rehearsal.Link {
-			told = append(told, name)
-			all.add(advertsLost, subject{about: name}, n.Name, strings.TrimSuffix(h.LostIn+" on "+h.LostOn, " on "))
+		holder := h.AdvertsLost
+		if !n.peer(holder).active() || slices.Contains(reported, holder) {
+			continue
 		}
+		reported = append(reported, holder)
+		where := h.LostIn
+		if h.LostOn != "" {
+			where += " on " + h.LostOn
+		}
+		all.add(advertsLost, subject{about: holder}, n.Name, where)
 	}
 	return all
 }

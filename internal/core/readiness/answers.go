@@ -3,9 +3,9 @@ package readiness
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Failover is what would follow if the holder lost power.
@@ -52,9 +52,4 @@ func (r Ranking) OnlyHope(backup string) bool {
 }
 
 // About returns what a node says of itself as a clause that names the node.
-func About(node, clause string) string {
-	if named := strings.ReplaceAll(clause, "this node", node); named != clause {
-		return named
-	}
-	return "on " + node + " " + clause
-}
+func About(node, clause string) string { return quote.Reason(node, clause) }

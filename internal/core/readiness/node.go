@@ -13,6 +13,11 @@ type Member struct {
 	Heard  bool            // that report is recent
 }
 
+// Sender returns the member that has sent a report.
+func Sender(report *arbiter.Report, heard bool) Member {
+	return Member{Name: report.Node, Report: report, Heard: heard}
+}
+
 // Node is how one node stands for one claim.
 type Node struct {
 	Name     string

@@ -13,6 +13,17 @@ type Ranking struct {
 	whole bool // some node serves in full, or would
 }
 
+// RankMembers judges the members for a claim, and ranks them. It leaves out witnesses, which hold nothing.
+func RankMembers(members []Member, claim string) Ranking {
+	var nodes []Node
+	for _, m := range members {
+		if !m.Report.Witness {
+			nodes = append(nodes, Judge(m, claim))
+		}
+	}
+	return Rank(nodes)
+}
+
 // Rank orders the nodes, in place.
 func Rank(nodes []Node) Ranking {
 	r := Ranking{Nodes: nodes}
