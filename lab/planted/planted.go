@@ -108,7 +108,8 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/grace.go", "if g.until = end.at; !c.early(now, g.until) {", "if g.until = end.at.Add(time.Minute); !c.early(now, g.until) {"},
 	}, ""},
 	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
-		{"internal/core/service/machine.go", "	m.backOff(now)\n	if m.state, m.why = Failed,", "	if m.backOff(now); outcome == Ended {\n		m.state = Stopped\n		return outcome\n	}\n	if m.state, m.why = Failed,"},
+		{"internal/core/service/observe.go", "	m.state = Failed\n	m.why =",
+			"	if outcome == Ended {\n		m.state = Stopped\n		return outcome\n	}\n	m.state = Failed\n	m.why ="},
 	}, ""},
 	{"the witness's word on an address is for one name of its claim alone", sim.OneHolder, []Edit{
 		{"witness/things.go", "return c.Record, true", "return c.Record, false"},

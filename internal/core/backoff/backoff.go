@@ -37,11 +37,19 @@ type Failure struct {
 const AfterTake = 10 * time.Second
 
 const (
-	takeAtMost                    = 10 * time.Minute
-	serviceAtLeast, serviceAtMost = 30 * time.Second, time.Hour
-	promptTurn                    = 2 * time.Second
-	turnAtLeast, turnAtMost       = 30 * time.Second, 5 * time.Minute
-	pauseAtLeast, pauseAtMost     = time.Second, 30 * time.Second
+	// takeAtMost limits the wait for a failback after failed takes.
+	takeAtMost = 10 * time.Minute
+	// The limits of the wait for a failback after the services have failed.
+	serviceAtLeast = 30 * time.Second
+	serviceAtMost  = time.Hour
+	// promptTurn is the time that another node gets to serve, after the services have failed only here.
+	promptTurn = 2 * time.Second
+	// The limits of that time after they have failed everywhere.
+	turnAtLeast = 30 * time.Second
+	turnAtMost  = 5 * time.Minute
+	// The limits of the pause between two attempts.
+	pauseAtLeast = time.Second
+	pauseAtMost  = 30 * time.Second
 	// quickRetries is how many failures in a row get the shortest pause. Most are over by then.
 	quickRetries = 3
 	// forgetAfter is how long after the end of all waits a failure counts as a first one.
@@ -52,10 +60,15 @@ const (
 func Pause(failures int) time.Duration {
 	pause := pauseAtLeast
 	for n := quickRetries; n < failures && pause < pauseAtMost; n++ {
-		pause *= 2
+		pause = NextPause(pause)
 	}
-	return min(pause, pauseAtMost)
+	return pause
 }
+
+// NextPause returns the pause that follows the last one, without quick retries. Before the first failure, last is zero.
+func NextPause(last time.Duration) time.Duration { return double(last, pauseAtLeast, pauseAtMost) }
+
+func double(last, least, most time.Duration) time.Duration { return min(max(2*last, least), most) }
 
 // State is the back-off of one claim on one node. The zero State has had no failure.
 type State struct {
@@ -63,16 +76,22 @@ type State struct {
 	// Unproven is why the services have failed here; empty: they have run well since. Only holding the claim can disprove it.
 	Unproven string
 
-	retries    int
-	length     time.Duration // of the wait for a failback
-	turnLength time.Duration
+	retries        int
+	failbackLength time.Duration
+	turnLength     time.Duration
 
-	retry, turn, stayOut, failback time.Time
+	retry    time.Time // no take before then
+	turn     time.Time // none before then while another node has the claim, even if it fails too
+	stayOut  time.Time // none before then while another node serves, or would
+	failback time.Time // no preemption before then
 }
 
 // Fail counts a failure.
 func (s *State) Fail(now time.Time, f Failure) {
-	if s.Unproven == "" && now.Sub(latest(s.failback, s.retry)) > forgetAfter {
+	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait.
+	proven := s.Unproven == ""
+	longAgo := now.Sub(latest(s.failback, s.retry)) > forgetAfter
+	if proven && longAgo {
 		s.Forget()
 	}
 	s.Last = f
@@ -87,7 +106,7 @@ func (s *State) Fail(now time.Time, f Failure) {
 		s.delayRetry(now)
 	case Service:
 		if f.Alone {
-			s.length = 0
+			s.failbackLength = 0
 		}
 		s.delayFailback(now, 4, serviceAtLeast, serviceAtMost)
 		s.delayTurn(now, f.Everywhere)
@@ -98,9 +117,9 @@ func (s *State) Fail(now time.Time, f Failure) {
 
 // delayFailback keeps a preferred node that cannot serve from interrupting the service again and again.
 func (s *State) delayFailback(now time.Time, factor int64, least, most time.Duration) {
-	grown := time.Duration(factor * int64(s.length))
-	s.length = max(s.length, least, min(grown, most))
-	s.failback = now.Add(s.length)
+	grown := time.Duration(factor * int64(s.failbackLength))
+	s.failbackLength = max(s.failbackLength, least, min(grown, most))
+	s.failback = now.Add(s.failbackLength)
 }
 
 func (s *State) delayRetry(now time.Time) {
@@ -115,7 +134,7 @@ func (s *State) delayTurn(now time.Time, everywhere bool) {
 		s.turn = now.Add(promptTurn)
 		return
 	}
-	s.turnLength = min(max(2*s.turnLength, turnAtLeast), turnAtMost)
+	s.turnLength = double(s.turnLength, turnAtLeast, turnAtMost)
 	s.turn = now.Add(s.turnLength)
 }
 

@@ -14,53 +14,74 @@ const (
 	roleBudget = 90 * time.Second
 	// promotionBudget is how long a promotion may take if its guard has no start_timeout.
 	promotionBudget = 90 * time.Second
-	// muteBudget is how long a status command may hang before its service is stopped.
-	muteBudget = 10 * time.Second
+	// hangBudget is how long a status command may hang before its service is stopped.
+	hangBudget = 10 * time.Second
 )
 
 // Overdue returns the failure of services that have been up but not ready for too long. Otherwise it returns when that will be so; zero:
 // never. The caller passes the failure to Observe, like one that the driver has seen.
 func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Observation, at time.Time) {
-	if m.state == Starting && m.doubt.Sign == Promoting && backup {
-		return m.endPromotion(now, rules)
+	// Without a backup a slow start is the best that clients can get.
+	mayAbort := m.state == Starting && backup
+	switch {
+	case mayAbort && m.symptom.Sign == Promoting:
+		return m.overduePromotion(now, rules)
+	case mayAbort && m.symptom.Sign == Doubt:
+		return m.overdueStart(now, rules)
 	}
-	if m.state != Starting || m.Doubt() == "" || !backup || rules.Tries == 0 || rules.Timed || !m.repairs && !rules.Roles {
-		return nil, at
-	}
-	budget := repairBudget / time.Duration(min(max(rules.Tries-1, 1), 2))
-	if rules.Roles {
-		budget = roleBudget
-	}
-	if at = m.doubt.since.Add(budget); now.Before(at) {
-		return nil, at
-	}
-	if rules.Roles {
-		m.failures = max(m.failures, rules.Tries-1) // a restart would only begin its recovery anew
-	}
-	return &Observation{Sign: overdue, Why: fmt.Sprintf("%s, %v after its start", m.Doubt(), budget)}, time.Time{}
+	return nil, time.Time{}
 }
 
-// endPromotion is Overdue for a promotion. A start_timeout of another guard does not limit it, so Rules.Timed does not count.
-func (m *Machine) endPromotion(now time.Time, rules Rules) (failure *Observation, at time.Time) {
-	if due := m.doubt.since.Add(promotionBudget); now.Before(due) {
-		return nil, due
+// overdueStart is Overdue for services that are up, and fail their health check.
+func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation, at time.Time) {
+	configuredToWait := rules.Tries == 0 || rules.Timed
+	coldStart := !m.recovering && !rules.Roles // it would take as long on the backup
+	if configuredToWait || coldStart {
+		return nil, time.Time{}
 	}
-	m.failures = max(m.failures, rules.Tries-1) // a restart would only begin it anew
-	why := fmt.Sprintf("%s after %v; a start_timeout can give it longer", m.doubt.Why, promotionBudget)
-	return &Observation{Sign: overdue, Why: why}, time.Time{}
+	restarts := min(max(rules.Tries-1, 1), 2)
+	budget := repairBudget / time.Duration(restarts)
+	countsAs := 1
+	if rules.Roles {
+		budget = roleBudget
+		countsAs = rules.Tries // a restart would only begin its recovery anew
+	}
+	deadline := m.symptom.since.Add(budget)
+	if now.Before(deadline) {
+		return nil, deadline
+	}
+	why := fmt.Sprintf("%s, %v after its start", m.symptom.Why, budget)
+	return &Observation{Sign: overdue, Why: why, countsAs: countsAs}, time.Time{}
+}
+
+// overduePromotion is Overdue for a promotion. A start_timeout of another guard does not limit it, so Rules.Timed does not count.
+func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observation, at time.Time) {
+	deadline := m.symptom.since.Add(promotionBudget)
+	if now.Before(deadline) {
+		return nil, deadline
+	}
+	why := fmt.Sprintf("%s after %v; a start_timeout can give it longer", m.symptom.Why, promotionBudget)
+	// It uses up all tries, because a restart would only begin it anew.
+	return &Observation{Sign: overdue, Why: why, countsAs: rules.Tries}, time.Time{}
 }
 
 // abandon returns the stop of services whose status command has hung for too long, or when that is due. The address stays until the stop
 // is verified. Services that are unknown for another reason are left running: it is not their fault, and their stop could not be verified.
 func (m *Machine) abandon(now time.Time, rules Rules, to Goal) (step Step, at time.Time) {
-	if m.state != Unknown || m.doubt.Sign != Mute || !to.Run || !to.Backup || rules.Tries == 0 || rules.Early {
-		return step, at
+	statusHangs := m.state == Unknown && m.symptom.Sign == Mute
+	// They may still serve, so a stop without a failover would only make an outage.
+	couldFailOver := to.Run && to.Backup && rules.Tries != 0
+	// A guard that comes before the address must not stop while the address is there (S24).
+	mayAbandon := statusHangs && couldFailOver && !rules.Early
+	if !mayAbandon {
+		return Step{}, time.Time{}
 	}
-	if at = m.doubt.since.Add(muteBudget); now.Before(at) {
-		return step, at
+	deadline := m.symptom.since.Add(hangBudget)
+	if now.Before(deadline) {
+		return Step{}, deadline
 	}
-	m.why = m.Blind()
-	step = m.stop(to, false)
-	m.begun.abandons = true
+	m.why = m.symptom.Why
+	step = m.stop(to, gracefully)
+	m.lastStep.abandons = true
 	return step, time.Time{}
 }

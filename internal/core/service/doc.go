@@ -11,5 +11,5 @@
 //	   +----- Stopping <> Unstopped        (from each state) <-+
 //
 // The package knows no claim, no permission and no kind of service. Package node turns the first two into the goal, and package
-// fencing/guard has the drivers. Start reading at Machine.
+// fencing/guard has the drivers. Start reading at Machine, then observe.go and reconcile.go.
 package service

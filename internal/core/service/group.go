@@ -26,15 +26,17 @@ func (g *Group) Of(always bool) *Machine {
 func (g *Group) Paused(now time.Time) bool { return now.Before(g.PausedUntil) }
 
 // Missed reports whether services have failed during the pause, and do not run again.
-func (g *Group) Missed() bool { return g.Held.missed || g.Always.missed }
+func (g *Group) Missed() bool { return g.Held.failedInPause || g.Always.failedInPause }
 
 // EndPause ends the pause. With restart, services that have ended meanwhile are started again. That does not touch those that run.
 func (g *Group) EndPause(restart bool) {
 	for _, m := range []*Machine{&g.Held, &g.Always} {
-		if m.missed && m.Up() && restart {
-			m.state, m.retry = Stopped, time.Time{}
+		endedInPause := m.failedInPause && m.Up()
+		if endedInPause && restart {
+			m.state = Stopped
+			m.retryAt = time.Time{}
 		}
-		m.missed = false
+		m.failedInPause = false
 	}
 	g.PausedUntil = time.Time{}
 	g.Rejoin.Forget() // the operator may have removed the cause
@@ -42,28 +44,47 @@ func (g *Group) EndPause(restart bool) {
 
 // Excuses reports whether the observation does not matter because of the pause. It remembers a failure until the services run again.
 func (g *Group) Excuses(now time.Time, m *Machine, o Observation) bool {
-	if !g.Paused(now) || o.Sign != Up && o.Sign != Broken || !m.Up() && m.state != Failed {
-		return false
+	// The result of a step always counts. Otherwise the machine would wait for it for ever.
+	aboutHealth := o.Sign == Up || o.Sign == Broken
+	betweenSteps := m.Up() || m.state == Failed
+	excused := g.Paused(now) && aboutHealth && betweenSteps
+	if excused {
+		m.observeInPause(now, o)
 	}
-	if m.missed = o.Sign == Broken; m.missed {
-		return true
+	return excused
+}
+
+func (m *Machine) observeInPause(now time.Time, o Observation) {
+	m.failedInPause = o.Sign == Broken
+	if m.failedInPause {
+		return
 	}
 	if m.state == Failed { // the operator has started them
-		m.state, m.since = Running, now
+		m.state = Running
+		m.startedAt = now
 	}
-	m.doubted(now, Observation{Sign: Clear}) // a new watch begins, which knows of no doubt
-	return true
+	m.observeSymptom(now, Observation{Sign: Clear}) // a new watch begins, which knows of no symptom
 }
 
 // Observe passes an observation to one of the machines.
 func (g *Group) Observe(now time.Time, rules Rules, m *Machine, o Observation) Outcome {
 	outcome := m.Observe(now, o)
-	switch role := &g.Held; {
-	case !rules.Roles:
-	case m == role && o.Sign == Down && !role.MayRun():
+	if !rules.Roles {
+		return outcome
+	}
+	role := &g.Held
+	demoted := m == role && o.Sign == Down && !role.MayRun()
+	if demoted {
 		g.Always.recheck = true // the demotion may have stopped the server
-	case m != role && (outcome == Ended || outcome == NotStarted) && (role.Up() || role.state == Starting || role.state == Prepared):
-		role.state, role.why, role.retry, role.begun.goesOn = Failed, o.Why, now, false
+	}
+	// A server restarts as a replica. If its role did not fail with it, nothing would promote it again.
+	serverFailed := m != role && (outcome == Ended || outcome == NotStarted)
+	mayBePrimary := role.Up() || role.state == Starting || role.state == Prepared
+	if serverFailed && mayBePrimary {
+		role.state = Failed
+		role.why = o.Why
+		role.retryAt = now
+		role.lastStep.keepsRunning = false
 	}
 	return outcome
 }
@@ -71,31 +92,46 @@ func (g *Group) Observe(now time.Time, rules Rules, m *Machine, o Observation) O
 // StepHeld returns the next step for the services that run only where the claim is held, or when to ask again.
 func (g *Group) StepHeld(now time.Time, rules Rules, to Goal) (step Step, again time.Time) {
 	m := &g.Held
-	switch {
-	case !to.Run:
-		if m.why, m.repairs = "", false; !m.MayRun() { // these say nothing about the next holding
-			m.series = 0
-		}
-	case g.Paused(now), rules.Roles && g.Always.busy():
+	if !to.Run { // nothing below may delay this stop, or the services could outlast the permission
+		m.endHolding()
+		return m.reconcile(now, to)
+	}
+	serverBusy := rules.Roles && g.Always.busy()
+	if g.Paused(now) || serverBusy {
+		return Step{}, time.Time{}
+	}
+	step, again = m.abandon(now, rules, to)
+	abandoning := step.Do != Nothing || !again.IsZero()
+	if abandoning {
 		return step, again
 	}
-	if step, again = m.abandon(now, rules, to); step.Do != Nothing || !again.IsZero() {
-		return step, again
+	serverUp := g.Always.Up() && !g.Always.recheck
+	if rules.Roles && !serverUp { // the promotion would fail, and use up a try
+		to.Wait = true
 	}
-	to.Wait = to.Wait || rules.Roles && (!g.Always.Up() || g.Always.recheck)
-	return m.step(now, to)
+	return m.reconcile(now, to)
+}
+
+// endHolding forgets what says nothing about the next holding.
+func (m *Machine) endHolding() {
+	m.why = ""
+	m.recovering = false
+	if !m.MayRun() { // until then, stops that fail need their growing pause
+		m.failedSteps = 0
+	}
 }
 
 // StepAlways does the same for those that run on every node.
 func (g *Group) StepAlways(now time.Time, rules Rules, to Goal) (step Step, again time.Time) {
-	if to.Run && (g.Paused(now) || g.Rejoin.runs || rules.Roles && (g.Held.busy() || g.Always.state == Failed && g.Held.MayRun())) {
-		return step, again
+	// The role, the rejoin command and this machine act on one server, and would undo each other's work.
+	demotionDue := g.Always.state == Failed && g.Held.MayRun()
+	roleGoesFirst := rules.Roles && (g.Held.busy() || demotionDue)
+	postponed := g.Paused(now) || g.Rejoin.runs || roleGoesFirst
+	if to.Run && postponed { // a stop is never postponed, or a fenced node would keep its services
+		return Step{}, time.Time{}
 	}
-	return g.Always.step(now, to)
+	return g.Always.reconcile(now, to)
 }
-
-// busy reports whether a step is under way that starts or stops something.
-func (m *Machine) busy() bool { return m.state == Stopping || m.state == Starting && !m.begun.goesOn }
 
 // GiveUp notes that this node leaves the claim to others. Its next holding has all restarts again.
 func (g *Group) GiveUp() { g.Held.failures = 0 }

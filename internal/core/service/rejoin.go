@@ -1,14 +1,18 @@
 package service
 
-import "time"
+import (
+	"time"
+
+	"github.com/solovip/solovip/internal/core/backoff"
+)
 
 // Rejoin is the state of the command by which a former primary follows the holder. The command may stop and start the server, so
 // nothing else does meanwhile.
 type Rejoin struct {
-	runs  bool
-	pause time.Duration // after the last failure; it doubles with each
-	next  time.Time
-	why   string // of the last failure
+	runs    bool
+	pause   time.Duration // after the last failure; it doubles with each
+	retryAt time.Time
+	why     string // of the last failure
 }
 
 // Runs reports whether the command runs.
@@ -20,28 +24,37 @@ func (r *Rejoin) Why() string { return r.why }
 // Forget forgets the failures, because there is another primary to follow, or an operator has been at work.
 func (r *Rejoin) Forget() { *r = Rejoin{runs: r.runs} }
 
-// StepRejoin reports whether the command is to be run now, or returns when to ask again.
+// StepRejoin begins a run of the command if one is due, or returns when to ask again.
 func (g *Group) StepRejoin(now time.Time) (run bool, again time.Time) {
-	switch r := &g.Rejoin; {
-	case r.runs, g.Held.MayRun(), g.Always.busy():
+	r := &g.Rejoin
+	serverBusy := r.runs || g.Always.busy()
+	switch {
+	case g.Held.MayRun(): // the command may replace the data of a server that is still the primary
+		return false, time.Time{}
+	case serverBusy:
+		return false, time.Time{}
 	case g.Paused(now):
-		again = g.PausedUntil
-	case now.Before(r.next):
-		again = r.next
-	default:
-		r.runs, run = true, true
+		return false, g.PausedUntil
+	case now.Before(r.retryAt):
+		return false, r.retryAt
 	}
-	return run, again
+	r.runs = true
+	return true, time.Time{}
 }
 
 // Rejoined takes the result of the command.
 func (g *Group) Rejoined(now time.Time, err error) {
 	r := &g.Rejoin
-	r.runs, r.why, g.Always.recheck = false, "", true // the command may have left the server stopped
+	r.runs = false
+	g.Always.recheck = true // the command may have left the server stopped
 	if err != nil {
-		r.pause = min(max(2*r.pause, retryAtLeast), retryAtMost)
-		r.next, r.why = now.Add(r.pause), err.Error()
-	} else if g.Always.state == Failed {
-		g.Always.retry = now // it may have removed the cause
+		r.pause = backoff.NextPause(r.pause)
+		r.retryAt = now.Add(r.pause)
+		r.why = err.Error()
+		return
+	}
+	r.why = ""
+	if g.Always.state == Failed {
+		g.Always.retryAt = now // it may have removed the cause
 	}
 }

@@ -23,7 +23,16 @@ const (
 
 // String returns the state as the status shows it.
 func (s State) String() string {
-	names := [...]string{"stopped", "starting", status.GuardsRunning, status.GuardsStopping, "failed", "cannot be shown to be stopped", "starting", "unknown"}
+	names := [...]string{
+		Stopped:   "stopped",
+		Starting:  "starting",
+		Running:   status.GuardsRunning,
+		Stopping:  status.GuardsStopping,
+		Failed:    "failed",
+		Unstopped: "cannot be shown to be stopped",
+		Prepared:  "starting",
+		Unknown:   "unknown",
+	}
 	if int(s) < len(names) {
 		return names[s]
 	}
@@ -81,6 +90,8 @@ type Observation struct {
 	Sign   Sign
 	Why    string // with a sign of trouble
 	Unseen string // with Up: the guards that cannot see their services
+
+	countsAs int // with overdue: the failures in a row are at least so many afterwards
 }
 
 // Outcome is what an observation has changed.

@@ -1,0 +1,134 @@
+package service
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/internal/core/backoff"
+)
+
+// Observe takes what the driver has seen.
+func (m *Machine) Observe(now time.Time, o Observation) Outcome {
+	switch o.Sign {
+	case Up:
+		return m.observeUp(now, o.Unseen)
+	case Broken, overdue:
+		return m.observeFailure(now, o)
+	case Down, NotDown:
+		return m.observeStop(now, o)
+	case Doubt, Blind, Mute, Promoting, Clear:
+		return m.observeSymptom(now, o)
+	case Stray:
+	}
+	return m.observeStray(now)
+}
+
+func (m *Machine) observeUp(now time.Time, unseen string) Outcome {
+	m.lastStep.keepsRunning = false
+	awaitsRestart := m.state == Failed && m.inLongBackOff(now)
+	if awaitsRestart {
+		// An operator may have mended and started them. But it may also be the late result of the start that has failed.
+		m.retryAt = now
+	}
+	if m.state != Starting { // otherwise the result of an aborted start would cancel the stop
+		return Unchanged
+	}
+	m.symptom = symptom{}
+	if m.lastStep.partial {
+		m.state = Prepared
+		return Unchanged
+	}
+	m.state = Running
+	m.startedAt = now
+	m.unseen = unseen
+	m.recovering = false
+	return Started
+}
+
+func (m *Machine) observeFailure(now time.Time, o Observation) Outcome {
+	m.lastStep.keepsRunning = false
+	var outcome Outcome
+	switch m.state {
+	case Stopped, Stopping, Unstopped, Failed: // their end is intended, or was counted already
+		return Unchanged
+	case Starting:
+		outcome = NotStarted
+	case Running, Unknown, Prepared:
+		outcome = Ended
+		m.recovering = true
+	}
+	if m.Steady(now) {
+		m.failures = 0
+		m.failedSteps = 0
+	}
+	m.failures = max(m.failures+1, o.countsAs)
+	m.backOff(now)
+	// They do not count as stopped. One has failed, but the others may still run, and would do so beside the next holder's.
+	m.state = Failed
+	m.why = o.Why
+	// A first crash is restarted at once. An overdue start has had its wait already.
+	firstCrash := outcome == Ended && m.failures == 1
+	if firstCrash || o.Sign == overdue {
+		m.retryAt = now
+	}
+	return outcome
+}
+
+func (m *Machine) observeStop(now time.Time, o Observation) Outcome {
+	m.lastStep.keepsRunning = false
+	switch {
+	case m.state != Stopping: // the result of an earlier stop says nothing about what was started since
+		return Unchanged
+	case o.Sign == NotDown: // if they counted as stopped, the claim would be released while they may run
+		m.state = Unstopped
+		m.backOff(now)
+		return NotStopped
+	case m.lastStep.partial: // those that come before the address still run, and need a stop before a release
+		m.state = Prepared
+	default:
+		m.state = Stopped
+	}
+	if m.lastStep.abandons {
+		return Abandoned
+	}
+	return Unchanged
+}
+
+func (m *Machine) observeSymptom(now time.Time, o Observation) Outcome {
+	switch o.Sign { //nolint:exhaustive // any other sign is a new symptom
+	case Clear:
+		m.symptom = symptom{}
+	case m.symptom.Sign: // a repetition must not put off the deadline
+		m.symptom.Observation = o
+	default:
+		m.symptom = symptom{Observation: o, since: now}
+	}
+	hidden := m.symptom.hidesState()
+	switch {
+	case hidden && m.state == Running:
+		m.state = Unknown
+		return Lost
+	case !hidden && m.state == Unknown:
+		m.state = Running
+	}
+	return Unchanged
+}
+
+// observeStray has services stopped that somebody else has started. They are started again if they are to run here.
+func (m *Machine) observeStray(now time.Time) Outcome {
+	if m.MayRun() { // this node has started them, or is about to stop them anyway
+		return Unchanged
+	}
+	m.state = Failed
+	m.retryAt = now
+	m.strays++
+	if m.strays == 1 {
+		return FirstStray
+	}
+	return Unchanged
+}
+
+// backOff sets the timer after a failure.
+func (m *Machine) backOff(now time.Time) {
+	m.failedSteps++
+	m.retryAt = now.Add(backoff.Pause(m.failedSteps))
+}

@@ -1,0 +1,91 @@
+package service
+
+import "time"
+
+// reconcile compares the state with the goal, and returns the next step. If it is too early for that, it returns when to ask again.
+func (m *Machine) reconcile(now time.Time, to Goal) (step Step, again time.Time) {
+	if m.Steady(now) {
+		m.failedSteps = 0
+	}
+	unwanted := m.MayRun() && !to.Run
+	switch {
+	case m.state == Stopping:
+		// The result of a second step could be taken for that of the stop.
+		return Step{}, time.Time{}
+	case m.state == Unstopped:
+		// The claim is not released before a stop is verified, so they are killed until one is, whatever the goal.
+		return m.stopWhenDue(now, to, forcibly)
+	case unwanted:
+		// This stop waits for no pause, and the driver aborts a start that is under way. Otherwise they could outlast the permission.
+		m.resetBackOff(now)
+		return m.stop(to, stopMode(to.Kill)), time.Time{}
+	case m.state == Failed:
+		// Some of them may still run, so a restart begins with a stop.
+		return m.stopWhenDue(now, to, gracefully)
+	}
+	return m.startWhenDue(now, to)
+}
+
+// resetBackOff keeps the next holding from inheriting a long pause.
+func (m *Machine) resetBackOff(now time.Time) {
+	m.recovering = false
+	m.failedSteps = 0
+	if m.inLongBackOff(now) {
+		m.retryAt = now.Add(promptRetry)
+	}
+}
+
+func (m *Machine) inLongBackOff(now time.Time) bool { return m.retryAt.After(now.Add(promptRetry)) }
+
+func (m *Machine) startWhenDue(now time.Time, to Goal) (step Step, again time.Time) {
+	// Without permission, or during the wait for the former holder's services, a start could run them on two nodes.
+	mayStart := to.Run && !to.Wait
+	recheckDue := m.state == Running && m.recheck
+	laterGuardsDue := m.state == Prepared && !to.Before
+	needsStart := m.state == Stopped || laterGuardsDue
+	switch {
+	case !mayStart:
+		return Step{}, time.Time{}
+	case recheckDue:
+		return m.start(to), time.Time{}
+	case !needsStart:
+		return Step{}, time.Time{}
+	case now.Before(m.retryAt):
+		return Step{}, m.retryAt
+	}
+	return m.start(to), time.Time{}
+}
+
+func (m *Machine) start(to Goal) Step {
+	m.lastStep = stepEffect{partial: to.Before, keepsRunning: m.Up()}
+	m.state = Starting
+	m.recheck = false
+	m.symptom = symptom{}
+	return Step{Do: Start, Before: to.Before}
+}
+
+// stopMode says whether services are killed, or get time to stop.
+type stopMode bool
+
+const (
+	gracefully stopMode = false
+	forcibly   stopMode = true
+)
+
+func (m *Machine) stopWhenDue(now time.Time, to Goal, mode stopMode) (step Step, again time.Time) {
+	if now.Before(m.retryAt) {
+		return Step{}, m.retryAt
+	}
+	return m.stop(to, mode), time.Time{}
+}
+
+func (m *Machine) stop(to Goal, mode stopMode) Step {
+	// Only a restart spares the guards that come before the address. After a release they would run beside the next holder's.
+	sparesEarly := to.Run && to.KeepEarly
+	stillAbandons := m.lastStep.abandons && m.state == Unstopped
+	mayTakeItsTime := mode == gracefully && to.Permitted
+	m.lastStep = stepEffect{partial: sparesEarly, abandons: stillAbandons}
+	m.state = Stopping
+	m.symptom = symptom{}
+	return Step{Do: Stop, Kill: mode == forcibly, Permitted: mayTakeItsTime, After: sparesEarly}
+}
