@@ -25,8 +25,10 @@ func (n *Node) futileChecks() (all problems) {
 		if f.Obstacle == readiness.NoPreemption {
 			row = weightWithoutPreemption
 		}
-		own, theirs := int(f.Priority), int(f.BackupPriority)
-		all.add(row, subject{n.Name, h.Name, f.Checks}, strconv.Itoa(own), f.Backup, strconv.Itoa(theirs), strconv.Itoa(own-theirs+1))
+		own := int(f.Priority)
+		theirs := int(f.BackupPriority)
+		about := subject{member: n.Name, claim: h.Name, about: f.Checks}
+		all.add(row, about, strconv.Itoa(own), f.Backup, strconv.Itoa(theirs), strconv.Itoa(own-theirs+1))
 	}
 	return all
 }

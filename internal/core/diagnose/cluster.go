@@ -21,28 +21,37 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	heard := append([]status.Heard{{Report: own.Sorted(), Fresh: true}}, n.Heard()...)
 	all := slices.Concat(status.Meet(heard), n.unsafeModes(), n.forcedHolds(), n.membership(), n.witnessFailures())
 	all = append(all, n.vacancies(false, all)...)
+	unplugged := n.alone() && slices.ContainsFunc(n.Claims, hasLinkDown)
 	switch {
-	case n.alone() && slices.ContainsFunc(n.Claims, hasLinkDown): // that explains the silence of all others
+	case unplugged: // that explains the silence of all others
 		all = slices.DeleteFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness })
 	case n.Unlisted: // the members do not talk to this node, so it cannot tell who is missing
 	default:
-		all = n.withSpares(n.mergeWitness(append(all, n.absentees(all)...)))
+		all = append(all, n.absentees(all)...)
+		all = n.mergeWitness(all)
+		all = n.withSpares(all)
 	}
-	well := "never two holders; all voters are reachable"
-	if n.Mode == arbiter.ModeLease {
-		well = "never two holders; the witness answers and all nodes are reachable"
-	} else if n.Bucket != nil {
-		well = "never two holders; the bucket votes and both nodes are reachable"
-	} else if !n.Mode.Permits() { // with a claim it would be unsafe
-		well = "this node has no vrrp_instance, so it holds no VIP"
-	}
-	j.Judge(all, well)
+	j.Judge(all, n.whyOK())
 	return WithFailover(j, n.Failover)
+}
+
+// whyOK returns what the status says if there is no problem.
+func (n *Node) whyOK() string {
+	switch {
+	case n.Mode == arbiter.ModeLease:
+		return "never two holders; the witness answers and all nodes are reachable"
+	case n.Bucket != nil:
+		return "never two holders; the bucket votes and both nodes are reachable"
+	case !n.Mode.Permits(): // with a claim it would be unsafe
+		return "this node has no vrrp_instance, so it holds no VIP"
+	}
+	return "never two holders; all voters are reachable"
 }
 
 // WithFailover makes sure that a cluster is not OK while a failover would not work. So a finding needs no problem of its own.
 func WithFailover(j status.Judgement, f *status.Failover) status.Judgement {
-	if j.Verdict == health.OK && f != nil && !f.Ready {
+	wouldFail := f != nil && !f.Ready
+	if j.Verdict == health.OK && wouldFail {
 		j.Judge(problems{noFailover.of(subject{claim: f.Claim}, f.Why)}, j.Why)
 	}
 	return j

@@ -146,12 +146,19 @@ type Vacancy struct {
 	Rescuable bool           // only `solovip take` would help
 }
 
-// active reports whether the peer is heard and has not said goodbye.
+// active reports whether the peer is heard and has not announced a clean shutdown.
 func (p Peer) active() bool { return p.Fresh && !p.Report.Leaving }
+
+// neverHeard reports whether no report of the peer has arrived since this node's start.
+func (p Peer) neverHeard() bool { return p.AgeMS < 0 }
+
+// isExcluded reports whether the list of members forbids this node to hold anything.
+func (n *Node) isExcluded() bool { return n.Excluded.Code != "" }
 
 // nodes returns the peers that are not witnesses.
 func (n *Node) nodes() []Peer {
-	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness }); i >= 0 {
+	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness })
+	if i >= 0 {
 		return n.Peers[:i]
 	}
 	return n.Peers
@@ -159,7 +166,8 @@ func (n *Node) nodes() []Peer {
 
 // peer returns the named member, or the zero Peer.
 func (n *Node) peer(name string) Peer {
-	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Name == name }); i >= 0 {
+	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Name == name })
+	if i >= 0 {
 		return n.Peers[i]
 	}
 	return Peer{}

@@ -18,16 +18,18 @@ const ServicePrefix = "service:"
 func (n *Node) differentClaims() problems {
 	for _, h := range n.Holdings {
 		if h.OtherName != "" {
-			return problems{otherName.of(subject{"", h.Name, status.OtherName}, h.OtherName)}
+			return problems{otherName.of(subject{claim: h.Name, about: status.OtherName}, h.OtherName)}
 		}
 	}
 	for _, p := range n.nodes() {
 		for _, h := range n.Holdings {
-			if theirs, _ := p.Report.Claim(h.Name); theirs.Always && !h.Guarded {
-				return problems{guardMissing.of(subject{"", h.Name, p.Name})}
+			theirs, _ := p.Report.Claim(h.Name)
+			if theirs.Always && !h.Guarded {
+				return problems{guardMissing.of(subject{claim: h.Name, about: p.Name})}
 			}
 		}
-		if found := n.differentLayout(p); found != nil {
+		found := n.differentLayout(p)
+		if found != nil {
 			return found
 		}
 	}
@@ -43,9 +45,12 @@ func (n *Node) differentLayout(p Peer) problems {
 	sameClaims := len(p.Report.Claims) == len(n.Holdings)
 	for _, h := range n.Holdings {
 		theirs, there := p.Report.Claim(h.Name)
-		if slices.ContainsFunc(h.Addresses, func(a string) bool { return strings.Contains(a, "%") }) {
+		linkLocal := slices.ContainsFunc(h.Addresses, func(a string) bool { return strings.Contains(a, "%") })
+		if linkLocal {
 			sameClaims = false
-		} else if found := n.differentClaim(h, p, theirs); found != nil {
+			continue
+		}
+		if found := n.differentClaim(h, p, theirs); found != nil {
 			return found
 		}
 		sameClaims = sameClaims && there
@@ -58,15 +63,19 @@ func (n *Node) differentLayout(p Peer) problems {
 
 // differentClaim names an address or service that only one of the two nodes has in the claim. Only a holder reports what it has.
 func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) problems {
-	about, has := subject{"", h.Name, p.Name}, strings.Fields(theirs.Addresses)
+	about := subject{claim: h.Name, about: p.Name}
+	has := strings.Fields(theirs.Addresses)
 	for _, a := range h.Addresses {
-		if i, there := p.ClaimOf[a]; there && theirs.Holds && p.Report.Claims[i].Claim != h.Name {
+		i, there := p.ClaimOf[a]
+		inOtherClaim := there && theirs.Holds && p.Report.Claims[i].Claim != h.Name
+		if inOtherClaim {
 			return problems{groupedThere.of(about, a, p.Report.Claims[i].Claim)}
 		}
 	}
 	extra := except(has, slices.Concat(h.Addresses, h.Services, []string{"-"}))
 	for _, a := range extra {
-		if i := slices.IndexFunc(n.Holdings, func(o Holding) bool { return slices.Contains(o.Addresses, a) }); i >= 0 {
+		i := slices.IndexFunc(n.Holdings, func(o Holding) bool { return slices.Contains(o.Addresses, a) })
+		if i >= 0 {
 			return problems{groupedHere.of(about, a, n.Holdings[i].Name)}
 		}
 	}
@@ -78,16 +87,18 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 		lacks = except(h.Addresses, has)
 	}
 	// A holder whose guarded services do not run says so. If it does not, it has none.
-	off := func(told health.Problem) bool {
-		return told.Claim == h.Name && (told.Kind == health.Service || told.Kind == health.Paused)
+	off := func(reported health.Problem) bool {
+		return reported.Claim == h.Name && (reported.Kind == health.Service || reported.Kind == health.Paused)
 	}
-	if theirs.Guards || theirs.Holds && theirs.State == vrrp.StateMaster.String() && !slices.ContainsFunc(p.Report.Problems, off) {
+	master := theirs.Holds && theirs.State == vrrp.StateMaster.String()
+	runsAllItHas := master && !slices.ContainsFunc(p.Report.Problems, off)
+	if theirs.Guards || runsAllItHas {
 		lacks = append(lacks, except(h.Services, has)...)
 	}
 	if len(has) == 0 || len(lacks) == 0 {
 		return nil
 	}
-	return problems{missingThere.of(subject{p.Name, h.Name, n.Name}, listed(lacks))}
+	return problems{missingThere.of(subject{member: p.Name, claim: h.Name, about: n.Name}, listed(lacks))}
 }
 
 func except(a, b []string) []string {
@@ -101,7 +112,9 @@ func listed(resources []string) string {
 // differentTimings finds the first node that is configured to wait for another time than this one before it takes over.
 func (n *Node) differentTimings() problems {
 	for _, p := range n.nodes() {
-		if theirs := cmp.Or(p.Report.StartWait, p.Report.Wait); p.active() && theirs != 0 && theirs != n.Wait {
+		theirs := cmp.Or(p.Report.StartWait, p.Report.Wait)
+		differs := theirs != 0 && theirs != n.Wait
+		if p.active() && differs {
 			return problems{timingDiffers.of(subject{about: p.Name}, n.Wait.String(), theirs.String())}
 		}
 	}

@@ -20,12 +20,22 @@ type Filter struct {
 //
 //nolint:gochecknoglobals // a table
 var (
-	filterHides  = Row{health.Network, health.Degraded, "a reverse-path rule in the nftables table {1} drops what clients send to the VIPs on {about}, and solovip cannot route around it ({2})", "{3}"}
-	filterRouted = Row{health.Network, health.Degraded, "a reverse-path rule in the nftables table {1} drops what clients route through {about}", "{3}"}
+	filterHides = Row{
+		health.Network, health.Degraded,
+		"a reverse-path rule in the nftables table {1} drops what clients send to the VIPs on {about}, " +
+			"and solovip cannot route around it ({2})",
+		"{3}",
+	}
+	filterRouted = Row{
+		health.Network, health.Degraded,
+		"a reverse-path rule in the nftables table {1} drops what clients route through {about}",
+		"{3}",
+	}
 )
 
 func (f Filter) problem() health.Problem {
-	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or do without use_vmac", f.Family, shellword.Quote(f.Table), shellword.Quote(f.Chain), f.Handle)
+	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or do without use_vmac",
+		f.Family, shellword.Quote(f.Table), shellword.Quote(f.Chain), f.Handle)
 	if f.Table == "firewalld" { // it would put the rule back
 		next = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf; systemctl restart firewalld"
 	}

@@ -49,26 +49,43 @@ const (
 var (
 	addressMissing = Row{health.Network, health.Down, "nobody serves {about}, because {1}", "{2}"}
 	wouldLack      = Row{health.Network, health.Degraded, "{about} would be missing here after a takeover, because {1}", "{2}"}
-	lacked         = Row{health.Network, health.Degraded, "{about} could not be added when this node last held the VIP", "journalctl -u solovip --grep cannot; when the cause is gone: systemctl reload solovip"}
-	lateAltname    = Row{health.Network, health.Degraded, "{about} has become an altname of {1} since the configuration was read", "systemctl reload solovip"}
-	emptyFile      = Row{health.Reload, health.Degraded, "it serves nothing, because its configuration has no vrrp_instance and no virtual_server", "add one to the configuration, then: systemctl reload solovip"}
+	lacked         = Row{
+		health.Network, health.Degraded,
+		"{about} could not be added when this node last held the VIP",
+		"journalctl -u solovip --grep cannot; when the cause is gone: systemctl reload solovip",
+	}
+	lateAltname = Row{
+		health.Network, health.Degraded,
+		"{about} has become an altname of {1} since the configuration was read",
+		"systemctl reload solovip",
+	}
+	emptyFile = Row{
+		health.Reload, health.Degraded,
+		"it serves nothing, because its configuration has no vrrp_instance and no virtual_server",
+		"add one to the configuration, then: systemctl reload solovip",
+	}
 )
 
-// words returns the cause as a clause, and its remedy.
-func (l Lack) words() (why, next string) {
+// explain returns the cause as a clause, and its remedy.
+func (l Lack) explain() (why, next string) {
 	switch l.Cause {
 	case NoInterface:
-		return "interface " + l.Where + " does not exist", "ip link; create the interface, or correct the configuration and reload"
+		return "interface " + l.Where + " does not exist",
+			"ip link; create the interface, or correct the configuration and reload"
 	case InterfaceDown:
 		return "interface " + l.Where + " is down", "ip link set " + shellword.Quote(l.Where) + " up"
 	case NoCarrier:
-		return "interface " + l.Where + " has no link", "ip link show " + shellword.Quote(l.Where) + "; then check the cable and the switch"
+		return "interface " + l.Where + " has no link",
+			"ip link show " + shellword.Quote(l.Where) + "; then check the cable and the switch"
 	case IPv6Disabled: // sysctl writes a dot in a name as a slash
-		return "IPv6 is disabled on " + l.Where, "sysctl -w " + shellword.Quote("net.ipv6.conf."+strings.ReplaceAll(l.Where, ".", "/")+".disable_ipv6") + "=0"
+		return "IPv6 is disabled on " + l.Where,
+			"sysctl -w " + shellword.Quote("net.ipv6.conf."+strings.ReplaceAll(l.Where, ".", "/")+".disable_ipv6") + "=0"
 	case NoIPv6:
-		return l.Where + " has no IPv6", "ip link show " + shellword.Quote(l.Where) + "; IPv6 needs an MTU of 1280, and a kernel that was not booted with ipv6.disable=1"
+		return l.Where + " has no IPv6",
+			"ip link show " + shellword.Quote(l.Where) + "; IPv6 needs an MTU of 1280, and a kernel that was not booted with ipv6.disable=1"
 	case NoGateway:
-		return "gateway " + l.Where + " is in none of this host's networks", "ip address; give the host an address in that network, or correct the configuration and reload"
+		return "gateway " + l.Where + " is in none of this host's networks",
+			"ip address; give the host an address in that network, or correct the configuration and reload"
 	case NoCause, Refused:
 	}
 	return cmp.Or(l.Where, "the kernel") + " does not accept it", "journalctl -u solovip --grep cannot"
@@ -91,11 +108,11 @@ func (g Gaps) problems() (all problems) {
 		if l.Held && !l.Address {
 			continue // Host.Missing has it, in the kernel's words
 		}
-		what := l.What
-		if l.What, l.Address = "", false; items[l] == nil {
-			order = append(order, l)
+		group := Lack{Claim: l.Claim, Held: l.Held, Cause: l.Cause, Where: l.Where}
+		if items[group] == nil {
+			order = append(order, group)
 		}
-		items[l] = append(items[l], what)
+		items[group] = append(items[group], l.What)
 	}
 	for _, l := range order {
 		r := wouldLack
@@ -104,8 +121,8 @@ func (g Gaps) problems() (all problems) {
 		} else if l.Cause == Refused {
 			r = lacked
 		}
-		why, next := l.words()
-		all.add(r, subject{"", l.Claim, firstFew(items[l])}, why, next)
+		why, next := l.explain()
+		all.add(r, subject{claim: l.Claim, about: firstFew(items[l])}, why, next)
 	}
 	return all
 }

@@ -19,7 +19,8 @@ const startupGrace = 2 * time.Second
 func (n *Node) forcedHolds() (all problems) {
 	for _, h := range n.Holdings {
 		if h.Forced {
-			all.add(forcedHold, subject{member: n.Name, claim: h.Name}, cmp.Or(strings.Join(n.unreachable(), " and "), "the members that were confirmed off"))
+			off := cmp.Or(strings.Join(n.unreachable(), " and "), "the members that were confirmed off")
+			all.add(forcedHold, subject{member: n.Name, claim: h.Name}, off)
 		}
 	}
 	return all
@@ -35,9 +36,10 @@ func (n *Node) unreachable() (names []string) {
 	return names
 }
 
-// vacancies finds the claims that nobody holds: those that only this node has, or all the others. A problem in told may be the cause.
-func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
-	if n.Excluded.Code != "" && n.Mode.Permits() && n.otherModes() == nil {
+// vacancies finds the claims that nobody holds: those that only this node has, or all the others. A problem in found may be the cause.
+func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
+	outsideCluster := n.isExcluded() && n.Mode.Permits() && n.otherModes() == nil
+	if outsideCluster {
 		return nil // the others do not tell this node who holds
 	}
 	var vacant []Holding
@@ -51,19 +53,22 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 		if len(vacant) > 1 {
 			name = "CLAIM" // the same for all, so that they are told as one
 		}
-		p := n.vacancy(h, name, told)
+		p := n.vacancy(h, name, found)
 		if n.alone() {
 			caveat := ", but this node reaches no other member"
 			if p.Cause.Kind != "" {
 				caveat = ". This node reaches no other member"
 			}
-			p.Text, p.Next = p.Text+caveat, n.regainContact()+"; "+p.Next
+			p.Text += caveat
+			p.Next = n.regainContact() + "; " + p.Next
 		}
 		all = append(all, p)
 	}
 	if len(health.Rank(all)) > 1 { // a thousand claims with a reason each would be a thousand lines
 		for i := range all {
-			all[i].Text, all[i].Next, all[i].Cause = nobody, "solovip fence why "+shellword.Quote(all[0].Claim), health.Cause{}
+			all[i].Text = nobody
+			all[i].Next = "solovip fence why " + shellword.Quote(all[0].Claim)
+			all[i].Cause = health.Cause{}
 		}
 	}
 	return all
@@ -71,40 +76,46 @@ func (n *Node) vacancies(onlyHere bool, told problems) (all problems) {
 
 // regainContact says what to try first on a node that reaches no other member. It is safe, so it comes before a forced takeover.
 func (n *Node) regainContact() string {
-	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness && p.Report.Leaving }); i >= 0 {
+	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness && p.Report.Leaving })
+	if i >= 0 {
 		return "on " + n.Peers[i].Name + ": systemctl start solovip-witness"
 	}
-	return "solovip status, on another member; if it runs, check the network, and look for a firewall at mesh_port (7946): nft list ruleset, on each host"
+	return "solovip status, on another member; if it runs, check the network, " +
+		"and look for a firewall at mesh_port (7946): nft list ruleset, on each host"
 }
 
 // onlyHere reports whether other nodes are active, and none of them has the claim.
 func (n *Node) onlyHere(claim string) bool {
-	has := func(p Peer) bool { _, known := p.Report.Claim(claim); return known && p.active() }
+	has := func(p Peer) bool {
+		_, known := p.Report.Claim(claim)
+		return known && p.active()
+	}
 	return slices.ContainsFunc(n.nodes(), Peer.active) && !slices.ContainsFunc(n.nodes(), has)
 }
 
 // vacancy says why nobody takes the claim. The remedy calls the claim by name.
-func (n *Node) vacancy(h Holding, name string, told problems) health.Problem {
-	v, claim := h.Vacancy, subject{claim: h.Name}
-	release, mixed := status.OtherRelease(told)
-	hindrance, hindered := status.Hinders(told, n.Name, h.Name)
+func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
+	v := h.Vacancy
+	claim := subject{claim: h.Name}
+	release, mixed := status.OtherRelease(found)
+	hindrance, hindered := status.Hinders(found, n.Name, h.Name)
 	refusing := slices.DeleteFunc(n.otherModes(), func(p health.Problem) bool { return p.Member == n.Name })
-	stops := slices.IndexFunc(told, func(p health.Problem) bool {
+	stops := slices.IndexFunc(found, func(p health.Problem) bool {
 		return p.Kind == health.Service && p.Level == health.Down && p.Claim == h.Name
 	})
 	switch {
 	case stops >= 0: // nobody holds the claim, so that is its former holder
-		return noHolder.of(claim, "on "+told[stops].Member+": "+told[stops].Next).Because(told[stops])
+		return vacantBecause(claim, found[stops])
 	case n.Uptime < startupGrace:
 		return justStarted.of(claim)
-	case v.Rescuable && !mixed:
+	case v.Rescuable && !mixed: // a node of another release is unreachable but runs, so a forced takeover could make two holders
 		return noHolder.of(claim, IfOff(n.unreachable())+": solovip take "+name)
 	case hindered && !v.Able:
 		return noHolder.of(claim, hindrance.Next).Because(hindrance)
 	case mixed:
-		return noHolder.of(claim, "on "+release.Member+": "+release.Next).Because(release)
+		return vacantBecause(claim, release)
 	case len(refusing) > 0:
-		return noHolder.of(claim, "on "+refusing[0].Member+": "+refusing[0].Next).Because(refusing[0])
+		return vacantBecause(claim, refusing[0])
 	case v.Needs.Manual():
 		return noHolder.of(claim, withoutMarks(v.Needs.Text, h.Name))
 	case v.Barred.Code == arbiter.ReasonWaiting:
@@ -113,6 +124,11 @@ func (n *Node) vacancy(h Holding, name string, told problems) health.Problem {
 		return noHolder.of(claim, watch)
 	}
 	return noHolder.of(claim, "solovip fence why "+name)
+}
+
+// vacantBecause returns a vacancy whose cause and remedy are those of a member's problem.
+func vacantBecause(claim subject, cause health.Problem) health.Problem {
+	return noHolder.of(claim, "on "+cause.Member+": "+cause.Next).Because(cause)
 }
 
 // withoutMarks removes the backquotes around commands, which remedies do not have. Those in the name of the claim stay.
@@ -129,7 +145,13 @@ func (n *Node) withSpares(all problems) problems {
 		nodes = append(nodes, p.Name)
 	}
 	for _, h := range n.Holdings {
-		if h.NoSpare.Code == "" || h.NoSpare.Code == arbiter.ReasonFollower || status.WithoutSpare(all, h.Name, h.Holder, except(nodes, []string{h.Holder})) {
+		lacksBackup := h.NoSpare.Code != "" && h.NoSpare.Code != arbiter.ReasonFollower
+		if !lacksBackup {
+			continue
+		}
+		backups := except(nodes, []string{h.Holder})
+		addedToCause := status.WithoutSpare(all, h.Name, h.Holder, backups)
+		if addedToCause {
 			continue
 		}
 		r := noSpare

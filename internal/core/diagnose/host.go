@@ -63,7 +63,8 @@ func (h Host) Problems() []health.Problem {
 	for _, p := range h.DeadPaths {
 		all.add(pathDead, subject{about: p.Remote.String()}, p.Member, p.Interface)
 	}
-	if r := certificateEnds; h.CertificateWarning != "" {
+	if h.CertificateWarning != "" {
+		r := certificateEnds
 		if h.AuthorityEnds {
 			r = r.remedy(status.AnotherAuthority)
 		}
@@ -89,7 +90,7 @@ func (h Host) Problems() []health.Problem {
 		all.add(serviceWarns, subject{claim: w.Claim, about: w.Guard}, w.Text, w.Remedy)
 	}
 	for _, m := range h.Missing {
-		all.add(routeMissing, subject{"", m.Claim, m.What}, m.Why)
+		all.add(routeMissing, subject{claim: m.Claim, about: m.What}, m.Why)
 	}
 	if h.ARPFilter {
 		all.add(arpFilter, subject{about: "arp_filter"})
@@ -102,7 +103,11 @@ func (h Host) Problems() []health.Problem {
 			all.add(portFails, subject{about: p.Address}, p.Error)
 		}
 	}
-	all = append(all, h.Other...)
+	return slices.Concat(all, h.Other, h.outages())
+}
+
+// outages returns the problems of virtual servers.
+func (h Host) outages() (all problems) {
 	for _, o := range h.Outages {
 		switch {
 		case len(o.Servers) == 0:
@@ -136,17 +141,20 @@ func (h Host) scripts() (all problems) {
 // Judge returns the node's judgement of the cluster with the problems of the node's host. A lost address or route is the cause of
 // what the node does not hear, so it comes before that.
 func (h Host) Judge(node string, j status.Judgement) status.Judgement {
-	own, cutOff := h.Problems(), h.LostAddress.IsValid()
+	own := h.Problems()
+	lostAddress := h.LostAddress.IsValid()
 	faulty := slices.ContainsFunc(j.Problems, func(p health.Problem) bool { return p.Kind == health.Fault && p.Member == node })
-	if len(h.Unroutable) > 0 && !cutOff && !faulty { // else the address or the interface is the cause
-		own, cutOff = slices.Insert(own, 0, noRoute.of(subject{about: "route"}, firstFew(h.Unroutable))), true
+	lostRoute := len(h.Unroutable) > 0 && !lostAddress && !faulty // else the address or the interface is the cause
+	if lostRoute {
+		own = slices.Insert(own, 0, noRoute.of(subject{about: "route"}, firstFew(h.Unroutable)))
 	}
 	for i := range own {
 		own[i].Member = node
 	}
-	if cutOff {
+	if lostAddress || lostRoute {
 		own[0].Level = min(max(own[0].Level, j.Verdict), health.Down)
-		j.Problems, own = slices.Concat(own[:1], j.Problems), own[1:]
+		j.Problems = slices.Concat(own[:1], j.Problems)
+		own = own[1:]
 	}
 	j.Judge(own, j.Why)
 	return j

@@ -20,7 +20,8 @@ func Local(n *Node) []health.Problem {
 	if n.Standby {
 		all.add(standby, subject{})
 	}
-	if f := n.Rehearsal; f.Link {
+	f := n.Rehearsal
+	if f.Link {
 		all.add(linkDead, subject{}, f.Why, f.Next)
 	} else if f.Why != "" {
 		all.add(rehearsalFails, subject{}, f.Why, f.Next)
@@ -28,7 +29,8 @@ func Local(n *Node) []health.Problem {
 	if n.LedgerError != "" {
 		all.add(ledgerFails, subject{}, n.LedgerError)
 	}
-	if w := n.Watchdog; w != nil && w.Trouble != "" {
+	w := n.Watchdog
+	if w != nil && w.Trouble != "" {
 		all.add(watchdogFails, subject{}, w.Mode, w.Trouble)
 	}
 	for i := 0; i < len(n.Claims) && len(all) < maxLocal; i++ {
@@ -51,46 +53,62 @@ func (c Claim) fencingEnds() string {
 }
 
 func (all *problems) addClaim(node string, c *Claim) {
-	for _, met := range c.Conflicts {
+	for _, conflict := range c.Conflicts {
 		if c.Rival != "" {
-			all.add(rivalMember, subject{c.Rival, c.Name, met.Address}, node)
+			all.add(rivalMember, subject{member: c.Rival, claim: c.Name, about: conflict.Address}, node)
 		} else {
-			all.add(addressConflict, subject{"", c.Name, met.Address}, met.Station)
+			all.add(addressConflict, subject{claim: c.Name, about: conflict.Address}, conflict.Station)
 		}
 	}
-	if s := c.Services; s.Problem != (Row{}) {
-		all.add(s.Problem, subject{"", c.Name, strings.Join(s.IDs, " ")}, s.Names, s.Detail, s.command(c.Name))
+	s := c.Services
+	if s.Problem != (Row{}) {
+		all.add(s.Problem, subject{claim: c.Name, about: strings.Join(s.IDs, " ")}, s.Names, s.Detail, s.command(c.Name))
 	}
-	if d := c.Discarded; d != nil {
+	d := c.Discarded
+	if d != nil {
 		all.add(advertsDiscarded, subject{claim: c.Name}, d.Source.String(), d.Why)
 	}
-	if f := c.Fencing; f != nil {
-		r := fenced
-		if c.Rescuable {
-			r = r.remedy("if all unreachable members are off: solovip take {claim}")
-		} else if f.Result != fencing.Done || c.CutOff {
-			r = r.remedy("solovip fence why {claim}") // clearing it would not help
-		} else if !c.Manual {
-			r = r.remedy("wait for clear_after, or end it now: solovip fence clear {claim}")
-		}
-		all.add(r, subject{claim: c.Name}, f.Cause.InWords(), c.fencingEnds())
+	if c.Fencing != nil {
+		all.add(c.fencingRow(), subject{claim: c.Name}, c.Fencing.Cause.InWords(), c.fencingEnds())
 	}
 	for _, in := range c.Instances {
-		if f := in.Fault; f.Code != "" {
-			special := map[arbiter.ReasonCode]Row{arbiter.ReasonLinkDown: linkDown, arbiter.ReasonInterface: interfaceFault, arbiter.ReasonFollower: follower}
-			cause := shellword.Pattern(in.Name, "track", "BFD") // the line that says why a check fails does not name the instance
-			if f.Subject != "" {
-				cause = shellword.Pattern(f.Subject)
-			}
-			all.add(cmp.Or(special[f.Code], fault), subject{claim: c.Name}, in.Name, f.Text, f.Subject, cause)
+		all.addInstance(c.Name, in)
+	}
+}
+
+// fencingRow returns the row of the open fencing, with the remedy that would help.
+func (c Claim) fencingRow() Row {
+	clearingHelps := c.Fencing.Result == fencing.Done && !c.CutOff
+	switch {
+	case c.Rescuable:
+		return fenced.remedy("if all unreachable members are off: solovip take {claim}")
+	case !clearingHelps:
+		return fenced.remedy("solovip fence why {claim}")
+	case !c.Manual:
+		return fenced.remedy("wait for clear_after, or end it now: solovip fence clear {claim}")
+	}
+	return fenced
+}
+
+func (all *problems) addInstance(claim string, in Instance) {
+	if f := in.Fault; f.Code != "" {
+		special := map[arbiter.ReasonCode]Row{
+			arbiter.ReasonLinkDown:  linkDown,
+			arbiter.ReasonInterface: interfaceFault,
+			arbiter.ReasonFollower:  follower,
 		}
-		for _, check := range in.Checks {
-			r := checkDown
-			if check.Bonus {
-				r = r.at(health.OK) // it may be up on one node by design; status.Meet notices if it is up nowhere
-			}
-			all.add(r, subject{"", c.Name, check.ID}, check.Effect, check.Name)
+		cause := shellword.Pattern(in.Name, "track", "BFD") // the line that says why a check fails does not name the instance
+		if f.Subject != "" {
+			cause = shellword.Pattern(f.Subject)
 		}
+		all.add(cmp.Or(special[f.Code], fault), subject{claim: claim}, in.Name, f.Text, f.Subject, cause)
+	}
+	for _, check := range in.Checks {
+		r := checkDown
+		if check.Bonus {
+			r = r.at(health.OK) // it may be up on one node by design; status.Meet notices if it is up nowhere
+		}
+		all.add(r, subject{claim: claim, about: check.ID}, check.Effect, check.Name)
 	}
 }
 
@@ -100,7 +118,8 @@ func (s Services) command(claim string) string {
 	if len(s.Unheard) > 0 {
 		return IfOff(s.Unheard) + ": solovip take " + shellword.Quote(claim)
 	}
-	if n := len(s.IDs); n > 0 && strings.HasSuffix(s.IDs[n-1], ".service") {
+	namesUnits := len(s.IDs) > 0 && strings.HasSuffix(s.IDs[len(s.IDs)-1], ".service")
+	if namesUnits {
 		words := []string{"systemctl status"}
 		for _, unit := range s.IDs {
 			words = append(words, shellword.Quote(unit))

@@ -10,11 +10,13 @@ import (
 
 // unsafeModes finds the nodes that can hold without permission.
 func (n *Node) unsafeModes() (all problems) {
-	if !n.Mode.Permits() && n.Excluded.Code == "" && len(n.Holdings) > 0 {
+	mayHold := !n.isExcluded() && len(n.Holdings) > 0
+	if mayHold && !n.Mode.Permits() {
 		all.add(unsafeMode, subject{}, n.ModeInWords)
 	}
 	for _, p := range n.nodes() {
-		if n.Mode.Permits() && p.Fresh && !p.Report.Mode.Permits() && p.abstention() == nil {
+		takesUnasked := p.Fresh && !p.Report.Mode.Permits() && p.abstention() == nil
+		if takesUnasked && n.Mode.Permits() {
 			all.add(unsafePeer, subject{member: p.Name}, p.Report.Mode.String())
 		}
 	}
@@ -23,9 +25,12 @@ func (n *Node) unsafeModes() (all problems) {
 
 // abstention returns what a peer reports if it takes nothing because its file sets a mode without permission.
 func (p Peer) abstention() (all problems) {
-	for _, told := range p.Report.Problems {
-		if !p.Report.Mode.Permits() && told.Kind == health.Members && told.Member == p.Name {
-			all = append(all, told)
+	if p.Report.Mode.Permits() {
+		return nil
+	}
+	for _, reported := range p.Report.Problems {
+		if reported.Kind == health.Members && reported.Member == p.Name {
+			all = append(all, reported)
 		}
 	}
 	return all
@@ -40,7 +45,8 @@ func (n *Node) otherModes() (all problems) {
 	known := func(p Peer) bool { return p.active() && p.Report.Mode.Permits() && p.Report.Epoch <= n.Agreed.Epoch }
 	served := n.Mode == agreed || slices.ContainsFunc(n.nodes(), func(p Peer) bool { return known(p) && p.Report.Mode == agreed })
 	check := func(name string, mode arbiter.Mode, witness bool) {
-		r, unit := otherMode, "solovip"
+		r := otherMode
+		unit := "solovip"
 		if witness {
 			unit = "solovip-witness"
 		} else if !served {
@@ -63,7 +69,8 @@ func (n *Node) otherModes() (all problems) {
 
 // lostQuorum finds that the file has lost a member's line. Three nodes are in mode quorum without a line about the mode.
 func (n *Node) lostQuorum() (all problems) {
-	if agreed := n.AgreedBefore; agreed.Mode == arbiter.ModeQuorum && n.Mode.ByEvidence() {
+	agreed := n.AgreedBefore
+	if agreed.Mode == arbiter.ModeQuorum && n.Mode.ByEvidence() {
 		all.add(quorumLost, subject{member: n.Name}, n.Mode.String(), agreed.Mode.String(), agreed.String())
 	}
 	return all
@@ -71,7 +78,7 @@ func (n *Node) lostQuorum() (all problems) {
 
 // ignoredBlock finds that this node takes part by the agreed list, and its cluster block needs a correction.
 func (n *Node) ignoredBlock() (all problems) {
-	if n.MembersError != "" && n.Excluded.Code == "" {
+	if n.MembersError != "" && !n.isExcluded() {
 		all.add(blockIgnored, subject{member: n.Name}, n.MembersError)
 	}
 	return all
@@ -79,24 +86,26 @@ func (n *Node) ignoredBlock() (all problems) {
 
 // membership finds what has to be corrected in the list of members.
 func (n *Node) membership() (all problems) {
-	miscast := slices.IndexFunc(n.nodes(), func(p Peer) bool { return p.Report.Witness })
-	switch why := n.Excluded; {
-	case why.Code != "" && n.otherModes() != nil: // that is the cause
-	case why.Code != "" && n.lostQuorum() != nil:
+	witnessAsNode := slices.IndexFunc(n.nodes(), func(p Peer) bool { return p.Report.Witness })
+	onlyTwoVoters := n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2 && n.Bucket == nil
+	why := n.Excluded
+	switch {
+	case n.isExcluded() && n.otherModes() != nil: // that is the cause
+	case n.isExcluded() && n.lostQuorum() != nil:
 		return n.lostQuorum()
-	case why.Code != "" && !n.Mode.Permits():
+	case n.isExcluded() && !n.Mode.Permits():
 		all.add(blockLost, subject{}, why.Text)
 	case why.Code == arbiter.ReasonNotMember:
 		all.add(notMember, subject{}, why.Text, n.Name, why.Subject)
 	case why.Code == arbiter.ReasonRenamed:
 		m, _ := n.Agreed.Member(why.Subject)
 		all.add(renamed, subject{}, why.Subject, n.Name, m.Address.String())
-	case why.Code != "":
+	case n.isExcluded():
 		all.add(excluded, subject{}, why.Text)
-	case miscast >= 0 && n.Mode.Permits():
-		m, _ := n.Agreed.Member(n.Peers[miscast].Name)
-		all.add(wrongRole, subject{}, n.Peers[miscast].Name, m.Address.String())
-	case n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2 && n.Bucket == nil:
+	case witnessAsNode >= 0 && n.Mode.Permits():
+		m, _ := n.Agreed.Member(n.Peers[witnessAsNode].Name)
+		all.add(wrongRole, subject{}, n.Peers[witnessAsNode].Name, m.Address.String())
+	case onlyTwoVoters:
 		all.add(twoVoters, subject{})
 	}
 	return all

@@ -11,8 +11,10 @@ import (
 func (n *Node) outsiders() problems {
 	all := n.outsideHolders()
 	for _, p := range n.Peers {
+		explained := status.Apart(all, p.Name) || p.Mismatch != status.NoMismatch
+		isThisNode := n.Excluded.Code == arbiter.ReasonRenamed && n.Excluded.Subject == p.Name
 		switch {
-		case p.active() || status.Apart(all, p.Name) || p.Mismatch != status.NoMismatch:
+		case p.active() || explained:
 		case p.Stranger && n.alone(): // the others may hear each other, so this node's key is the suspect
 			if !status.Apart(all, n.Name) {
 				all.add(otherKey, subject{member: n.Name}, p.Name)
@@ -21,8 +23,8 @@ func (n *Node) outsiders() problems {
 			all.add(otherKey.remedy("solovip invite; then on each balancer what it prints"), subject{member: p.Name}, n.Name)
 		case p.Stranger:
 			all.add(otherKey, subject{member: p.Name}, n.Name)
-		case n.Excluded.Code == arbiter.ReasonRenamed && n.Excluded.Subject == p.Name: // that is this node
-		case p.Outside && p.AgeMS < 0:
+		case isThisNode:
+		case p.Outside && p.neverHeard():
 			all.add(neverJoined, subject{member: p.Name})
 		}
 	}
@@ -74,17 +76,20 @@ func (n *Node) lostPaths() (all problems) {
 	return all
 }
 
-// absentees finds the members that are not heard, unless a problem in told says why.
-func (n *Node) absentees(told problems) (all problems) {
+// absentees finds the members that are not heard, unless a problem in found says why.
+func (n *Node) absentees(found problems) (all problems) {
 	advertised := slices.IndexFunc(n.Holdings, func(h Holding) bool { return h.AdvertsOnly })
 	for _, p := range n.Peers {
+		explained := p.Stranger || status.Apart(found, p.Name)
+		onlyWitness := p.Witness && len(n.Peers) == len(n.nodes())+1
+		mayRunKeepalived := !p.Witness && p.neverHeard() && advertised >= 0
 		switch {
-		case p.active() || p.Stranger || status.Apart(told, p.Name):
-		case p.Witness && n.Witness.Alive && len(n.Peers) == len(n.nodes())+1:
+		case p.active() || explained:
+		case onlyWitness && n.Witness.Alive: // with several, the answer may be another one's
 			all.add(witnessUnheard, subject{member: p.Name})
 		case p.Renews:
 			all.add(meshBlocked, subject{member: p.Name})
-		case !p.Witness && p.AgeMS < 0 && advertised >= 0:
+		case mayRunKeepalived:
 			all.add(advertsOnly, subject{member: p.Name}, n.Holdings[advertised].Name, n.Name)
 		default:
 			all = append(all, status.Absent(p.Name, p.Witness, p.Report.Leaving, n.Mode == arbiter.ModeQuorum))

@@ -14,7 +14,8 @@ type Signature struct {
 // signatures returns the problems with signed adverts. Where only adverts keep nodes apart, dropping them makes two holders.
 func (h Host) signatures() (all problems) {
 	for _, s := range h.Signatures[:min(len(h.Signatures), maxLocal)] {
-		r, dropped := signatureDiffers, true
+		r := signatureDiffers
+		dropped := true
 		switch s.Flaw {
 		case vrrp.FlawUnsigned, vrrp.FlawSigned, vrrp.FlawAlgorithm, vrrp.FlawStranger, vrrp.FlawUnknownKey, vrrp.FlawWrongKey:
 		case vrrp.FlawAhead, vrrp.FlawBehind:
@@ -22,7 +23,8 @@ func (h Host) signatures() (all problems) {
 		case vrrp.FlawRepeated:
 			r = clockDiffers.remedy(compareClocks + "; if the one of {about} was set back, here: systemctl reload solovip")
 		case vrrp.FlawGains, vrrp.FlawLoses:
-			r, dropped = clockDrifts, false
+			r = clockDrifts
+			dropped = false
 		}
 		if dropped && h.ByAdverts {
 			r = r.at(health.Unsafe)

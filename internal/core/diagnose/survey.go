@@ -45,7 +45,8 @@ func failoverOf(all []status.Heard, claim string, ranking readiness.Ranking) *st
 	taker := all[i]
 	failover.Ready = true
 	failover.InMS = taker.Report.FailoverMS
-	if rehearsal := taker.Report.Rehearsal; rehearsal.At != 0 {
+	rehearsal := taker.Report.Rehearsal
+	if rehearsal.At != 0 {
 		failover.CheckedMS = max(0, taker.Report.Clock-rehearsal.At) + taker.AgeMS
 		failover.Unchecked = rehearsal.Unchecked
 	}

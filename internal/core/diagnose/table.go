@@ -28,26 +28,79 @@ const (
 //
 //nolint:gochecknoglobals // a table
 var (
-	ServicePaused          = Row{health.Paused, health.Degraded, "its guarded services are paused by an operator, so solovip does not monitor or restart them", "solovip guard resume {claim}"}
-	ServicePausedDown      = Row{health.Paused, health.Down, "its guarded services are paused by an operator, and are stopped or unhealthy", "solovip guard resume {claim}"}
-	ServiceDown            = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
-	ServiceStarting        = Row{health.Service, health.Down, "{1} is being started", "{3}"}
-	ServiceWaiting         = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
-	ServiceStopping        = Row{health.Service, health.Down, "it is still stopping {1}, and only then {2} takes the address", "{3}"}
-	ServiceAlwaysDown      = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
-	ServiceDownOnBackup    = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
-	ServiceRecovering      = Row{health.SpareService, health.Degraded, "its guarded services have failed here, and it takes the VIP {2}", watch}
-	ServiceStaysOut        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "when it has the holder's data: solovip guard clear {1}"}
-	ServiceRejoins         = Row{health.SpareService, health.Degraded, "it does not take over until it has rejoined as a replica, because {2}", "solovip status --watch; if it lasts: journalctl -u solovip"}
-	ServiceOrphaned        = Row{health.SpareService, health.Degraded, "it does not take over, because {2}", "bring the node with the newest data back; only if that node is permanently lost, accept the loss of its data: solovip guard clear {1}"}
-	ServiceUnpromoted      = Row{health.Service, health.Down, "{1} is not promoted, because {2}", "give all nodes the same guard blocks and the same version of solovip, then: systemctl reload solovip"}
-	ServiceRejoinFails     = Row{health.SpareService, health.Degraded, "it does not take over, because it cannot rejoin as a replica ({2})", "journalctl -u solovip; when it has the holder's data: solovip guard clear {1}"}
-	ServiceUnsure          = Row{health.Service, health.Down, "{1} is not started, because {2}", "bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}"}
-	ServiceDoubted         = Row{health.Service, health.Degraded, "{2}", "{3}"}
-	ServiceUnknown         = Row{health.Service, health.Degraded, "solovip cannot tell whether {1} runs ({2}). It stays on this node until a stop can be verified", "{3}"}
-	ServiceUnknownOnBackup = Row{health.SpareService, health.Degraded, "solovip cannot tell whether a guarded service runs here ({2})", "{3}"}
-	ServiceNotUpgraded     = Row{health.Version, health.Degraded, "its guards cannot use before_address, roles or stay_out while {1} runs an earlier release", "install this release on {1}"}
-	ServiceFailedBefore    = Row{health.SpareService, health.Degraded, "its guarded services failed when it last had the VIP ({2})", "{3}; when it is repaired: solovip guard resume {claim}"}
+	ServicePaused = Row{
+		health.Paused, health.Degraded,
+		"its guarded services are paused by an operator, so solovip does not monitor or restart them",
+		"solovip guard resume {claim}",
+	}
+	ServicePausedDown = Row{
+		health.Paused, health.Down,
+		"its guarded services are paused by an operator, and are stopped or unhealthy",
+		"solovip guard resume {claim}",
+	}
+	ServiceDown         = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
+	ServiceStarting     = Row{health.Service, health.Down, "{1} is being started", "{3}"}
+	ServiceWaiting      = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
+	ServiceStopping     = Row{health.Service, health.Down, "it is still stopping {1}, and only then {2} takes the address", "{3}"}
+	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
+	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
+	ServiceRecovering   = Row{
+		health.SpareService, health.Degraded,
+		"its guarded services have failed here, and it takes the VIP {2}",
+		watch,
+	}
+	ServiceStaysOut = Row{
+		health.SpareService, health.Degraded,
+		"it does not take over, because {2}",
+		"when it has the holder's data: solovip guard clear {1}",
+	}
+	ServiceRejoins = Row{
+		health.SpareService, health.Degraded,
+		"it does not take over until it has rejoined as a replica, because {2}",
+		"solovip status --watch; if it lasts: journalctl -u solovip",
+	}
+	ServiceOrphaned = Row{
+		health.SpareService, health.Degraded,
+		"it does not take over, because {2}",
+		"bring the node with the newest data back; " +
+			"only if that node is permanently lost, accept the loss of its data: solovip guard clear {1}",
+	}
+	ServiceUnpromoted = Row{
+		health.Service, health.Down,
+		"{1} is not promoted, because {2}",
+		"give all nodes the same guard blocks and the same version of solovip, then: systemctl reload solovip",
+	}
+	ServiceRejoinFails = Row{
+		health.SpareService, health.Degraded,
+		"it does not take over, because it cannot rejoin as a replica ({2})",
+		"journalctl -u solovip; when it has the holder's data: solovip guard clear {1}",
+	}
+	ServiceUnsure = Row{
+		health.Service, health.Down,
+		"{1} is not started, because {2}",
+		"bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}",
+	}
+	ServiceDoubted = Row{health.Service, health.Degraded, "{2}", "{3}"}
+	ServiceUnknown = Row{
+		health.Service, health.Degraded,
+		"solovip cannot tell whether {1} runs ({2}). It stays on this node until a stop can be verified",
+		"{3}",
+	}
+	ServiceUnknownOnBackup = Row{
+		health.SpareService, health.Degraded,
+		"solovip cannot tell whether a guarded service runs here ({2})",
+		"{3}",
+	}
+	ServiceNotUpgraded = Row{
+		health.Version, health.Degraded,
+		"its guards cannot use before_address, roles or stay_out while {1} runs an earlier release",
+		"install this release on {1}",
+	}
+	ServiceFailedBefore = Row{
+		health.SpareService, health.Degraded,
+		"its guarded services failed when it last had the VIP ({2})",
+		"{3}; when it is repaired: solovip guard resume {claim}",
+	}
 )
 
 // All other problems, by the file that has their rules.
@@ -55,11 +108,27 @@ var (
 //nolint:gochecknoglobals // a table
 var (
 	// For local.go.
-	standby          = Row{health.Standby, health.Degraded, "it is in standby mode, and takes no VIP", "solovip standby off"}
-	ledgerFails      = Row{health.Ledger, health.Degraded, "fencings cannot be recorded ({1})", "df -h; then free the disk, or repair the state directory"}
-	watchdogFails    = Row{health.Watchdog, health.Degraded, "the watchdog is {1}, and would not reset this machine in time ({2})", "wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block"}
-	addressConflict  = Row{health.Station, health.TwoHolders, "{1} uses {about} too, which is held here, so clients may reach either", "ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there"}
-	rivalMember      = Row{health.Station, health.TwoHolders, "it sends adverts without taking part in this cluster, and uses {about} too, which {1} holds, so clients may reach either", "systemctl disable --now keepalived; systemctl enable --now solovip"}
+	standby     = Row{health.Standby, health.Degraded, "it is in standby mode, and takes no VIP", "solovip standby off"}
+	ledgerFails = Row{
+		health.Ledger, health.Degraded,
+		"fencings cannot be recorded ({1})",
+		"df -h; then free the disk, or repair the state directory",
+	}
+	watchdogFails = Row{
+		health.Watchdog, health.Degraded,
+		"the watchdog is {1}, and would not reset this machine in time ({2})",
+		"wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block",
+	}
+	addressConflict = Row{
+		health.Station, health.TwoHolders,
+		"{1} uses {about} too, which is held here, so clients may reach either",
+		"ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there",
+	}
+	rivalMember = Row{
+		health.Station, health.TwoHolders,
+		"it sends adverts without taking part in this cluster, and uses {about} too, which {1} holds, so clients may reach either",
+		"systemctl disable --now keepalived; systemctl enable --now solovip",
+	}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2})", sameFiles}
 	fenced           = Row{health.Fenced, health.Degraded, "it was fenced when {1}, and {2}", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} is in FAULT because {2}", "journalctl -u solovip --grep {4}"}
@@ -71,57 +140,182 @@ var (
 	linkDead         = Row{health.Network, health.Degraded, "clients may not reach it, because {1}", "{2}"}
 
 	// For witness.go.
-	witnessBlocked = Row{health.Witness, health.Degraded, "it gets no answer from the etcd of the witness, though the host {1} is up, so it could not take over from a node that dies", "if the status line witness shows a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, on both hosts; else on {1}: systemctl status solovip-witness"}
-	witnessSilent  = Row{health.Witness, health.Degraded, "the witness is unreachable, so " + noLeases, "systemctl status solovip-witness, on the witness"}
-	otherWitness   = Row{health.Witness, health.Degraded, "{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same", "correct the witness block there, then: systemctl restart solovip"}
-	bucketMute     = Row{health.Witness, health.Degraded, "it cannot hold a VIP without the other node, because the bucket has no vote ({1})", "{2}"}
-	bucketSlow     = Row{health.Witness, health.Degraded, "the bucket answers so slowly that this node may lose its VIPs if the other one fails", "check the network path to the store, or use a nearer one: it has to answer within 0.4 s"}
-	migrationWaits = Row{health.Version, health.Degraded, "it holds by records of format 1 at the witness, which are migrated when it has stopped", status.UpgradeAll}
-	partingEnds    = Row{health.Witness, health.Degraded, "its majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, and this node releases its VIPs in {2}", "start {1} or the witness before then"}
-	warmingUp      = Row{health.NoSpare, health.Degraded, "it could not take over at once, because it has only just connected to the witness", watch}
+	witnessBlocked = Row{
+		health.Witness, health.Degraded,
+		"it gets no answer from the etcd of the witness, though the host {1} is up, so it could not take over from a node that dies",
+		"if the status line witness shows a timeout, something drops TCP to port 2379 of {1}: nft list ruleset, on both hosts; " +
+			"else on {1}: systemctl status solovip-witness",
+	}
+	witnessSilent = Row{
+		health.Witness, health.Degraded,
+		"the witness is unreachable, so " + noLeases,
+		"systemctl status solovip-witness, on the witness",
+	}
+	otherWitness = Row{
+		health.Witness, health.Degraded,
+		"{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same",
+		"correct the witness block there, then: systemctl restart solovip",
+	}
+	bucketMute = Row{
+		health.Witness, health.Degraded,
+		"it cannot hold a VIP without the other node, because the bucket has no vote ({1})",
+		"{2}",
+	}
+	bucketSlow = Row{
+		health.Witness, health.Degraded,
+		"the bucket answers so slowly that this node may lose its VIPs if the other one fails",
+		"check the network path to the store, or use a nearer one: it has to answer within 0.4 s",
+	}
+	migrationWaits = Row{
+		health.Version, health.Degraded,
+		"it holds by records of format 1 at the witness, which are migrated when it has stopped",
+		status.UpgradeAll,
+	}
+	partingEnds = Row{
+		health.Witness, health.Degraded,
+		"its majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, " +
+			"and this node releases its VIPs in {2}",
+		"start {1} or the witness before then",
+	}
+	warmingUp = Row{
+		health.NoSpare, health.Degraded,
+		"it could not take over at once, because it has only just connected to the witness",
+		watch,
+	}
 
 	// For members.go.
-	unsafeMode     = Row{health.Mode, health.Unsafe, "{1}", "configure a cluster with a third member: `solovip init` on it, `solovip join` here"}
-	unsafePeer     = Row{health.Mode, health.Unsafe, "it runs in mode {1} and needs no permission, so two nodes can hold a VIP at once", status.Join}
+	unsafeMode = Row{
+		health.Mode, health.Unsafe,
+		"{1}",
+		"configure a cluster with a third member: `solovip init` on it, `solovip join` here",
+	}
+	unsafePeer = Row{
+		health.Mode, health.Unsafe,
+		"it runs in mode {1} and needs no permission, so two nodes can hold a VIP at once",
+		status.Join,
+	}
 	otherMode      = Row{health.Members, health.Degraded, modeText, "{3}, then: systemctl restart {4}"}
 	allInOtherMode = otherMode.remedy("systemctl stop solovip, on all other balancers; then here: solovip member reset")
-	quorumLost     = otherMode.remedy("let the cluster block name all members ({3}), and write `mode quorum` into it; then: systemctl restart solovip")
-	blockIgnored   = Row{health.Members, health.Degraded, "{1}", "solovip member list; then correct the cluster block, and: systemctl reload solovip"}
-	excluded       = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
-	blockLost      = excluded.remedy(status.IfBlocksLost + status.Rejoin + "restart solovip")
-	notMember      = excluded.remedy("on a member: solovip member add {word 2} {3}")
-	renamed        = Row{health.Members, health.Degraded, "the other members know this host by the name {1}, but its own cluster block calls it {2}", "to take the name {1}: " + status.Join + "; to keep the name {2}, on another node: solovip member replace {word 1} {word 2} {3}"}
-	wrongRole      = Row{health.Members, health.Degraded, "{1} runs as a witness, but the list of members has it as a node that can hold VIPs", "solovip member replace --witness {word 1} {word 1} {2}"}
-	twoVoters      = Row{health.Members, health.Degraded, "there are two voters, and both are needed", "add a witness or a node: `solovip member add`"}
+	quorumLost     = otherMode.remedy("let the cluster block name all members ({3}), and write `mode quorum` into it; " +
+		"then: systemctl restart solovip")
+	blockIgnored = Row{
+		health.Members, health.Degraded,
+		"{1}",
+		"solovip member list; then correct the cluster block, and: systemctl reload solovip",
+	}
+	excluded  = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
+	blockLost = excluded.remedy(status.IfBlocksLost + status.Rejoin + "restart solovip")
+	notMember = excluded.remedy("on a member: solovip member add {word 2} {3}")
+	renamed   = Row{
+		health.Members, health.Degraded,
+		"the other members know this host by the name {1}, but its own cluster block calls it {2}",
+		"to take the name {1}: " + status.Join + "; to keep the name {2}, on another node: solovip member replace {word 1} {word 2} {3}",
+	}
+	wrongRole = Row{
+		health.Members, health.Degraded,
+		"{1} runs as a witness, but the list of members has it as a node that can hold VIPs",
+		"solovip member replace --witness {word 1} {word 1} {2}",
+	}
+	twoVoters = Row{
+		health.Members, health.Degraded,
+		"there are two voters, and both are needed",
+		"add a witness or a node: `solovip member add`",
+	}
 
 	// For peers.go.
-	outsideHolder  = Row{health.Mode, health.Unsafe, "it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once", "{1}"}
-	foreignHolder  = Row{health.Mode, health.Unsafe, "{1} has the VIPs, and is not a member of this cluster, so two nodes can hold them at once", "stop VRRP on {1}, or run `solovip join` there"}
-	otherKey       = Row{health.Unheard, health.Degraded, "it has another mesh key than {1}, or another name of the cluster", status.Join}
-	neverJoined    = Row{health.Unheard, health.Degraded, "it has never taken part in this cluster", status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}"}
-	relayedOnly    = Row{health.Unheard, health.Degraded, "it reaches {about} only through other members, and would lose contact if they failed", "nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}"}
-	advertsLost    = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})", letVRRPPass}
-	meshBlocked    = Row{health.Unheard, health.Degraded, "it runs, but is unreachable in the mesh", "open TCP and UDP at mesh_port (7946) between {member} and the other members"}
-	witnessUnheard = Row{health.Unheard, health.Degraded, "it is unreachable in the mesh, though the witness's etcd answers", "open TCP and UDP at mesh_port (7946) between {member} and the other members; if that etcd runs elsewhere: systemctl status solovip-witness"}
-	advertsOnly    = Row{health.Unheard, health.Degraded, "it is unreachable, and only adverts show a holder of {1}, so it may run keepalived", "start solovip, or open mesh_port (7946); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}"}
+	outsideHolder = Row{
+		health.Mode, health.Unsafe,
+		"it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once",
+		"{1}",
+	}
+	foreignHolder = Row{
+		health.Mode, health.Unsafe,
+		"{1} has the VIPs, and is not a member of this cluster, so two nodes can hold them at once",
+		"stop VRRP on {1}, or run `solovip join` there",
+	}
+	otherKey = Row{
+		health.Unheard, health.Degraded,
+		"it has another mesh key than {1}, or another name of the cluster",
+		status.Join,
+	}
+	neverJoined = Row{
+		health.Unheard, health.Degraded,
+		"it has never taken part in this cluster",
+		status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}",
+	}
+	relayedOnly = Row{
+		health.Unheard, health.Degraded,
+		"it reaches {about} only through other members, and would lose contact if they failed",
+		"nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}",
+	}
+	advertsLost = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})", letVRRPPass}
+	meshBlocked = Row{
+		health.Unheard, health.Degraded,
+		"it runs, but is unreachable in the mesh",
+		"open TCP and UDP at mesh_port (7946) between {member} and the other members",
+	}
+	witnessUnheard = Row{
+		health.Unheard, health.Degraded,
+		"it is unreachable in the mesh, though the witness's etcd answers",
+		"open TCP and UDP at mesh_port (7946) between {member} and the other members; " +
+			"if that etcd runs elsewhere: systemctl status solovip-witness",
+	}
+	advertsOnly = Row{
+		health.Unheard, health.Degraded,
+		"it is unreachable, and only adverts show a holder of {1}, so it may run keepalived",
+		"start solovip, or open mesh_port (7946); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}",
+	}
 
 	// For files.go.
-	otherName     = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
-	guardMissing  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks the guard that {about} has, so solovip does not start, stop or monitor that service here", sameFiles}
-	groupedThere  = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in resource group {2}" + sameNames, sameFiles}
-	groupedHere   = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in this resource group, and here it is in {2}" + sameNames, sameFiles}
-	missingHere   = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so that would not be served here", sameFiles}
-	missingThere  = Row{health.FilesDiffer, health.Degraded, "its configuration lacks {1}, which {about} has, so clients do not get that from this node", sameFiles}
-	layoutDiffers = Row{health.FilesDiffer, health.Degraded, "its configuration and that of {about} have different addresses or guarded services, so not all would be served after a failover", sameFiles}
-	timingDiffers = Row{health.FilesDiffer, health.Degraded, "its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}", "change advert_int or timing here or on {about}, whichever has the outdated configuration, and there: systemctl reload solovip"}
+	otherName    = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
+	guardMissing = Row{
+		health.FilesDiffer, health.Degraded,
+		"its configuration lacks the guard that {about} has, so solovip does not start, stop or monitor that service here",
+		sameFiles,
+	}
+	groupedThere = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in resource group {2}" + sameNames, sameFiles}
+	groupedHere  = Row{
+		health.FilesDiffer, health.Degraded,
+		"{about} holds {1} in this resource group, and here it is in {2}" + sameNames,
+		sameFiles,
+	}
+	missingHere = Row{
+		health.FilesDiffer, health.Degraded,
+		"its configuration lacks {1}, which {about} has, so that would not be served here",
+		sameFiles,
+	}
+	missingThere = Row{
+		health.FilesDiffer, health.Degraded,
+		"its configuration lacks {1}, which {about} has, so clients do not get that from this node",
+		sameFiles,
+	}
+	layoutDiffers = Row{
+		health.FilesDiffer, health.Degraded,
+		"its configuration and that of {about} have different addresses or guarded services, " +
+			"so not all would be served after a failover",
+		sameFiles,
+	}
+	timingDiffers = Row{
+		health.FilesDiffer, health.Degraded,
+		"its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}",
+		"change advert_int or timing here or on {about}, whichever has the outdated configuration, and there: systemctl reload solovip",
+	}
 
 	// For holders.go.
-	forcedHold  = Row{health.Word, health.Unsafe, "it is held by a forced takeover. Keep {1} powered off until the network works, or risk split brain", "repair the network first; the forced takeover ends by itself when the witness or enough members answer again"}
+	forcedHold = Row{
+		health.Word, health.Unsafe,
+		"it is held by a forced takeover. Keep {1} powered off until the network works, or risk split brain",
+		"repair the network first; the forced takeover ends by itself when the witness or enough members answer again",
+	}
 	noHolder    = Row{health.NoHolder, health.Down, nobody, "{1}"}
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
-	noSpare     = Row{health.NoSpare, health.Degraded, "nobody would take it over from {1}, because {2}", "solovip fence why {claim}"}
-	noFailover  = Row{health.NoSpare, health.Degraded, "a failover would not work, because {1}", "solovip fence why {claim}"}
+	noSpare     = Row{
+		health.NoSpare, health.Degraded,
+		"nobody would take it over from {1}, because {2}",
+		"solovip fence why {claim}",
+	}
+	noFailover = Row{health.NoSpare, health.Degraded, "a failover would not work, because {1}", "solovip fence why {claim}"}
 
 	// For checks.go.
 	weightTooSmall = Row{
@@ -135,28 +329,85 @@ var (
 	}
 
 	// For signatures.go.
-	signatureDiffers = Row{health.FilesDiffer, health.Degraded, "adverts of {about} are discarded here, because {1}", "compare auth_hmac and its keys here and on {about}, then: systemctl reload solovip"}
-	clockDiffers     = Row{health.Clock, health.Degraded, signatureDiffers.text, compareClocks}
-	clockDrifts      = Row{health.Clock, health.Degraded, "adverts of {about} may soon be discarded here, because {1}", compareClocks}
+	signatureDiffers = Row{
+		health.FilesDiffer, health.Degraded,
+		"adverts of {about} are discarded here, because {1}",
+		"compare auth_hmac and its keys here and on {about}, then: systemctl reload solovip",
+	}
+	clockDiffers = Row{health.Clock, health.Degraded, signatureDiffers.text, compareClocks}
+	clockDrifts  = Row{
+		health.Clock, health.Degraded,
+		"adverts of {about} may soon be discarded here, because {1}",
+		compareClocks,
+	}
 
 	// For host.go.
-	serviceWarns    = Row{health.Service, health.Degraded, "guard {about}: {1}", "{2}"}
-	addressLost     = Row{health.Network, health.Degraded, "the host has lost {about}, its address in the cluster block, without which the mesh does not work", "add it again; to give the node another address, see Members in docs/cluster.md"}
-	pathDead        = Row{health.Unheard, health.Degraded, "its path to {1} at {about} is dead, and it reaches {1} by another network", "check the switch and the cables of {2}, and the firewall at mesh_port (7946)"}
-	noRoute         = Row{health.Network, health.Degraded, "the host has no route to {1}, so it cannot tell which members are up", "ip route; then restore the host's routes"}
+	serviceWarns = Row{health.Service, health.Degraded, "guard {about}: {1}", "{2}"}
+	addressLost  = Row{
+		health.Network, health.Degraded,
+		"the host has lost {about}, its address in the cluster block, without which the mesh does not work",
+		"add it again; to give the node another address, see Members in docs/cluster.md",
+	}
+	pathDead = Row{
+		health.Unheard, health.Degraded,
+		"its path to {1} at {about} is dead, and it reaches {1} by another network",
+		"check the switch and the cables of {2}, and the firewall at mesh_port (7946)",
+	}
+	noRoute = Row{
+		health.Network, health.Degraded,
+		"the host has no route to {1}, so it cannot tell which members are up",
+		"ip route; then restore the host's routes",
+	}
 	certificateEnds = Row{health.Certificate, health.Degraded, "{1}", "solovip renew"}
 	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused ({1})", "{2}"}
-	leftOut         = Row{health.Reload, health.Degraded, "{about} is left out, because the configuration has an error ({1})", checkFile}
-	yields          = Row{health.Reload, health.Degraded, "{about} yields to every other node, because the configuration has an error ({1})", checkFile}
-	formerProgram   = Row{health.Program, health.Degraded, "the former version of the program still runs ({1}). The new one can replace it without a failover", "solovip node --take-over"}
-	newerRecord     = Row{health.Version, health.Degraded, "the witness stores data that a newer release wrote ({1})", "upgrade solovip on this node: see upgrading.md"}
-	routeMissing    = Row{health.Network, health.Degraded, "{about} is missing ({1})", "compare it with `ip route` and `ip address`; it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip"}
-	arpFilter       = Row{health.Network, health.Degraded, "clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on", "sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead"}
-	fifoFails       = Row{health.FIFO, health.Degraded, "the notify FIFO {about} does not work ({1})", "start the program that reads it"}
-	portFails       = Row{health.Unwatched, health.Degraded, "it cannot listen on {about} for the metrics or the API ({1})", "ss -ltnp; then correct the configuration, and reload"}
+	leftOut         = Row{
+		health.Reload, health.Degraded,
+		"{about} is left out, because the configuration has an error ({1})",
+		checkFile,
+	}
+	yields = Row{
+		health.Reload, health.Degraded,
+		"{about} yields to every other node, because the configuration has an error ({1})",
+		checkFile,
+	}
+	formerProgram = Row{
+		health.Program, health.Degraded,
+		"the former version of the program still runs ({1}). The new one can replace it without a failover",
+		"solovip node --take-over",
+	}
+	newerRecord = Row{
+		health.Version, health.Degraded,
+		"the witness stores data that a newer release wrote ({1})",
+		"upgrade solovip on this node: see upgrading.md",
+	}
+	routeMissing = Row{
+		health.Network, health.Degraded,
+		"{about} is missing ({1})",
+		"compare it with `ip route` and `ip address`; " +
+			"it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip",
+	}
+	arpFilter = Row{
+		health.Network, health.Degraded,
+		"clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
+		"sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead",
+	}
+	fifoFails = Row{
+		health.FIFO, health.Degraded,
+		"the notify FIFO {about} does not work ({1})",
+		"start the program that reads it",
+	}
+	portFails = Row{
+		health.Unwatched, health.Degraded,
+		"it cannot listen on {about} for the metrics or the API ({1})",
+		"ss -ltnp; then correct the configuration, and reload",
+	}
 	checkIdle       = Row{health.Unwatched, health.Degraded, movesNothing, repairCheck + ifIntended}
-	scriptUnstarted = Row{health.Unwatched, health.Degraded, "script {about} cannot be started, so a failure of what it checks would not be noticed", "solovip config check; if that finds nothing: journalctl -u solovip --grep tracked"}
-	misbalanced     = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
-	unserved        = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
-	belowQuorum     = Row{health.Balancing, health.Degraded, "virtual server {1} has lost its quorum: {2}", "solovip lvs list"}
+	scriptUnstarted = Row{
+		health.Unwatched, health.Degraded,
+		"script {about} cannot be started, so a failure of what it checks would not be noticed",
+		"solovip config check; if that finds nothing: journalctl -u solovip --grep tracked",
+	}
+	misbalanced = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
+	unserved    = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
+	belowQuorum = Row{health.Balancing, health.Degraded, "virtual server {1} has lost its quorum: {2}", "solovip lvs list"}
 )

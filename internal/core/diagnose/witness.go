@@ -18,7 +18,10 @@ import (
 // this node for a healthy backup.
 func (n *Node) blockedWitness() problems {
 	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness && p.active() })
-	if i < 0 || n.Mode != arbiter.ModeLease || !n.Witness.Silent || n.Witness.FormerHolder != "" {
+	storeSilent := n.Mode == arbiter.ModeLease && n.Witness.Silent
+	migrating := n.Witness.FormerHolder != "" // witnessFailures names that cause
+	blocked := i >= 0 && storeSilent && !migrating
+	if !blocked {
 		return nil
 	}
 	return problems{witnessBlocked.of(subject{about: n.Peers[i].Name}, n.Peers[i].Name)}
@@ -26,8 +29,9 @@ func (n *Node) blockedWitness() problems {
 
 // bucketTrouble finds that the bucket could not take the other node's place as a voter.
 func (n *Node) bucketTrouble() (all problems) {
-	switch b := n.Bucket; {
-	case b == nil || n.Excluded.Code != "":
+	b := n.Bucket
+	switch {
+	case b == nil || n.isExcluded():
 	case b.Why != "":
 		all.add(bucketMute, subject{about: "bucket"}, b.Why, b.Next)
 	case b.Slow:
@@ -38,7 +42,8 @@ func (n *Node) bucketTrouble() (all problems) {
 
 // witnessFailures finds why the witness gives no leases.
 func (n *Node) witnessFailures() (all problems) {
-	switch w := n.Witness; {
+	w := n.Witness
+	switch {
 	case n.Mode != arbiter.ModeLease || n.blockedWitness() != nil:
 	case w.FormerHolder != "":
 		if !n.mixedReleases() { // else that is the cause
@@ -63,7 +68,8 @@ func (n *Node) mergeWitness(all problems) problems {
 	gone := slices.IndexFunc(all, func(p health.Problem) bool {
 		return p.Kind == health.Unheard && p.About == "" && n.peer(p.Member).Witness
 	})
-	if silent < 0 || gone < 0 || !n.Witness.Silent {
+	oneCause := silent >= 0 && gone >= 0 && n.Witness.Silent
+	if !oneCause {
 		return all
 	}
 	all[gone].Text += ", so " + noLeases
@@ -75,7 +81,8 @@ func (n *Node) warmUp() (all problems) {
 	holds := func(p Peer) bool {
 		return p.active() && slices.ContainsFunc(p.Report.Claims, func(c arbiter.ClaimReport) bool { return c.Holds })
 	}
-	if !n.Witness.Silent && n.Witness.WarmingUp && slices.ContainsFunc(n.nodes(), holds) {
+	justConnected := !n.Witness.Silent && n.Witness.WarmingUp
+	if justConnected && slices.ContainsFunc(n.nodes(), holds) {
 		all.add(warmingUp, subject{})
 	}
 	return all
@@ -83,7 +90,8 @@ func (n *Node) warmUp() (all problems) {
 
 // partingVote finds that an outage is coming.
 func (n *Node) partingVote() (all problems) {
-	if p := n.Parting; p.Node != "" {
+	p := n.Parting
+	if p.Node != "" {
 		all.add(partingEnds, subject{}, p.Node, p.Left.String())
 	}
 	return all
@@ -94,18 +102,31 @@ func (n *Node) Sources(k *permission.Keeper, now time.Time) {
 	n.Witness = Witness{Silent: k.Silent(now), WarmingUp: now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
 	n.Parting.Node, n.Parting.Left = k.PartingEnds(now)
 	w, _ := k.Witness(now)
-	if i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness }); i >= 0 && !w.Silent && n.Uptime > startupGrace {
-		n.Witness.Alive = !w.Answered.IsZero() && (n.Peers[i].AgeMS < 0 || n.Peers[i].AgeMS > (now.Sub(w.Answered)+time.Second).Milliseconds())
-	}
-	if held, is := errors.AsType[*witness.FormerHolderError](w.Err); is {
+	n.Witness.Alive = !w.Silent && n.storeOutlivesMesh(now, w.Answered)
+	held, is := errors.AsType[*witness.FormerHolderError](w.Err)
+	if is {
 		n.Witness.FormerHolder = held.Node
 	}
 	if k.Bucket == nil {
 		return
 	}
 	n.Bucket = &Bucket{Slow: k.Bucket.Slow()}
-	if err := k.Bucket.Trouble(); err != nil {
+	err := k.Bucket.Trouble()
+	if err != nil {
 		known, _ := errors.AsType[bucket.Trouble](err)
-		n.Bucket.Why, n.Bucket.Next = err.Error(), cmp.Or(known.Next, "solovip witness setup, which tests the store")
+		n.Bucket.Why = err.Error()
+		n.Bucket.Next = cmp.Or(known.Next, "solovip witness setup, which tests the store")
 	}
+}
+
+// storeOutlivesMesh reports whether the witness's store has answered well after the mesh last heard the witness. Its host is up then.
+func (n *Node) storeOutlivesMesh(now, answered time.Time) bool {
+	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness })
+	tooEarly := n.Uptime <= startupGrace || answered.IsZero()
+	if i < 0 || tooEarly {
+		return false
+	}
+	const margin = time.Second // a host that dies does not send its last report and its last answer at one instant
+	member := n.Peers[i]
+	return member.neverHeard() || member.AgeMS > (now.Sub(answered)+margin).Milliseconds()
 }

@@ -24,6 +24,7 @@ func (r Ranking) Without(name string) Ranking {
 func (r Ranking) Failover() Failover {
 	next := r.first(func(Node) bool { return true })
 	taker := r.first(Node.TakesOver)
+	lacksPermission := next.Takes() && next.Blocked.Code == arbiter.ReasonPermission
 	switch {
 	case taker.Name != "" && taker.Serves():
 		return Failover{Taker: taker}
@@ -35,7 +36,7 @@ func (r Ranking) Failover() Failover {
 		return Failover{Why: "there is no other node"}
 	case next.Unreachable:
 		return Failover{Why: next.Name + " is unreachable"}
-	case next.Takes() && next.Blocked.Code == arbiter.ReasonPermission: // the reason names what is missing, which may be the witness
+	case lacksPermission: // the reason names what is missing, which may be the witness
 		return Failover{Why: next.Blocked.Text}
 	}
 	return Failover{Why: About(next.Name, cmp.Or(next.Barred.Text, next.Blocked.Text, "it holds the VIP too"))}
@@ -46,9 +47,8 @@ func (n Node) TakesOver() bool { return (n.Takes() || n.LastResort) && n.Blocked
 
 // OnlyHope reports whether the holder does not serve in full, and the named backup is the only node that would.
 func (r Ranking) OnlyHope(backup string) bool {
-	sound := func(n Node) bool { return n.Barred.Code == "" && n.Level == Ready }
-	another := r.first(func(n Node) bool { return n.Name != backup && sound(n) })
-	return r.Holder().Level != Ready && sound(r.Of(backup)) && another.Name == ""
+	another := r.first(func(n Node) bool { return n.Name != backup && n.healthy() })
+	return r.Holder().Level != Ready && r.Of(backup).healthy() && another.Name == ""
 }
 
 // About returns what a node says of itself as a clause that names the node.

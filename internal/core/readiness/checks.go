@@ -20,11 +20,13 @@ func (r Ranking) IfChecksFail(priority uint8) (Obstacle, Node) {
 			return NoObstacle, n
 		}
 	}
-	if n := r.first(func(n Node) bool { return n.Takes() && n.Preempts }); n.Name != "" {
-		return WeightTooSmall, n
+	preemptor := r.first(func(n Node) bool { return n.Takes() && n.Preempts })
+	if preemptor.Name != "" {
+		return WeightTooSmall, preemptor
 	}
-	if n := r.first(Node.Takes); n.Name != "" {
-		return NoPreemption, n
+	successor := r.Successor()
+	if successor.Name != "" {
+		return NoPreemption, successor
 	}
 	return NoObstacle, Node{}
 }

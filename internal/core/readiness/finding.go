@@ -53,7 +53,7 @@ func Encode(all []Finding) arbiter.Findings {
 		codes = append(codes, f.Code)
 		fields := []string{string(f.Code)}
 		for _, subject := range f.Subjects {
-			fields = append(fields, plain(subject))
+			fields = append(fields, sanitize(subject))
 		}
 		lines = append(lines, strings.TrimRight(strings.Join(fields, "\t"), "\t"))
 	}
@@ -67,20 +67,20 @@ func Decode(list arbiter.Findings) (all []Finding) {
 			break
 		}
 		code, subjects, _ := strings.Cut(line, "\t")
-		f := Finding{Code: Code(plain(code))}
+		f := Finding{Code: Code(sanitize(code))}
 		if f.Code == "" {
 			continue
 		}
 		for i, subject := range strings.SplitN(subjects, "\t", len(f.Subjects)) {
-			f.Subjects[i] = plain(subject)
+			f.Subjects[i] = sanitize(subject)
 		}
 		all = append(all, f)
 	}
 	return all
 }
 
-// plain cuts a subject to its limit, and replaces what would end a field or steer a terminal.
-func plain(subject string) string {
+// sanitize cuts a subject to its limit, and replaces what would end a field or steer a terminal.
+func sanitize(subject string) string {
 	cut := strings.ToValidUTF8(subject[:min(len(subject), maxSubject)], "")
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

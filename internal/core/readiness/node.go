@@ -41,8 +41,8 @@ type Node struct {
 
 // Judge returns how a member stands for a claim.
 func Judge(m Member, claim string) Node {
-	said, configured := m.Report.Claim(claim)
-	n := Node{Name: m.Name, Priority: said.Priority, Level: Ready}
+	reported, configured := m.Report.Claim(claim)
+	n := Node{Name: m.Name, Priority: reported.Priority, Level: Ready}
 	switch {
 	case m.Report.Leaving:
 		n.Barred = arbiter.Because(arbiter.ReasonOther, "solovip was stopped there")
@@ -52,30 +52,41 @@ func Judge(m Member, claim string) Node {
 	case !configured:
 		n.Barred = arbiter.Because(arbiter.ReasonOther, "its configuration does not have this instance or sync group")
 	default:
-		return JudgeClaim(m, said)
+		return JudgeClaim(m, reported)
 	}
 	return n
 }
 
 // JudgeClaim is Judge for a member that is heard, by what it says of the claim. A node judges itself by what it is about to report.
-func JudgeClaim(m Member, said arbiter.ClaimReport) Node {
+func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
+	barred := reported.Reason()
 	n := Node{
-		Name: m.Name, Priority: said.Priority, Holds: said.Holds, Level: Ready, Barred: said.Reason(), LastResort: said.LastResort,
-		Preempts: !said.NoPreempt, Confirmed: said.Confirmed, Older: !m.Report.Ranks, Willing: said.Barred == "",
+		Name:       m.Name,
+		Priority:   reported.Priority,
+		Holds:      reported.Holds,
+		Level:      Ready,
+		Barred:     barred,
+		LastResort: reported.LastResort,
+		Willing:    barred.Code == "",
+		Preempts:   !reported.NoPreempt,
+		Confirmed:  reported.Confirmed,
+		Older:      !m.Report.Ranks,
 	}
 	if n.Older {
-		n.Findings = olderFindings(m.Report, said)
+		n.Findings = olderFindings(m.Report, reported)
 		n.Untold = !saysWhatItLacks(m.Report)
 	} else {
-		n.Findings = append(Decode(said.Findings), Decode(m.Report.Findings)...)
+		n.Findings = append(Decode(reported.Findings), Decode(m.Report.Findings)...)
 	}
 	if n.Holds {
 		n.Findings = slices.DeleteFunc(n.Findings, func(f Finding) bool { return f.Code.row().OnHolder == Harmless })
 	} else {
 		n.Blocked = arbiter.Because(m.Report.BlockedCode, m.Report.Blocked)
 	}
-	if n.Takes() && said.State != "BACKUP" {
-		n.Barred = arbiter.Because(arbiter.ReasonOther, "it is "+said.State)
+	// A node that is starting or letting go would not take a handover, which would leave the claim without a holder.
+	betweenStates := n.Takes() && reported.State != "BACKUP"
+	if betweenStates {
+		n.Barred = arbiter.Because(arbiter.ReasonOther, "it is "+reported.State)
 	}
 	if len(n.Findings) > 0 {
 		slices.SortStableFunc(n.Findings, worstFirst)
@@ -89,6 +100,9 @@ func (n Node) Takes() bool { return !n.Holds && n.Barred.Code == "" }
 
 // Serves reports whether nothing is known that would keep the node from serving, once it has the claim.
 func (n Node) Serves() bool { return n.Level >= Doubtful }
+
+// healthy reports whether the node serves in full, or would.
+func (n Node) healthy() bool { return n.Barred.Code == "" && n.Level == Ready }
 
 // Follows reports whether the node is barred only because another program has chosen another leader.
 func (n Node) Follows() bool { return n.Barred.Code == arbiter.ReasonFollower }
@@ -110,9 +124,9 @@ func (n Node) Refusal() Finding { return n.first(func(r Row) bool { return r.Ref
 // Unfit returns the finding for which the node, as the holder, offers the claim to a better one; zero: there is none.
 func (n Node) Unfit() Finding { return n.first(func(r Row) bool { return r.OnHolder == HandsOver }) }
 
-func (n Node) first(such func(Row) bool) Finding {
+func (n Node) first(match func(Row) bool) Finding {
 	for _, f := range n.Findings {
-		if such(f.Code.row()) {
+		if match(f.Code.row()) {
 			return f
 		}
 	}

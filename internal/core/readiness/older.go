@@ -9,17 +9,17 @@ import (
 )
 
 // olderFindings reads the fields by which releases without a ranking report their trouble. What they do not report is no finding.
-func olderFindings(r *arbiter.Report, said arbiter.ClaimReport) (all []Finding) {
-	if said.Services == arbiter.Failing {
+func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Finding) {
+	if reported.Services == arbiter.Failing {
 		all = append(all, Found(ServiceFails))
 	}
 	if r.Rehearsal.Failed != "" {
 		all = append(all, Found(RehearsalFails, r.Rehearsal.Failed))
 	}
-	if said.Lacks {
+	if reported.Lacks {
 		all = append(all, Found(MissingPart, "an address, route or rule"))
 	}
-	if said.Lowered {
+	if reported.Lowered {
 		all = append(all, olderCheck(r.Problems))
 	}
 	return all

@@ -9,8 +9,8 @@ import (
 
 // Ranking has the nodes of a claim, the best first. Those that are barred come last.
 type Ranking struct {
-	Nodes []Node
-	whole bool // some node serves in full, or would
+	Nodes      []Node
+	anyHealthy bool // some node serves in full, or would
 }
 
 // RankMembers judges the members for a claim, and ranks them. It leaves out witnesses, which hold nothing.
@@ -27,7 +27,7 @@ func RankMembers(members []Member, claim string) Ranking {
 // Rank orders the nodes, in place.
 func Rank(nodes []Node) Ranking {
 	r := Ranking{Nodes: nodes}
-	r.whole = slices.ContainsFunc(nodes, func(n Node) bool { return n.Barred.Code == "" && n.Level == Ready })
+	r.anyHealthy = slices.ContainsFunc(nodes, Node.healthy)
 	slices.SortFunc(nodes, func(a, b Node) int {
 		return cmp.Or(
 			falseFirst(a.Barred.Code != "", b.Barred.Code != ""),
@@ -61,7 +61,7 @@ func falseFirst(a, b bool) int {
 // Nobody can tell whether a missing route is worse than a failing check. So an impairment counts only while some node has neither.
 // That depends on all nodes, and not on a pair of them: otherwise three nodes could each be better than the next.
 func (r Ranking) class(n Node) Level {
-	demoted := n.Level == Broken || (n.Level < Weak && r.whole)
+	demoted := n.Level == Broken || (n.Level < Weak && r.anyHealthy)
 	if demoted {
 		return n.Level
 	}
@@ -69,8 +69,9 @@ func (r Ranking) class(n Node) Level {
 }
 
 // first returns the best node of some kind; its Name is empty if there is none.
-func (r Ranking) first(such func(Node) bool) Node {
-	if i := slices.IndexFunc(r.Nodes, such); i >= 0 {
+func (r Ranking) first(match func(Node) bool) Node {
+	i := slices.IndexFunc(r.Nodes, match)
+	if i >= 0 {
 		return r.Nodes[i]
 	}
 	return Node{Level: Ready}
@@ -96,7 +97,8 @@ func (r Ranking) AnyWilling() bool {
 func (r Ranking) Ahead(name string) (count int) {
 	self := r.Of(name)
 	for _, n := range r.Nodes {
-		if n.Takes() && cmp.Or(r.byClass(n, self), byPriority(n, self)) < 0 {
+		outranks := cmp.Or(r.byClass(n, self), byPriority(n, self)) < 0
+		if n.Takes() && outranks {
 			count++
 		}
 	}
@@ -106,10 +108,14 @@ func (r Ranking) Ahead(name string) (count int) {
 // MayPreempt reports whether a higher priority may move the claim from the holder to the taker. The taker asks only then, and the
 // holder agrees only then.
 func (r Ranking) MayPreempt(taker, holder Node) bool {
-	if taker.Level == Broken {
+	if taker.Level == Broken { // the move would interrupt the service, and could not improve it
 		return false
 	}
-	return taker.Level == Unproven || r.class(taker) >= r.class(holder)
+	if taker.Level == Unproven { // it could never show that it is repaired. Its back-off limits the attempts
+		return true
+	}
+	// A taker of a worse class would hand the claim straight back.
+	return r.class(taker) >= r.class(holder)
 }
 
 // Relief returns the node to which the holder offers the claim unasked; its Name is empty if the holder keeps it.
@@ -130,8 +136,9 @@ func (r Ranking) Offer(holds bool) backoff.Others {
 	for _, n := range r.Nodes {
 		// Two backups that have both failed must not stay out for each other.
 		failedToo := n.Level == Unproven && !holds
+		wouldServe := n.Willing && n.Level != Broken && !failedToo
 		switch {
-		case n.Willing && n.Level != Broken && !failedToo:
+		case wouldServe:
 			return backoff.Serving
 		case n.Holds:
 			best = backoff.Failing
