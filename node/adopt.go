@@ -1,14 +1,12 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
@@ -35,10 +33,10 @@ func (k Kept) Until() time.Time { return later(k.Leased, k.Promised) }
 // the daemon cannot leave now; then nothing has changed.
 func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 	if n.stopping || n.started.IsZero() {
-		return nil, errors.New("the daemon is starting or stopping")
+		return nil, wording.StartingOrStopping.Err()
 	}
 	if len(n.pending.moves) > 0 {
-		return nil, errors.New("a reload is still moving instances to other resource groups")
+		return nil, wording.ReloadMovesInstances.Err()
 	}
 	all := map[string]Kept{}
 	for _, c := range n.inOrder() {
@@ -47,15 +45,15 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 		case c.is(Idle) && !c.permission.Doubtful():
 			continue
 		case !c.settled():
-			return nil, fmt.Errorf("%s is being taken or released", c.cfg.Name)
+			return nil, wording.BeingTakenOrReleased(c.cfg.Name).Err()
 		case len(c.sharing.without) > 0: // the next run would add them
-			return nil, fmt.Errorf("%s is held without %s; give all nodes the same instances and groups first", c.cfg.Name, strings.Join(c.sharing.without, " and "))
+			return nil, wording.HeldInPart(c.cfg.Name, wording.AllOf(c.sharing.without)).Err()
 		case c.cfg.Guarded && c.services.Held.State() != service.Running:
-			return nil, fmt.Errorf("the guarded services of %s are not all running", c.cfg.Name)
+			return nil, wording.ServicesNotAllUp(c.cfg.Name).Err()
 		}
 		var err error
 		if k.Leased, k.Promised, err = c.permission.Kept(now, c.token); err != nil {
-			return nil, fmt.Errorf("resource group %s: %w", c.cfg.Name, err)
+			return nil, wording.InGroup(c.cfg.Name, err.Error()).Err()
 		}
 		all[c.cfg.Name] = k
 	}
@@ -107,7 +105,7 @@ func (c *claim) adopt(now time.Time, k Kept) {
 	if c.verdict.Do != arbiter.Hold {
 		return
 	}
-	n.tell(Info, c.cfg.Name, "this node keeps the VIP that the previous solovip process left in place", c.verdict.Why)
+	n.tell(Info, c.cfg.Name, wording.Adopted, wording.Verbatim(c.verdict.Why))
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
 	c.addAddresses(now, c.armed)

@@ -27,6 +27,7 @@ type agenda struct {
 	round    bool      // the present Step settles all claims for which ordinary news may matter
 	swept    time.Time // when all claims were last settled
 	lastTurn time.Time // the end of the line of claims that wait to ask for a handover
+	passesBy time.Time // until when a claim may be waiting for a Passed
 	owes     bool      // all claims are to be settled when the pause after that is over
 	standby  rest      // all claims rest, and none is held here: a round need not look at any
 }
@@ -240,7 +241,7 @@ func (a *agenda) concern(n *Node, ev Event) reach {
 	switch ev := ev.(type) {
 	case Tick, Rehearse, Rehearsed:
 	case Passed:
-		if ev.Began.Before(n.checks.awaited) {
+		if ev.Began.Before(a.passesBy) {
 			return allNow
 		}
 	case PeerReport:
@@ -387,7 +388,7 @@ func (n *Node) schedule(now time.Time) {
 	n.agenda.schedule(n.agenda.spared)
 	var d earliest // for what concerns no single claim
 	d.add(n.keeper.Deadline(now))
-	d.add(n.watchdog.next(now))
+	d.add(n.watchdog.Deadline(now))
 	if len(n.peers.by) > 0 {
 		d.add(n.reports.due())
 	}

@@ -1,13 +1,13 @@
 package node
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/status"
 )
 
@@ -95,18 +95,18 @@ func (l *link) tellAnswers(now time.Time) {
 	if len(l.members) > 0 {
 		return // the verdict names them
 	}
-	then := "this node takes the VIP anyway once it has permission"
+	then := wording.TakesDespiteARP
 	switch mode, name := l.c.n.cfg.Mode, l.unmet(); {
 	case mode.ByEvidence():
-		then = "this node does not take the VIP while that host answers for it"
+		then = wording.WaitsWhileARP
 	case !mode.Consults():
-		then = fmt.Sprintf("with nopreempt this node waits until that host stops answering, but %v at most", lateFor)
+		then = wording.WaitsForARPAtMost(lateFor)
 	case name != "" && !l.proxied:
-		then = "this node waits until that host stops answering, or " + name + " is reachable"
+		then = wording.WaitsForARPOrPeer(name)
 	}
 	for _, a := range l.Answers() {
 		if met := l.See(l.Answered(), a); met != nil && met.TellOnce(now) {
-			l.c.n.tell(Warning, l.c.cfg.Name, "another host answers for the VIP although no holder is known", a.String()+": "+then)
+			l.c.n.tell(Warning, l.c.cfg.Name, wording.StrangerAnswersARP, wording.Detailed(a.String(), then.String()))
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (l *link) probed(now time.Time, ev AddressesProbed) {
 		why = ev.Err.Error()
 	}
 	if why != "" && why != l.trouble {
-		l.c.n.tell(Warning, l.c.cfg.Name, "cannot ask by ARP or neighbour discovery whether another host uses the VIPs", why)
+		l.c.n.tell(Warning, l.c.cfg.Name, wording.ProbeFails, wording.Verbatim(why))
 	}
 	l.trouble = why
 }
@@ -198,7 +198,7 @@ func (l *link) settle(now time.Time) {
 	}
 	for _, met := range l.Confirmed(now, l.c.since) {
 		if !l.leaves(met.Address) {
-			l.c.n.tell(Warning, l.c.cfg.Name, "another host uses the VIP", l.inWords(met))
+			l.c.n.tell(Warning, l.c.cfg.Name, wording.AddressConflict, l.inWords(met))
 		}
 	}
 	l.c.again(l.Due(now, l.c.since))
@@ -212,15 +212,14 @@ func (l *link) settle(now time.Time) {
 	}
 }
 
-func (l *link) inWords(met *arbiter.Conflict) string {
-	has := fmt.Sprintf("%s has %s too: ", met.MAC, met.Address)
+func (l *link) inWords(met *arbiter.Conflict) wording.Phrase {
 	switch {
 	case !l.c.n.cfg.Mode.Consults():
-		return has + "plain VRRP does nothing about it"
+		return wording.ConflictIgnored(met.MAC, met.Address)
 	case met.Stubborn():
-		return has + "it keeps coming back, so this node sends no more gratuitous ARP against it. If it is a peer, the node with the lower fencing token releases. Any other device has to be found and stopped"
+		return wording.ConflictPersists(met.MAC, met.Address)
 	}
-	return has + "this node sends gratuitous ARP again. If it is a peer, the node with the lower fencing token releases. Any other device has to be found and stopped"
+	return wording.ConflictOpposed(met.MAC, met.Address)
 }
 
 // leaves reports whether the claim is held without this address, because another node has it in another claim.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/backoff"
 	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // asking is how this node asks the peers whether they hold the claim.
@@ -49,9 +49,7 @@ func (c *claim) askHolders(now time.Time) {
 		return
 	}
 	a.at = now
-	if c.n.cfg.Reference && c.n.reference.ask(now, c.n.keeper.Fresh()) {
-		c.n.emit(AskReference{})
-	}
+	c.n.probeBeforeTake(now)
 	a.id = c.n.keeper.NewRequest()
 	for _, name := range c.n.peers.nodes {
 		c.n.question(arbiter.Request{ID: a.id, Kind: arbiter.RequestHolds, To: name, Claim: c.cfg.Name})
@@ -123,11 +121,11 @@ func (c *claim) postponeFailback(now time.Time) {
 func (c *claim) failbackFrom() time.Time { return later(c.backoff.Failback(), c.request.postponed) }
 
 // whyPostponed says why that time has not come.
-func (c *claim) whyPostponed(now time.Time) string {
+func (c *claim) whyPostponed(now time.Time) wording.Phrase {
 	if now.Before(c.request.postponed) {
-		return fmt.Sprintf("%s would lose the VIP if %s failed, while %[2]s can keep it alone", c.n.cfg.Name, c.verdict.Peer)
+		return wording.WouldDependOnHolder(c.n.cfg.Name, c.verdict.Peer)
 	}
-	return c.backoff.Last.Why
+	return wording.Verbatim(c.backoff.Last.Why)
 }
 
 // askHandover asks the holder to let go in favour of this node. Before that this node shows that it can store a
@@ -136,8 +134,8 @@ func (c *claim) askHandover(now time.Time) {
 	switch r := &c.request; {
 	case r.given: // and yet another node holds it: the others have refused it to this node
 		r.given = false
-		const why = "the last holder has released the VIP, but this node got no permission"
-		c.backoff.Fail(now, backoff.Failure{Cause: backoff.Permission, Why: why})
+		why := wording.ReleasedInVain
+		c.backoff.Fail(now, backoff.Failure{Cause: backoff.Permission, Why: why.String()})
 	case now.Sub(r.at) < retryEvery, !r.inTurn(now, c):
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)
@@ -151,7 +149,7 @@ func (c *claim) askHandover(now time.Time) {
 func (c *claim) proved(now time.Time, err error) {
 	switch {
 	case err != nil:
-		c.fails(now, "the fencing token cannot be stored", err)
+		c.fails(now, wording.TokenNotStored, err)
 	case c.verdict.Do == arbiter.Handover:
 		c.request.proven = now
 		c.sendHandover(now)
@@ -169,7 +167,7 @@ func (c *claim) sendHandover(now time.Time) {
 // offerTo tells all peers that this node has released the claim: one of them may take it, and their promises to this
 // node have ended. The successor is told last, because it asks the others for promises at once, and they would still
 // refuse.
-func (c *claim) offerTo(f farewell) {
+func (c *claim) offerTo(f releaseReason) {
 	id, to := c.n.keeper.NewRequest(), f.to
 	names := slices.Concat(c.n.peers.witnesses, c.n.peers.nodes)
 	if i := slices.Index(names, to); i >= 0 {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/solovip/solovip/internal/core/backoff"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -175,6 +175,7 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 	for i, in := range c.instances {
 		source := in.cfg.Address
 		in.cfg = cfg.Instances[i]
+		in.trackers = in.cfg.trackers()
 		in.cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
 		in.cfg.Address, in.cfg.VRRP.Source = source, source
 		in.machine.Tune(now, in.cfg.VRRP)
@@ -205,7 +206,7 @@ func (c *claim) settle(now time.Time) {
 	if in.Holding && in.Outside != "" && in.ARP == arbiter.Yes && c.is(Leaving) {
 		c.link.giveWay(now)
 	}
-	c.services.settle(now)
+	c.services.reconcile(now)
 	c.turn.rest = rest{calm(now, c, in), c.n.agenda.around.number}
 	switch {
 	case c.is(Held) && c.n.keeper.Needed() && c.turn.rest.is:
@@ -262,8 +263,8 @@ func (c *claim) drive(now time.Time, in vrrp.State, ev vrrp.Event) {
 
 // fails counts the failure of an action that is needed for taking or holding the claim. Otherwise a node that cannot serve would take it
 // again and again.
-func (c *claim) fails(now time.Time, what string, err error) {
-	failure := backoff.Failure{Cause: backoff.Take, Why: fmt.Sprintf("%s: %v", what, err)}
+func (c *claim) fails(now time.Time, what wording.Phrase, err error) {
+	failure := backoff.Failure{Cause: backoff.Take, Why: wording.Detailed(what.String(), err.Error()).String()}
 	if errors.Is(err, grant.ErrLate) {
 		failure.Cause = backoff.Permission
 	}
@@ -363,9 +364,9 @@ func (c *claim) addressesDone(now time.Time, ev AddressesDone) {
 		switch a, adds := p.(*adding); {
 		case !ev.On:
 		case ev.Err != nil:
-			tellFailure(c.n, c.cfg.Name, "the addresses cannot be added", ev.Err)
-			c.fails(now, "the addresses cannot be added", ev.Err)
-			c.letGo(now, farewell{to: c.at(now).successor(), why: ev.Err.Error()}, "")
+			tellFailure(c.n, c.cfg.Name, wording.AddressesNotAdded, ev.Err)
+			c.fails(now, wording.AddressesNotAdded, ev.Err)
+			c.letGo(now, releaseReason{to: c.at(now).successor(), why: wording.Verbatim(ev.Err.Error())}, "")
 		case adds:
 			a.added(now, c)
 		default:

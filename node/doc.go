@@ -9,6 +9,8 @@
 // The package opens nothing, starts nothing, reads no clock and logs nothing. Package internal/executor passes it
 // the events and carries out the actions, in the daemon and under virtual time in lab/sim.
 //
+// It words nothing either. A reason is a code with its subjects, and internal/core/wording has the sentences.
+//
 // To read the code, follow an event: node.go dispatches it and then settles every claim that is due.
 // evidence.go collects what is known about the claim, claim.go gets the verdict, and the phase that the claim
 // is in acts on it: idle.go, taking.go, held.go, leaving.go.

@@ -1,10 +1,14 @@
 package node
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -50,8 +54,8 @@ func TestEffectivePriority(t *testing.T) {
 		{name: "an address owner can be at fault", base: 255, scripts: []Track{script(0, false)}, priority: 255, fault: "script check is down"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := trackers{{Interface, "eth0"}: Up(c.up), {Script, "check"}: Up(c.up)}
-			priority, fault := n.effective(InstanceConfig{VRRP: vrrp.Config{Priority: c.base}, Tracks: slices.Concat(c.links, c.scripts)})
+			n := tracking.Values{link(0).id(): Up(c.up), script(0, false).id(): Up(c.up)}
+			priority, fault := effective(n, c.base, slices.Concat(c.links, c.scripts)...)
 			if priority != c.priority || fault.Text != c.fault {
 				t.Errorf("priority %d, fault %q; want %d, %q", priority, fault, c.priority, c.fault)
 			}
@@ -61,8 +65,8 @@ func TestEffectivePriority(t *testing.T) {
 
 // TestUnknownCountsAsDown checks trackers that have no value yet.
 func TestUnknownCountsAsDown(t *testing.T) {
-	n := trackers{}
-	if _, fault := n.effective(InstanceConfig{Tracks: []Track{{Tracker: Tracker{Interface, "eth9"}}}}); fault.Text != "interface eth9 does not exist, or that is only an altname" {
+	_, fault := effective(tracking.Values{}, 100, Track{Tracker: Tracker{Interface, "eth9"}})
+	if fault.Text != "interface eth9 does not exist, or that is only an altname" {
 		t.Errorf("an interface of which nothing is known has the fault %q", fault)
 	}
 }
@@ -144,8 +148,8 @@ func TestFileWeight(t *testing.T) {
 	} {
 		for number, want := range c.want {
 			file := Tracker{File, "drain"}
-			n := trackers{file: number}
-			got, why := n.effective(InstanceConfig{VRRP: vrrp.Config{Priority: 100}, Tracks: []Track{{Tracker: file, Weight: c.weight, Reverse: c.reverse}}})
+			n := tracking.Values{file.id(): number}
+			got, why := effective(n, 100, Track{Tracker: file, Weight: c.weight, Reverse: c.reverse})
 			if why.Code != "" {
 				got = fault
 			}
@@ -171,8 +175,23 @@ func TestWeightsInWords(t *testing.T) {
 		{Track{Tracker: Tracker{File, "load"}, Weight: -1, Reverse: false}, 7, "file load says 7 (-7)"},
 		{Track{Tracker: Tracker{Script, "check"}, Weight: 0, Reverse: false}, 0, ""}, // that is a fault
 	} {
-		if got := c.track.inWords(c.value); got != c.want {
+		lines := wording.Weights(tracking.Values{c.track.id(): c.value}, InstanceConfig{Tracks: []Track{c.track}}.trackers())
+		if got := strings.Join(lines, "\n"); got != c.want {
 			t.Errorf("%+v with %d: %q, want %q", c.track, c.value, got, c.want)
 		}
+	}
+}
+
+// effective returns the priority and the fault of an instance with these tracks.
+func effective(values tracking.Values, configured uint8, tracks ...Track) (uint8, arbiter.Reason) {
+	priority, fault := values.Effective(InstanceConfig{VRRP: vrrp.Config{Priority: configured}, Tracks: tracks}.trackers())
+	return priority, wording.TrackerFault(fault, "")
+}
+
+// TestKindsKeepTheirNames: package tracking has to number the kinds as this one has released them.
+func TestKindsKeepTheirNames(t *testing.T) {
+	got := fmt.Sprint(Script, Interface, Process, File, Static, BFD, BFD+1)
+	if want := "script interface process file track_group BFD session TrackerKind(6)"; got != want {
+		t.Errorf("the kinds are %q, want %q", got, want)
 	}
 }

@@ -2,34 +2,16 @@ package node
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
-
-// sight is what this node knows about a claim at one instant. Its methods do not change the claim.
-type sight struct {
-	*claim
-	now  time.Time
-	wake *earliest // collects when the result will change by itself; nil: not needed
-}
-
-// at returns what is known about the claim at an instant.
-func (c *claim) at(now time.Time) sight { return sight{claim: c, now: now} }
-
-// early reports whether the instant is still to come, and if so notes that the evidence will change then.
-func (s sight) early(at time.Time) bool {
-	before := s.now.Before(at)
-	if before && s.wake != nil {
-		s.wake.add(at)
-	}
-	return before
-}
 
 // evidence returns everything that is known about the claim at this instant.
 func (s sight) evidence() arbiter.Input {
@@ -103,8 +85,8 @@ func (s sight) barred() arbiter.Reason {
 	if why := s.unable(); why.Code != "" {
 		return why
 	}
-	if why := s.elsewhereNamed(); why != "" {
-		return arbiter.Because(arbiter.ReasonOther, why)
+	if why := s.elsewhereNamed(); !why.IsZero() {
+		return why.Reason(arbiter.ReasonOther)
 	}
 	// Who is heard says what it holds, and the operator says that the others are off. So a claim for which there is an
 	// operator's word does not wait for promises that a disk has lost.
@@ -112,46 +94,51 @@ func (s sight) barred() arbiter.Reason {
 }
 
 // unable says why this node itself cannot hold the claim; zero: it can.
-func (s sight) unable() arbiter.Reason {
+func (s claimView) unable() arbiter.Reason {
+	if why := s.hindrance(); why.Code != "" {
+		return why
+	}
+	return s.unfit()
+}
+
+// hindrance is the part of unable that holds even if no other node would take the claim.
+func (s claimView) hindrance() arbiter.Reason {
 	switch {
 	case s.n.stopping:
-		return arbiter.Because(arbiter.ReasonStopping, "the daemon is stopping")
+		return wording.DaemonStops.Reason(arbiter.ReasonStopping)
 	case s.n.kept.Standby:
-		return arbiter.Because(arbiter.ReasonManual, "this node is in standby mode, until `solovip standby off`")
+		return wording.InStandby.Reason(arbiter.ReasonManual)
 	case s.replaced && !lends(s.claim) && spent(s.claim):
-		return arbiter.Because(arbiter.ReasonOther, "a reload has moved its instances to other resource groups")
+		return wording.InstancesMovedAway.Reason(arbiter.ReasonOther)
 	case s.replaced && !lends(s.claim):
-		return arbiter.Because(arbiter.ReasonOther, "a reload has removed or changed it")
+		return wording.ChangedByReload.Reason(arbiter.ReasonOther)
 	case s.n.disk != "" && s.is(Idle): // a held claim needs no new token
-		return arbiter.Because(arbiter.ReasonOther, "this node's state cannot be stored ("+s.n.disk+")")
+		return wording.StateNotStored(s.n.disk).Reason(arbiter.ReasonOther)
 	}
-	if why := s.n.watchdog.bars(); why != "" {
-		return arbiter.Because(arbiter.ReasonOther, why)
+	if why := s.n.watchdogBar(); !why.IsZero() {
+		return why.Reason(arbiter.ReasonOther)
 	}
 	for _, in := range s.instances {
 		if in.fault.Code != "" && in.role != departed {
 			return in.fault
 		}
 		if in.role == standIn && moving(in) == nil && s.is(Idle) {
-			return arbiter.Because(arbiter.ReasonOther, "another resource group is still releasing "+in.name())
+			return wording.InstanceStillReleasing(in.name()).Reason(arbiter.ReasonOther)
 		}
 	}
 	if s.early(s.yielded.until) {
 		return s.yielded.why
 	}
-	if name := s.untried(); name != "" {
-		return arbiter.Because(arbiter.ReasonOther, name+" has no result yet")
+	if id, awaited := s.awaitedTracker(); awaited {
+		return wording.NoResultYet(id).Reason(arbiter.ReasonOther)
 	}
-	if why := s.n.fencings.bans(s.cfg.Name); why != "" {
-		return arbiter.Because(arbiter.ReasonFenced, why)
+	if why := s.n.fencings.bans(s.cfg.Name); !why.IsZero() {
+		return why.Reason(arbiter.ReasonFenced)
 	}
 	if s.cfg.Guarded && !s.is(Held) && !s.services.pause.holder && s.early(s.services.PausedUntil) {
-		return arbiter.Because(arbiter.ReasonManual, "its guarded services are paused here, until `solovip guard resume "+shellword.Quote(s.cfg.Name)+"`")
+		return wording.PausedHere(shellword.Quote(s.cfg.Name)).Reason(arbiter.ReasonManual)
 	}
-	if why := s.services.succession.bars(s); why.Code != "" {
-		return why
-	}
-	return s.unfit()
+	return s.services.succession.bars(s)
 }
 
 // peer returns what is known of a peer about the claim, from its latest report, or from its answer if that is newer.
@@ -291,21 +278,27 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	return s.deserted() || lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name
 }
 
-// untried returns the name of a tracker that has no result yet and is needed before a take; empty: there is none.
-func (s sight) untried() string {
+// awaitedTracker returns a tracker that has no result yet and is needed before a take.
+func (s claimView) awaitedTracker() (id tracking.ID, awaited bool) {
 	if !s.is(Idle) {
-		return ""
+		return id, false
 	}
 	preempts := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.preempts })
 	for _, in := range s.instances {
-		if name := s.n.tracked.untried(in.cfg); name != "" {
-			return name
+		if id, awaited := s.n.tracked.AwaitedForTake(in.trackers); awaited {
+			return id, true
 		}
-		if name := s.n.tracked.doubtful(in.cfg); name != "" && preempts {
-			return name
+		if id, awaited := s.n.tracked.AwaitedForPreemption(in.trackers); awaited && preempts {
+			return id, true
 		}
 	}
-	return ""
+	return id, false
+}
+
+// awaitsTracker reports whether there is one.
+func (s claimView) awaitsTracker() bool {
+	_, awaited := s.awaitedTracker()
+	return awaited
 }
 
 // wish returns this node's priority for the claim, whether the claim was offered to it, and how many live peers come
@@ -320,26 +313,26 @@ func (s sight) wish() permission.Wish {
 }
 
 // holder returns who holds the claim, and the source of that knowledge; empty: nobody is known to.
-func (s sight) holder() (name, by string) {
+func (s sight) holder() (name string, by wording.Phrase) {
 	if s.is(Held) || s.prepares() {
-		return s.n.cfg.Name, "this node"
+		return s.n.cfg.Name, wording.ThisNode
 	}
 	for _, p := range s.evidence().Peers {
 		if p.Holds == arbiter.Yes {
-			return p.Name, fmt.Sprintf("mesh, %v, %v ago", p.Path, p.Age.Round(time.Millisecond))
+			return p.Name, wording.KnownByMesh(p.Path, p.Age.Round(time.Millisecond))
 		}
 	}
 	if r := s.permission.Record(s.now); r.Holder != "" && s.now.Sub(r.Renewed) < s.n.cfg.Timing.Wait && !s.denies(r.Holder) {
-		return r.Holder, fmt.Sprintf("%s, renewed %v ago", r.Source, s.now.Sub(r.Renewed).Round(time.Millisecond))
+		return r.Holder, wording.KnownByRecord(r.Source, s.now.Sub(r.Renewed).Round(time.Millisecond))
 	}
 	if m := hearing(s.now, s.instances); m != nil {
 		name, _ := stationed(s, m.MasterAddr())
 		if p := s.n.peers.by[name]; s.denies(name) && p.seen.After(m.MasterHeard()) {
-			return "", "" // it has let go since its last advert, and its goodbye was lost
+			return "", wording.Phrase{} // it has let go since its last advert, and its goodbye was lost
 		}
 		overdue := s.now.Sub(m.MasterHeard()) > m.MasterDownInterval()/2
 		if nodes := s.n.peers.nodes; overdue && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(name string) bool { return !s.denies(name) }) {
-			return "", "" // the same, by a node whose adverts had another source than its address in the cluster block
+			return "", wording.Phrase{} // the same, by a node whose adverts had another source than its address in the cluster block
 		}
 	}
 	return s.advertises(s.now)
@@ -352,11 +345,11 @@ func (s sight) denies(name string) bool {
 }
 
 // advertises returns the source of adverts that a holder seems to send. Anybody on the link can forge them.
-func (c *claim) advertises(now time.Time) (address, by string) {
+func (c *claim) advertises(now time.Time) (address string, by wording.Phrase) {
 	if m := hearing(now, c.instances); m != nil {
-		return m.MasterAddr().String(), fmt.Sprintf("vrrp advert, %v ago", now.Sub(m.MasterHeard()).Round(time.Millisecond))
+		return m.MasterAddr().String(), wording.KnownByAdvert(now.Sub(m.MasterHeard()).Round(time.Millisecond))
 	}
-	return "", ""
+	return "", wording.Phrase{}
 }
 
 // hearing returns the first machine of the instances that hears the adverts of a master; nil: none does.

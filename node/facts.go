@@ -9,7 +9,8 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -21,7 +22,8 @@ const pathLostAfter = 10 * time.Second
 // each report that it sends, so that every member can name it. It is not among the reports' own problems, because these decide when a
 // report is due. With a thousand claims the result may be three seconds old.
 func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
-	return n.reports.seen.problems(now, n, func() []health.Problem { return slices.Concat(host(), diagnose.Observed(view{n, now}.clusterFacts())) })
+	find := func() []health.Problem { return slices.Concat(host(), diagnose.Observed(view{n, now}.clusterFacts())) }
+	return n.reports.seen.problems(now, n, find)
 }
 
 // judgement returns how the cluster stands.
@@ -43,10 +45,15 @@ func (v view) localFacts() *diagnose.Node {
 		Name: n.cfg.Name, Mode: n.cfg.Mode, ModeInWords: n.cfg.Mode.InWords(), Uptime: v.now.Sub(n.started), Layout: n.reports.layout,
 		Standby: n.kept.Standby, LedgerError: n.fencings.unwritten, Watchdog: v.watchdog(),
 	}
-	if _, failed := n.rehearsed(v.now); failed.Link || failed.Why != "" && slices.ContainsFunc(n.inOrder(), func(c *claim) bool { return c.is(Idle) }) {
+	_, failed := n.rehearsed(v.now)
+	isBackup := func(c *claim) bool { return c.is(Idle) }
+	// A node that holds everything has nothing to take over. But its clients suffer from a dead port.
+	hindersTakeover := failed != diagnose.Failure{} && slices.ContainsFunc(n.inOrder(), isBackup)
+	if failed.Link || hindersTakeover {
 		f.Rehearsal = failed
 	}
-	outside, names := k.Outside(v.now), slices.Concat(n.peers.nodes, n.peers.witnesses)
+	outside := k.Outside(v.now)
+	names := slices.Concat(n.peers.nodes, n.peers.witnesses)
 	f.Peers = make([]diagnose.Peer, 0, len(names))
 	for _, name := range names {
 		p := n.peers.by[name]
@@ -68,8 +75,12 @@ func (v view) localFacts() *diagnose.Node {
 
 // clusterFacts returns localFacts with the members and the holders.
 func (v view) clusterFacts() *diagnose.Node {
-	f, k := v.localFacts(), v.n.keeper
-	f.Wait, f.AgreedBefore, f.Excluded, f.Unlisted = cmp.Or(k.StartWait(), k.Wait(v.now)), k.AgreedBefore(), k.Exclusion(), v.unlisted()
+	f := v.localFacts()
+	k := v.n.keeper
+	f.Wait = cmp.Or(k.StartWait(), k.Wait(v.now))
+	f.AgreedBefore = k.AgreedBefore()
+	f.Excluded = k.Exclusion()
+	f.Unlisted = v.unlisted()
 	if k.Needed() {
 		f.Agreed, _ = k.Members()
 		f.MembersError, _ = k.MembersTrouble()
@@ -79,7 +90,8 @@ func (v view) clusterFacts() *diagnose.Node {
 	for _, c := range v.n.inOrder() {
 		h := c.at(v.now).holdingFacts()
 		if differ {
-			h.Addresses, h.Services = c.cfg.addresses(), c.cfg.services()
+			h.Addresses = c.cfg.addresses()
+			h.Services = c.cfg.services()
 		}
 		f.Holdings = append(f.Holdings, h)
 	}
@@ -92,80 +104,121 @@ func (v view) hears(p *peer) bool { return !p.seen.IsZero() && v.now.Sub(p.seen)
 // renews reports whether a node that is not heard renews at the witness.
 func (v view) renews(p *peer) bool {
 	beat, known := v.n.keeper.Beat(p.name)
-	since := beat.After(p.seen.Add(2 * reportEvery)) // a node that has died may have renewed just after its last report
-	return known && since && !v.hears(p) && !p.report.Leaving && v.now.Sub(beat) < v.n.cfg.Timing.Wait
+	sinceLastReport := beat.After(p.seen.Add(2 * reportEvery)) // a node that has died may have renewed just after its last report
+	leaseLasts := known && v.now.Sub(beat) < v.n.cfg.Timing.Wait
+	unheard := !v.hears(p) && !p.report.Leaving
+	return unheard && sinceLastReport && leaseLasts
 }
 
-func (s sight) claimFacts() diagnose.Claim {
+func (s claimView) claimFacts() diagnose.Claim {
 	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts()}
 	if len(c.Conflicts) > 0 {
 		c.Rival = outsider(s)
 	}
 	if f := s.n.fencings.open[c.Name]; f != nil {
-		c.Fencing, c.Rescuable, c.CutOff = &f.record, rescuable(s), s.n.outOfReach(s.now) != ""
+		c.Fencing = &f.record
+		c.Rescuable = s.rescuable()
+		c.CutOff = s.n.outOfReach(s.now) != ""
 		c.Manual = f.ban.Until.IsZero()
 	}
+	c.Discarded = s.discardedAdvert()
 	for _, in := range s.instances {
-		if refused := in.machine.Refused(); len(refused) > 0 && c.Discarded == nil && !s.is(Held) && hearing(s.now, s.instances) == nil {
-			if holder, _ := s.holder(); holder != "" {
-				c.Discarded = &refused[0]
-			}
-		}
-		var checks []diagnose.Check
-		for _, t := range in.cfg.Tracks {
-			if value, known := s.n.tracked[t.Tracker]; (known || t.Kind == Interface) && t.lowers(value) {
-				checks = append(checks, diagnose.Check{ID: t.String(), Name: t.Name, Effect: t.inWords(value), Bonus: s.n.downByDesign(t)})
-			}
-		}
-		if in.fault.Code != "" || checks != nil {
+		if checks := s.failingChecks(in); in.fault.Code != "" || checks != nil {
 			c.Instances = append(c.Instances, diagnose.Instance{Name: in.name(), Fault: in.fault, Checks: checks})
 		}
 	}
 	return c
 }
 
-func (s sight) holdingFacts() diagnose.Holding {
+// discardedAdvert returns why this node accepts no advert of the holder; nil: it does, or discards none.
+func (s claimView) discardedAdvert() *vrrp.Discarded {
+	i := slices.IndexFunc(s.instances, func(in *instance) bool { return len(in.machine.Refused()) > 0 })
+	if i < 0 {
+		return nil
+	}
+	holder, _ := s.holder()
+	missesHolder := holder != "" && !s.is(Held) && hearing(s.now, s.instances) == nil
+	if !missesHolder {
+		return nil // what it discards comes from a stranger
+	}
+	return &s.instances[i].machine.Refused()[0]
+}
+
+// failingChecks returns the trackers that lower the priority of an instance.
+func (s claimView) failingChecks(in *instance) (checks []diagnose.Check) {
+	for _, rule := range in.trackers.Rules {
+		if !s.n.tracked.Lowers(rule) {
+			continue
+		}
+		reading, _ := s.n.tracked.Read(rule)
+		checks = append(checks, diagnose.Check{
+			ID: rule.String(), Name: rule.Name, Effect: wording.TrackerEffect(reading), Bonus: s.n.checks.DownByDesign(rule),
+		})
+	}
+	return checks
+}
+
+func (s claimView) holdingFacts() diagnose.Holding {
 	h := diagnose.Holding{
-		Name: s.cfg.Name, Guarded: s.cfg.Guarded || s.cfg.GuardedAlways, OtherName: s.elsewhereNamed(),
-		Forced: s.is(Held) && s.n.keeper.Needed() && s.permission.Vouched(s.now), AdvertsOnly: s.is(Idle) && s.keepalived() && !s.early(s.hollowFrom()),
+		Name:         s.cfg.Name,
+		Guarded:      s.hasGuards(),
+		OtherName:    s.elsewhereNamed().String(),
+		Forced:       s.is(Held) && s.n.keeper.Needed() && s.permission.Vouched(s.now),
+		AdvertsOnly:  s.is(Idle) && s.keepalived() && !s.early(s.hollowFrom()),
+		FutileChecks: s.futileChecks(),
 	}
 	h.Holder, _ = s.holder()
-	h.FutileChecks = s.futileChecks()
 	if m := hearing(s.now, s.instances); m != nil && h.Holder == m.MasterAddr().String() {
 		h.Advertiser, _ = stationed(s, m.MasterAddr())
 	}
-	lost := func(in *instance) bool {
-		m := in.machine
-		return m.State() == vrrp.StateBackup && s.now.Sub(later(m.MasterHeard(), m.Since())) > max(pathLostAfter, 2*m.MasterDownInterval()) && len(m.Refused()) == 0
-	}
-	if t := s.n.history.tenures[h.Name]; t != nil && t.gone.IsZero() && s.now.Sub(t.from) > pathLostAfter && slices.ContainsFunc(s.instances, lost) && !s.unprepared() {
-		in := s.instances[slices.IndexFunc(s.instances, lost)]
-		h.AdvertsLost, h.LostIn, h.LostOn = t.holder, in.name(), in.cfg.Interface
+	last := s.n.history.tenures[h.Name]
+	heldForLong := last != nil && last.gone.IsZero() && s.now.Sub(last.from) > pathLostAfter
+	if i := slices.IndexFunc(s.instances, s.missesAdverts); i >= 0 && heldForLong && !s.unprepared() {
+		h.AdvertsLost = last.holder
+		h.LostIn = s.instances[i].name()
+		h.LostOn = s.instances[i].cfg.Interface
 	}
 	if h.Holder == "" {
-		h.Vacancy = &diagnose.Vacancy{Barred: s.barred(), Needs: s.needs(), Rescuable: rescuable(s)}
+		h.Vacancy = &diagnose.Vacancy{Barred: s.barred(), Needs: s.situation().Needs(), Rescuable: s.rescuable()}
 		anotherWould := s.peerRanking().AnyWilling() && len(s.n.keeper.AgreedBefore().List) == 0
 		h.Vacancy.Able = h.Vacancy.Barred.Code == "" || anotherWould
 	}
 	return h
 }
 
+// missesAdverts reports whether no advert has reached a backup for long. Those that it discards are another problem.
+func (s claimView) missesAdverts(in *instance) bool {
+	m := in.machine
+	silence := s.now.Sub(later(m.MasterHeard(), m.Since()))
+	overdue := silence > max(pathLostAfter, 2*m.MasterDownInterval())
+	return m.State() == vrrp.StateBackup && overdue && len(m.Refused()) == 0
+}
+
 // rescuable reports whether `solovip take` would have this node take the claim, and nothing else would: all who could give it permission
 // are silent, or on_isolation hold keeps it from taking.
-func rescuable(s sight) bool {
-	isolated := s.n.cfg.Mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationHold &&
-		s.verdict.Do == arbiter.Refuse && s.verdict.Peer == "" && len(s.n.peers.unheard(s.now, s.n.keeper.Fresh())) > 0
-	if holder, _ := s.holder(); holder != "" || !s.is(Idle) || !s.orphaned() && !isolated {
+func (s claimView) rescuable() bool {
+	if holder, _ := s.holder(); holder != "" || !s.is(Idle) {
+		return false
+	}
+	holdsBack := s.n.cfg.Mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationHold
+	refusedWithoutHolder := s.verdict.Do == arbiter.Refuse && s.verdict.Peer == ""
+	isolated := holdsBack && refusedWithoutHolder && len(s.unheardMembers()) > 0
+	if !s.orphaned() && !isolated {
 		return false
 	}
 	why := s.unable().Code
+	onlyFenced := why == arbiter.ReasonFenced && s.n.fencings.open[s.cfg.Name].record.Result == fencing.Done // the command clears that
+	if why != "" && !onlyFenced {
+		return false
+	}
+	// Each of these shows that another node runs. The advice would lead to two holders, so the command refuses.
 	station, _ := s.link.Stands(s.now)
-	banned := why == arbiter.ReasonFenced && s.n.fencings.open[s.cfg.Name].record.Result == fencing.Done
-	return (why == "" || banned) && station != arbiter.Yes && s.n.keeper.Stranger(s.now) == "" && (view{s.n, s.now}).runsOtherRelease() == nil
+	otherRuns := station == arbiter.Yes || s.n.keeper.Stranger(s.now) != "" || view{s.n, s.now}.runsOtherRelease() != nil
+	return !otherRuns
 }
 
 // noSpare says why no node would take the claim over from its holder, or returns the zero Reason.
-func (s sight) noSpare(holder string) arbiter.Reason {
+func (s claimView) noSpare(holder string) arbiter.Reason {
 	next := s.ranking().Without(holder)
 	for _, n := range next.Nodes {
 		renews := n.Unreachable && view{s.n, s.now}.renews(s.n.peers.by[n.Name]) // a lease needs no mesh
@@ -175,11 +228,11 @@ func (s sight) noSpare(holder string) arbiter.Reason {
 	}
 	switch self := s.n.cfg.Name; {
 	case len(next.Nodes) == 0:
-		return arbiter.Because(arbiter.ReasonOther, "there is no other node")
+		return wording.NoOtherNode.Reason(arbiter.ReasonOther)
 	case holder == self:
 		return s.cannotTake(next.Nodes[0].Name)
 	default:
 		why := next.Of(self).Barred
-		return arbiter.Because(why.Code, readiness.About(self, why.Text))
+		return arbiter.Because(why.Code, quote.Reason(self, why.Text))
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/status"
 )
@@ -33,7 +35,7 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 	is := &status.Failover{Claim: f.cfg.Name, InMS: -1, CheckedMS: -1}
 	holder := cmp.Or(f.holder.name, f.giver)
 	if holder == "" {
-		is.Why = "no holder of " + f.cfg.Name + " is known"
+		is.Why = wording.NoHolderOf(f.cfg.Name).String()
 		return is
 	}
 	outlook := next.Failover()
@@ -47,7 +49,8 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 		return is
 	}
 	rehearsal, age := f.rehearsalOf(is.Node)
-	is.CheckedMS, is.Unchecked = age, rehearsal.Unchecked
+	is.CheckedMS = age
+	is.Unchecked = rehearsal.Unchecked
 	if o := f.after(is.Node, false, holder); is.Ready && !o.shoots {
 		is.InMS = o.serves.Milliseconds()
 	}
@@ -55,36 +58,36 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 }
 
 // stopCosts says why a clean stop of this node would cost the claim's clients their service; empty: it would not.
-func (f forecast) stopCosts(next readiness.Ranking) string {
+func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 	if f.is(Idle) && f.holder.name != "" {
 		if all := f.ranking(); all.OnlyHope(f.n.cfg.Name) {
 			holder := all.Holder()
-			return "only this node could serve " + f.cfg.Name + ", because " + readiness.About(holder.Name, holder.Worst().String())
+			return wording.OnlyThisNodeServes(f.cfg.Name, quote.Reason(holder.Name, holder.Worst().String()))
 		}
-		return ""
+		return wording.Phrase{}
 	}
-	unserved := "no other node would serve " + f.cfg.Name + ", because "
-	to, failover := next.Successor(), next.Failover()
+	unserved := func(why string) wording.Phrase { return wording.NoOtherWouldServe(f.cfg.Name, why) }
+	to := next.Successor()
+	failover := next.Failover()
 	switch {
 	case !f.is(Held):
-		return "no node is known to serve " + f.cfg.Name
+		return wording.NobodyServes(f.cfg.Name)
 	case len(f.n.peers.nodes) == 0:
-		return "this node holds " + f.cfg.Name + ", and knows of no backup"
+		return wording.NoBackupKnown(f.cfg.Name)
 	case failover.Led:
-		return "this node holds " + f.cfg.Name + ": let the program that chooses the leader move it first"
+		return wording.MoveLeaderFirst(f.cfg.Name)
 	case to.Name == "":
-		return unserved + cmp.Or(failover.Why, readiness.About(failover.Taker.Name, failover.Taker.Barred.Text))
+		return unserved(cmp.Or(failover.Why, quote.Reason(failover.Taker.Name, failover.Taker.Barred.Text)))
 	case to.Blocked.Code != "" && f.n.keeper.Needed(): // it would get the claim, and lose it again
-		return unserved + cmp.Or(failover.Why, to.Blocked.Text)
+		return unserved(cmp.Or(failover.Why, to.Blocked.Text))
 	case !to.Serves():
-		return unserved + readiness.About(to.Name, to.Worst().String())
+		return unserved(quote.Reason(to.Name, to.Worst().String()))
 	case f.n.keeper.WarmsUp(f.now, to.Name):
-		return "the witness or " + to.Name + " has just started, so a handover would take seconds"
+		return wording.HandoverWouldBeSlow(to.Name)
 	case to.Level == readiness.Doubtful:
-		remedy := ". If that is normal on a backup, move the VIP first: solovip handover " + shellword.Quote(f.cfg.Name)
-		return readiness.About(to.Name, to.Worst().String()) + remedy
+		return wording.BackupDoubtful(quote.Reason(to.Name, to.Worst().String()), shellword.Quote(f.cfg.Name))
 	}
-	return ""
+	return wording.Phrase{}
 }
 
 // needed returns the members without which this node would have to let go of what it holds.
@@ -94,5 +97,6 @@ func (n *Node) needed(now time.Time) (members []string) {
 		return nil
 	}
 	f := n.inOrder()[i].at(now).forecast()
-	return slices.DeleteFunc(slices.Concat(n.peers.nodes, n.peers.witnesses), func(name string) bool { return f.after(n.cfg.Name, true, name).blocked.Code == "" })
+	dispensable := func(name string) bool { return f.after(n.cfg.Name, true, name).blocked.Code == "" }
+	return slices.DeleteFunc(slices.Concat(n.peers.nodes, n.peers.witnesses), dispensable)
 }

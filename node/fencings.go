@@ -9,6 +9,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // A claim that was let go of by force leaves two things behind: a record for the ledger, and a ban that keeps this
@@ -53,21 +54,13 @@ type fenced struct {
 	ban    *fencing.Ban
 }
 
-// The steps of a fencing, as they are named in its record.
-const (
-	stepGate      = "gate shut"
-	stepAddresses = "addresses off"
-	stepGuards    = "guarded services stopped"
-	stepAlways    = "guarded services of every node stopped"
-)
-
 // recall takes over the fencings that a previous run left uncleared. The ban continues from its beginning or, if the
 // host was booted since, begins anew.
 func (l *fencings) recall(now time.Time) {
 	for _, r := range l.n.kept.Fenced {
 		f := &fenced{record: r.Clone()}
 		if _, held := l.n.kept.Kept[r.Claim]; held { // the disk was full or slow when the fencing was cleared
-			f.record.Clear(now, "rule", "the previous run has held the VIP since")
+			f.record.Clear(now, "rule", wording.HeldSinceFencing.String())
 			l.write(f.record)
 			continue
 		}
@@ -79,11 +72,11 @@ func (l *fencings) recall(now time.Time) {
 		l.open[r.Claim] = f
 		if f.record.Result != fencing.Done {
 			// The daemon has cleaned up everything before this start.
-			f.record.Step(now, "cleaned up at the next start of the daemon", nil)
+			f.record.Step(now, wording.StepCleanedAtStart.String(), nil)
 			f.record.Finish(now)
 			l.write(f.record)
 		}
-		l.n.tell(Warning, r.Claim, "still fenced since a previous run", string(f.record.Cause)+": "+f.record.Why)
+		l.n.tell(Warning, r.Claim, wording.StillFenced, wording.Detailed(string(f.record.Cause), f.record.Why))
 	}
 	l.recordCrashes(now)
 }
@@ -92,43 +85,43 @@ func (l *fencings) recall(now time.Time) {
 // ban: this run may take the claims at once.
 func (l *fencings) recordCrashes(now time.Time) {
 	for _, claim := range slices.Sorted(maps.Keys(l.n.kept.Former)) {
-		r := l.record(now, claim, fencing.Crash, "a previous run of the daemon ended without releasing the VIP")
+		r := l.record(now, claim, fencing.Crash, wording.Crashed)
 		r.Token = l.n.kept.Former[claim].Token
-		r.Step(now, "addresses off and guarded services stopped before this start", nil)
+		r.Step(now, wording.StepCleanedAfterCrash.String(), nil)
 		r.Finish(now)
-		r.Clear(now, "rule", "this start may take the VIP at once")
+		r.Clear(now, "rule", wording.NoBanAfterCrash.String())
 		l.write(r)
 	}
 }
 
 // record returns a new record of a fencing.
-func (l *fencings) record(now time.Time, claim string, cause fencing.Cause, why string) fencing.Record {
+func (l *fencings) record(now time.Time, claim string, cause fencing.Cause, why wording.Phrase) fencing.Record {
 	l.id++
 	l.counts[cause]++
 	return fencing.Record{
 		ID: fmt.Sprintf("%d-%d", l.n.kept.Incarnation, l.id), Began: now,
-		Node: l.n.cfg.Name, Mode: l.n.cfg.Mode.String(), Claim: claim, Cause: cause, Why: why, Result: fencing.UnderWay,
+		Node: l.n.cfg.Name, Mode: l.n.cfg.Mode.String(), Claim: claim, Cause: cause, Why: why.String(), Result: fencing.UnderWay,
 	}
 }
 
 func (l *fencings) write(r fencing.Record) { l.n.emit(WriteFencing{r.Clone()}) }
 
 // begin starts a fencing, with its record and ban, unless the claim is fenced already.
-func (l *fencings) begin(now time.Time, c *claim, cause fencing.Cause, why string) {
+func (l *fencings) begin(now time.Time, c *claim, cause fencing.Cause, why wording.Phrase) {
 	if l.open[c.cfg.Name] != nil {
 		return
 	}
 	f := &fenced{record: l.record(now, c.cfg.Name, cause, why), ban: fencing.NewBan(now, cause, l.n.cfg.ClearAfter)}
 	f.record.Token, f.record.Evidence, f.record.To = c.token, c.at(now).inWords(), c.goesTo()
 	if p, leaves := c.phase.(*leaving); leaves {
-		f.record.Step(now, stepGate, nil)
+		f.record.Step(now, wording.StepGateShut.String(), nil)
 		if p.off {
-			f.record.Step(now, stepAddresses, nil)
+			f.record.Step(now, wording.StepAddressesOff.String(), nil)
 		}
 	}
 	l.open[c.cfg.Name] = f
 	l.write(f.record)
-	l.n.tell(Warning, c.cfg.Name, "fenced: this node stays out of the election for this VIP until the cause is gone", string(cause)+": "+why)
+	l.n.tell(Warning, c.cfg.Name, wording.NowFenced, wording.Detailed(string(cause), why.String()))
 }
 
 // cause returns why a claim that is held, or was until now, has to be given up.
@@ -146,16 +139,16 @@ func (s sight) cause() fencing.Cause {
 
 // step records the result of one step of letting go. If a guarded service cannot be verified to be stopped, an
 // ordinary release becomes a fencing.
-func (l *fencings) step(now time.Time, c *claim, what string, err error) {
-	if err != nil && (what == stepGuards || what == stepAlways) && c.is(Leaving) {
-		l.begin(now, c, fencing.Guard, "solovip cannot verify that a guarded service has stopped: "+err.Error())
+func (l *fencings) step(now time.Time, c *claim, what wording.Phrase, err error) {
+	if err != nil && (what == wording.StepServicesStopped || what == wording.StepAlwaysStopped) && c.is(Leaving) {
+		l.begin(now, c, fencing.Guard, wording.StopUnverified(err.Error()))
 	}
 	f := l.open[c.cfg.Name]
 	if f == nil || f.record.Result == fencing.Done {
 		return
 	}
 	before := f.record.Result
-	f.record.Step(now, what, err)
+	f.record.Step(now, what.String(), err)
 	if f.record.Result == fencing.Failed && before != fencing.Failed {
 		l.write(f.record) // a failure is written at once
 	}
@@ -176,7 +169,7 @@ func (l *fencings) settle(now time.Time, c *claim) {
 	if f == nil || f.record.Result != fencing.Done {
 		return
 	}
-	s := fencing.Surroundings{Present: l.present(now, f.ban.Cause), Patience: l.patience(c)}
+	s := fencing.Surroundings{Present: l.present(now, f.ban.Cause).String(), Patience: l.patience(c)}
 	if c.hadHolder() {
 		s.Patience = regainAfter
 	}
@@ -185,11 +178,11 @@ func (l *fencings) settle(now time.Time, c *claim) {
 		s.Unserved = s.Holder != "" && at.others() == backoff.Failing
 		unheard := c.hadHolder() && l.n.missesNodes(now) // its first report after the outage may be on its way
 		if at.others() != backoff.Nobody || unheard {
-			s.Ready = "another node"
+			s.Ready = wording.AnotherNode.String()
 		}
 	}
 	if over := f.ban.Look(now, s); over != "" {
-		l.clear(now, c.cfg.Name, "rule", over)
+		l.clear(now, c.cfg.Name, "rule", wording.Verbatim(over))
 		return
 	}
 	if holder, _ := c.at(now).holder(); s.Present != "" && holder == "" && !f.ban.Until.IsZero() {
@@ -209,36 +202,36 @@ func (l *fencings) patience(c *claim) time.Duration {
 
 // present says what is left of the cause; empty: nothing. Only a lack of permission can last: the other causes are
 // over once everything has been let go.
-func (l *fencings) present(now time.Time, cause fencing.Cause) string {
+func (l *fencings) present(now time.Time, cause fencing.Cause) wording.Phrase {
 	if cause != fencing.Permission && cause != fencing.Lost {
-		return ""
+		return wording.Phrase{}
 	}
 	why := l.n.outOfReach(now)
 	if why == "" {
-		return ""
+		return wording.Phrase{}
 	}
-	return "a new permission, which it cannot get while " + why
+	return wording.AwaitsPermission(why)
 }
 
 // clear ends a ban.
-func (l *fencings) clear(now time.Time, claim, by, why string) {
+func (l *fencings) clear(now time.Time, claim, by string, why wording.Phrase) {
 	f := l.open[claim]
-	f.record.Clear(now, by, why)
+	f.record.Clear(now, by, why.String())
 	delete(l.open, claim)
 	l.write(f.record)
-	l.n.tell(Info, claim, "no longer fenced", why)
+	l.n.tell(Info, claim, wording.FencingCleared, why)
 }
 
 // bans says how a fencing keeps this node out of the claim; empty: it does not.
-func (l *fencings) bans(claim string) string {
+func (l *fencings) bans(claim string) wording.Phrase {
 	f := l.open[claim]
 	switch {
 	case f == nil:
-		return ""
+		return wording.Phrase{}
 	case f.record.Result != fencing.Done:
-		return fmt.Sprintf("this node was fenced when %s. It is still releasing the VIP", f.record.Cause.InWords())
+		return wording.FencedAndReleasing(f.record.Cause.InWords())
 	}
-	return fmt.Sprintf("this node was fenced when %s. It waits for %s", f.record.Cause.InWords(), f.ban.Waits())
+	return wording.FencedAndWaiting(f.record.Cause.InWords(), f.ban.Waits())
 }
 
 // written notes whether the ledger can be written.

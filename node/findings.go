@@ -36,7 +36,7 @@ func (n *Node) applyFound(now time.Time, ev Event) {
 	case Neighbours:
 		n.neighbours = ev
 	case Passed:
-		n.checks.passed[ev.Tracker] = ev.Began
+		n.checks.Passed(ev.Tracker.id(), ev.Began)
 	case Rehearse:
 		n.rehearse(now, ev.Checks)
 	case Rehearsed:
@@ -69,7 +69,7 @@ func (h hostFindings) of(claim string) (all []readiness.Finding) {
 }
 
 // findings returns what would keep this node from serving the claim.
-func (s sight) findings() []readiness.Finding {
+func (s claimView) findings() []readiness.Finding {
 	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings())
 	if _, dead := s.deadLink(); dead.Code != "" {
 		all = append(all, dead)
@@ -86,7 +86,7 @@ func (s sight) findings() []readiness.Finding {
 	return all
 }
 
-func (s sight) serviceFindings() (all []readiness.Finding) {
+func (s claimView) serviceFindings() (all []readiness.Finding) {
 	always := &s.services.Always
 	downHere := always.Why() != "" && !always.Up() && always.State() != service.Starting
 	if downHere || s.condition() == arbiter.Failing {
@@ -113,14 +113,14 @@ func (c *claim) blindFinding() readiness.Finding {
 
 // unproven reports whether the guarded services have failed here, and have not run well since. Those that run on every node can show
 // that without the claim.
-func (s sight) unproven() bool {
+func (s claimView) unproven() bool {
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
 	return s.backoff.Unproven != "" && !s.is(Held) && !proven
 }
 
 // missingVIP returns an address that the holder has with the claim, and that no claim has here; empty: there is none. A holder reports its
 // addresses while the files differ.
-func (s sight) missingVIP() string {
+func (s claimView) missingVIP() string {
 	if !s.n.reports.differs() {
 		return ""
 	}
@@ -131,7 +131,9 @@ func (s sight) missingVIP() string {
 	said, _ := holder.report.Claim(s.cfg.Name)
 	for name := range strings.FieldsSeq(said.Addresses) {
 		// The list also has services, and link-local addresses with the name of the holder's own interface.
-		if vip, err := netip.ParseAddr(name); err == nil && !vip.IsLinkLocalUnicast() && !s.n.reports.configured[name] {
+		vip, err := netip.ParseAddr(name)
+		sameOnAllHosts := err == nil && !vip.IsLinkLocalUnicast()
+		if sameOnAllHosts && !s.n.reports.configured[name] {
 			return name
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // grace is the time that a holder gives its guarded services to stop in order. It lasts as long as the permission, which the holder
@@ -17,7 +18,8 @@ type grace struct {
 
 // begin notes a stop. One that repeats a stop that has failed keeps the end of that one's grace, which the watchdog goes by.
 func (g *grace) begin(now time.Time, permitted, repeats bool) {
-	if g.began = (time.Time{}); !repeats {
+	g.began = time.Time{}
+	if !repeats {
 		*g = grace{}
 	}
 	if permitted {
@@ -31,42 +33,59 @@ const slowAfter = time.Second
 // watchGrace renews the permission for an orderly stop that is under way, and hurries the stop when that has ended.
 func (s *services) watchGrace(now time.Time) {
 	g, c := &s.grace, s.c
-	// The other nodes may not know the times that a reload has just set, or the stop may still go by longer ones.
-	retimed := !s.retimed.IsZero() && g.began.Sub(s.retimed) <= c.n.cfg.Timing.Wait
-	if s.Held.State() != service.Stopping || g.began.IsZero() || c.cfg.GuardKill == 0 && !retimed {
+	if s.Held.State() != service.Stopping || g.began.IsZero() {
 		return
 	}
+	// The other nodes may not know the times that a reload has just set, or the stop may still go by longer ones.
+	retimed := !s.retimed.IsZero() && g.began.Sub(s.retimed) <= c.n.cfg.Timing.Wait
+	if c.cfg.GuardKill == 0 && !retimed {
+		return // the stop ends within the time that the next holder waits anyway
+	}
+	// Without this limit a fenced or outranked node would keep the rightful holder waiting for its whole orderly stop.
 	if g.cut.IsZero() && !c.at(now).undisputed() {
 		g.cut = now.Add(c.cfg.GuardKill)
 	}
+	s.extendGrace(now)
+	if now.Before(g.until) {
+		c.again(g.until)
+		return
+	}
+	// The next holder waits only for as long as a kill takes. A longer stop would overlap with its start.
+	g.began = time.Time{}
+	why := wording.PermissionExpired
+	if g.until.Equal(g.cut) {
+		why = wording.KillTimeoutOver
+	}
+	c.n.tell(Warning, c.cfg.Name, wording.KillingServices, why)
+	c.n.emit(HurryGuards{Claim: c.cfg.Name, All: retimed && c.n.keeper.Needed()})
+}
+
+// extendGrace sets the end of the grace to that of the permission, which it renews.
+func (s *services) extendGrace(now time.Time) {
+	g, c := &s.grace, s.c
 	end := earliest{g.cut}
 	switch {
 	case c.n.keeper.Needed():
+		// No phase renews for a node that lets go. Its services would be killed in the middle of their stop.
 		if c.is(Leaving) && g.cut.IsZero() {
 			c.permission.Renew(now, c.token, c.priority())
 		}
 		until := c.permission.Grant(now).Until
-		end.add(later(until, g.began))
+		end.add(later(until, g.began)) // a zero until would count as no limit
 		c.again(c.permission.RenewAt(now, until))
 	case g.cut.IsZero():
+		// This mode has no permission. The end moves on while the daemon runs, so the watchdog resets only a machine that hangs.
 		end.add(now.Add(2 * retryEvery))
 		c.again(now.Add(retryEvery))
 	}
-	if g.until = end.at; !c.early(now, g.until) {
-		g.began = time.Time{}
-		why := "the permission has expired"
-		if g.until.Equal(g.cut) {
-			why = "this node must not hold the VIP any more, and kill_timeout is over"
-		}
-		c.n.tell(Warning, c.cfg.Name, "the guarded services have not stopped yet: killing them", why)
-		c.n.emit(HurryGuards{Claim: c.cfg.Name, All: retimed && c.n.keeper.Needed()})
-	}
+	g.until = end.at
 }
 
 // undisputed reports whether this node could still hold the claim if it wanted to.
-func (s sight) undisputed() bool {
+func (s claimView) undisputed() bool {
 	in := s.evidence()
-	in.Holding, in.Barred = true, s.n.keeper.Bar(s.now, true).Text
+	in.Holding = true
+	in.Barred = s.n.keeper.Bar(s.now, true).Text // its own reasons, such as standby mode, are no dispute
 	outranked := !s.n.cfg.Mode.Consults() && hearing(s.now, s.instances) != nil
-	return arbiter.Decide(in).Do == arbiter.Hold && !outranked && s.n.fencings.open[s.cfg.Name] == nil
+	return arbiter.Decide(in).Do == arbiter.Hold && !outranked && !s.isFenced()
 }

@@ -1,11 +1,11 @@
 package node
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 )
 
@@ -26,27 +26,25 @@ func shownSince(c *claim) time.Time {
 	return c.since
 }
 
-// keeps reports whether the verdict lets this node go on holding the claim. If not, it lets go.
-func (c *claim) keeps(now time.Time) bool {
+// resign lets go of a claim whose verdict is no longer Hold.
+func (c *claim) resign(now time.Time) {
 	switch {
-	case c.verdict.Do == arbiter.Hold:
-		return true
 	case c.at(now).barred().Code != "" || c.n.cfg.Mode.ByEvidence() && c.verdict.Peer == "" && c.rival.dares(now):
 		planned := c.n.stopping || c.n.kept.Standby || c.replaced
-		c.letGo(now, farewell{to: c.at(now).successor(), why: c.verdict.Why, planned: planned}, "")
+		c.letGo(now, releaseReason{to: c.at(now).successor(), why: wording.Verbatim(c.verdict.Why), planned: planned}, "")
 	default:
-		c.letGo(now, farewell{why: c.verdict.Why}, c.at(now).cause())
+		c.letGo(now, releaseReason{why: wording.Verbatim(c.verdict.Why)}, c.at(now).cause())
 	}
-	return false
 }
 
 func (h *held) settle(now time.Time, c *claim) {
-	if !c.keeps(now) {
+	if c.verdict.Do != arbiter.Hold {
+		c.resign(now)
 		return
 	}
 	if to, why := (sight{c, now, &c.turn.wake}).relief(); to != "" {
 		c.unfitness.gaveWay = true
-		c.letGo(now, farewell{to: to, why: fmt.Sprintf("%v, and %s would serve better", why, to)}, "")
+		c.letGo(now, releaseReason{to: to, why: wording.PeerServesBetter(why, to)}, "")
 		return
 	}
 	until := deadline(c)
@@ -107,16 +105,16 @@ func (h *held) stored(c *claim, token arbiter.Token) {
 }
 
 // bid begins to let go in favour of a peer that has a higher priority, or says why not.
-func (h *held) bid(now time.Time, c *claim, r arbiter.Request) (why string) {
+func (h *held) bid(now time.Time, c *claim, r arbiter.Request) (why wording.Phrase) {
 	switch {
 	case r.Priority <= c.priority():
-		return fmt.Sprintf("the asking node's priority %d is not higher than the holder's %d", r.Priority, c.priority())
+		return wording.PriorityNotHigher(r.Priority, c.priority())
 	case !c.n.peers.isNode(r.From):
-		return r.From + " cannot hold it"
+		return wording.NotANode(r.From)
 	}
 	ranking := c.at(now).ranking()
 	if taker := ranking.Of(r.From); !ranking.MayPreempt(taker, ranking.Of(c.n.cfg.Name)) {
-		return readiness.About(r.From, taker.Worst().String())
+		return wording.Verbatim(quote.Reason(r.From, taker.Worst().String()))
 	}
 	if now.Sub(h.bidderAt) > 2*retryEvery || permission.ComesFirst(r, h.bidder.Priority, h.bidder.From) {
 		h.bidder, h.bidderAt = r, now
@@ -124,18 +122,18 @@ func (h *held) bid(now time.Time, c *claim, r arbiter.Request) (why string) {
 	unavailable := c.permission.Unavailable(now, r)
 	switch {
 	case unavailable != "":
-		return unavailable // it would let go in vain
+		return wording.Verbatim(unavailable) // it would let go in vain
 	case c.permission.Behind(now):
-		return "the witness has just come back, and is still learning who holds which VIP"
+		return wording.WitnessCatchesUp
 	case c.permission.Doubtful():
-		return "this node does not know whether its own lease request has succeeded, so it could not vote for another node"
+		return wording.LeaseInDoubt
 	case c.cfg.Guarded && !c.at(now).guardsMayStart():
-		return "the guarded services of the former holder may still be stopping"
-	case c.unstoppable() != "":
+		return wording.FormerMayStillStop
+	case !c.unstoppable().IsZero():
 		return c.unstoppable()
 	case h.bidder.From != r.From:
-		return h.bidder.From + " asks for it too, and comes first" // otherwise the claim would move twice
+		return wording.AnotherAsksFirst(h.bidder.From) // otherwise the claim would move twice
 	}
-	c.letGo(now, farewell{to: r.From, why: fmt.Sprintf("handed over to %s, whose priority %d is higher than %d", r.From, r.Priority, c.priority()), planned: true}, "")
-	return ""
+	c.letGo(now, releaseReason{to: r.From, why: wording.HandedToHigher(r.From, r.Priority, c.priority()), planned: true}, "")
+	return wording.Phrase{}
 }

@@ -2,14 +2,14 @@ package node
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
@@ -36,24 +36,24 @@ type history struct {
 type tenure struct {
 	holder  string // the last one known; empty: none was
 	token   arbiter.Token
-	from    time.Time // when this node noticed the holder; zero: before this run
-	last    time.Time // when a previous run has noted the holder
-	sign    time.Time // the latest sign that it holds; zero: none in this run
-	gone    time.Time // since when nobody is known to hold the claim; zero: it is held
-	noted   time.Time // when this node noticed that
-	vague   bool      // gone is when this node noticed it, and nobody may have held the claim for longer
-	froze   bool      // the holder was this node, and stood still until now
-	let     bool      // the holder itself has let go, as opposed to not being heard
-	told    bool      // an event says that nobody holds it
-	toldAt  time.Time // when this node noted that without hearing all other nodes; zero: it did not
-	doubted time.Time // toldAt of the tenure before, until the holder has said since when it holds
-	record  occupant  // the first sight of a record that names another holder
-	how     tenureEnd // how the last holding ended in this run
-	start   uint64    // the incarnation of the holder, if that is another node
+	from    time.Time  // when this node noticed the holder; zero: before this run
+	last    time.Time  // when a previous run has noted the holder
+	sign    time.Time  // the latest sign that it holds; zero: none in this run
+	gone    time.Time  // since when nobody is known to hold the claim; zero: it is held
+	noted   time.Time  // when this node noticed that
+	vague   bool       // gone is when this node noticed it, and nobody may have held the claim for longer
+	froze   bool       // the holder was this node, and stood still until now
+	let     bool       // the holder itself has let go, as opposed to not being heard
+	told    bool       // an event says that nobody holds it
+	toldAt  time.Time  // when this node noted that without hearing all other nodes; zero: it did not
+	doubted time.Time  // toldAt of the tenure before, until the holder has said since when it holds
+	record  holderSign // the first sight of a record that names another holder
+	how     tenureEnd  // how the last holding ended in this run
+	start   uint64     // the incarnation of the holder, if that is another node
 	service serviceRun
-	why     string    // why the last holder does not hold it any more
-	both    string    // another node that holds the claim together with this one
-	met     time.Time // when another station was last seen with an address of the claim, which is held here; zero: that is over
+	why     wording.Phrase // why the last holder does not hold it any more
+	both    string         // another node that holds the claim together with this one
+	met     time.Time      // when another station was last seen with an address of the claim, which is held here; zero: that is over
 }
 
 // contact is what was last noted of another member.
@@ -99,9 +99,9 @@ func (h *history) review(now time.Time) {
 func (h *history) recall(now time.Time, last map[string]status.Event) {
 	h.tenures, h.members, h.out, h.standby = map[string]*tenure{}, map[string]*contact{}, map[string]bool{}, h.n.kept.Standby
 	for claim, e := range last {
-		t := &tenure{holder: e.Member, token: e.Token, last: e.At, why: "solovip was not running on " + h.n.cfg.Name + " when it moved"}
+		t := &tenure{holder: e.Member, token: e.Token, last: e.At, why: wording.MovedWhileOff(h.n.cfg.Name)}
 		if e.What == status.Nobody {
-			t.holder, t.gone, t.noted, t.let, t.why = e.Former, e.At, now, true, e.Why
+			t.holder, t.gone, t.noted, t.let, t.why = e.Former, e.At, now, true, wording.Verbatim(e.Why)
 			if c := h.n.claims[claim]; c != nil {
 				t.token = max(t.token, c.permission.Known()) // it grows while a claim is held
 			}
@@ -148,10 +148,11 @@ func (h *history) look(now time.Time, claims []*claim) {
 			h.tenures[c.cfg.Name] = t
 		}
 		h.compare(now, c, t)
-		seen := tenant(c.at(now))
+		seen := c.at(now).knownHolder()
 		holder, token, sign := seen.name, seen.token, seen.sign
+		confirmed := t.confirm(c, seen)
 		switch {
-		case holder == "" || !t.believes(c, seen):
+		case !confirmed:
 			holder = ""
 			h.vacate(now, c, t, now)
 		case holder == t.holder && h.goesOn(now, c, t, token):
@@ -216,8 +217,8 @@ func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 		t.gone, t.vague = now, true
 	case t.holder == h.n.cfg.Name && h.n.keeper.Needed() && now.Sub(t.sign) > h.n.cfg.Timing.Hold:
 		t.gone, t.let, t.froze, t.told = t.sign, true, true, true
-		t.why = fmt.Sprintf("%s was frozen for %v", t.holder, now.Sub(t.sign).Round(100*time.Millisecond))
-		h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: -1, Why: t.why, Lost: true})
+		t.why = wording.HolderFroze(t.holder, now.Sub(t.sign).Round(100*time.Millisecond))
+		h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: -1, Why: t.why.String(), Lost: true})
 	default:
 		t.how, t.why = h.end(now, c, t.holder, t.from)
 		t.let = t.how != endedUnheard
@@ -275,19 +276,16 @@ const (
 )
 
 // end says how the former holder's holding has ended, and why. This node has known of the holding since the given instant.
-func (h *history) end(now time.Time, c *claim, former string, since time.Time) (how tenureEnd, why string) {
+func (h *history) end(now time.Time, c *claim, former string, since time.Time) (how tenureEnd, why wording.Phrase) {
 	if former == h.n.cfg.Name {
-		why = c.verdict.Why
+		why = wording.Verbatim(c.verdict.Why)
 		switch p := c.phase.(type) {
 		case *leaving:
 			why = p.why
 		case *releasing:
 			why = p.why
 		}
-		if why != "" && why == c.at(now).barred().Text { // the same words as the other nodes have
-			why = readiness.About(former, why)
-		}
-		return endedForCause, why
+		return endedForCause, wording.OwnRelease(former, why, c.at(now).barred())
 	}
 	for _, in := range c.instances {
 		m := in.machine
@@ -295,40 +293,40 @@ func (h *history) end(now time.Time, c *claim, former string, since time.Time) (
 		case from != former, m.MasterHeard().Before(since) && m.MasterPriority() == 0: // the goodbye of an earlier holding
 		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
 			if p := h.n.peers.by[former]; p != nil && !p.seen.IsZero() && !p.report.Leaving && m.MasterHeard().Sub(p.seen) > h.n.keeper.Fresh() {
-				return endedForCause, former + " was unreachable, and has then released it" // as the successor of a worker that has hung does
+				return endedForCause, wording.ReleasedAfterSilence(former) // as the successor of a worker that has hung does
 			}
-			return endedInOrder, former + " released it cleanly"
+			return endedInOrder, wording.ReleasedCleanly(former)
 		case c.is(Held) && !h.n.cfg.Mode.Consults() && m.MasterPriority() != 0 && now.Sub(m.MasterHeard()) < m.MasterDownInterval()/2:
-			return endedForCause, fmt.Sprintf("preempted: %s has priority %d, this node %d", former, m.MasterPriority(), m.Priority())
+			return endedForCause, wording.Preempted(former, m.MasterPriority(), m.Priority())
 		}
 	}
 	p := h.n.peers.by[former]
 	switch {
 	case p == nil:
-		return endedUnheard, "adverts of " + former + " stopped arriving"
+		return endedUnheard, wording.AdvertsStopped(former)
 	case p.report.Leaving:
-		return endedByStop, "solovip was stopped on " + former
+		return endedByStop, wording.HolderStopped(former)
 	case !p.heard(now, h.n.keeper.Fresh()), c.at(now).peer(p).Holds == arbiter.Unknown: // its last report says that it holds
-		return endedUnheard, former + " became unreachable"
+		return endedUnheard, wording.HolderUnreachable(former)
 	}
 	if r, ok := p.report.Claim(c.cfg.Name); ok && r.Reason().Code == arbiter.ReasonStopping {
-		return endedByStop, "solovip was stopped on " + former
+		return endedByStop, wording.HolderStopped(former)
 	} else if ok && r.Barred != "" {
-		return endedForCause, readiness.About(former, r.Barred)
+		return endedForCause, wording.Verbatim(quote.Reason(former, r.Barred))
 	}
-	return endedInOrder, former + " released it cleanly"
+	return endedInOrder, wording.ReleasedCleanly(former)
 }
 
 // moved notes a new holder.
-func (h *history) moved(now time.Time, c *claim, t *tenure, seen occupant) {
+func (h *history) moved(now time.Time, c *claim, t *tenure, seen holderSign) {
 	holder, token := seen.name, seen.token
 	began := h.began(now, c, holder)
 	undated := seen.by == byRecord && began.Equal(now) // a record does not say since when
 	if p := h.n.peers.by[t.holder]; p != nil && t.how == endedInOrder &&
 		(p.restarted.After(t.from) || t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start) {
-		t.how, t.why = endedForCause, "solovip was restarted on "+t.holder+", and has released what its former run held"
+		t.how, t.why = endedForCause, wording.HolderRestarted(t.holder)
 	}
-	e := status.Event{What: status.Holds, Claim: c.cfg.Name, Member: holder, Former: t.holder, Token: token, GapMS: -1, Why: t.why}
+	e := status.Event{What: status.Holds, Claim: c.cfg.Name, Member: holder, Former: t.holder, Token: token, GapMS: -1, Why: t.why.String()}
 	if holder != t.holder && token == t.token && holder != h.n.cfg.Name {
 		e.Token = 0 // that of the new holder is not known yet
 	}
@@ -347,7 +345,7 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, seen occupant) {
 	case holder == h.n.cfg.Name && t.holder == "":
 		e.Why = c.verdict.Why
 	case here && t.sign.IsZero() && t.vague:
-		e.Why = "no holder has been seen since solovip started on " + h.n.cfg.Name
+		e.Why = wording.NoHolderSinceStartOn(h.n.cfg.Name).String()
 	}
 	if wrong := began.Before(t.toldAt); !wrong || holder != t.holder || began.After(t.gone) { // else the holding has never ended
 		h.add(began, e)
@@ -361,7 +359,10 @@ func (h *history) correct(now time.Time, c *claim, t *tenure) {
 	}
 	began := h.began(now, c, t.holder)
 	if began.Before(t.doubted) {
-		h.add(now, status.Event{What: status.Corrected, Claim: c.cfg.Name, Member: t.holder, Token: t.token, GapMS: -1, Why: "this node could not reach " + t.holder})
+		h.add(now, status.Event{
+			What: status.Corrected, Claim: c.cfg.Name, Member: t.holder, Token: t.token, GapMS: -1,
+			Why: wording.HolderWasUnheard(t.holder).String(),
+		})
 		t.service.down = time.Time{}
 	}
 	if began.Before(now) {
@@ -384,17 +385,18 @@ func (h *history) miss(now time.Time, c *claim, t *tenure) {
 	}
 	t.told = true
 	why := t.why
-	if t.vague || why == "" {
-		why = "no holder has been seen since the start"
+	if t.vague || why.IsZero() {
+		why = wording.NoHolderSinceStart
 	}
-	if barred := c.at(now).barred().Text; barred != "" && readiness.About(h.n.cfg.Name, barred) != status.Named(t.why, h.n.cfg.Name) {
-		why += "; " + readiness.About(h.n.cfg.Name, barred)
-	}
+	why = wording.WithBar(why, t.why, h.n.cfg.Name, c.at(now).barred())
 	unsure := h.n.missesNodes(now) || t.holder != "" && !t.let
 	if unsure {
 		t.toldAt = now
 	}
-	h.add(t.gone, status.Event{What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: now.Sub(t.gone).Milliseconds(), Unsure: unsure, Why: why})
+	h.add(t.gone, status.Event{
+		What: status.Nobody, Claim: c.cfg.Name, Former: t.holder, GapMS: now.Sub(t.gone).Milliseconds(), Unsure: unsure,
+		Why: why.String(),
+	})
 }
 
 // compare notes that another node holds a claim that this node holds, or has held until this very Step. Where permission
@@ -427,7 +429,7 @@ func (h *history) meet(now time.Time, c *claim, t *tenure) {
 	case len(all) > 0:
 		t.met = now.Add(-time.Duration(all[0].LastMS) * time.Millisecond)
 		if !known {
-			e.Former, e.Why = cmp.Or(outsider(s), all[0].Station), "it uses "+all[0].Address
+			e.Former, e.Why = cmp.Or(outsider(s), all[0].Station), wording.UsesAddress(all[0].Address).String()
 			h.add(t.met, e)
 		}
 	case known:
@@ -472,7 +474,10 @@ func (h *history) cluster(now time.Time) {
 			for _, m := range members.List {
 				names = append(names, m.Name)
 			}
-			h.add(now, status.Event{What: status.MembersNew, GapMS: -1, Why: fmt.Sprintf("%s (epoch %d)", strings.Join(names, ", "), members.Epoch)})
+			h.add(now, status.Event{
+				What: status.MembersNew, GapMS: -1,
+				Why: wording.MembersOfEpoch(strings.Join(names, ", "), members.Epoch).String(),
+			})
 		}
 		h.epoch = members.Epoch
 	}

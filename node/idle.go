@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -105,14 +106,15 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 // explain logs once why the claim is not taken although VRRP alone would take it now. While the verdict is still open
 // it logs nothing, and remembers what it has logged.
 func (i *idle) explain(now time.Time, c *claim) {
-	key, text := "", ""
+	key := ""
+	var text wording.Phrase
 	for _, in := range c.instances {
 		switch {
 		case !in.machine.Wants():
 		case in.preempts:
-			key, text = "preempt", "preemption waits for the master of lower priority"
+			key, text = "preempt", wording.PreemptionWaits
 		default:
-			key, text = "vacant", "adverts are missing, but this node does not take the VIP"
+			key, text = "vacant", wording.NotTakenWithoutAdverts
 		}
 	}
 	switch {
@@ -120,15 +122,15 @@ func (i *idle) explain(now time.Time, c *claim) {
 		i.told = ""
 	case c.at(now).orphaned():
 		if i.news(now, "nobody") {
-			c.n.tell(Warning, c.cfg.Name, "no holder is known, and neither the witness nor a majority of the members can give this node permission", c.n.outOfReach(now)+"; "+c.at(now).needs().Text)
+			c.n.tell(Warning, c.cfg.Name, wording.NobodyCanPermit, wording.Both(c.n.outOfReach(now), c.at(now).situation().Needs().Text))
 		}
 	case c.verdict.Do == arbiter.Handover && (now.Before(c.failbackFrom()) || c.n.outOfReach(now) != ""):
 		if i.news(now, "respect") {
-			why := cmp.Or(c.n.outOfReach(now), c.whyPostponed(now))
-			c.n.tell(Info, c.cfg.Name, "leaving the VIP to its holder for now, although this node has the higher priority", why)
+			why := cmp.Or(wording.Verbatim(c.n.outOfReach(now)), c.whyPostponed(now))
+			c.n.tell(Info, c.cfg.Name, wording.FailbackWaits, why)
 		}
 	case c.verdict.Do == arbiter.Handover:
-		i.tellOnce(now, c, "handover "+c.verdict.Peer, "asking for a handover")
+		i.tellOnce(now, c, "handover "+c.verdict.Peer, wording.AskingForHandover)
 	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.at(now).restraint().lasts()):
 		i.tellOnce(now, c, key+" "+c.verdict.Peer, text)
 	}
@@ -140,9 +142,9 @@ func (s sight) orphaned() bool {
 	return nobody && !s.n.stopping && s.n.keeper.Excluded() == "" && s.n.outOfReach(s.now) != ""
 }
 
-func (i *idle) tellOnce(now time.Time, c *claim, key, text string) {
+func (i *idle) tellOnce(now time.Time, c *claim, key string, text wording.Phrase) {
 	if i.news(now, key) {
-		c.n.emit(Tell{Level: Info, Claim: c.cfg.Name, Text: text, Member: c.verdict.Peer, Why: c.verdict.Why})
+		c.n.emit(Tell{Level: Info, Claim: c.cfg.Name, Text: text.String(), Member: c.verdict.Peer, Why: c.verdict.Why})
 	}
 }
 

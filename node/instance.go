@@ -2,12 +2,13 @@ package node
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -15,6 +16,7 @@ import (
 type instance struct {
 	claim    *claim
 	cfg      InstanceConfig
+	trackers tracking.Instance
 	machine  *vrrp.Machine
 	former   time.Time      // when the master before the present one was last heard
 	preempts bool           // it wants to be master although a live master of lower priority was heard
@@ -30,7 +32,7 @@ type instance struct {
 func newInstance(c *claim, cfg InstanceConfig) (*instance, error) {
 	cfg.VRRP.ByPermission = c.n.cfg.Mode.Consults()
 	m, err := vrrp.New(cfg.VRRP)
-	in := &instance{claim: c, cfg: cfg, machine: m, mute: cfg.muted(Speaks{Why: cfg.Mute})}
+	in := &instance{claim: c, cfg: cfg, trackers: cfg.trackers(), machine: m, mute: cfg.muted(Speaks{Why: cfg.Mute})}
 	if err == nil {
 		c.n.pending.expect(in)
 	}
@@ -92,7 +94,10 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 		case vrrp.Changed:
 			in.changed(now, a)
 		case vrrp.Discarded:
-			n.emit(Tell{Level: Warning, Claim: in.name(), Text: "advert discarded", Why: fmt.Sprintf("from %v: %s", a.Source, a.Why), Often: true})
+			n.emit(Tell{
+				Level: Warning, Claim: in.name(), Text: wording.AdvertDiscarded.String(),
+				Why: wording.DiscardedFrom(a.Source, a.Why).String(), Often: true,
+			})
 		}
 	}
 }
@@ -127,11 +132,11 @@ func (in *instance) changed(now time.Time, a vrrp.Changed) {
 	if why == vrrp.Granted {
 		why = c.verdict.Why
 	}
-	n.tell(Info, in.name(), fmt.Sprintf("%v -> %v", a.From, a.To), why)
+	n.tell(Info, in.name(), wording.StateChange(a.From, a.To), wording.Verbatim(why))
 	in.preempts = false
 	if a.From == vrrp.StateMaster && c.is(Held) && !in.apart {
 		// As the RFC says: a master that outranks this one was heard, or the instance has failed.
-		c.letGo(now, farewell{why: a.Why, planned: a.To == vrrp.StateBackup}, "")
+		c.letGo(now, releaseReason{why: wording.Verbatim(a.Why), planned: a.To == vrrp.StateBackup}, "")
 	}
 	if n.silent || n.stopping != (a.To == vrrp.StateInit) {
 		// An orderly shutdown is reported as STOP only, without the BACKUP on the way. An instance that a reload ends
@@ -153,10 +158,10 @@ func (in *instance) changed(now time.Time, a vrrp.Changed) {
 
 // rival records signs of another holder.
 type rival struct {
-	told   string     // source of the last advert that was logged
-	from   netip.Addr // source of the last advert of a higher priority
-	dared  time.Time  // when an advert of a higher priority was last heard while the claim was held
-	backed time.Time  // when there was last a sign of another holder that cannot be forged
+	told   wording.Phrase // source of the last advert that was logged
+	from   netip.Addr     // source of the last advert of a higher priority
+	dared  time.Time      // when an advert of a higher priority was last heard while the claim was held
+	backed time.Time      // when there was last a sign of another holder that cannot be forged
 }
 
 // dares reports whether a higher priority was heard lately.
@@ -184,8 +189,8 @@ func (in *instance) challenged(now time.Time, a vrrp.Challenged) {
 	if now.Sub(c.asking.at) < retryEvery {
 		return
 	}
-	if from := fmt.Sprintf("from %v, priority %d", a.Source, a.Packet.Priority); from != c.rival.told {
-		n.tell(Warning, in.name(), "an advert of a higher priority has arrived; this node does not step down for that alone", from+"; asking the peers")
+	if from := wording.AdvertFrom(a.Source, a.Packet.Priority); from != c.rival.told {
+		n.tell(Warning, in.name(), wording.HigherAdvert, wording.AskingPeers(from))
 		c.rival.told = from
 	}
 	c.consult(now)

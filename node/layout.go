@@ -11,6 +11,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // Permission is for a claim by its name. If the files of two nodes differ, the same address can be in claims of
@@ -22,12 +23,12 @@ import (
 // sharing says how the addresses of a held claim deviate from the configuration, because of a reload or of another
 // node's layout.
 type sharing struct {
-	fresh   []string  // added by a reload; other nodes may still have them
-	removed []string  // removed by a reload; may still be on this host
-	without []string  // not added, because another node has or may have them
-	why     string    // which node has them; empty: not known
-	asked   []string  // those of without that only wait for the permission to cover them
-	from    time.Time // before then, fresh ones are left to a node with another layout, which may be taking them
+	fresh   []string       // added by a reload; other nodes may still have them
+	removed []string       // removed by a reload; may still be on this host
+	without []string       // not added, because another node has or may have them
+	why     wording.Phrase // which node has them; empty: not known
+	asked   []string       // those of without that only wait for the permission to cover them
+	from    time.Time      // before then, fresh ones are left to a node with another layout, which may be taking them
 }
 
 // reload notes the differences between the old and the new addresses.
@@ -131,9 +132,9 @@ func (s sight) has() (all []string) {
 
 // servedElsewhere reports whether another node may be running the claim's services for a claim of another name. why
 // names the node; it is empty if a node has not reported its services yet.
-func (s sight) servedElsewhere() (may bool, why string) {
+func (s sight) servedElsewhere() (may bool, why wording.Phrase) {
 	if !s.n.reports.differs() || len(s.cfg.Services) == 0 {
-		return false, ""
+		return false, wording.Phrase{}
 	}
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
@@ -148,16 +149,16 @@ func (s sight) servedElsewhere() (may bool, why string) {
 			o, has := p.has(service, s.cfg.Name)
 			theirs := arbiter.Peer{Token: o.Token, Priority: o.Priority, Address: o.Address}
 			if has && (!runs || theirs.Outranks(s.token, s.priority(), s.address)) {
-				return true, fmt.Sprintf("%s runs %s for resource group %s: use the same guards in both configurations", name, strings.TrimPrefix(service, diagnose.ServicePrefix), o.Claim)
+				return true, wording.ServiceInOtherGroup(name, strings.TrimPrefix(service, diagnose.ServicePrefix), o.Claim)
 			}
 		}
 	}
 	for _, service := range s.cfg.services() {
-		if why := s.recorded(service); why != "" {
+		if why := s.recorded(service); !why.IsZero() {
 			return true, why
 		}
 	}
-	return may, ""
+	return may, wording.Phrase{}
 }
 
 // compare notes whether a node that is heard has a different layout.
@@ -184,8 +185,8 @@ func (c *claim) shares(now time.Time) bool {
 	}
 	without, asked, why := sight{c, now, &c.turn.wake}.withheld()
 	s.fresh = slices.DeleteFunc(s.fresh, func(a string) bool { return !slices.Contains(without, a) })
-	if why != "" && why != s.why {
-		c.n.tell(Warning, c.cfg.Name, "held without "+strings.Join(without, " and "), why)
+	if !why.IsZero() && why != s.why {
+		c.n.tell(Warning, c.cfg.Name, wording.HeldWithout(wording.AllOf(without)), why)
 	}
 	s.why = why
 	return !slices.Equal(without, s.without) || !slices.Equal(asked, s.asked)
@@ -221,7 +222,7 @@ func (s sight) share() {
 
 // withheld returns the addresses that must not be on this host now: those of taken, and those that are not on yet while another
 // node may be taking them at this instant. asked are those that only wait for the witness or the voters.
-func (s sight) withheld() (addrs, asked []string, why string) {
+func (s sight) withheld() (addrs, asked []string, why wording.Phrase) {
 	addrs, why = s.taken()
 	for _, a := range s.cfg.addresses() {
 		switch {
@@ -253,7 +254,7 @@ func (c *claim) gone(now time.Time) {
 
 // taken returns the claim's addresses that another node has, or may have, in another claim. why names the node; it is
 // empty if a node has not reported its addresses yet.
-func (s sight) taken() (addrs []string, why string) {
+func (s sight) taken() (addrs []string, why wording.Phrase) {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
 		if !s.n.reports.other(s.now, p) {
@@ -269,7 +270,7 @@ func (s sight) taken() (addrs []string, why string) {
 			switch {
 			case has && (!mine || theirs.Outranks(s.token, s.priority(), s.address)):
 				addrs = append(addrs, a)
-				why = fmt.Sprintf("%s holds %s in resource group %s: use the same instances and groups in both configurations", name, a, o.Claim)
+				why = wording.AddressInOtherGroup(name, a, o.Claim)
 			case slices.Contains(s.sharing.fresh, a) && p.quiet():
 				addrs = append(addrs, a)
 			}
@@ -279,7 +280,7 @@ func (s sight) taken() (addrs []string, why string) {
 		return addrs, why
 	}
 	for _, a := range s.cfg.addresses() {
-		if has := s.recorded(a); has != "" && !slices.Contains(addrs, a) {
+		if has := s.recorded(a); !has.IsZero() && !slices.Contains(addrs, a) {
 			addrs, why = append(addrs, a), has
 		}
 	}
@@ -288,23 +289,23 @@ func (s sight) taken() (addrs []string, why string) {
 
 // recorded names the node that has the address or service in a claim of another name, according to the witness. The
 // witness knows that earlier than a report arrives. Empty: there is none.
-func (s sight) recorded(thing string) string {
+func (s sight) recorded(thing string) wording.Phrase {
 	r, is := s.permission.Elsewhere(s.now, thing)
 	if !is {
-		return ""
+		return wording.Phrase{}
 	}
-	return fmt.Sprintf("the witness says that %s holds %s in resource group %s: use the same instances and groups in both configurations", r.Holder, thing, r.Claim)
+	return wording.RecordedInOtherGroup(r.Holder, thing, r.Claim)
 }
 
 // elsewhereNamed names the node that has all of the claim's addresses in a claim of another name; empty: there is
 // none.
-func (s sight) elsewhereNamed() string {
+func (s sight) elsewhereNamed() wording.Phrase {
 	if !s.n.reports.differs() {
-		return ""
+		return wording.Phrase{}
 	}
 	taken, why := s.taken()
 	if len(taken) < len(s.cfg.addresses()) {
-		return ""
+		return wording.Phrase{}
 	}
 	return why
 }

@@ -4,13 +4,14 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
-// farewell says how and why a claim is let go.
-type farewell struct {
+// releaseReason says how and why a claim is let go.
+type releaseReason struct {
 	to  string // the successor; empty: any
-	why string
+	why wording.Phrase
 	// planned says that an operator or the configuration wants it: nothing has failed.
 	planned bool
 	forced  bool // the permission has ended: guarded services are killed, no advert is sent
@@ -20,7 +21,7 @@ type farewell struct {
 
 // leaving is the phase in which the gate is shut, and addresses and guarded services are being removed.
 type leaving struct {
-	farewell
+	releaseReason
 	off   bool      // the addresses are verified to be off
 	retry time.Time // when the removal is repeated if it has not succeeded
 }
@@ -28,31 +29,31 @@ type leaving struct {
 // letGo begins to let go of the claim: it shuts the gate and removes the addresses at once. If the permission has
 // ended, letting go is forced: guarded services are killed without grace and no advert is sent. With a cause it is a
 // fencing.
-func (c *claim) letGo(now time.Time, f farewell, cause fencing.Cause) {
+func (c *claim) letGo(now time.Time, f releaseReason, cause fencing.Cause) {
 	level := Warning
 	if f.planned {
 		level = Info
 	}
-	c.n.tell(level, c.cfg.Name, "letting go", f.why)
+	c.n.tell(level, c.cfg.Name, wording.LettingGo, f.why)
 	c.permission.Spend(c.token)
 	giveBack(c)
 	f.forced = !c.permission.Permitted(now)
-	l := &leaving{farewell: f, retry: now.Add(retryEvery)}
+	l := &leaving{releaseReason: f, retry: now.Add(retryEvery)}
 	c.enter(now, l)
 	c.again(l.retry)
 	c.n.emit(ShutGate{Claim: c.cfg.Name, Forced: l.forced || cause != "" && cause != fencing.Operator})
 	c.n.emit(RemoveAddresses{Claim: c.cfg.Name})
 	if cause == "" && l.forced {
 		if cause = c.at(now).cause(); cause == fencing.Permission {
-			f.why = "the permission has expired (" + f.why + ")"
+			f.why = wording.ExpiredDuring(f.why)
 		}
 	}
 	if cause != "" {
 		c.n.fencings.begin(now, c, cause, f.why)
 	}
-	c.services.settle(now)
+	c.services.reconcile(now)
 	if l.forced {
-		c.drive(now, vrrp.StateMaster, vrrp.Yield{Quiet: true, Why: l.why})
+		c.drive(now, vrrp.StateMaster, vrrp.Yield{Quiet: true, Why: l.why.String()})
 	}
 }
 
@@ -68,15 +69,15 @@ func (l *leaving) settle(now time.Time, c *claim) {
 	if !l.off || s.Held.MayRun() || c.cfg.GuardedAlways && c.n.fencings.open[c.cfg.Name] != nil && s.Always.MayRun() {
 		return
 	}
-	c.release(now, l.farewell)
+	c.release(now, l.releaseReason)
 }
 
 // removed handles the result of RemoveAddresses.
 func (l *leaving) removed(now time.Time, c *claim, err error) {
 	l.off = err == nil
-	c.n.fencings.step(now, c, stepAddresses, err)
+	c.n.fencings.step(now, c, wording.StepAddressesOff, err)
 	if err != nil {
-		tellFailure(c.n, c.cfg.Name, "the addresses cannot be removed", err)
+		tellFailure(c.n, c.cfg.Name, wording.AddressesNotRemoved, err)
 	}
 }
 
@@ -93,10 +94,10 @@ func (c *claim) goesTo() string {
 
 // releasing is the phase in which nothing of the claim is on this host any more, and the witness has to confirm the
 // release.
-type releasing struct{ farewell }
+type releasing struct{ releaseReason }
 
 // release gives the permission back. Nothing of the claim may be on this host any more.
-func (c *claim) release(now time.Time, f farewell) {
+func (c *claim) release(now time.Time, f releaseReason) {
 	c.n.fencings.end(now, c.cfg.Name, f.to)
 	if c.cfg.Guarded {
 		if f.unsettled = !c.at(now).guardsMayStart(); f.unsettled {
@@ -124,10 +125,11 @@ func (r *releasing) released(now time.Time, c *claim) {
 	c.permission.Has(now, c.cfg.things()) // what a next take would include
 	c.n.reports.publishNow(now)
 	c.applyFaults(now)
-	if c.offerTo(r.farewell); r.forced { // its last requests for promises may still be on their way
+	c.offerTo(r.releaseReason)
+	if r.forced { // its last requests for promises may still be on their way
 		c.vacancy.dropped = c.token
 	} else {
-		c.drive(now, vrrp.StateMaster, vrrp.Yield{Why: r.why})
+		c.drive(now, vrrp.StateMaster, vrrp.Yield{Why: r.why.String()})
 	}
 	if r.to != "" {
 		c.given.at = now

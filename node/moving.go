@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -150,12 +151,12 @@ func (p *pending) advance(now time.Time, n *Node) {
 
 func (m *move) advance(now time.Time) {
 	from := m.from.claim
-	if m.to != nil && m.to.claim.at(now).untried() != "" {
+	if m.to != nil && m.to.claim.at(now).awaitsTracker() {
 		m.until = now.Add(moveTakes(from.n)) // the time counts from the first result of a new script
 	}
-	if why := m.obstacle(now); why != "" {
+	if why := m.obstacle(now); !why.IsZero() {
 		m.until = time.Time{}
-		from.n.tell(Warning, m.from.name(), "a reload has changed the sync group of an instance, and the instance has to release its VIPs for that change", why)
+		from.n.tell(Warning, m.from.name(), wording.MoveNeedsRelease, why)
 		from.n.emit(Moved{Instance: m.from.name()})
 		return
 	}
@@ -165,25 +166,27 @@ func (m *move) advance(now time.Time) {
 }
 
 // obstacle says why the move cannot be completed; empty: it still may.
-func (m *move) obstacle(now time.Time) string {
+func (m *move) obstacle(now time.Time) wording.Phrase {
 	from := m.from.claim
 	switch {
 	case m.undone || !running(m.from) || m.to != nil && !running(m.to):
-		return "a second reload has changed the sync groups while the instance was moving"
+		return wording.SecondReload
 	case !from.is(Held):
-		return from.cfg.Name + " is not held any more"
+		return wording.NoLongerHeld(from.cfg.Name)
 	case !from.early(now, m.until):
-		return "the new resource group was not held in time"
+		return wording.NewGroupLate
 	case m.to == nil:
-		return ""
+		return wording.Phrase{}
 	}
-	switch to := m.to.claim; {
+	to := m.to.claim
+	refused := to.is(Idle) && to.verdict.Do == arbiter.Refuse && !to.at(now).awaitsTracker()
+	switch {
 	case to.is(Leaving, Releasing):
-		return to.cfg.Name + " is not held any more"
-	case to.is(Idle) && to.verdict.Do == arbiter.Refuse && to.at(now).untried() == "" && (to.verdict.Peer != "" || to.at(now).unable().Code != ""):
-		return to.verdict.Why
+		return wording.NoLongerHeld(to.cfg.Name)
+	case refused && (to.verdict.Peer != "" || to.at(now).unable().Code != ""):
+		return wording.Verbatim(to.verdict.Why)
 	}
-	return ""
+	return wording.Phrase{}
 }
 
 // covered reports whether the new claim has the instance's addresses, by a permission that it has asked for since then. An earlier one
@@ -212,7 +215,7 @@ func (m *move) complete(now time.Time) {
 	delete(n.pending.moves, in.name())
 	n.agenda.changed()
 	n.trackClaim(now, to)
-	n.tell(Info, in.name(), "moved from resource group "+old.claim.cfg.Name+" to "+to.cfg.Name, "a reload")
+	n.tell(Info, in.name(), wording.MovedToGroup(old.claim.cfg.Name, to.cfg.Name), wording.ByReload)
 	n.emit(Moved{Instance: in.name(), Done: true})
 	if m.founds && to.cfg.Group && to.agreed(vrrp.StateMaster) {
 		n.emit(Notify{Name: to.cfg.Name, Group: true, State: vrrp.StateMaster.String(), Priority: in.machine.Priority(), Token: to.token})

@@ -8,6 +8,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/internal/core/watchdog"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -27,17 +30,17 @@ type Node struct {
 	agenda  agenda
 	keeper  *permission.Keeper
 	peers   peers
-	tracked trackers
+	tracked tracking.Values
 
 	reference  reference
 	targets    Targets
 	neighbours Neighbours
 	found      hostFindings
-	checks     checkHistory
+	checks     tracking.Checks
 	rehearsal  rehearsal
 	reports    reports
 	fencings   fencings
-	watchdog   watchdog
+	watchdog   watchdog.Machine
 	former     former
 	history    history
 
@@ -49,9 +52,11 @@ func New(cfg Config, kept Restored) (*Node, error) { return newNode(cfg, kept, n
 
 // newNode is New with a source of permission besides those of the mode.
 func newNode(cfg Config, kept Restored, source grant.Source) (*Node, error) {
-	n := &Node{cfg: cfg, kept: kept, claims: map[string]*claim{}, tracked: trackers{}, found: hostFindings{}}
-	n.checks = checkHistory{passed: map[Tracker]time.Time{}, together: map[Tracker]time.Time{}}
-	n.reports.n, n.watchdog.n, n.former.n, n.history.n = n, n, n, n
+	n := &Node{cfg: cfg, kept: kept, claims: map[string]*claim{}, tracked: tracking.Values{}, found: hostFindings{}}
+	n.checks = tracking.NewChecks(kept.CommonChecks)
+	n.reports.n = n
+	n.former.n = n
+	n.history.n = n
 	n.fencings = fencings{n: n, open: map[string]*fenced{}, counts: map[fencing.Cause]int{}}
 	var err error
 	n.keeper, err = permission.New(permission.Settings{
@@ -102,12 +107,10 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	}
 	n.replaceClaims(now)
 	n.keeper.Send(now)
-	if n.cfg.Reference && !n.started.IsZero() && n.reference.due(now) {
-		n.emit(AskReference{})
-	}
+	n.probeForForecast(now)
 	n.reports.settle(now)
 	n.finishStop(now)
-	n.watchdog.settle(now)
+	n.driveWatchdog(now)
 	n.history.look(now, n.called())
 	n.schedule(now)
 	out := n.out
@@ -178,7 +181,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 	case FencingWritten:
 		n.fencings.written(ev.Err)
 	case WatchdogDone:
-		n.watchdog.done(now, ev)
+		n.watchdogDone(now, ev)
 	case TokenStored, TokensStored, AddressesDone, AddressesExtended, GuardsDone, RoleSeen, RejoinDone, AddressesProbed, AddressSeen:
 		n.applyResult(now, ev)
 	}
@@ -192,9 +195,9 @@ func (n *Node) storeTried(err error) {
 	}
 	switch {
 	case n.disk != "" && before == "":
-		n.tell(Warning, "", "this node's state cannot be stored: it takes no VIP and does not vote until it can", n.disk)
+		n.tell(Warning, "", wording.DiskFails, wording.Verbatim(n.disk))
 	case n.disk == "" && before != "":
-		n.tell(Info, "", "this node's state can be stored again", "a test write succeeded")
+		n.tell(Info, "", wording.DiskWorksAgain, wording.TestWritePassed)
 	}
 }
 
@@ -249,9 +252,9 @@ func (n *Node) start(now time.Time) {
 	n.history.recall(now, n.kept.Holders)
 	n.reports.layOut()
 	n.keeper.Start(now)
-	n.tell(Info, "", "started", n.cfg.Mode.InWords())
+	n.tell(Info, "", wording.Started, wording.Verbatim(n.cfg.Mode.InWords()))
 	if why := n.keeper.Excluded(); why != "" {
-		n.tell(Warning, "", "this node takes no VIP", why)
+		n.tell(Warning, "", wording.Excluded, wording.Verbatim(why))
 	}
 	for _, c := range n.inOrder() {
 		c.since, c.given.ordered = now, slices.Contains(n.kept.HandedOver, c.cfg.Name)
@@ -291,7 +294,7 @@ func (n *Node) stop(now time.Time) {
 	}
 	n.stopping = true
 	n.keeper.Stopping(now)
-	n.tell(Info, "", "shutting down cleanly", "all VIPs are released first")
+	n.tell(Info, "", wording.ShuttingDown, wording.ReleasesFirst)
 }
 
 // finishStop ends the node once it holds nothing any more.
@@ -323,7 +326,7 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 		n.keeper.Parts(ev.Parting)
 	}
 	if why := n.keeper.Edited(ev.Members); why != "" {
-		n.tell(Warning, "", "the change of members in the cluster block is not applied", why)
+		n.tell(Warning, "", wording.MembersNotApplied, wording.Verbatim(why))
 	}
 	n.pending.claims = append([]ClaimConfig{}, ev.Claims...) // not nil, even if there are none: the old claims still have to be removed
 	n.pending.forget(now)
@@ -339,7 +342,7 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 	}
 	n.reports.layOut()
 	n.reports.compare(now)
-	n.tracked.forget(ev.Claims)
+	n.tracked.KeepOnly(usedTrackers(ev.Claims))
 	n.track(now)
 }
 
@@ -374,7 +377,7 @@ func (n *Node) replaceClaims(now time.Time) {
 		}
 		made, err := n.newClaim(p)
 		if err != nil {
-			n.tell(Warning, p.Name, "this resource group of the new configuration cannot be used", err.Error())
+			n.tell(Warning, p.Name, wording.GroupUnusable, wording.Verbatim(err.Error()))
 			continue
 		}
 		n.claims[p.Name] = made
@@ -424,19 +427,19 @@ func (n *Node) carry(a permission.Action) {
 		if a.Warning {
 			level = Warning
 		}
-		n.tell(level, a.Claim, a.Text, a.Why)
+		n.tell(level, a.Claim, wording.Verbatim(a.Text), wording.Verbatim(a.Why))
 	}
 }
 
 func (n *Node) emit(a Action) { n.out = append(n.out, a) }
 
-func (n *Node) tell(level Level, claim, text, why string) {
-	n.emit(Tell{Level: level, Claim: claim, Text: text, Why: why})
+func (n *Node) tell(level Level, claim string, text, why wording.Phrase) {
+	n.emit(Tell{Level: level, Claim: claim, Text: text.String(), Why: why.String()})
 }
 
 // tellFailure tells that something has failed which is tried again and again.
-func tellFailure(n *Node, claim, text string, err error) {
-	n.emit(Tell{Level: Warning, Claim: claim, Text: text, Why: err.Error(), Often: true})
+func tellFailure(n *Node, claim string, text wording.Phrase, err error) {
+	n.emit(Tell{Level: Warning, Claim: claim, Text: text.String(), Why: err.Error(), Often: true})
 }
 
 // claimNames returns the sorted names of the claims.

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/shellword"
 )
 
@@ -34,7 +34,7 @@ func (n *Node) obey(now time.Time, ev Event) {
 		r.ID = ev.ID
 		r.Text, r.Err = o.take(ev)
 	case Standby:
-		r.ID, r.Text = ev.ID, o.standby(ev.On)
+		r.ID, r.Text = ev.ID, o.standby(ev.On).String()
 	case TrustWitness:
 		r.ID = ev.ID
 		r.Text, r.Err = o.trust()
@@ -72,15 +72,15 @@ func (o order) handover(ev Handover) (text string, err error) {
 	case !c.is(Held):
 		holder, _ := c.at(o.now).holder()
 		if holder == "" {
-			holder = "nobody known"
+			holder = wording.NobodyKnown.String()
 		}
-		return "", fmt.Errorf("this node does not hold %s (it is held by %s): ask the node that does", ev.Claim, holder)
+		return "", wording.NotTheHolder(ev.Claim, holder).Err()
 	}
 	if c.permission.Doubtful() {
-		return "", fmt.Errorf("the witness does not answer, and may still have a lease of %s for this node: no other node could take it; try again once the witness answers", ev.Claim)
+		return "", wording.HandoverLeaseInDoubt(ev.Claim).Err()
 	}
-	if why := c.unstoppable(); why != "" {
-		return "", fmt.Errorf("%s stays on this node, because %s; `solovip fence now %s` kills them and moves it", ev.Claim, why, shellword.Quote(ev.Claim))
+	if why := c.unstoppable(); !why.IsZero() {
+		return "", wording.HandoverUnstoppable(ev.Claim, why, shellword.Quote(ev.Claim)).Err()
 	}
 	to := ev.To
 	if to == "" {
@@ -89,49 +89,45 @@ func (o order) handover(ev Handover) (text string, err error) {
 		return "", errors.New(why.Text)
 	}
 	if to == "" && len(o.n.peers.nodes) > 0 {
-		return "", fmt.Errorf("no other node is ready to take %s: `solovip status` shows why", ev.Claim)
+		return "", wording.NoSuccessor(ev.Claim).Err()
 	}
 	if why := c.at(o.now).peerRanking().Of(to).Refusal(); why.Code != "" {
-		return "", fmt.Errorf("a takeover would fail on %s, because %v; repair that, or move it anyway by `solovip standby on`", to, why)
+		return "", wording.TakeoverWouldFail(to, why).Err()
 	}
 	c.given.ordered = true
-	c.letGo(o.now, farewell{to: to, why: "an operator hands it over", planned: true}, "")
+	c.letGo(o.now, releaseReason{to: to, why: wording.OperatorHandsOver, planned: true}, "")
 	if to == "" {
-		return fmt.Sprintf("releasing %s: the first node that learns of it takes over", ev.Claim), nil
+		return wording.ReleasingToAny(ev.Claim).String(), nil
 	}
-	return fmt.Sprintf("handing %s over to %s", ev.Claim, to), nil
+	return wording.HandingOver(ev.Claim, to).String(), nil
 }
 
 func (o order) noClaim(name string) error {
-	return fmt.Errorf("there is no instance or sync group %q; the names are: %s", name, strings.Join(o.n.claimNames(), ", "))
+	return wording.NoSuchClaim(name, strings.Join(o.n.claimNames(), ", ")).Err()
 }
 
 // cannotTake says why another node cannot take the claim; zero: it can.
 func (s sight) cannotTake(name string) arbiter.Reason {
 	if !s.n.peers.isNode(name) {
-		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("there is no node %q in the cluster; the nodes are: %s", name, strings.Join(s.n.peers.nodes, ", ")))
+		return wording.NoSuchNode(name, strings.Join(s.n.peers.nodes, ", ")).Reason(arbiter.ReasonOther)
 	}
 	why := s.judgePeer(name).Barred
 	if why.Code != "" {
-		why.Text = fmt.Sprintf("%s would not take %s: %s", name, s.cfg.Name, why.Text)
+		why.Text = wording.PeerWouldNotTake(name, s.cfg.Name, why.Text).String()
 	}
 	return why
 }
-
-// notOff is what to do when another station has the addresses, although the operator says that all others are off.
-const notOff = "switch that host off, or remove the VIP from it. If it is a member that holds the VIP, it has another mesh key or cluster name, or this node was removed from the cluster: " +
-	"see `solovip member list` there; `solovip member add` there lets this node in again"
 
 // served returns an error if another station has addresses of the claim, or may have them: whoever that is, it is not off.
 func (o order) served(c *claim) error {
 	switch state, station := c.link.Stands(o.now); {
 	case c.is(Adding, Held):
 	case state == arbiter.Yes:
-		return fmt.Errorf("%s, so it is not off: %s", station, notOff)
+		return wording.StationNotOff(station).Err()
 	case state == arbiter.Unknown:
 		if from, _ := c.advertises(o.now); from != "" {
 			c.link.probe(o.now)
-			return fmt.Errorf("adverts of %s arrive: this node now asks by ARP which host has the VIP; try again in a second", from)
+			return wording.ProbingFirst(from).Err()
 		}
 	}
 	return nil
@@ -148,11 +144,11 @@ func (o order) trust() (text string, err error) {
 			continue
 		}
 		if err := o.served(c); err != nil {
-			return "", fmt.Errorf("%s: %w", c.cfg.Name, err)
+			return "", wording.Detailed(c.cfg.Name, err.Error()).Err()
 		}
 		believed := slices.ContainsFunc(c.instances, func(in *instance) bool { return o.now.Before(in.believedUntil()) })
 		if from, _ := c.advertises(o.now); from != "" && believed {
-			return "", fmt.Errorf("%s is not off: it sends adverts as the master of %s. Stop it first; if that host is powered off, and somebody forges them: `solovip take --forged %s`", from, c.cfg.Name, shellword.Quote(c.cfg.Name))
+			return "", wording.AdvertiserNotOff(from, c.cfg.Name, shellword.Quote(c.cfg.Name)).Err()
 		}
 	}
 	return o.n.keeper.Trust(o.now), nil
@@ -165,14 +161,14 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	case c == nil:
 		return "", o.noClaim(ev.Claim)
 	case c.at(o.now).servicesWait():
-		return c.at(o.now).endWait(ev.Off)
+		return c.endWait(o.now, ev.Off)
 	case !c.is(Idle):
-		return "", fmt.Errorf("this node has %s already (%v)", ev.Claim, c.phase.is())
+		return "", wording.HasItAlready(ev.Claim, c.phase.is().String()).Err()
 	case !n.cfg.Mode.Consults():
-		return "", errors.New("in mode vrrp nobody needs permission: a backup takes the VIP when no adverts arrive")
+		return "", wording.NoPermissionInVRRP.Err()
 	}
 	if err := view(o).runsOtherRelease(); err != nil && !ev.Forged {
-		return "", fmt.Errorf("%w; if that host is powered off, and somebody forges its packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
+		return "", wording.UnlessReleaseForged(err.Error(), shellword.Quote(ev.Claim)).Err()
 	}
 	holder, by := c.at(o.now).holder()
 	// A forger may use another address for each advert, so any address among those that are off says that adverts are forged.
@@ -180,9 +176,9 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	switch address, _ := c.advertises(o.now); {
 	case holder == "" || forged && holder == address:
 	case holder == address:
-		return "", fmt.Errorf("%s holds %s (%s): if that host is powered off, and somebody else makes its adverts: `solovip take --forged %s`", holder, ev.Claim, by, shellword.Quote(ev.Claim))
+		return "", wording.HeldByAdvertiser(holder, ev.Claim, by, shellword.Quote(ev.Claim)).Err()
 	default:
-		return "", fmt.Errorf("%s holds %s (%s): `solovip handover %s` there gives it away", holder, ev.Claim, by, shellword.Quote(ev.Claim))
+		return "", wording.HeldByPeer(holder, ev.Claim, by, shellword.Quote(ev.Claim)).Err()
 	}
 	if err := o.served(c); err != nil {
 		return "", err
@@ -190,27 +186,27 @@ func (o order) take(ev TakeClaim) (text string, err error) {
 	off := n.peers.unheard(o.now, n.keeper.Fresh())
 	for _, name := range off {
 		if err := o.elsewhere(name); err != nil && !ev.Forged {
-			return "", fmt.Errorf("%w; if that host is powered off, and somebody forges these packets: `solovip take --forged %s`", err, shellword.Quote(ev.Claim))
+			return "", wording.UnlessKeyForged(err.Error(), shellword.Quote(ev.Claim)).Err()
 		}
 		if !slices.Contains(ev.Off, name) {
-			return "", fmt.Errorf("%s is unreachable too, and you have not confirmed that it is off", name)
+			return "", wording.AlsoNotConfirmedOff(name).Err()
 		}
 	}
 	if f := n.fencings.open[ev.Claim]; f != nil && f.record.Result == fencing.Done {
-		n.fencings.clear(o.now, ev.Claim, "operator", "forced takeover by an operator")
+		n.fencings.clear(o.now, ev.Claim, "operator", wording.ClearedByTakeover)
 	}
-	if why := cmp.Or(n.keeper.Excluded(), c.at(o.now).unable().Text, c.at(o.now).elsewhereNamed()); why != "" {
-		return "", fmt.Errorf("this node cannot take %s: %s", ev.Claim, why)
+	if why := cmp.Or(n.keeper.Excluded(), c.at(o.now).unable().Text, c.at(o.now).elsewhereNamed().String()); why != "" {
+		return "", wording.CannotTake(ev.Claim, why).Err()
 	}
-	why := "an operator confirms that these are off: " + strings.Join(off, ", ")
+	why := wording.ConfirmedOff(strings.Join(off, ", "))
 	if len(off) == 0 {
-		why = "an operator asked for it, and all members are reachable"
+		why = wording.ForcedWithAllReachable
 	}
 	n.keeper.Vouch(o.now, ev.Claim)
 	c.services.off = slices.DeleteFunc(off, func(name string) bool { return !slices.Contains(n.peers.nodes, name) })
-	c.at(o.now).noteWord(why)
-	n.tell(Warning, ev.Claim, "forced takeover: this node takes the VIP without permission", why)
-	return fmt.Sprintf("taking %s: %s; the forced takeover ends by itself when the witness or enough members answer again", ev.Claim, why), nil
+	c.recordConfirmation(o.now, why)
+	n.tell(Warning, ev.Claim, wording.ForcedTakeover, why)
+	return wording.TakingByForce(ev.Claim, why).String(), nil
 }
 
 // members asks the cluster to agree on a change of its members.
@@ -223,9 +219,9 @@ func (o order) members(ev ChangeMembers) (text string, err error) {
 		}
 		return n.keeper.Reset(), nil
 	case len(n.cfg.Members.List) == 0:
-		return "", errors.New("no cluster block is configured here")
+		return "", wording.NoClusterBlock.Err()
 	case !n.keeper.Needed():
-		return "", fmt.Errorf("in mode %v the members are those that the cluster block names: edit it and reload", n.cfg.Mode)
+		return "", wording.MembersByFile(n.cfg.Mode).Err()
 	case ev.Reset:
 		if err := o.mayReset(ev.Off); err != nil {
 			return "", err
@@ -249,7 +245,7 @@ func (o order) elsewhere(name string) error {
 	if !slices.Contains(o.n.peers.nodes, name) || !o.n.keeper.IsStranger(o.now, name) {
 		return nil
 	}
-	return fmt.Errorf("%s is not off: it sends packets with another mesh key, and may hold an address: run `solovip join` there or here, so that both have the same", name)
+	return wording.StrangerNotOff(name).Err()
 }
 
 // mayReset says why the list of members cannot begin anew here; nil: nothing shows that another node is alive. A live
@@ -259,13 +255,12 @@ func (o order) mayReset(off []string) error {
 	silent := o.n.peers.unheard(o.now, o.n.keeper.Fresh())
 	for _, name := range o.n.peers.nodes {
 		if !slices.Contains(silent, name) && (o.n.keeper.Needed() || o.n.peers.by[name].report.Mode.Permits()) {
-			return fmt.Errorf("%s is reachable, so it is not off: to change the members use `solovip member add`, `remove` or `replace` there; "+
-				"to start a new cluster, stop solovip on all other nodes first", name)
+			return wording.ReachableNotOff(name).Err()
 		}
 	}
 	for _, name := range silent {
 		if !slices.Contains(off, name) {
-			return fmt.Errorf("%s is unreachable, and you have not confirmed that it is off", name)
+			return wording.NotConfirmedOff(name).Err()
 		}
 	}
 	if !o.n.keeper.Needed() {
@@ -283,14 +278,14 @@ func (o order) mayReset(off []string) error {
 }
 
 // standby begins or ends standby. The settle that follows gives held claims away.
-func (o order) standby(on bool) (text string) {
+func (o order) standby(on bool) (text wording.Phrase) {
 	o.n.kept.Standby = on
 	o.n.emit(StoreStandby{On: on})
-	text = "standby mode is off: this node takes VIPs again"
+	text = wording.StandbyOff
 	if on {
-		text = "standby mode is on: this node hands over its VIPs, and takes none"
+		text = wording.StandbyOn
 	}
-	o.n.tell(Info, "", text, "an operator said so")
+	o.n.tell(Info, "", text, wording.ByOperator)
 	return text
 }
 
@@ -301,23 +296,23 @@ func (o order) fence(claim string) (text string, err error) {
 		return "", o.noClaim(claim)
 	}
 	if n.fencings.open[claim] != nil {
-		n.fencings.clear(o.now, claim, "operator", "fenced again by an operator")
+		n.fencings.clear(o.now, claim, "operator", wording.FencedAgain)
 	}
-	const why, until = "an operator fenced it", "until `solovip fence clear`"
+	why := wording.FencedByOperator
 	if c.is(Adding, Held) {
 		to := c.at(o.now).successor()
 		c.given.ordered = true
-		c.letGo(o.now, farewell{to: to, why: why}, fencing.Operator)
+		c.letGo(o.now, releaseReason{to: to, why: why}, fencing.Operator)
 		if to == "" {
-			return fmt.Sprintf("fencing %s: this node releases it now and stays out %s; NO other node is known to be ready for it", claim, until), nil
+			return wording.FencingWithoutSuccessor(claim).String(), nil
 		}
-		return fmt.Sprintf("fencing %s: this node releases it now in favour of %s, and stays out %s", claim, to, until), nil
+		return wording.FencingWithSuccessor(claim, to).String(), nil
 	}
 	n.fencings.begin(o.now, c, fencing.Operator, why)
 	if !c.is(Leaving) {
 		n.fencings.end(o.now, claim, c.goesTo())
 	}
-	return fmt.Sprintf("this node does not hold %s, and stays out of it %s", claim, until), nil
+	return wording.FencingBackup(claim).String(), nil
 }
 
 // clearFences ends the ban from one claim, or from all.
@@ -332,18 +327,18 @@ func (o order) clearFences(claim string) (text string, err error) {
 		case claim != "" && claim != name:
 			continue
 		case l.open[name].record.Result != fencing.Done:
-			return "", fmt.Errorf("%s is still being released: `solovip fence why %s` shows what is missing", name, shellword.Quote(name))
+			return "", wording.StillReleasing(name, shellword.Quote(name)).Err()
 		}
-		l.clear(o.now, name, "operator", "an operator cleared it")
+		l.clear(o.now, name, "operator", wording.ClearedByOperator)
 		cleared = append(cleared, name)
 	}
 	if len(cleared) == 0 {
-		return "this node is not fenced, so there is nothing to clear", nil
+		return wording.NothingToClear.String(), nil
 	}
-	text = "no longer fenced: " + strings.Join(cleared, ", ")
+	text = wording.ClearedFencings(strings.Join(cleared, ", ")).String()
 	for _, name := range cleared {
-		if c := o.n.claims[name]; c != nil && keepsAway(c.at(o.now)) != "" {
-			text += "; " + name + ": " + keepsAway(c.at(o.now))
+		if c := o.n.claims[name]; c != nil && !c.at(o.now).whyRestrained().IsZero() {
+			text = wording.AndRestrained(text, name, c.at(o.now).whyRestrained()).String()
 		}
 	}
 	return text, nil

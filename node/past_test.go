@@ -19,7 +19,8 @@ func TestTokenOfAnEndedHoldingIsSpent(t *testing.T) {
 	if c.permission.Outdated(w.now, token) {
 		t.Fatal("the token is outdated while the claim is held with it")
 	}
-	if c.letGo(w.now, farewell{why: "a test", planned: true}, ""); !c.permission.Outdated(w.now, token) {
+	c.letGo(w.now, releaseReason{planned: true}, "")
+	if !c.permission.Outdated(w.now, token) {
 		t.Error("the token can be used again")
 	}
 }

@@ -1,11 +1,11 @@
 package node
 
 import (
-	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // MaxPause is the longest pause of guarded services.
@@ -26,26 +26,8 @@ func (PauseGuards) event() {}
 type pause struct {
 	// checks has what scripts and processes said when the pause began. They usually check the paused service, so a held claim
 	// goes by these values. nil: the claim follows its trackers.
-	checks trackers
+	checks tracking.Values
 	holder bool // this node has held the claim during the pause
-}
-
-// pausable reports whether the tracker usually checks a guarded service.
-func (t Tracker) pausable() bool { return t.Kind == Script || t.Kind == Process }
-
-// values returns the values that an instance goes by. A check that a reload has added or renamed during the pause counts as passed.
-func (p *pause) values(present trackers, cfg InstanceConfig) trackers {
-	if p.checks == nil {
-		return present
-	}
-	values := maps.Clone(present)
-	for _, one := range cfg.Tracks {
-		if one.pausable() {
-			values[one.Tracker] = Up(!one.Reverse)
-		}
-	}
-	maps.Copy(values, p.checks)
-	return values
 }
 
 // guardedBy returns the claim with this name, or else the one that has such a guarded service or guard; nil: there is none.
@@ -66,39 +48,38 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 	case c == nil:
 		return "", o.noClaim(ev.Name)
 	case !c.cfg.Guarded && !c.cfg.GuardedAlways:
-		return "", fmt.Errorf("%s has no guarded services", c.cfg.Name)
+		return "", wording.NoGuards(c.cfg.Name).Err()
 	case ev.For == 0 && c.backoff.Unproven != "" && !c.is(Held) && c.services.PausedUntil.IsZero():
 		c.backoff.Forget()
-		if why := c.at(o.now).unfit().Text; why != "" {
-			return fmt.Sprintf("this node takes %s %s", c.cfg.Name, again), nil
+		if c.at(o.now).unfit().Code != "" {
+			return wording.TakesWhenSteady(c.cfg.Name).String(), nil
 		}
-		return fmt.Sprintf("this node has forgotten that its guarded services failed, and may take %s again", c.cfg.Name), nil
+		return wording.FailureForgotten(c.cfg.Name).String(), nil
 	case ev.For == 0 && c.services.PausedUntil.IsZero():
-		return "", fmt.Errorf("the guarded services of %s are not paused", c.cfg.Name)
+		return "", wording.NotPaused(c.cfg.Name).Err()
 	case ev.For == 0:
 		c.services.PausedUntil = o.now
-		return fmt.Sprintf("the guarded services of %s are monitored again", c.cfg.Name), nil
+		return wording.Resumed(c.cfg.Name).String(), nil
 	case ev.For < 0 || ev.For > MaxPause:
-		return "", fmt.Errorf("a pause lasts at most %v", MaxPause)
+		return "", wording.PauseTooLong(MaxPause).Err()
 	case c.cfg.Guarded && !c.is(Idle, Held):
-		return "", errors.New(c.cfg.Name + " is moving to or from this node: try again when the move is over")
+		return "", wording.PauseDuringMove(c.cfg.Name).Err()
 	case !c.is(Held) && !c.cfg.GuardedAlways:
 		holder, _ := c.at(o.now).holder()
 		if holder == "" {
-			return "", errors.New("nobody holds " + c.cfg.Name + ", so its guarded services run nowhere")
+			return "", wording.PauseWithoutHolder(c.cfg.Name).Err()
 		}
-		return "", fmt.Errorf("the guarded services of %s run on %s: pause them there", c.cfg.Name, holder)
+		return "", wording.PauseOnHolder(c.cfg.Name, holder).Err()
 	}
 	c.services.PausedUntil, c.services.pause.holder = o.now.Add(ev.For), c.is(Held)
 	if c.is(Held) && c.services.pause.checks == nil {
-		c.services.pause.checks = maps.Clone(o.n.tracked)
-		maps.DeleteFunc(c.services.pause.checks, func(t Tracker, _ int) bool { return !t.pausable() })
+		c.services.pause.checks = o.n.tracked.OfServices()
 	}
-	o.n.tell(Info, c.cfg.Name, "an operator pauses the monitoring of the guarded services", fmt.Sprintf("for %v", ev.For))
+	o.n.tell(Info, c.cfg.Name, wording.PauseBegins, wording.Lasting(ev.For))
 	if c.cfg.Guarded && !c.is(Held) {
-		return fmt.Sprintf("the guarded services of %s are paused for %v: this node does not start them, and does not take the VIP", c.cfg.Name, ev.For), nil
+		return wording.PausedOnBackup(c.cfg.Name, ev.For).String(), nil
 	}
-	return fmt.Sprintf("the guarded services of %s are paused for %v: this node neither starts nor stops them while it holds the VIP", c.cfg.Name, ev.For), nil
+	return wording.PausedOnHolder(c.cfg.Name, ev.For).String(), nil
 }
 
 // endPause ends the pause when it is over, or when the claim leaves this node: its services must not stay behind then.
@@ -115,6 +96,6 @@ func (s *services) endPause(now time.Time) {
 		return
 	}
 	s.EndPause(!leaves)
-	s.c.n.tell(Info, s.c.cfg.Name, "the pause is over: solovip monitors the guarded services again", "")
+	s.c.n.tell(Info, s.c.cfg.Name, wording.PauseOver, wording.Phrase{})
 	*p = pause{}
 }

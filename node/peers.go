@@ -2,13 +2,13 @@ package node
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 )
 
@@ -125,13 +125,13 @@ func (n *Node) applyMesh(now time.Time, ev Event) {
 		}
 	case PeerAlive:
 		if p := n.peers.by[ev.Name]; p != nil {
-			before, word := p.alive, "member unreachable"
+			before, word := p.alive, wording.MemberUnreachable
 			p.alive = arbiter.No
 			if ev.Alive {
-				p.alive, word = arbiter.Yes, "member reachable"
+				p.alive, word = arbiter.Yes, wording.MemberReachable
 			}
 			if p.alive != before {
-				n.emit(Tell{Level: Info, Text: word, Member: ev.Name, Why: ev.Name}) // Why is the released field
+				n.emit(Tell{Level: Info, Text: word.String(), Member: ev.Name, Why: ev.Name}) // Why is the released field
 			}
 		}
 	case PeerReport:
@@ -200,7 +200,8 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 	c := n.claims[r.Claim]
 	switch {
 	case c == nil:
-		if a.Why = "no such instance or sync group here"; r.Kind == arbiter.RequestReleased {
+		a.Why = wording.UnknownClaim.String()
+		if r.Kind == arbiter.RequestReleased {
 			permission.ReleasedFormer(n.keeper, r)
 		}
 	case r.Kind == arbiter.RequestHolds:
@@ -210,12 +211,12 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 		c.permission.Promise(now, r, c.priority()) // Promise sends the answer
 		return
 	case r.Kind == arbiter.RequestHandover:
+		refusal := wording.NotHeldHere(c.phase.is().String())
 		if h, holds := c.phase.(*held); holds {
-			a.Why = h.bid(now, c, r)
-		} else {
-			a.Why = "this node does not hold it (" + c.phase.is().String() + ")"
+			refusal = h.bid(now, c, r)
 		}
-		a.Yes = a.Why == ""
+		a.Yes = refusal.IsZero()
+		a.Why = refusal.String()
 	case r.Kind == arbiter.RequestReleased:
 		if r.Restarted {
 			p.restarted = now
@@ -224,7 +225,7 @@ func (n *Node) answer(now time.Time, p *peer, r arbiter.Request) {
 		n.keeper.Learn(r.Claim, r.Token)
 		c.offeredBy(now, p, r)
 	default:
-		a.Why = fmt.Sprintf("request kind %d is not known to this version", r.Kind)
+		a.Why = wording.UnknownRequest(r.Kind).String()
 	}
 	n.emit(Reply{a})
 }
@@ -262,7 +263,7 @@ func (n *Node) cannotVote(now time.Time, member, asker string, lost []string) st
 	case cutOff, slices.Contains(lost, member):
 		return member
 	case disk != "":
-		return member + " (it cannot store its state)"
+		return wording.VoterWithoutDisk(member).String()
 	}
 	return ""
 }

@@ -23,7 +23,8 @@ type preemption struct {
 // watch notes what the holder reports.
 func (p *preemption) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	i := slices.IndexFunc(peers, func(peer arbiter.Peer) bool { return peer.Holds == arbiter.Yes })
-	if i < 0 || !c.is(Idle) || !c.agreed(vrrp.StateBackup) {
+	isBackup := c.is(Idle) && c.agreed(vrrp.StateBackup)
+	if i < 0 || !isBackup {
 		*p = preemption{}
 		return
 	}
@@ -34,7 +35,7 @@ func (p *preemption) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	if holder.Priority < c.priority() && p.since.IsZero() {
 		p.since = now
 		p.fell = holder.Priority < p.priority
-		c.n.checks.awaited = later(c.n.checks.awaited, now.Add(c.patience()))
+		c.n.agenda.passesBy = later(c.n.agenda.passesBy, now.Add(c.patience()))
 	}
 	p.priority = holder.Priority
 }
@@ -48,7 +49,7 @@ func (in *instance) mayPreempt() bool {
 func (c *claim) mayPreempt() bool { return slices.ContainsFunc(c.instances, (*instance).mayPreempt) }
 
 // outranksByReports reports whether the holder's reports have had a lower priority for long enough.
-func (s sight) outranksByReports() bool {
+func (s claimView) outranksByReports() bool {
 	since := s.preemption.since
 	if since.IsZero() || s.unprepared() || slices.ContainsFunc(s.instances, s.awaitsResult) {
 		return false
@@ -71,16 +72,19 @@ func (s sight) outranksByReports() bool {
 }
 
 // hearsAdverts reports whether the holder's adverts arrive on time.
-func (s sight) hearsAdverts(in *instance) bool {
+func (s claimView) hearsAdverts(in *instance) bool {
 	return s.early(in.machine.MasterHeard().Add(in.machine.MasterDownInterval() / 2))
 }
 
 // awaitsResult reports whether a tracker without a result may yet lower the instance's priority.
-func (s sight) awaitsResult(in *instance) bool { return s.n.tracked.doubtful(in.cfg) != "" }
+func (s claimView) awaitsResult(in *instance) bool {
+	_, awaited := s.n.tracked.AwaitedForPreemption(in.trackers)
+	return awaited
+}
 
 // failureIsConfirmed reports whether the wait of three adverts would only make an outage longer. That wait keeps one failed run from moving
 // the claim. It also gives a fault that all nodes share the time to show here.
-func (s sight) failureIsConfirmed() bool {
+func (s claimView) failureIsConfirmed() bool {
 	if !s.preemption.fell || !s.checksPassedSince(s.preemption.since) {
 		return false
 	}
@@ -103,7 +107,7 @@ const (
 // lasts reports whether the node leaves the claim to its holder for good, and does not merely wait.
 func (r restraint) lasts() bool { return r != unrestrained && r != byBackoff }
 
-func (s sight) restraint() restraint {
+func (s claimView) restraint() restraint {
 	switch {
 	case s.given.ordered:
 		return byOperator
@@ -113,7 +117,8 @@ func (s sight) restraint() restraint {
 		return unrestrained
 	}
 	ranking := s.ranking()
-	self, holder := ranking.Of(s.n.cfg.Name), ranking.Of(s.preemption.holder)
+	self := ranking.Of(s.n.cfg.Name)
+	holder := ranking.Of(s.preemption.holder)
 	holderFails := holder.Lowered() || holder.Level == readiness.Broken
 	switch {
 	case !ranking.MayPreempt(self, holder):

@@ -5,6 +5,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -27,17 +28,24 @@ func (c *claim) prepare(now time.Time) {
 
 func (*preparing) settle(now time.Time, c *claim) {
 	switch {
-	case !c.keeps(now):
+	case c.verdict.Do != arbiter.Hold:
+		c.resign(now)
 		return
 	case !c.n.cfg.Mode.Consults() && c.want == arbiter.WantNone:
-		c.letGo(now, farewell{why: "another node has become master meanwhile"}, "")
+		// This node sends no adverts yet, so in plain VRRP another one may have taken over. Going on would give two holders.
+		c.letGo(now, releaseReason{why: wording.OtherBecameMaster}, "")
 		return
 	case c.n.keeper.Needed():
 		c.armed = c.verdict.Until // the watchdog goes by it
 		c.permission.Renew(now, c.token, c.priority())
 		c.again(renewBy(now, c))
 	}
-	if s := &c.services; s.Held.State() == service.Prepared && s.succession.recorded(now) {
+	if c.services.Held.State() != service.Prepared {
+		return // clients would reach a database that is not promoted yet
+	}
+	// Clients write as soon as the address is on. Without the record a node with older data could take over afterwards.
+	recorded := c.services.succession.writeRecord(now)
+	if recorded {
 		c.add(now)
 	}
 }
@@ -49,7 +57,7 @@ func (c *claim) prepares() bool {
 }
 
 // unprepared reports whether the holder's address waits for guards, here or on another node. It sends no adverts meanwhile.
-func (s sight) unprepared() bool {
+func (s claimView) unprepared() bool {
 	return s.prepares() || s.peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
 }
 
@@ -68,5 +76,6 @@ func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early && Lagging(c.n) 
 
 // serves reports whether this node has the claim, and its guarded services should run.
 func (c *claim) serves() bool {
-	return c.is(Held) || c.prepares() || c.is(Adding) && c.services.Held.MayRun()
+	startedEarly := c.is(Adding) && c.services.Held.MayRun()
+	return c.is(Held) || c.prepares() || startedEarly
 }

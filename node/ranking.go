@@ -8,20 +8,20 @@ import (
 )
 
 // ranking ranks all nodes for the claim, this one by what it is about to report.
-func (s sight) ranking() readiness.Ranking {
+func (s claimView) ranking() readiness.Ranking {
 	return readiness.Rank(append(s.judgePeers(), s.judgeSelf()))
 }
 
 // peerRanking ranks only the other nodes. What this node reports may depend on it.
-func (s sight) peerRanking() readiness.Ranking { return readiness.Rank(s.judgePeers()) }
+func (s claimView) peerRanking() readiness.Ranking { return readiness.Rank(s.judgePeers()) }
 
-func (s sight) judgeSelf() readiness.Node {
+func (s claimView) judgeSelf() readiness.Node {
 	last := &s.n.reports.last
 	own := arbiter.Report{Ranks: true, Findings: last.Findings, Blocked: last.Blocked, BlockedCode: last.BlockedCode}
 	return readiness.JudgeClaim(readiness.Member{Name: s.n.cfg.Name, Report: &own}, s.report())
 }
 
-func (s sight) judgePeers() []readiness.Node {
+func (s claimView) judgePeers() []readiness.Node {
 	all := make([]readiness.Node, 0, len(s.n.peers.nodes)+1)
 	for _, name := range s.n.peers.nodes {
 		all = append(all, s.judgePeer(name))
@@ -29,13 +29,13 @@ func (s sight) judgePeers() []readiness.Node {
 	return all
 }
 
-func (s sight) judgePeer(name string) readiness.Node {
+func (s claimView) judgePeer(name string) readiness.Node {
 	p := s.n.peers.by[name]
-	return readiness.Judge(readiness.Member{Name: name, Report: &p.report, Heard: p.heard(s.now, s.n.keeper.Fresh())}, s.cfg.Name)
+	return readiness.Judge(readiness.Member{Name: name, Report: &p.report, Heard: s.hears(p)}, s.cfg.Name)
 }
 
 // successor returns the best other node that would take the claim; empty: there is none.
-func (s sight) successor() string { return s.peerRanking().Successor().Name }
+func (s claimView) successor() string { return s.peerRanking().Successor().Name }
 
 // unfitGrace is how long a holder may be unfit before it hands over. A link that is down for a moment moves nothing.
 const unfitGrace = 5 * time.Second
@@ -46,7 +46,7 @@ type unfitness struct {
 	gaveWay bool      // this node has handed the claim over since then
 }
 
-func (u *unfitness) watch(s sight) {
+func (u *unfitness) watch(s claimView) {
 	switch unfit := (readiness.Node{Findings: s.findings()}).Unfit(); {
 	case unfit.Code == "":
 		*u = unfitness{}
@@ -56,7 +56,7 @@ func (u *unfitness) watch(s sight) {
 }
 
 // relief returns the better node to which this holder should offer the claim now, and why; empty: it keeps the claim.
-func (s sight) relief() (to string, why readiness.Finding) {
+func (s claimView) relief() (to string, why readiness.Finding) {
 	if s.unfitness.since.IsZero() {
 		return "", why
 	}
@@ -73,6 +73,8 @@ func (s sight) relief() (to string, why readiness.Finding) {
 }
 
 // mayHandOver reports whether the holder may move the claim on its own, and the successor would get it.
-func (s sight) mayHandOver() bool {
-	return s.services.PausedUntil.IsZero() && s.unstoppable() == "" && !s.permission.Doubtful() && !s.permission.Behind(s.now)
+func (s claimView) mayHandOver() bool {
+	servicesCanMove := s.services.PausedUntil.IsZero() && s.unstoppable().IsZero()
+	// If the witness may have an unknown lease of this node, or lacks its records, the successor would get no permission.
+	return servicesCanMove && !s.permission.Doubtful() && !s.permission.Behind(s.now)
 }

@@ -17,31 +17,38 @@ type reference struct {
 // probeEvery is how often the reference is probed for the forecast.
 const probeEvery = 5 * time.Second
 
-// ask reports whether the reference address has to be asked again before a take. If so, the last answer no longer counts.
-func (r *reference) ask(now time.Time, fresh time.Duration) bool {
-	if now.Sub(r.at) <= fresh/2 {
-		return false
+// probeBeforeTake asks the reference address again if the last answer is getting old. That one then no longer counts: it may be from
+// before the node was cut off.
+func (n *Node) probeBeforeTake(now time.Time) {
+	r := &n.reference
+	if !n.cfg.Reference || now.Sub(r.at) <= n.keeper.Fresh()/2 {
+		return
 	}
 	*r = reference{at: now, last: r.last}
-	return true
+	n.emit(AskReference{})
 }
 
-// due reports whether a probe for the forecast is to be sent. No take relies on it: it may be from before the node was cut off.
-func (r *reference) due(now time.Time) bool {
-	if now.Sub(later(r.at, r.routine)) < probeEvery {
-		return false
+// probeForForecast asks the reference address every probeEvery.
+func (n *Node) probeForForecast(now time.Time) {
+	if !n.cfg.Reference || n.started.IsZero() {
+		return
 	}
-	r.routine = now
-	return true
+	if r := &n.reference; now.Sub(later(r.at, r.routine)) >= probeEvery {
+		r.routine = now
+		n.emit(AskReference{})
+	}
 }
 
 // done notes the result of a probe.
 func (r *reference) done(now time.Time, answers bool) {
-	if r.last = arbiter.No; answers {
+	r.last = arbiter.No
+	if answers {
 		r.last = arbiter.Yes
 	}
+	// A probe for the forecast may be from before the node was cut off. A take that relied on it would make a second holder.
 	if r.routine.IsZero() {
-		r.answers, r.at = r.last, now
+		r.answers = r.last
+		r.at = now
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -126,7 +127,7 @@ func regroup(now time.Time, c *claim, cfg ClaimConfig) error {
 func makeWay(now time.Time, c *claim) {
 	for _, in := range c.instances {
 		if in.apart && c.n.pending.ended[in.name()].served && !c.n.cfg.Mode.Consults() && c.is(Adding, Held) {
-			c.letGo(now, farewell{why: "a reload has added " + in.name() + ", of which another node is master", planned: true}, "")
+			c.letGo(now, releaseReason{why: wording.GainedServedInstance(in.name()), planned: true}, "")
 		}
 	}
 }
@@ -138,7 +139,7 @@ func (p *pending) dismiss(now time.Time) {
 		if in.role != regular {
 			continue
 		}
-		in.claim.n.tell(Info, in.name(), "taken out of sync group "+in.claim.cfg.Name, "a reload")
+		in.claim.n.tell(Info, in.name(), wording.LeftGroup(in.claim.cfg.Name), wording.ByReload)
 		in.drive(now, vrrp.Stop{})
 		in.claim.n.emit(End{Claim: in.claim.cfg.Name, Instance: in.name()})
 	}

@@ -2,13 +2,13 @@ package node
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // A node tests what a takeover would need while nothing is wrong. That binds nobody and starts nothing. No failover depends on it.
@@ -32,7 +32,8 @@ const (
 	// RehearseEvery is how often the checks are made. The disk is tested less often.
 	RehearseEvery = 5 * time.Second
 	// staleAfter is the age at which a result proves nothing any more; for the disk it is diskStaleAfter.
-	staleAfter, diskStaleAfter = 4 * RehearseEvery, time.Minute
+	staleAfter     = 4 * RehearseEvery
+	diskStaleAfter = time.Minute
 )
 
 // rehearsal has the results of the checks.
@@ -52,14 +53,17 @@ type result struct {
 func (n *Node) rehearse(now time.Time, checks []arbiter.Check) {
 	voters := Rehearsed{Check: arbiter.CheckVoters, Skipped: n.rehearsal.checks == nil}
 	for _, check := range checks {
-		if _, known := n.rehearsal.results[check]; !known || n.rehearsal.checks != nil && !slices.Contains(n.rehearsal.checks, check) {
+		_, known := n.rehearsal.results[check]
+		appliesAgain := n.rehearsal.checks != nil && !slices.Contains(n.rehearsal.checks, check) // its old result would count as stale
+		if !known || appliesAgain {
 			n.rehearsal.note(now, Rehearsed{Check: check, Skipped: true})
 		}
 	}
 	n.rehearsal.checks = checks
-	if late := n.keeper.Rehearse(now); late != "" {
-		voters.Err = fmt.Errorf("%s does not answer within %v", late, n.cfg.Timing.Hold/2)
-		voters.Next = "ping " + n.peers.by[late].addr.String() + "; if it is that far away, set a longer advert_int on all nodes"
+	late := n.keeper.Rehearse(now)
+	if late != "" {
+		voters.Err = wording.VoterLate(late, n.cfg.Timing.Hold/2).Err()
+		voters.Next = wording.PingVoter(n.peers.by[late].addr.String()).String()
 	}
 	n.rehearsal.note(now, voters)
 }
@@ -86,7 +90,7 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 		last := n.rehearsal.results[check]
 		switch found := last.finding(now); {
 		case found.Code == readiness.RehearsalStale:
-			failed = diagnose.Failure{Why: found.String(), Next: "journalctl -u solovip; if it lasts: systemctl restart solovip"}
+			failed = diagnose.Failure{Why: found.String(), Next: wording.ReadLogOrRestart.String()}
 		case found.Code != "":
 			failed = diagnose.Failure{Why: found.String(), Next: last.Next}
 		case last.Skipped || last.Err != nil:
@@ -96,14 +100,15 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 		}
 	}
 	if i := slices.IndexFunc(n.inOrder(), (*claim).isBlind); i >= 0 {
-		failed = diagnose.Failure{Why: n.inOrder()[i].blindFinding().String(), Next: "journalctl -u solovip"}
+		failed = diagnose.Failure{Why: n.inOrder()[i].blindFinding().String(), Next: wording.ReadLog.String()}
 	}
 	for _, t := range slices.Backward(n.targets) {
 		if dead := n.linkFinding(now, t); dead.Code != "" {
-			failed = diagnose.Failure{Why: dead.String(), Next: "check the cable and the switch port of " + t.Interface, Link: true}
+			failed = diagnose.Failure{Why: dead.String(), Next: wording.CheckCable(t.Interface).String(), Link: true}
 		}
 	}
-	sum.At, sum.Failed = oldest.UnixMilli(), cmp.Or(failed.Why, n.roleWarning())
+	sum.At = oldest.UnixMilli()
+	sum.Failed = cmp.Or(failed.Why, n.roleWarning())
 	return sum, failed
 }
 

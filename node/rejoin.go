@@ -1,11 +1,10 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 type (
@@ -16,7 +15,7 @@ type (
 		Claim string
 		Err   error
 	}
-	// ClearGuard is an operator's word that this node has the newest data of a guarded service. Respond follows.
+	// ClearGuard is an operator's confirmation that this node has the newest data of a guarded service. Respond follows.
 	ClearGuard struct {
 		ID   uint64 // of the Respond
 		Name string // a claim, one of its guarded services or one of its guards
@@ -35,9 +34,11 @@ func (ClearGuard) event()    {}
 func (ExcludeOthers) event() {}
 
 // rejoin has the command run while another node runs the service, so that there is one to follow.
-func (l *line) rejoin(now time.Time) {
-	c, last := l.c, l.last()
-	if c.services.Rejoin.Runs() || !c.cfg.Stateful.Rejoin || !l.keepsOut() {
+func (l *successionState) rejoin(now time.Time) {
+	c := l.c
+	last := l.last()
+	needed := c.cfg.Stateful.Rejoin && l.keepsOut()
+	if !needed || c.services.Rejoin.Runs() {
 		return
 	}
 	if l.rejoinsUpTo != last.At {
@@ -45,37 +46,45 @@ func (l *line) rejoin(now time.Time) {
 		c.services.Rejoin.Forget()
 	}
 	holder := c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.Guards })
-	if holder != last.Node || !c.is(Idle) || c.n.stopping || c.n.fencings.open[c.cfg.Name] != nil {
+	if holder != last.Node {
+		return // the command would copy the data of a node that does not have the newest
+	}
+	// The command starts the service as a replica, and takes long. A fenced node must run nothing.
+	undisturbed := c.is(Idle) && !c.n.stopping && !c.isFenced()
+	if !undisturbed {
 		return
 	}
 	run, again := c.services.StepRejoin(now)
-	if c.again(again); run {
+	c.again(again)
+	if run {
 		c.n.emit(Rejoin{Claim: c.cfg.Name, Guard: l.guard(), Holder: holder})
 	}
 }
 
 // rejoined handles the command's result.
-func (l *line) rejoined(now time.Time, err error) {
+func (l *successionState) rejoined(now time.Time, err error) {
 	c := l.c
 	if !c.services.Rejoin.Runs() {
 		return // it belongs to a claim that a reload has replaced
 	}
-	if c.services.Rejoined(now, err); err != nil {
-		tellFailure(c.n, c.cfg.Name, "this node has not rejoined yet", err)
+	c.services.Rejoined(now, err)
+	if err != nil {
+		tellFailure(c.n, c.cfg.Name, wording.RejoinFails, err)
 		return
 	}
-	if c.n.keeper.Runs.Clear(l.guard(), l.rejoinsUpTo); !l.keepsOut() {
-		c.n.tell(Info, c.cfg.Name, "this node has rejoined as a replica", "the rejoin command of "+l.guard()+" has succeeded")
+	c.n.keeper.Runs.Clear(l.guard(), l.rejoinsUpTo)
+	if !l.keepsOut() {
+		c.n.tell(Info, c.cfg.Name, wording.Rejoined, wording.RejoinSucceeded(l.guard()))
 	}
 }
 
-// lineOf returns the line of the claim that an operator means.
-func (o order) lineOf(name string) (*line, error) {
+// successionOf returns the successionState of the claim that an operator means.
+func (o order) successionOf(name string) (*successionState, error) {
 	switch c := o.n.guardedBy(name); {
 	case c == nil:
 		return nil, o.noClaim(name)
 	case c.cfg.Stateful.Guard == "":
-		return nil, fmt.Errorf("no guard of %s has roles or stay_out, so no node stays out of it", c.cfg.Name)
+		return nil, wording.NoGuardStaysOut(c.cfg.Name).Err()
 	default:
 		return &c.services.succession, nil
 	}
@@ -83,42 +92,44 @@ func (o order) lineOf(name string) (*line, error) {
 
 // clearGuard lets this node run the service, whatever the record says. It vouches for silent nodes only if they are what it waits for now.
 func (o order) clearGuard(name string) (text string, err error) {
-	l, err := o.lineOf(name)
+	l, err := o.successionOf(name)
 	if err != nil {
 		return "", err
 	}
-	c, s := l.c, l.c.at(o.now)
+	c := l.c
+	s := l.c.at(o.now)
+	var outcome wording.Phrase
 	switch why, unread := l.waits(s); {
 	case l.keepsOut():
 		c.n.keeper.Runs.Clear(l.guard(), l.last().At)
 		c.services.roles.served = true
-		text = fmt.Sprintf("this node no longer stays out of %s: it may take over with the data that it has", c.cfg.Name)
+		outcome = wording.GuardCleared(c.cfg.Name)
 	case c.serves() && unread:
 		l.vouched = true
-		text = fmt.Sprintf("starting %s here, although %s. The other nodes stay out until they are cleared", l.guard(), why)
+		outcome = wording.StartsUnread(l.guard(), why)
 	case c.cfg.Stateful.Roles && l.last().Node == "":
 		l.chosen = true
-		text = fmt.Sprintf("this node may now promote %s to the first primary", l.guard())
+		outcome = wording.MayPromoteFirst(l.guard())
 	default:
-		return "this node does not stay out of " + c.cfg.Name, nil
+		return wording.NotOut(c.cfg.Name).String(), nil
 	}
-	c.n.tell(Warning, c.cfg.Name, "an operator says that this node has the newest data", text)
-	return text, nil
+	c.n.tell(Warning, c.cfg.Name, wording.OperatorVouchesForData, outcome)
+	return outcome.String(), nil
 }
 
-// excludeOthers writes a record that puts all other nodes out. The line responds when that counts.
+// excludeOthers writes a record that puts all other nodes out. Its reconcile responds when that counts.
 func (o order) excludeOthers(ev ExcludeOthers) error {
-	l, err := o.lineOf(ev.Name)
+	l, err := o.successionOf(ev.Name)
 	switch {
 	case err != nil:
 		return err
 	case !l.c.cfg.Stateful.StayOut:
-		return errors.New("guard " + l.guard() + " lacks stay_out, so no node would stay out")
-	case !l.c.is(Adding, Held) || !l.counted:
-		return fmt.Errorf("%s does not run on this node: give the command on the holder of %s", l.guard(), l.c.cfg.Name)
+		return wording.LacksStayOut(l.guard()).Err()
+	case !l.c.is(Adding, Held) || !l.counted: // a node with older data would put the one with the newest out
+		return wording.ExcludeOnHolder(l.guard(), l.c.cfg.Name).Err()
 	}
 	l.write(o.now, true)
 	l.excluding = append(l.excluding, ev.ID)
-	o.n.tell(Info, l.c.cfg.Name, "marking the data of the other nodes as stale, so that they do not take over", l.guard()+" goes on without them")
+	o.n.tell(Info, l.c.cfg.Name, wording.ExcludingOthers, wording.GoesOnAlone(l.guard()))
 	return nil
 }

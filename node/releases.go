@@ -1,11 +1,11 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/status"
 )
@@ -21,7 +21,7 @@ func Formats(n *Node) status.Formats {
 	var others []status.Heard
 	for _, name := range slices.Concat(n.peers.nodes, n.peers.witnesses) {
 		h := status.Heard{Report: n.peers.by[name].report}
-		h.Report.Node = name
+		h.Report.Node = name // it may never have reported
 		others = append(others, h)
 	}
 	return status.AgreeOnFormat(n.cfg.Name, others)
@@ -50,7 +50,7 @@ func (v view) runsOtherRelease() error {
 	for _, name := range v.n.peers.nodes {
 		if m := v.mismatch(v.n.peers.by[name]); m != status.NoMismatch {
 			p := m.Problem(name)
-			return fmt.Errorf("%s is not off, and may hold an address: %s; on %[1]s: %[3]s", name, p.Text, p.Next)
+			return wording.OtherReleaseNotOff(name, p.Text, p.Next).Err()
 		}
 	}
 	return nil

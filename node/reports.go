@@ -133,7 +133,7 @@ func (r *reports) report(now time.Time) arbiter.Report {
 	next.Answering, next.Silent = n.targets.in(TargetAnswers), n.targets.in(TargetSilent)
 	next.Ranks = true
 	next.Findings = readiness.Encode(n.rehearsalFindings(now))
-	next.Passing = n.passingBonuses()
+	next.Passing = n.checks.Passing(n.tracked)
 	r.compare(now)
 	if members, digest := n.keeper.Members(); n.keeper.Needed() {
 		next.Epoch, next.Members, next.Founding, next.Wait = members.Epoch, digest, n.keeper.Founding(), n.keeper.Wait(now)
@@ -186,7 +186,7 @@ func (s sight) report() arbiter.ClaimReport {
 	}
 	if r.Holds {
 		r.Token = s.token
-	} else if bond := s.permission.Bound(s.now); r.Barred == "" && bond.Node == "" && bond.Forgotten {
+	} else if bond := s.permission.Bound(s.now); r.BarredCode == "" && bond.Node == "" && bond.Forgotten {
 		r.Barred, r.BarredCode = bond.String(), arbiter.ReasonOther // so the others do not wait for this node to take it
 	}
 	if s.n.reports.differs() && (r.Holds || r.Guards) {

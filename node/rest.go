@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -122,11 +123,12 @@ type surroundings struct {
 
 // facts are the surroundings except for the other members.
 type facts struct {
-	permission     permission.Conditions
-	watchdog, disk string // why this node could hold nothing
-	differ         bool   // see reports.differs
-	standby        bool
-	stopping       bool
+	permission permission.Conditions
+	watchdog   wording.Phrase // why this node could hold nothing
+	disk       string         // the same
+	differ     bool           // see reports.differs
+	standby    bool
+	stopping   bool
 }
 
 // presence says whether a member is there.
@@ -139,7 +141,8 @@ type presence struct {
 // look notices changes of the surroundings.
 func (s *surroundings) look(now time.Time, n *Node) {
 	is := facts{
-		permission: n.keeper.Conditions(now), watchdog: n.watchdog.bars(), disk: n.disk, differ: n.reports.differs(), standby: n.kept.Standby, stopping: n.stopping,
+		permission: n.keeper.Conditions(now), watchdog: n.watchdogBar(), disk: n.disk,
+		differ: n.reports.differs(), standby: n.kept.Standby, stopping: n.stopping,
 	}
 	changed, place := is != s.facts, 0
 	for _, names := range [][]string{n.peers.nodes, n.peers.witnesses} {

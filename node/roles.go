@@ -1,10 +1,10 @@
 package node
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // RoleSeen says which role the services of a claim have on this host. It comes at each check while this node has not promoted them.
@@ -32,37 +32,46 @@ const headStart = 10 * time.Second
 
 // see notes a role.
 func (r *roles) see(now time.Time, role arbiter.Role) {
-	if r.seen = role; r.first.IsZero() {
+	r.seen = role
+	if r.first.IsZero() {
 		r.first = now
 	}
 }
 
-// settle notes whether the claim is held.
-func (r *roles) settle(now time.Time) {
-	if r.c.services.Held.MayRun() {
-		r.seen, r.warns, r.served = arbiter.RoleUnknown, "", true
+// reconcile notes whether the claim is held.
+func (r *roles) reconcile(now time.Time) {
+	if r.c.services.Held.MayRun() { // this node promotes them, so what it saw before is out of date
+		r.seen = arbiter.RoleUnknown
+		r.warns = ""
+		r.served = true
 	}
-	if r.c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Guards }) != "" && r.c.services.succession.last().Node != "" {
+	runElsewhere := r.c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Guards }) != ""
+	if runElsewhere && r.c.services.succession.last().Node != "" {
 		r.served = true
 	}
 }
 
+// inHeadStart reports whether a head start that began at an instant still lasts. It ends as soon as any node has held the claim.
+func (r *roles) inHeadStart(s claimView, began time.Time) bool {
+	return !r.served && s.early(began.Add(headStart+2*s.n.cfg.Timing.Wait))
+}
+
 // spares reports whether a primary is left running that this node has not promoted. Once there is a record, that is only for a node that
 // may be about to take the claim.
-func (r *roles) spares(s sight) bool {
-	switch line := &s.services.succession; {
+func (r *roles) spares(s claimView) bool {
+	switch record := &s.services.succession; {
 	case r.seen != arbiter.RolePrimary || s.services.Held.MayRun():
 		return false
-	case line.last().Node == "":
-		return true
-	case line.keepsOut():
-		return false
+	case record.last().Node == "":
+		return true // solovip has just been put in front of a running database, and a demotion would take that down
+	case record.keepsOut():
+		return false // another node has been promoted since, so this would be a second primary
 	}
-	return s.serves() || !r.served && s.early(r.first.Add(headStart+2*s.n.cfg.Timing.Wait))
+	return s.serves() || r.inHeadStart(s, r.first)
 }
 
 // reported returns the role for the other nodes. A primary that is about to be demoted is not one to wait for.
-func (r *roles) reported(s sight) arbiter.Role {
+func (r *roles) reported(s claimView) arbiter.Role {
 	if r.seen == arbiter.RolePrimary && !r.spares(s) {
 		return arbiter.RoleUnknown
 	}
@@ -70,57 +79,56 @@ func (r *roles) reported(s sight) arbiter.Role {
 }
 
 // bars says why this node must leave the claim to others; zero: it need not.
-func (r *roles) bars(s sight) arbiter.Reason {
-	guard, last := s.cfg.Stateful.Guard, s.services.succession.last().Node
+func (r *roles) bars(s claimView) arbiter.Reason {
+	guard := s.cfg.Stateful.Guard
+	last := s.services.succession.last().Node
 	if !s.cfg.Stateful.Roles || s.services.Held.MayRun() {
 		return arbiter.Reason{}
 	}
 	other := s.peerThat(func(c arbiter.ClaimReport) bool { return c.Role == arbiter.RolePrimary })
-	switch primary := r.seen == arbiter.RolePrimary; {
-	case other != "" && primary && s.is(Idle):
-		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("%s is a primary here and on %s: stop the one with the older data", guard, other))
-	case other != "" && !primary && (s.is(Idle) || r.seen == arbiter.RoleStandby):
-		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf("this node leaves %s to its primary on %s", guard, other))
-	case !s.is(Idle) || primary || last == s.n.cfg.Name:
+	primary := r.seen == arbiter.RolePrimary
+	twoPrimaries := other != "" && primary
+	primaryElsewhere := other != "" && !primary
+	switch {
+	case twoPrimaries && s.is(Idle):
+		// Nothing shows which one has the newer data, and the wrong choice would lose it.
+		return wording.TwoPrimaries(guard, other).Reason(arbiter.ReasonManual)
+	case primaryElsewhere && (s.is(Idle) || r.seen == arbiter.RoleStandby):
+		// A promotion here would make a second primary.
+		return wording.PrimaryElsewhere(guard, other).Reason(arbiter.ReasonOther)
+	case !s.is(Idle): // the rest is about who begins a take
+	case primary, last == s.n.cfg.Name: // this node has the newest data
 	case !s.services.Always.Up():
-		return arbiter.Because(arbiter.ReasonOther, guard+" does not run here")
+		return wording.ServerNotUp(guard).Reason(arbiter.ReasonOther)
 	case last == "":
 		return r.firstRun(s)
-	case !r.served && s.n.peers.isNode(last) && s.early(s.n.started.Add(headStart+2*s.n.cfg.Timing.Wait)):
-		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("%s was the last node to run guard %s, so after a start it gets the first chance to take the VIP", last, guard))
+	case s.n.peers.isNode(last) && r.inHeadStart(s, s.n.started):
+		// After a power failure of all nodes, a replica that boots first might lack the last writes.
+		return wording.HeadStart(last, guard).Reason(arbiter.ReasonWaiting)
 	}
 	return arbiter.Reason{}
 }
 
 // firstRun says why this node must not make the first promotion; zero: it may. A node that has never been heard may have a primary
 // without running solovip.
-func (r *roles) firstRun(s sight) arbiter.Reason {
+func (r *roles) firstRun(s claimView) arbiter.Reason {
 	guard := s.cfg.Stateful.Guard
 	switch {
 	case r.seen == arbiter.RolePrimary || s.services.succession.chosen:
 		return arbiter.Reason{}
 	case r.seen != arbiter.RoleStandby:
-		return arbiter.Because(arbiter.ReasonOther, "the role of "+guard+" on this node is not known yet")
+		return wording.RoleUnknown(guard).Reason(arbiter.ReasonOther)
 	}
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
-		if c, _ := p.report.Claim(s.cfg.Name); c.Role != arbiter.RoleStandby || !p.heard(s.now, s.n.keeper.Fresh()) {
-			return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("%s may have the primary of %s: give it this guard, and run solovip there. Only if %[1]s is off, run `solovip guard clear %[2]s` on %[3]s", name, guard, s.n.cfg.Name))
+		said, _ := p.report.Claim(s.cfg.Name)
+		shownStandby := said.Role == arbiter.RoleStandby && s.hears(p)
+		if !shownStandby { // it may be the primary, and this node would become a second one
+			return wording.PrimaryMayBeElsewhere(name, guard, s.n.cfg.Name).Reason(arbiter.ReasonManual)
 		}
 	}
-	if s.cfg.Stateful.StayOut {
-		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("no node has a primary of %s yet: run `solovip guard clear %[1]s` on the one with the newest data", guard))
+	if s.cfg.Stateful.StayOut { // there is no record yet, so only an operator knows which replica has the newest data
+		return wording.NoPrimaryYet(guard).Reason(arbiter.ReasonManual)
 	}
 	return arbiter.Reason{}
-}
-
-// peerThat returns a node that is heard, and whose report on the claim is so; empty: there is none.
-func (s sight) peerThat(so func(arbiter.ClaimReport) bool) string {
-	for _, name := range s.n.peers.nodes {
-		p := s.n.peers.by[name]
-		if c, ok := p.report.Claim(s.cfg.Name); ok && so(c) && p.heard(s.now, s.n.keeper.Fresh()) {
-			return name
-		}
-	}
-	return ""
 }

@@ -150,7 +150,8 @@ func (r *rules) action(now time.Time, a Action) string {
 		for name, c := range r.claims {
 			// The services of a node that takes over start L + G after the renewal at the earliest.
 			by := c.until.Add(r.cfg.Timing.Late + limit)
-			if permits && c.guards && r.bites <= watchdogLimit(r.cfg.Timing, limit) && now.Add(r.bites).After(by) {
+			longestSafe := r.cfg.Timing.Hold + r.cfg.Timing.Late + limit - r.cfg.Timing.Renew
+			if permits && c.guards && r.bites <= longestSafe && now.Add(r.bites).After(by) {
 				return "petted although the guards of " + name + " could then run for too long"
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/golden"
 	"github.com/solovip/solovip/permission"
@@ -24,7 +25,7 @@ import (
 
 // TestScripts plays the stories in testdata/*.txt; see package golden. A trace has everything that node n1 did, each
 // line with the time in seconds since the story began. What repeats unchanged within a step is shown once. Plain
-// renewals at the witness are not shown, and sentences are shown by their codes: see sentenceFile. The commands:
+// renewals at the witness are not shown, and the node's sentences are shown by their codes. The commands:
 //
 //	node KEY=VALUE...          a new node n1; see setting
 //	start | stop | run D       run lets time pass, with a tick at each deadline
@@ -59,14 +60,22 @@ import (
 //	events                     what the history has noted since the last time
 //	show                       phase, verdict and guards of each claim
 func TestScripts(t *testing.T) {
-	const stories = "testdata/*.txt"
-	book := phrasebookOf(t, stories)
-	golden.Play(t, stories, func() golden.Player { return &scriptRun{book: book} })
+	showCodes(t)
+	golden.Play(t, "testdata/*.txt", func() golden.Player { return &scriptRun{} })
+}
+
+// showCodes makes each phrase read as its code and its subjects, as in [handing-over VI_1 n2]. So a new wording changes no trace.
+func showCodes(t *testing.T) {
+	t.Helper()
+	for _, entry := range wording.Catalog {
+		words := entry.Format
+		t.Cleanup(func() { entry.Format = words })
+		entry.Format = "[" + entry.Code + strings.Repeat(" %v", entry.Subjects) + "]"
+	}
 }
 
 type scriptRun struct {
 	w     *world
-	book  *phrasebook
 	text  strings.Builder
 	shown map[string]bool // in this step
 	said  string          // last report, in words
@@ -137,7 +146,7 @@ func (s *scriptRun) command(line string) error {
 		if s.w, err = newWorld(cfg); err != nil {
 			return err
 		}
-		s.w.trace, s.w.book = s.line, s.book
+		s.w.trace = s.line
 		return nil
 	}
 	if s.w == nil {
@@ -349,7 +358,7 @@ func (s *scriptRun) events() {
 			}
 		}
 		if e.Why != "" {
-			fmt.Fprintf(&s.text, " (%s)", s.book.coded(e.Why))
+			fmt.Fprintf(&s.text, " (%s)", e.Why)
 		}
 		s.text.WriteByte('\n')
 	}
@@ -358,7 +367,8 @@ func (s *scriptRun) events() {
 func (s *scriptRun) show() {
 	for _, name := range s.w.node.claimNames() {
 		c := s.w.node.claims[name]
-		fmt.Fprintf(&s.text, "%7.3f = %s: %v, %v, %s: %s\n", seconds(s.w.now), name, c.phase.is(), c.state(), c.services.Held.State(), s.book.coded(c.verdict.Why))
+		fmt.Fprintf(&s.text, "%7.3f = %s: %v, %v, %s: %s\n",
+			seconds(s.w.now), name, c.phase.is(), c.state(), c.services.Held.State(), c.verdict.Why)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/status"
 )
@@ -21,10 +22,10 @@ type serviceRun struct {
 }
 
 // condition returns whether the claim's guarded services run on this node as its holder.
-func (s sight) condition() arbiter.Condition {
+func (s claimView) condition() arbiter.Condition {
 	only, always := &s.services.Held, &s.services.Always
 	switch {
-	case !s.is(Held) || !s.cfg.Guarded && !s.cfg.GuardedAlways:
+	case !s.is(Held) || !s.hasGuards():
 		return arbiter.NotServing
 	case always.Why() != "" && !always.Up(), s.services.Missed(), only.Why() != "" && !only.Serves():
 		return arbiter.Failing
@@ -35,7 +36,7 @@ func (s sight) condition() arbiter.Condition {
 }
 
 // conditionOn returns the same for any holder, and why its services fail.
-func (s sight) conditionOn(holder string) (is arbiter.Condition, why string) {
+func (s claimView) conditionOn(holder string) (is arbiter.Condition, why string) {
 	if holder == s.n.cfg.Name {
 		return s.condition(), cmp.Or(s.services.Held.Why(), s.services.Always.Why())
 	}
@@ -44,7 +45,8 @@ func (s sight) conditionOn(holder string) (is arbiter.Condition, why string) {
 		return arbiter.NotServing, ""
 	}
 	r, _ := p.report.Claim(s.cfg.Name)
-	if i := slices.IndexFunc(p.report.Problems, func(p health.Problem) bool { return p.Kind == health.Service && p.Claim == s.cfg.Name }); i >= 0 {
+	ofServices := func(p health.Problem) bool { return p.Kind == health.Service && p.Claim == s.cfg.Name }
+	if i := slices.IndexFunc(p.report.Problems, ofServices); i >= 0 {
 		why = p.report.Problems[i].Text
 	}
 	return r.Services, why
@@ -53,7 +55,7 @@ func (s sight) conditionOn(holder string) (is arbiter.Condition, why string) {
 // watchService notes when the guarded services of a claim fail, and when they run again or on a new holder. t is up to date.
 func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	v := &t.service
-	if !c.cfg.Guarded && !c.cfg.GuardedAlways {
+	if !c.hasGuards() {
 		return
 	}
 	if !t.gone.IsZero() {
@@ -62,34 +64,49 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	}
 	switch p := h.n.peers.by[t.holder]; {
 	case t.holder == h.n.cfg.Name:
-	case p == nil || p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // it does not tell of its services
+	case p == nil, p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // it does not tell of its services
 		*v = serviceRun{}
 		return
 	case !p.heard(now, h.n.keeper.Fresh()): // its last report says nothing about now
 		v.unsure = v.unsure || v.on != t.holder
 		return
 	}
-	e := status.Event{Claim: c.cfg.Name, Member: t.holder, GapMS: -1}
-	switch is, why := c.at(now).conditionOn(t.holder); {
+	failure := status.Event{What: status.ServiceFailed, Claim: c.cfg.Name, Member: t.holder, GapMS: -1}
+	is, why := c.at(now).conditionOn(t.holder)
+	newErrorHere := t.holder == h.n.cfg.Name && why != v.why // each one once: restarts may fail for days
+	switch {
 	case is == arbiter.Failing && v.failed != t.holder:
 		v.ends(now, false)
-		v.failed, v.why, e.What, e.Why = t.holder, why, status.ServiceFailed, why
-		h.add(now, e)
-	case is == arbiter.Failing && t.holder == h.n.cfg.Name && why != v.why: // each reason once: restarts may fail for days
-		v.why, e.What, e.Why = why, status.ServiceFailed, "after a restart, "+why
-		h.add(now, e)
+		v.failed = t.holder
+		v.why = why
+		failure.Why = why
+		h.add(now, failure)
+	case is == arbiter.Failing && newErrorHere:
+		v.why = why
+		failure.Why = wording.AfterRestart(why).String()
+		h.add(now, failure)
 	case is == arbiter.Serving && v.on != t.holder:
-		if e.What = status.ServiceRuns; v.failed == t.holder {
-			e.Why = "they were restarted"
-		}
-		if !v.down.IsZero() { // else this node has just started, and they may have run for long
-			e.GapMS, e.Unsure, e.AtLeast = now.Sub(v.down).Milliseconds(), v.unsure, v.failed != "" && !v.unsure
-			h.add(now, e)
-		} else if t.holder == h.n.cfg.Name && shownSince(c).Equal(c.since) {
-			h.add(now, e)
-		}
+		h.serviceRuns(now, c, t.holder, *v)
 		*v = serviceRun{on: t.holder}
 	}
+}
+
+// serviceRuns notes that the guarded services run on a holder, and for how long they did not.
+func (h *history) serviceRuns(now time.Time, c *claim, holder string, before serviceRun) {
+	e := status.Event{What: status.ServiceRuns, Claim: c.cfg.Name, Member: holder, GapMS: -1}
+	if before.failed == holder {
+		e.Why = wording.Restarted.String()
+	}
+	startedHere := holder == h.n.cfg.Name && shownSince(c).Equal(c.since) // and not adopted from the previous run
+	switch {
+	case !before.down.IsZero():
+		e.GapMS = now.Sub(before.down).Milliseconds()
+		e.Unsure = before.unsure
+		e.AtLeast = before.failed != "" && !before.unsure // a failure is noticed some time after it began
+	case !startedHere:
+		return // this node has just started, and they may have run for long
+	}
+	h.add(now, e)
 }
 
 // missesNodes reports whether another node is not heard that has not said goodbye. It may hold anything.
@@ -103,7 +120,8 @@ func (n *Node) missesNodes(now time.Time) bool {
 // ends notes that the services run nowhere any more, as far as this node can tell.
 func (v *serviceRun) ends(at time.Time, unsure bool) {
 	if v.on != "" {
-		v.on, v.down = "", at
+		v.on = ""
+		v.down = at
 	}
 	v.unsure = v.unsure || unsure
 }

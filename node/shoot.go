@@ -5,6 +5,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // In mode veto with on_isolation fence, an unreachable node is switched off before anything is taken from it. Two
@@ -35,10 +36,10 @@ func (c *claim) shoot(now time.Time, name string) {
 		wait += n.cfg.ShotDelay
 	}
 	if p.shot.Begin(now, wait) {
-		n.tell(Warning, c.cfg.Name, "another node will be switched off, because no path reaches it", name+", in "+wait.Round(time.Millisecond).String())
+		n.tell(Warning, c.cfg.Name, wording.WillSwitchOff, wording.NodeIn(name, wait.Round(time.Millisecond).String()))
 	}
 	if p.shot.Fire(now) {
-		p.record = n.fencings.record(now, c.cfg.Name, fencing.Isolation, c.verdict.Why)
+		p.record = n.fencings.record(now, c.cfg.Name, fencing.Isolation, wording.Verbatim(c.verdict.Why))
 		p.record.Target, p.record.Token, p.record.Evidence = name, c.permission.Known(), c.at(now).inWords()
 		n.fencings.write(p.record)
 		n.emit(ShootPeer{Peer: name})
@@ -72,12 +73,12 @@ func (n *Node) shot(now time.Time, ev PeerShot) {
 		why = ev.Err.Error()
 	}
 	p.shot.Answer(now, why)
-	p.record.Step(now, "switch "+ev.Peer+" off, and verify it", ev.Err)
+	p.record.Step(now, wording.StepSwitchOff(ev.Peer).String(), ev.Err)
 	if ev.Err != nil {
-		n.tell(Warning, "", "another node could not be switched off, so this node does not take over from it", ev.Peer+": "+why)
+		n.tell(Warning, "", wording.SwitchOffFailed, wording.Detailed(ev.Peer, why))
 	} else {
 		p.record.Finish(now)
-		n.tell(Warning, "", "a fence agent has switched another node off", ev.Peer)
+		n.tell(Warning, "", wording.SwitchedOff, wording.Verbatim(ev.Peer))
 	}
 	n.fencings.write(p.record)
 }

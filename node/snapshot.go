@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -45,10 +46,10 @@ func (v view) snapshot() status.Snapshot {
 			s.Peers = append(s.Peers, v.peer(v.n.peers.by[name]))
 		}
 	}
-	var unserved string
+	var unserved wording.Phrase
 	for _, c := range v.n.inOrder() {
 		shown, f := v.claim(c), c.at(v.now).forecast()
-		next := f.line()
+		next := f.candidates()
 		f.show(&shown, next)
 		failover := f.failover(next)
 		s.Claims, unserved = append(s.Claims, shown), cmp.Or(unserved, f.stopCosts(next))
@@ -63,8 +64,9 @@ func (v view) snapshot() status.Snapshot {
 	facts := v.clusterFacts()
 	facts.Failover = s.Failover
 	s.Judgement = v.judgement(facts)
-	if s.Stop = status.StopOf(s.Node, facts.Heard(), s.Judgement); unserved != "" {
-		s.Stop = &status.Stop{Why: unserved}
+	s.Stop = status.StopOf(s.Node, facts.Heard(), s.Judgement)
+	if !unserved.IsZero() {
+		s.Stop = &status.Stop{Why: unserved.String()}
 	}
 	return s
 }
@@ -88,12 +90,15 @@ func (v view) peer(p *peer) status.Peer {
 
 func (v view) claim(c *claim) status.Claim {
 	at := c.at(v.now)
+	situation := at.situation()
 	s := status.Claim{
 		Name: c.cfg.Name, State: c.state().String(), Phase: c.phase.is().String(), SinceMS: status.Age(v.now, shownSince(c)),
-		Token: c.permission.Known(), Priority: c.priority(), Why: at.why(), RemainingMS: -1,
-		VIPs: c.cfg.vips(), Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: at.needs().Text,
+		Token: c.permission.Known(), Priority: c.priority(), Why: situation.Why(), RemainingMS: -1,
+		VIPs: c.cfg.vips(), Fenced: v.fenced(c.cfg.Name), Evidence: at.inWords(), Needs: situation.Needs().Text,
 	}
-	s.Holder, s.HolderBy = at.holder()
+	holder, by := at.holder()
+	s.Holder = holder
+	s.HolderBy = by.String()
 	s.HolderMS = v.heldFor(c, s.Holder)
 	if c.is(Held) {
 		s.Token = c.token
@@ -107,7 +112,7 @@ func (v view) claim(c *claim) status.Claim {
 	for _, in := range c.instances {
 		s.Instances = append(s.Instances, status.Instance{
 			Name: in.name(), State: in.machine.State().String(), VRID: uint8(in.cfg.VRRP.VRID),
-			Priority: in.machine.Priority(), Configured: in.cfg.VRRP.Priority, Weights: v.n.tracked.inWords(in.cfg),
+			Priority: in.machine.Priority(), Configured: in.cfg.VRRP.Priority, Weights: wording.Weights(v.n.tracked, in.trackers),
 			SinceMS: status.Age(v.now, in.machine.Since()), Fault: in.fault.Text, Adverts: adverts(in.machine.Counters()),
 		})
 	}
@@ -161,7 +166,7 @@ func (v view) fenced(claim string) *status.Fenced {
 		s.RemainingMS = max(0, f.ban.Until.Sub(v.now).Milliseconds())
 	}
 	if f.record.Result != fencing.Done {
-		s.WaitsFor = "the release to finish"
+		s.WaitsFor = wording.AwaitsRelease.String()
 	}
 	return s
 }
@@ -172,7 +177,8 @@ func (v view) watchdog() *status.Watchdog {
 		return nil
 	}
 	return &status.Watchdog{
-		Mode: v.n.cfg.Watchdog.String(), TimeoutMS: w.timeout.Milliseconds(), PettedMS: status.Age(v.now, w.petted), Trouble: w.trouble,
+		Mode: v.n.cfg.Watchdog.String(), TimeoutMS: w.Timeout().Milliseconds(), PettedMS: status.Age(v.now, w.Petted()),
+		Trouble: v.n.watchdogTrouble().String(),
 	}
 }
 

@@ -1,11 +1,10 @@
 package node
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/permission"
 )
@@ -23,19 +22,19 @@ type (
 func (StoreRuns) action() {}
 func (RunsStored) event() {}
 
-// line is a claim's part in the record of who last ran its service: a holder reads the record before it starts anything, and writes it
-// before clients can reach the service.
-type line struct {
+// successionState is a claim's part in the record of who last ran its service. A holder reads the record before it starts anything, and
+// writes it before clients can reach the service.
+type successionState struct {
 	c *claim
-	tenancy
+	perHolding
 	chosen bool // an operator has chosen this node for the first promotion
 	out    bool // the log says that this node stays out
 	// rejoinsUpTo is the record that was known when the rejoin command began. A later one is not cleared by it.
 	rejoinsUpTo succession.Mark
 }
 
-// tenancy is the part of a line that ends with the holding.
-type tenancy struct {
+// perHolding is the part of a successionState that ends with the holding.
+type perHolding struct {
 	inquiry   permission.Inquiry
 	admitted  bool            // this holder may start the service, as far as the other nodes go
 	vouched   bool            // an operator says that no silent node has run the service since the last known record
@@ -44,128 +43,148 @@ type tenancy struct {
 	excluding []uint64        // the ExcludeOthers that wait until the last record counts
 }
 
-func (l *line) guard() string { return l.c.cfg.Stateful.Guard }
+func (l *successionState) guard() string { return l.c.cfg.Stateful.Guard }
 
 // last returns the newest record that is known here.
-func (l *line) last() succession.Run { return l.c.n.keeper.Runs.Last(l.guard()) }
+func (l *successionState) last() succession.Run { return l.c.n.keeper.Runs.Last(l.guard()) }
 
 // keepsOut reports whether the record keeps this node out.
-func (l *line) keepsOut() bool {
+func (l *successionState) keepsOut() bool {
 	return l.c.cfg.Stateful.keepsOut() && l.c.n.keeper.Runs.Keeps(l.guard())
 }
 
 // whyOut says what the record holds against this node.
-func (l *line) whyOut() string {
+func (l *successionState) whyOut() wording.Phrase {
 	switch last, me := l.last(), l.c.n.cfg.Name; {
 	case last.Node == me:
-		return "this node last ran " + l.guard() + ", but its state directory does not know of that"
+		return wording.OwnRunForgotten(l.guard())
 	case last.All.Before(last.Out[me]):
-		return fmt.Sprintf("%s has run %s after this node", last.Node, l.guard())
+		return wording.RanAfterThisNode(last.Node, l.guard())
 	default:
-		return fmt.Sprintf("%s has run %s without this node", last.Node, l.guard())
+		return wording.RanWithoutThisNode(last.Node, l.guard())
 	}
 }
 
 // bars says why this node may not hold the claim; zero: it may.
-func (l *line) bars(s sight) arbiter.Reason {
+func (l *successionState) bars(s claimView) arbiter.Reason {
 	switch {
 	case l.guard() == "":
 		return arbiter.Reason{}
-	case l.keepsOut() && s.cfg.Stateful.Rejoin:
-		return arbiter.Because(arbiter.ReasonSucceeded, l.whyOut()+": it does not take over until its rejoin command has succeeded")
+	case l.keepsOut() && s.cfg.Stateful.Rejoin: // it would serve data that lacks the later writes
+		return wording.OutUntilRejoined(l.whyOut()).Reason(arbiter.ReasonSucceeded)
 	case l.keepsOut():
-		return arbiter.Because(arbiter.ReasonSucceeded, fmt.Sprintf("%s: it does not take over until `solovip guard clear %s`", l.whyOut(), l.guard()))
-	case s.services.Rejoin.Runs():
-		return arbiter.Because(arbiter.ReasonOther, "the rejoin command of "+l.guard()+" still runs")
-	case s.is(Idle) && Lagging(s.n) != "":
-		return arbiter.Because(arbiter.ReasonOther, l.unsupported())
+		return wording.OutUntilCleared(l.whyOut(), l.guard()).Reason(arbiter.ReasonSucceeded)
+	case s.services.Rejoin.Runs(): // its data may be half copied
+		return wording.RejoinRuns(l.guard()).Reason(arbiter.ReasonOther)
+	case s.is(Idle) && Lagging(s.n) != "": // such a member neither stores the record nor obeys it
+		return l.unsupported().Reason(arbiter.ReasonOther)
 	}
 	return s.services.roles.bars(s)
 }
 
-func (l *line) unsupported() string {
-	return fmt.Sprintf("guard %s needs all members upgraded, and %s is not", l.guard(), Lagging(l.c.n))
+func (l *successionState) unsupported() wording.Phrase {
+	return wording.GuardNeedsUpgrade(l.guard(), Lagging(l.c.n))
 }
 
 // waits says why this holder may not start the service yet; empty: it may. unread is set if a silent node may have run it since.
-func (l *line) waits(s sight) (why string, unread bool) {
+func (l *successionState) waits(s claimView) (why wording.Phrase, unread bool) {
 	if l.guard() == "" || l.admitted {
-		return "", false
+		return wording.Phrase{}, false
 	}
 	if Lagging(s.n) != "" {
 		return l.unsupported(), false
 	}
-	if s.cfg.Stateful.Roles && l.last().Node == "" { // it has heard all nodes, has the primary already, or has an operator's word
-		return s.services.roles.firstRun(s).Text, false
+	if s.cfg.Stateful.Roles && l.last().Node == "" { // it has heard all nodes, has the primary already, or was chosen by an operator
+		return wording.Verbatim(s.services.roles.firstRun(s).Text), false
 	}
-	if names := s.n.keeper.Runs.Unread(l.inquiry); s.cfg.Stateful.keepsOut() && !l.vouched && len(names) > 0 {
-		return fmt.Sprintf("%s may have run %s since this node did", strings.Join(names, " or "), l.guard()), true
+	// A newer record may be known only to the members that have not answered. This node would then serve old data.
+	mustRead := s.cfg.Stateful.keepsOut() && !l.vouched
+	if names := s.n.keeper.Runs.Unread(l.inquiry); mustRead && len(names) > 0 {
+		return wording.RecordUnread(wording.AnyOf(names), l.guard()), true
 	}
-	return "", false
+	return wording.Phrase{}, false
 }
 
-// read reports whether this holder may start the service. Until then it asks the members.
-func (l *line) read(now time.Time) bool {
+// readRecord asks the members for the record until it is known. It returns whether this holder may start the service.
+func (l *successionState) readRecord(now time.Time) (mayStart bool) {
 	why, unread := l.waits(l.c.at(now))
 	if unread {
-		l.c.again(l.c.n.keeper.Runs.Inquire(now, &l.inquiry))
+		l.spread(now)
 	}
-	l.admitted = why == "" && l.guard() != "" // a reload may add the guard later
-	return why == "" && !l.keepsOut()
+	l.admitted = why.IsZero() && l.guard() != "" // a reload may add the guard later
+	return why.IsZero() && !l.keepsOut()
 }
 
-// recorded reports whether clients may reach the service. It writes the record of this holding, and has it spread until it counts.
-func (l *line) recorded(now time.Time) bool {
+// writeRecord writes the record of this holding, and has it spread until it counts. It returns whether clients may reach the service.
+func (l *successionState) writeRecord(now time.Time) (done bool) {
 	if l.guard() == "" {
 		return true
 	}
 	if l.mark == (succession.Mark{}) {
-		if !l.read(now) {
-			return false
+		mayStart := l.readRecord(now)
+		if !mayStart {
+			return false // its record would replace the one that keeps it out
 		}
 		l.write(now, l.vouched || l.c.cfg.Stateful.Alone) // whoever was not heard has to show that it follows
 	}
+	if l.counted {
+		return true
+	}
+	// Until the record counts, a later holder may miss it, and serve without the writes that clients make here.
+	l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now)
 	if !l.counted {
-		l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now)
+		l.spread(now)
 	}
 	return l.counted
 }
 
-func (l *line) write(now time.Time, alone bool) {
-	l.mark, l.chosen = l.c.n.keeper.Runs.Write(now, l.guard(), l.c.token, alone), false
+func (l *successionState) write(now time.Time, alone bool) {
+	l.mark = l.c.n.keeper.Runs.Write(now, l.guard(), l.c.token, alone)
+	l.chosen = false
 }
 
-// counts reports whether the last record of this holding counts. Until then it sends the record to the members.
-func (l *line) counts(now time.Time) bool {
-	runs := l.c.n.keeper.Runs
-	if runs.Counts(l.guard(), l.mark, l.c.permission.Vouched(now)) {
-		return true
-	}
-	l.c.again(runs.Inquire(now, &l.inquiry))
-	return false
+// counts reports whether enough members have the last record of this holding.
+func (l *successionState) counts(now time.Time) bool {
+	return l.c.n.keeper.Runs.Counts(l.guard(), l.mark, l.c.permission.Vouched(now))
 }
 
-// settle answers the commands that wait, and ends what belongs to a holding that has ended.
-func (l *line) settle(now time.Time) {
+// spread sends the record to the members, which answer with theirs.
+func (l *successionState) spread(now time.Time) {
+	next := l.c.n.keeper.Runs.Inquire(now, &l.inquiry)
+	l.c.again(next)
+}
+
+// reconcile answers the commands that wait, and ends what belongs to a holding that has ended.
+func (l *successionState) reconcile(now time.Time) {
 	c := l.c
+	l.answerExclusions(now)
 	if !c.is(Adding, Held) {
-		if len(l.excluding) > 0 {
-			l.respond(Respond{Err: fmt.Errorf("this node has released %s: the other nodes may not be out", c.cfg.Name)})
-		}
-		l.tenancy = tenancy{}
-	} else if len(l.excluding) > 0 && l.counts(now) {
-		l.respond(Respond{Text: "the other nodes stay out of " + c.cfg.Name + " until they are cleared"})
+		l.perHolding = perHolding{} // another node may run the service now, so the next holding reads the record again
 	}
-	if out := l.keepsOut(); out != l.out {
-		if l.out = out; out {
-			c.n.tell(Warning, c.cfg.Name, "this node stays out: its data may be stale", l.whyOut())
-		}
+	out := l.keepsOut()
+	if out && !l.out {
+		c.n.tell(Warning, c.cfg.Name, wording.StaysOut, l.whyOut())
 	}
+	l.out = out
 	l.rejoin(now)
 }
 
-func (l *line) respond(r Respond) {
-	for _, r.ID = range l.excluding {
+// answerExclusions responds to the ExcludeOthers that wait.
+func (l *successionState) answerExclusions(now time.Time) {
+	switch c := l.c; {
+	case len(l.excluding) == 0:
+	case !c.is(Adding, Held):
+		l.respond(Respond{Err: wording.ExclusionUnsure(c.cfg.Name).Err()})
+	case l.counts(now): // the caller then commits without a replica. With an earlier answer that replica could still take over
+		l.respond(Respond{Text: wording.OthersExcluded(c.cfg.Name).String()})
+	default:
+		l.spread(now)
+	}
+}
+
+func (l *successionState) respond(r Respond) {
+	for _, id := range l.excluding {
+		r.ID = id
 		l.c.n.emit(r)
 	}
 	l.excluding = nil

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -21,15 +21,16 @@ const preemptLead = 30 * time.Millisecond
 func (s *storing) settle(now time.Time, c *claim) {
 	switch {
 	case c.verdict.Do != arbiter.Hold:
-		s.abandon(now, c, c.verdict.Why)
+		s.abandon(now, c, wording.Verbatim(c.verdict.Why))
 	case c.permission.Durable() < c.token:
 	case !c.n.cfg.Mode.Consults() && c.early(now, c.since.Add(preemptLead)):
 	case c.n.keeper.Needed() && c.permission.Outdated(now, c.token):
 		// The token may be that of this node's own lease: others can tell of it before the witness's reply arrives.
-		if c.permission.Doubtful() && c.early(now, c.since.Add(askEvery)) {
+		if replyDue := c.since.Add(askEvery); c.permission.Doubtful() && now.Before(replyDue) {
+			c.again(replyDue)
 			return
 		}
-		s.abandon(now, c, fmt.Sprintf("fencing token %d has been used meanwhile", c.token))
+		s.abandon(now, c, wording.TokenUsed(c.token))
 	case c.n.cfg.Mode.ByEvidence() && !s.alone(now, c):
 	default:
 		c.n.keeper.Learn(c.cfg.Name, c.token)
@@ -40,9 +41,9 @@ func (s *storing) settle(now time.Time, c *claim) {
 // stored handles the result of storing the token.
 func (s *storing) stored(now time.Time, c *claim, err error) {
 	if err != nil {
-		c.n.tell(Warning, c.cfg.Name, "cannot take the VIP: the fencing token cannot be stored", err.Error())
-		c.fails(now, "the fencing token cannot be stored", err)
-		s.abandon(now, c, err.Error())
+		c.n.tell(Warning, c.cfg.Name, wording.TakeFailsOnDisk, wording.Verbatim(err.Error()))
+		c.fails(now, wording.TokenNotStored, err)
+		s.abandon(now, c, wording.Verbatim(err.Error()))
 		return
 	}
 	c.verdict = arbiter.Decide(c.at(now).evidence())
@@ -69,10 +70,10 @@ func (*storing) alone(now time.Time, c *claim) bool {
 }
 
 // abandon gives up a take before any address was added.
-func (*storing) abandon(now time.Time, c *claim, why string) {
-	c.n.tell(Info, c.cfg.Name, "the takeover was cancelled before this node added the VIP", why)
+func (*storing) abandon(now time.Time, c *claim, why wording.Phrase) {
+	c.n.tell(Info, c.cfg.Name, wording.TakeCancelled, why)
 	c.permission.Spend(c.token) // the others are told that this token is released, so no holding may have it
-	c.release(now, farewell{why: why})
+	c.release(now, releaseReason{why: why})
 }
 
 // add arms the gate and then adds the addresses.
@@ -91,7 +92,7 @@ type adding struct{}
 
 func (*adding) settle(now time.Time, c *claim) {
 	if c.verdict.Do != arbiter.Hold {
-		c.letGo(now, farewell{why: c.verdict.Why}, "")
+		c.letGo(now, releaseReason{why: wording.Verbatim(c.verdict.Why)}, "")
 	} else if until := c.verdict.Until; until.Before(c.armed) || c.armed.IsZero() && !until.IsZero() { // a reload has the gate armed anew
 		c.armed = c.verdict.Until
 		c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
@@ -102,7 +103,7 @@ func (*adding) settle(now time.Time, c *claim) {
 func (*adding) added(now time.Time, c *claim) {
 	c.enter(now, &held{})
 	c.asking.since = time.Time{} // not earlier: a peer that is taken for dead, as it did not answer, must stay so during the take
-	c.n.tell(Debug, c.cfg.Name, "holding", c.verdict.Why)
+	c.n.tell(Debug, c.cfg.Name, wording.NowHolding, wording.Verbatim(c.verdict.Why))
 	for _, in := range c.instances {
 		in.drive(now, vrrp.Grant{})
 	}

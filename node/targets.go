@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // A backup that misses adverts may itself be the one with the dead port, so it never takes for that. Each node asks third parties on the
@@ -83,7 +84,7 @@ func (n *Node) linkFinding(now time.Time, t Target) readiness.Finding {
 }
 
 // deadLink returns such a finding for a link of the claim, with its target.
-func (s sight) deadLink() (Target, readiness.Finding) {
+func (s claimView) deadLink() (Target, readiness.Finding) {
 	for _, t := range s.n.targets {
 		if f := s.n.linkFinding(s.now, t); f.Code != "" && t.Claims[s.cfg.Name] {
 			return t, f
@@ -93,9 +94,10 @@ func (s sight) deadLink() (Target, readiness.Finding) {
 }
 
 // unshownLink returns an interface of the claim that is not shown to work; empty: all are. Adverts show it, or the mesh, or a target.
-func (s sight) unshownLink(holder string) string {
+func (s claimView) unshownLink(holder string) string {
 	for _, t := range s.n.targets {
-		if t.Claims[s.cfg.Name] && t.State != TargetAnswers && s.n.answersBeyond(t, holder) {
+		unansweredHere := t.Claims[s.cfg.Name] && t.State != TargetAnswers
+		if unansweredHere && s.n.answersBeyond(t, holder) {
 			return t.Interface // adverts may still arrive at a port that sends nothing
 		}
 	}
@@ -103,8 +105,10 @@ func (s sight) unshownLink(holder string) string {
 		iface := in.cfg.Interface
 		answers := func(t Target) bool { return t.Interface == iface && t.State == TargetAnswers }
 		byAdverts := in.preempts || s.hearsAdverts(in)
-		if !byAdverts && !slices.Contains(s.n.neighbours[iface], holder) && !slices.ContainsFunc(s.n.targets, answers) {
-			return cmp.Or(iface, "the link of "+in.name())
+		byMesh := slices.Contains(s.n.neighbours[iface], holder)
+		byTarget := slices.ContainsFunc(s.n.targets, answers)
+		if !byAdverts && !byMesh && !byTarget {
+			return cmp.Or(iface, wording.LinkOf(in.name()).String())
 		}
 	}
 	return ""

@@ -42,6 +42,9 @@ func (c *claim) hadHolder() bool {
 }
 
 // deserted reports whether the claim has had a holder, and the nodes themselves say that it has none now.
-func (s sight) deserted() bool {
-	return s.vacancy.dropped != 0 || !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)
+func (s claimView) deserted() bool {
+	if s.vacancy.dropped != 0 {
+		return true
+	}
+	return !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)
 }

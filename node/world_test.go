@@ -25,7 +25,6 @@ var testStart = time.Unix(1000, 0).UTC()
 // world is everything around the node under test, in virtual time: the daemon that carries out its actions, a
 // witness, and simple peers that report what they are told to.
 type world struct {
-	book    *phrasebook
 	hurry   func() // ends the last stop of guarded services, unless it has ended
 	cfg     setup
 	node    *Node
@@ -543,12 +542,12 @@ func (w *world) describe(a Action) string {
 	case Question:
 		return describeRequest(a.Request)
 	case Reply:
-		return strings.TrimSpace(fmt.Sprintf("%s: answer %s: %t %s", a.Answer.Claim, a.Answer.To, a.Answer.Yes, w.book.coded(a.Answer.Why)))
+		return strings.TrimSpace(fmt.Sprintf("%s: answer %s: %t %s", a.Answer.Claim, a.Answer.To, a.Answer.Yes, a.Answer.Why))
 	case Respond:
 		if a.Err != nil {
-			return "refuse: " + w.book.coded(a.Err.Error())
+			return "refuse: " + a.Err.Error()
 		}
-		return "respond: " + w.book.coded(a.Text)
+		return "respond: " + a.Text
 	case HurryGuards:
 		return fmt.Sprintf("%s: kill the guards%s that are stopping; all: %t", a.Claim, always(a.Always), a.All)
 	case AskPower:
@@ -556,7 +555,7 @@ func (w *world) describe(a Action) string {
 	case ShootPeer:
 		return "switch " + a.Peer + " off"
 	case WriteFencing:
-		return w.book.coded(describeFencing(a.Record))
+		return describeFencing(a.Record)
 	case AskReference:
 		return "ask the reference"
 	case ProbeAddresses:
@@ -568,7 +567,7 @@ func (w *world) describe(a Action) string {
 		if what != "" {
 			what += ": "
 		}
-		return fmt.Sprintf("%s%s %s (%s)", what, [...]string{"debug", "info", "WARNING"}[a.Level], w.book.coded(a.Text), w.book.coded(a.Why))
+		return fmt.Sprintf("%s%s %s (%s)", what, [...]string{"debug", "info", "WARNING"}[a.Level], a.Text, a.Why)
 	case Stopped:
 		return "stopped"
 	}

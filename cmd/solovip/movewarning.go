@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/status"
 )
 
@@ -26,7 +26,7 @@ func moveWarning(s status.Snapshot, claim, to string) string {
 		case next.Barred != "":
 			barred = append(barred, next.Name+": "+status.Named(next.Barred, next.Name))
 		case next.Finding != "":
-			return fmt.Sprintf(" Clients of %s may get no service, because %s.", claim, readiness.About(next.Name, next.Finding))
+			return fmt.Sprintf(" Clients of %s may get no service, because %s.", claim, quote.Reason(next.Name, next.Finding))
 		default:
 			return ""
 		}

@@ -68,9 +68,13 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status " +
 		"internal/core/quote vrrp witness"},
+	{"internal/core/tracking", ""},
+	{"internal/core/watchdog", "witness"},
+	{"internal/core/wording", "arbiter internal/core/diagnose internal/core/quote internal/core/readiness internal/core/tracking " +
+		"internal/shellword status vrrp"},
 	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant " +
 		"internal/core/readiness internal/core/service internal/format internal/shellword internal/succession " +
-		"permission status vrrp witness"},
+		"internal/core/quote internal/core/tracking internal/core/watchdog internal/core/wording permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.
@@ -187,7 +191,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"deploy", ""},
 
 	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing " +
-		"fencing/ledger fencing/selftest health internal/core/readiness internal/command/ internal/filewatch " +
+		"fencing/ledger fencing/selftest health internal/core/quote internal/command/ internal/filewatch " +
 		"internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch " +
 		"node/settings status status/history witness"},
 }

@@ -123,6 +123,7 @@ func TestEachCheckCanFail(t *testing.T) {
 		{"new package", "imports point downwards", "util/u.go", "package util\n", "util/u.go: package util is not in the table"},
 		{"goroutine", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nfunc f() { go f() }\n", "may not use goroutines"},
 		{"channel", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nvar c chan int\n", "may not use channels"},
+		{"sentence", "node words nothing", "node/b.go", "package node\n\nconst why = \"it is down\"\n", "node/b.go:3: a sentence"},
 		{"dash", "Go files are ASCII", "arbiter/b.go", "package arbiter\n\n// a \u2013 b\n", "arbiter/b.go:3: U+2013"},
 		{"later", "nothing is left for later", "Makefile", "# TO" + "DO: all\n", "Makefile:1: TO" + "DO: do it now"},
 		{"home", "no path of a developer's machine", "docs/operations.md", "see /ho" + "me/me/x\n", "docs/operations.md:1: /ho" + "me/ is a path of one machine"},

@@ -133,6 +133,7 @@ func Checks() []Check {
 	return []Check{
 		{"imports point downwards", importsPointDownwards},
 		{"pure packages stay pure", pureStaysPure},
+		{"node words nothing", nodeWordsNothing},
 		{"Go files are ASCII", goIsASCII},
 		{"nothing is left for later", nothingLeftForLater},
 		{"no path of a developer's machine", noDeveloperPaths},

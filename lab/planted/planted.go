@@ -105,7 +105,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/grace.go", "if c.is(Leaving) && g.cut.IsZero() {", "if false {"},
 	}, ""},
 	{"a slow stop goes on when the permission has ended", sim.OneGuard, []Edit{
-		{"node/grace.go", "if g.until = end.at; !c.early(now, g.until) {", "if g.until = end.at.Add(time.Minute); !c.early(now, g.until) {"},
+		{"node/grace.go", "g.until = end.at\n", "g.until = end.at.Add(time.Minute)\n"},
 	}, ""},
 	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
 		{"internal/core/service/observe.go", "	m.state = Failed\n	m.why =",
@@ -118,7 +118,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"permission/things.go", "return g.to, other", "return \"\", other"},
 	}, "permission.TestOneAddressIsPromisedOnce"},
 	{"the address is added while the promotion runs", sim.ReadyFirst, []Edit{
-		{"node/preparing.go", "s.Held.State() == service.Prepared &&", "s.Held.State() != service.Stopped &&"},
+		{"node/preparing.go", "Held.State() != service.Prepared {", "Held.State() == service.Stopped {"},
 	}, "TestSimDatabase"},
 	{"the first promotion does not wait to hear the other nodes", sim.OneGuard, []Edit{
 		{"node/roles.go", "case r.seen == arbiter.RolePrimary || s.services.succession.chosen:", "case r.seen != arbiter.RoleUnknown:"},
@@ -127,7 +127,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/succession.go", "l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now)", "l.counted = true"},
 	}, "TestSimFormerPrimaryIsRecordedFirst"},
 	{"a holder goes by the record on its own disk", sim.FreshData, []Edit{
-		{"node/succession.go", "!l.vouched && len(names) > 0 {", "len(names) < 0 {"},
+		{"node/succession.go", "mustRead && len(names) > 0 {", "mustRead && len(names) < 0 {"},
 	}, "TestSimFormerPrimaryAtAnEmptiedWitness"},
 	{"promises cover an address that they were not asked for", sim.OneHolder, []Edit{
 		{"permission/things.go", "if by == arbiter.ByNothing || by == arbiter.ByWord {", "if by != arbiter.ByLease {"},

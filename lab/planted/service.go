@@ -14,7 +14,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/rehearsal.go", "return now.Sub(r.at) > limit", "return now.Sub(r.at) > 100*limit"},
 	}, "TestSimOKMeansRehearsed"},
 	{"nobody asks after a lapse", sim.Live, []Edit{
-		{"node/vacancy.go", "return s.vacancy.dropped != 0 || !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)", "return false"},
+		{"node/vacancy.go", "if s.vacancy.dropped != 0 {\n\t\treturn true", "if true {\n\t\treturn false"},
 	}, "TestSimLoneHolderReturnsWithTheBucket"},
 	{"a backup waits for its timer while nobody holds", sim.Live, []Edit{
 		{"node/vacancy.go", "v.from = now.Add(desertedAfter)", "v.from = now.Add(time.Hour)"},
@@ -78,10 +78,10 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"internal/core/readiness/rank.go", "return cmp.Compare(r.class(b), r.class(a))", "return 0"},
 	}, "TestSimWhoServes"},
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
-		{"node/checks.go", "t.Fall < 2", "t.Fall < 1"},
+		{"node/checks.go", "rule.Fall < 2", "rule.Fall < 1"},
 	}, "TestSimWhenAPriorityMovesTheVIP"},
 	{"a node takes its own lease for a rival's", sim.Live, []Edit{
-		{"node/taking.go", "if c.permission.Doubtful() && c.early(", "if false && c.early("},
+		{"node/taking.go", "c.permission.Doubtful() && now.Before(", "false && now.Before("},
 	}, "TestSimAHandoverOutlastsTheNewsOfItsOwnToken"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},

@@ -79,7 +79,7 @@ func (s sums) addValue(v reflect.Value) {
 
 // addTarget adds what a pointer or an interface refers to. An error counts by its message.
 func (s sums) addTarget(v reflect.Value) {
-	if err, is := v.Interface().(error); is {
+	if err, is := reflect.TypeAssert[error](v); is {
 		s.words.addText(err.Error())
 		return
 	}

@@ -29,7 +29,7 @@ func (r Ranking) Failover() Failover {
 	case taker.Name != "" && taker.Serves():
 		return Failover{Taker: taker}
 	case taker.Name != "":
-		return Failover{Taker: taker, Why: About(taker.Name, taker.Worst().String())}
+		return Failover{Taker: taker, Why: quote.Reason(taker.Name, taker.Worst().String())}
 	case slices.ContainsFunc(r.Nodes, Node.Follows):
 		return Failover{Led: true}
 	case next.Name == "":
@@ -39,7 +39,7 @@ func (r Ranking) Failover() Failover {
 	case lacksPermission: // the reason names what is missing, which may be the witness
 		return Failover{Why: next.Blocked.Text}
 	}
-	return Failover{Why: About(next.Name, cmp.Or(next.Barred.Text, next.Blocked.Text, "it holds the VIP too"))}
+	return Failover{Why: quote.Reason(next.Name, cmp.Or(next.Barred.Text, next.Blocked.Text, "it holds the VIP too"))}
 }
 
 // TakesOver reports whether the node would take the claim if the holder were lost, and no better node did.
@@ -50,6 +50,3 @@ func (r Ranking) OnlyHope(backup string) bool {
 	another := r.first(func(n Node) bool { return n.Name != backup && n.healthy() })
 	return r.Holder().Level != Ready && r.Of(backup).healthy() && another.Name == ""
 }
-
-// About returns what a node says of itself as a clause that names the node.
-func About(node, clause string) string { return quote.Reason(node, clause) }

@@ -42,19 +42,16 @@ func (g *Group) EndPause(restart bool) {
 	g.Rejoin.Forget() // the operator may have removed the cause
 }
 
-// Excuses reports whether the observation does not matter because of the pause. It remembers a failure until the services run again.
+// Excuses reports whether the observation does not matter because of the pause. It then goes to ObserveInPause.
 func (g *Group) Excuses(now time.Time, m *Machine, o Observation) bool {
 	// The result of a step always counts. Otherwise the machine would wait for it for ever.
 	aboutHealth := o.Sign == Up || o.Sign == Broken
 	betweenSteps := m.Up() || m.state == Failed
-	excused := g.Paused(now) && aboutHealth && betweenSteps
-	if excused {
-		m.observeInPause(now, o)
-	}
-	return excused
+	return g.Paused(now) && aboutHealth && betweenSteps
 }
 
-func (m *Machine) observeInPause(now time.Time, o Observation) {
+// ObserveInPause remembers a failure during a pause until the services run again.
+func (m *Machine) ObserveInPause(now time.Time, o Observation) {
 	m.failedInPause = o.Sign == Broken
 	if m.failedInPause {
 		return

@@ -133,7 +133,9 @@ func TestRestartDuringAPauseEndsADoubt(t *testing.T) {
 		b := running(t, service.Rules{Tries: 3})
 		b.PausedUntil = b.now.Add(time.Hour)
 		for _, sign := range []service.Sign{doubt, service.Broken, service.Up} {
-			if !b.Excuses(b.now, &b.Held, service.Observation{Sign: sign}) {
+			if o := (service.Observation{Sign: sign}); b.Excuses(b.now, &b.Held, o) {
+				b.Held.ObserveInPause(b.now, o)
+			} else {
 				b.see(sign)
 			}
 		}

@@ -12,13 +12,14 @@ func TestRecordCountsWhenItIsRenewed(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, last := w.node.claims["VI_1"], &tenure{holder: "n1", gone: w.now}
-	seen := occupant{name: "n2", token: 2, sign: w.now.Add(time.Minute), by: byRecord}
+	seen := holderSign{name: "n2", token: 2, sign: w.now.Add(time.Minute), by: byRecord}
 	for range 2 {
-		if last.believes(c, seen) {
+		if last.confirm(c, seen) {
 			t.Error("a record counts that was not renewed")
 		}
 	}
-	if seen.sign = seen.sign.Add(time.Second); !last.believes(c, seen) {
+	seen.sign = seen.sign.Add(time.Second)
+	if !last.confirm(c, seen) {
 		t.Error("a record that was renewed does not count")
 	}
 }

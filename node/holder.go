@@ -3,16 +3,16 @@ package node
 import (
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
 )
 
-// occupant says who holds a claim, for people. Nothing is decided by it.
-type occupant struct {
+// holderSign says who holds a claim, for people. Nothing is decided by it.
+type holderSign struct {
 	name  string // empty: nobody is known to
 	token arbiter.Token
 	sign  time.Time // when the latest sign of that came
@@ -28,68 +28,81 @@ const (
 	byAdvert
 )
 
-// tenant returns who holds the claim.
+// knownHolder returns who holds the claim.
 // A node that is heard and says that it does not hold outweighs the witness's records and adverts, which are older.
-func tenant(s sight) (seen occupant) {
+func (s claimView) knownHolder() (seen holderSign) {
 	if s.is(Held) {
-		return occupant{s.n.cfg.Name, s.token, s.now, byItself}
+		return holderSign{s.n.cfg.Name, s.token, s.now, byItself}
 	}
 	for _, other := range s.n.peers.nodes {
 		p := s.peer(s.n.peers.by[other])
-		if p.Holds == arbiter.Yes && (seen.name == "" || p.Token > seen.token) {
-			seen = occupant{p.Name, p.Token, s.now.Add(-p.Age), byItself}
+		newest := seen.name == "" || p.Token > seen.token
+		if p.Holds == arbiter.Yes && newest {
+			seen = holderSign{p.Name, p.Token, s.now.Add(-p.Age), byItself}
 		}
 	}
 	if seen.name != "" {
 		return seen
 	}
 	if p := underOtherName(s); p != nil {
-		return occupant{p.name, s.permission.Known(), p.seen, byItself}
+		return holderSign{p.name, s.permission.Known(), p.seen, byItself}
 	}
 	if holder := s.permission.Record(s.now).Holder; holder != "" && !s.denies(holder) {
 		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
-			return occupant{holder, s.permission.Known(), at, byRecord}
+			return holderSign{holder, s.permission.Known(), at, byRecord}
 		}
 	}
 	m := hearing(s.now, s.instances)
 	if m == nil {
-		return occupant{}
+		return holderSign{}
 	}
 	holder, known := s.advertiser(m)
-	if holder == s.n.cfg.Name || s.denies(holder) || !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() {
-		return occupant{} // an old advert, or a forged one
+	outdated := holder == s.n.cfg.Name || s.denies(holder)
+	forged := !known && s.n.cfg.Mode.Consults() && !s.n.peers.unmet() // every node has been heard, and none has that address
+	if outdated || forged {
+		return holderSign{}
 	}
-	return occupant{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
+	return holderSign{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
 }
 
-// believes reports whether the sign of an occupant is enough for the history. A new holding needs a sign that is newer than the last holding. A record
-// has to be renewed once more: at first sight it may be that of a holder that has died since.
-func (t *tenure) believes(c *claim, seen occupant) bool {
+// confirm notes the sign of a holder, and returns whether that is enough for the history. A new holding needs a sign that is newer than
+// the last holding. A record has to be renewed once more: at first it may be that of a holder that has died since.
+func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
+	releasedSince := seen.name == t.holder && t.let && !seen.sign.After(t.noted)
 	switch {
+	case seen.name == "":
+		return false
 	case seen.name == t.holder && t.gone.IsZero():
 		return true
 	case seen.by == byItself:
 		return t.gone.IsZero() || !c.stillPrepares(seen.name)
-	case seen.sign.Before(t.sign), seen.name == t.holder && t.let && !seen.sign.After(t.noted):
+	case seen.sign.Before(t.sign), releasedSince:
 		return false
 	case seen.by == byAdvert:
 		return true
-	case t.record.name != seen.name || t.record.token != seen.token || seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait:
+	}
+	sameRecord := t.record.name == seen.name && t.record.token == seen.token
+	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait
+	if !sameRecord || interrupted {
 		t.record = seen
 	}
 	return seen.sign.After(t.record.sign)
 }
 
 // underOtherName returns the peer that has all addresses of the claim in other claims, as between the reloads of two nodes; nil: none has.
-func underOtherName(s sight) *peer {
+func underOtherName(s claimView) *peer {
 	if !s.n.reports.differs() {
 		return nil
 	}
 	addrs := s.cfg.addresses()
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
-		lacks := func(a string) bool { _, has := p.has(a, s.cfg.Name); return !has }
-		if len(addrs) > 0 && p.heard(s.now, s.n.keeper.Fresh()) && !slices.ContainsFunc(addrs, lacks) {
+		lacks := func(a string) bool {
+			_, has := p.has(a, s.cfg.Name)
+			return !has
+		}
+		hasAll := len(addrs) > 0 && !slices.ContainsFunc(addrs, lacks)
+		if hasAll && s.hears(p) {
 			return p
 		}
 	}
@@ -98,8 +111,9 @@ func underOtherName(s sight) *peer {
 
 // advertiser returns who sends the adverts that a machine hears. Those of IPv6 come from a link-local address, which nobody knows by heart.
 // So the other instances of the claim are asked, and then the only node is meant that does not run solovip yet.
-func (s sight) advertiser(m *vrrp.Machine) (name string, known bool) {
-	if name, known = stationed(s, m.MasterAddr()); known || !m.MasterAddr().IsLinkLocalUnicast() {
+func (s claimView) advertiser(m *vrrp.Machine) (name string, known bool) {
+	name, known = stationed(s, m.MasterAddr())
+	if known || !m.MasterAddr().IsLinkLocalUnicast() {
 		return name, known
 	}
 	for _, in := range s.instances {
@@ -107,18 +121,19 @@ func (s sight) advertiser(m *vrrp.Machine) (name string, known bool) {
 			return stationed(s, o.MasterAddr())
 		}
 	}
-	switch unmet := slices.DeleteFunc(slices.Clone(s.n.peers.nodes), func(name string) bool { return !s.n.peers.by[name].seen.IsZero() }); len(unmet) {
+	met := func(name string) bool { return !s.n.peers.by[name].seen.IsZero() }
+	switch unmet := slices.DeleteFunc(slices.Clone(s.n.peers.nodes), met); len(unmet) {
 	case 0:
 		return name, false
 	case 1:
 		return unmet[0], true
 	default:
-		return strings.Join(unmet, " or "), false
+		return wording.AnyOf(unmet), false
 	}
 }
 
 // stationed returns the name of the node that sends adverts from an address, or else the address.
-func stationed(s sight, from netip.Addr) (name string, known bool) {
+func stationed(s claimView, from netip.Addr) (name string, known bool) {
 	address := from.String()
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]

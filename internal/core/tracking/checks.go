@@ -1,0 +1,95 @@
+package tracking
+
+import (
+	"slices"
+	"time"
+)
+
+// Checks remembers how the tracked scripts and processes have done.
+//
+// A check with a positive weight, a bonus, may pass on one node by design, as on the primary of a database. Once it has passed on two
+// nodes at the same time it is common: it should pass everywhere, and its failure means that the service is down.
+//
+//	          passes here and on a peer            for commonAfter
+//	unknown <---------------------------> together ---------------> common, for good
+type Checks struct {
+	passed   map[ID]time.Time // when the last successful run began
+	together map[ID]time.Time // since when a bonus has passed here and on another node
+	bonuses  []Rule           // each tracker once
+	common   []string         // as ID.String returns them
+}
+
+// NewChecks returns the memory of a node that has stored these common checks.
+func NewChecks(common []string) Checks {
+	return Checks{passed: map[ID]time.Time{}, together: map[ID]time.Time{}, common: common}
+}
+
+// maxBonuses limits the size of reports, which name each bonus that passes.
+const maxBonuses = 64
+
+// Configure picks the bonuses from the rules of all instances.
+func (c *Checks) Configure(rules []Rule) {
+	c.bonuses = nil
+	clear(c.together) // a name may stand for another script now
+	for _, r := range rules {
+		mayBeCommon := r.IsCheck() && r.IsBonus() && !r.Leader // there is one leader
+		if !mayBeCommon || len(c.bonuses) == maxBonuses {
+			continue
+		}
+		listed := slices.ContainsFunc(c.bonuses, func(other Rule) bool { return other.ID == r.ID }) // instances share scripts
+		if !listed {
+			c.bonuses = append(c.bonuses, r)
+		}
+	}
+}
+
+// Passing returns the bonuses that pass here, for the report.
+func (c *Checks) Passing(here Values) (names []string) {
+	for _, r := range c.bonuses {
+		if here[r.ID] != Down {
+			names = append(names, r.String())
+		}
+	}
+	return names
+}
+
+// Learn compares the bonuses that pass here with those that peers report now. If one has become common, it returns the list to store.
+func (c *Checks) Learn(now time.Time, here Values, onPeers []string) (store []string) {
+	for _, r := range c.bonuses {
+		if c.isCommon(r) {
+			continue
+		}
+		onBoth := here[r.ID] != Down && slices.Contains(onPeers, r.String())
+		switch since := c.together[r.ID]; {
+		case !onBoth:
+			delete(c.together, r.ID)
+		case since.IsZero():
+			c.together[r.ID] = now
+		case now.Sub(since) >= r.commonAfter():
+			c.common = append(slices.Clip(c.common), r.String()) // the list before may still be on its way to the disk
+			store = c.common
+		}
+	}
+	return store
+}
+
+// commonAfter is for how long a check has to pass on two nodes. After a change of the primary both pass it until the former one has
+// counted its failures.
+func (r Rule) commonAfter() time.Duration { return max(15*time.Second, 4*r.FallTakes) }
+
+func (c *Checks) isCommon(r Rule) bool { return slices.Contains(c.common, r.String()) }
+
+// DownByDesign reports whether a tracker may be meant to be up on one node only. It is then no problem if it is down here.
+func (c *Checks) DownByDesign(r Rule) bool {
+	if r.Weight <= 0 {
+		return false // a penalty says that down is bad
+	}
+	return r.Leader || r.Advisory || !c.isCommon(r)
+}
+
+// Passed notes a successful run of a script.
+func (c *Checks) Passed(id ID, began time.Time) { c.passed[id] = began }
+
+// PassedSince reports whether a script has passed a run that began at an instant or later. An earlier run says nothing about a fault
+// that came then.
+func (c *Checks) PassedSince(id ID, at time.Time) bool { return !c.passed[id].Before(at) }

@@ -1,0 +1,141 @@
+package watchdog
+
+import "time"
+
+const (
+	// retryEvery is how often a missing device is looked for.
+	retryEvery = 10 * time.Second
+	// margin is how long before the last safe instant the device is petted, so that a timer may be a little late.
+	margin = 100 * time.Millisecond
+	// petsPerTimeout lets a busy machine miss some pets without a reset.
+	petsPerTimeout = 4
+)
+
+// Device is what the driver has answered.
+type Device struct {
+	Timeout    time.Duration // it may differ from the one that was asked for; 0: there is no device
+	Pretimeout time.Duration // how long before the reset it warns the kernel, which may panic then
+	Err        string
+}
+
+// Trouble says why no watchdog would reset the machine in time. The zero Trouble is none.
+type Trouble struct {
+	Err           string
+	Timeout, Most time.Duration // without Err: the timeout is too long
+}
+
+// Machine is the state of a node's watchdog. In the zero Machine it is closed.
+type Machine struct {
+	asked    Timeouts
+	retryAt  time.Time
+	device   Device
+	trouble  Trouble
+	petted   time.Time
+	petUntil time.Time // the last instant at which a pet is safe; zero: there is no limit
+}
+
+// Asked returns the timeouts with which the device was last opened; zero: it never was.
+func (m *Machine) Asked() Timeouts { return m.asked }
+
+// Timeout returns that of the device.
+func (m *Machine) Timeout() time.Duration { return m.device.Timeout }
+
+// IsOpen reports whether there is a device.
+func (m *Machine) IsOpen() bool { return m.device.Timeout != 0 }
+
+// Trouble returns what is wrong with the device.
+func (m *Machine) Trouble() Trouble { return m.trouble }
+
+// Petted returns when the countdown last began.
+func (m *Machine) Petted() time.Time { return m.petted }
+
+// NeedsOpening reports whether the device has to be opened, which also sets its timeout.
+func (m *Machine) NeedsOpening(now time.Time, t Timeouts) bool {
+	changed := t != m.asked                           // the old timeout may be too long for a new timing
+	retryDue := !m.IsOpen() && !now.Before(m.retryAt) // its driver may have been loaded since
+	return changed || retryDue
+}
+
+// Opening notes that the device is being opened.
+func (m *Machine) Opening(now time.Time, t Timeouts) {
+	m.asked = t
+	m.retryAt = now.Add(retryEvery)
+}
+
+// Opened takes the result of that.
+func (m *Machine) Opened(now time.Time, d Device) {
+	m.Observe(d)
+	if m.IsOpen() {
+		m.petted = now // setting the timeout begins the countdown
+	}
+}
+
+// Observe takes the state of the device, as after a pet that has failed.
+func (m *Machine) Observe(d Device) {
+	m.device = d
+	switch {
+	case d.Err != "":
+		m.trouble = Trouble{Err: d.Err}
+	case m.excess() > 0:
+		m.trouble = Trouble{Timeout: d.Timeout, Most: m.asked.Most.Truncate(10 * time.Millisecond)} // rounded for people
+	default:
+		m.trouble = Trouble{}
+	}
+}
+
+// excess returns by how much the timeout is longer than is safe.
+func (m *Machine) excess() time.Duration {
+	if m.asked.Most == 0 {
+		return 0
+	}
+	return max(0, m.device.Timeout-m.asked.Most)
+}
+
+// Limit sets by when the machine has to be reset unless something changes; zero: never.
+func (m *Machine) Limit(resetBy time.Time) {
+	if resetBy.IsZero() {
+		m.petUntil = time.Time{}
+		return
+	}
+	// A device with too long a timeout cannot be in time. Without the excess it would get no pets, and reset a healthy holder.
+	m.petUntil = resetBy.Add(m.excess() - m.device.Timeout)
+}
+
+// PetDue returns when the device has to be petted next.
+func (m *Machine) PetDue() time.Time {
+	countdown := m.device.Timeout - m.device.Pretimeout // the kernel may panic at the pretimeout
+	regular := m.petted.Add(countdown / petsPerTimeout)
+	if m.petUntil.IsZero() {
+		return regular
+	}
+	// One more pet just before the limit puts the reset as late as is safe. The services need that time to stop.
+	final := m.petUntil.Add(-margin)
+	if final.After(m.petted) && final.Before(regular) {
+		return final
+	}
+	return regular
+}
+
+// Starves reports whether the device must not be petted, because the reset could then come too late.
+func (m *Machine) Starves(now time.Time) bool { return !m.petUntil.IsZero() && now.After(m.petUntil) }
+
+// Pet notes a pet. It returns the latest reset that the pet may lead to, because the daemon may be frozen before it gets to the
+// device; zero: any.
+func (m *Machine) Pet(now time.Time) (resetBy time.Time) {
+	m.petted = now
+	if m.petUntil.IsZero() {
+		return time.Time{}
+	}
+	return m.petUntil.Add(m.device.Timeout)
+}
+
+// Deadline returns when something has to be done with the device; zero: not before the limit changes.
+func (m *Machine) Deadline(now time.Time) time.Time {
+	switch {
+	case !m.IsOpen():
+		return m.retryAt
+	case m.Starves(now):
+		return time.Time{} // the pet stays overdue, and a timer for it would spin
+	}
+	return m.PetDue()
+}

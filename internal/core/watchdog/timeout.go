@@ -1,0 +1,86 @@
+package watchdog
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/witness"
+)
+
+// Cluster is what the other nodes count on.
+type Cluster struct {
+	Permits bool // the mode has permissions that expire. Otherwise nobody relies on a deadline
+	Timing  witness.Timing
+}
+
+// Guards describes the services of a claim that run only on its holder.
+type Guards struct {
+	Exist bool
+	Limit time.Duration // the longest time that they take to stop
+}
+
+// Timeouts is the timeout that the device should get, and the longest one that is safe.
+type Timeouts struct {
+	Want time.Duration // in whole seconds, as devices count
+	Most time.Duration // 0: any is safe
+}
+
+// relaxed is the timeout if nothing requires a shorter one. It is long enough that a busy machine is not reset.
+const relaxed = 10 * time.Second
+
+// Timeouts returns those for a node, given the guards of each of its claims.
+func (c Cluster) Timeouts(claims []Guards) Timeouts {
+	t := Timeouts{Want: relaxed}
+	if !c.Permits {
+		return t
+	}
+	silentAfter := c.Timing.Hold + c.Timing.Late
+	for _, guards := range claims {
+		if !guards.Exist {
+			// The gate silences everything. The reset only brings the machine back, so it waits until the VIP is lost anyway.
+			t.Want = min(t.Want, silentAfter.Truncate(time.Second)+2*time.Second)
+			continue
+		}
+		safe := silentAfter + guards.Limit - c.Timing.Renew // R + X + G - P. It is positive, because R is longer than P
+		if t.Most == 0 || safe < t.Most {
+			t.Most = safe
+		}
+	}
+	if t.Most > 0 {
+		t.Want = min(t.Want, t.Most.Truncate(time.Second))
+		t.Want = max(t.Want, time.Second) // no device takes less. Machine.Trouble says so if that is too long
+	}
+	return t
+}
+
+// Claim is what of a claim is on this machine.
+type Claim struct {
+	Held       bool          // its addresses are on, or are being added
+	MayRun     bool          // its guarded services are not shown to be stopped
+	GuardLimit time.Duration // the longest time that they take to stop
+	Permitted  time.Time     // the end of its last permission
+	Released   time.Time     // if it is not held: since when
+	Grace      time.Time     // until when an orderly stop of the services may go on; zero: none is under way
+}
+
+// ResetBy returns by when the machine has to be reset if the claim stays as it is; zero: never. timeout is that of the device.
+func (c Cluster) ResetBy(claim Claim, timeout time.Duration) time.Time {
+	switch {
+	case claim.MayRun && c.Permits:
+		// The next holder starts its services soon after this. With a later reset they would run on two nodes.
+		return later(claim.Permitted, claim.Grace).Add(claim.GuardLimit + c.Timing.Late)
+	case claim.MayRun && !claim.Held:
+		// No other node waits for these services. But if they cannot be stopped, the reset stops them.
+		return later(claim.Released, claim.Grace).Add(claim.GuardLimit + timeout/2)
+	case claim.Held && c.Permits:
+		// The gate silences the addresses, so there is no hurry. A node that holds without permission is stuck, and gets no more pets.
+		return claim.Permitted.Add(timeout)
+	}
+	return time.Time{}
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

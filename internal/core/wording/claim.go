@@ -1,0 +1,167 @@
+package wording
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// Stage is how far a claim is on its way to this node, or from it.
+type Stage uint8
+
+// The stages.
+const (
+	Idle      Stage = iota
+	Storing         // its token is being stored
+	Holding         // its addresses are on, or are being added
+	Leaving         // its addresses and services are being removed
+	Releasing       // the witness has to confirm the release
+)
+
+// Claim is how a claim stands on a node. The status explains it from this value alone.
+type Claim struct {
+	Name       string
+	Mode       arbiter.Mode
+	Stage      Stage
+	Guarded    bool
+	State      vrrp.State    // of its instances together
+	AllBackup  bool          // each of them is BACKUP
+	MasterDown time.Duration // the longest master-down interval
+	Wanted     bool          // this node would like to take it
+	Verdict    arbiter.Verdict
+	Barred     arbiter.Reason // why this node may not hold it, whatever the others say
+	ThirdVoter string         // the name of the store that votes beside the nodes; empty: there is none
+
+	Master    *Master    // nil: no adverts arrive
+	Postponed *Postponed // nil: no failback is
+	Fenced    *Fenced    // nil: this node is not
+	CutOff    *CutOff    // nil: somebody could give this node permission, or permission would not help
+
+	Restraint  Phrase // why this node leaves it to a holder of lower priority; zero: it does not
+	HandedOver bool   // an operator has chosen that holder
+}
+
+// Master is the sender of the adverts that a backup hears.
+type Master struct {
+	Name      string
+	Priority  uint8
+	NoPreempt bool // only nopreempt keeps this node from taking over
+}
+
+// Postponed is a failback that has to wait.
+type Postponed struct{ Why Phrase }
+
+// Fenced is a fencing that has not been cleared.
+type Fenced struct{ WaitsFor string }
+
+// Why says why this node holds the claim, or does not.
+func (c Claim) Why() string {
+	// The arbiter knows only that such a node does not want the claim. The operator asks why not.
+	abstains := c.Verdict.Do == arbiter.Refuse && c.Barred.Code == ""
+	switch {
+	case abstains && !c.Restraint.IsZero():
+		return c.Restraint.String()
+	case abstains && c.Stage == Idle && !c.Wanted:
+		return c.whyBackup()
+	case c.Verdict.Do == arbiter.Handover && c.Postponed != nil:
+		return c.nextChange().Text
+	}
+	return c.Verdict.Why
+}
+
+// whyBackup says why VRRP leaves this node a backup. It has no age in it, so that the status can fold claims with the same reason.
+func (c Claim) whyBackup() string {
+	if c.Master == nil {
+		return "this node waits for adverts until its master down timer expires"
+	}
+	why := fmt.Sprintf("%s is MASTER, and sends adverts with priority %d", c.Master.Name, c.Master.Priority)
+	if c.Master.NoPreempt {
+		return why + ". This node has the higher priority, but it has nopreempt"
+	}
+	return why
+}
+
+// Needs says what has to happen before the verdict changes, and which command does it.
+func (c Claim) Needs() arbiter.Reason {
+	if c.CutOff != nil {
+		return arbiter.Because(arbiter.ReasonManual, c.rescue(*c.CutOff))
+	}
+	return c.nextChange()
+}
+
+// nextChange says what would change the verdict without a forced takeover.
+func (c Claim) nextChange() arbiter.Reason {
+	switch {
+	case c.Stage != Idle:
+		return arbiter.Because(arbiter.ReasonOther, c.endOfStage())
+	case c.Fenced != nil: // it bars the node too, but has a command of its own
+		const format = "this node waits for %s. `solovip fence clear %s` clears the fencing at once"
+		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf(format, c.Fenced.WaitsFor, shellword.Quote(c.Name)))
+	case c.Barred.Code != "":
+		why := c.Barred // the status chooses its remedy by the code and the subject
+		why.Text = "a change: this node takes no VIP while " + why.Text
+		return why
+	case c.Verdict.Do == arbiter.Refuse:
+		return c.endOfRefusal()
+	}
+	return arbiter.Because(arbiter.ReasonOther, c.nextStepOfTake())
+}
+
+// endOfStage says what ends a stage other than Idle.
+func (c Claim) endOfStage() string {
+	switch {
+	case c.Stage == Storing:
+		return "this node has to store its fencing token, and then takes the VIP"
+	case c.Stage == Leaving && c.Guarded:
+		return "the addresses have to be removed here, and the guarded services have to stop"
+	case c.Stage == Leaving:
+		return "the addresses have to be removed here"
+	case c.Stage == Releasing:
+		return "the witness has to confirm that this node has released the VIP"
+	case c.Mode.Permits():
+		return "this node releases the VIP if its permission expires, if another holder has a higher fencing token, " +
+			"or on an operator's command"
+	case c.Mode.ByEvidence():
+		return "this node releases the VIP if another holder has a higher fencing token or priority, or on an operator's command"
+	}
+	return "this node releases the VIP if an advert of a higher priority arrives, or on an operator's command"
+}
+
+// nextStepOfTake says what a node waits for that wants the claim, and is not refused.
+func (c Claim) nextStepOfTake() string {
+	switch v := c.Verdict; {
+	case v.Do == arbiter.Obtain:
+		return "the " + cmp.Or(c.ThirdVoter, "witness") + " or enough nodes have to give permission"
+	case v.Do == arbiter.Handover && c.Postponed != nil:
+		return "the failback is postponed: " + c.Postponed.Why.String()
+	case v.Do == arbiter.Handover:
+		return v.Peer + " has to hand it over, and is being asked"
+	case v.Do == arbiter.Consult:
+		return "the other nodes have to answer, or to stay unreachable until they count as down"
+	case v.Do == arbiter.Shoot:
+		return "a fence agent has to verify that " + v.Peer + " is switched off, or it has to be reachable again"
+	}
+	return "nothing: it is being taken"
+}
+
+// endOfRefusal says what would let a node take the claim that is neither fenced nor barred.
+func (c Claim) endOfRefusal() arbiter.Reason {
+	var text string
+	switch {
+	case !c.AllBackup:
+		text = "the instances have to be BACKUP: " + c.State.String()
+	case !c.Restraint.IsZero() && !c.HandedOver: // after an operator's handover nothing is broken
+		text = "a repair: " + c.Restraint.String()
+	case c.Verdict.Peer != "":
+		text = c.Verdict.Peer + " has to hand it over, or to be unreachable until its permission expires"
+	case c.Verdict.Manual: // the verdict names the command
+		return c.Verdict.Reason()
+	default:
+		text = "the holder's adverts have to be missing for " + c.MasterDown.String() + ", or it has to hand over"
+	}
+	return arbiter.Because(arbiter.ReasonOther, text)
+}

@@ -1,0 +1,57 @@
+package wording
+
+// Services with roles.
+//
+//nolint:gochecknoglobals // a table
+var (
+	TwoPrimaries     = with2[string, string]("two-primaries", "%s is a primary here and on %s: stop the one with the older data")
+	PrimaryElsewhere = with2[string, string]("primary-elsewhere", "this node leaves %s to its primary on %s")
+	ServerNotUp      = with1[string]("server-not-up", "%s does not run here")
+	HeadStart        = with2[string, string]("head-start",
+		"%s was the last node to run guard %s, so after a start it gets the first chance to take the VIP")
+	RoleUnknown           = with1[string]("role-unknown", "the role of %s on this node is not known yet")
+	PrimaryMayBeElsewhere = with3[string, string, string]("primary-may-be-elsewhere",
+		"%s may have the primary of %s: give it this guard, and run solovip there. Only if %[1]s is off, "+
+			"run `solovip guard clear %[2]s` on %[3]s")
+	NoPrimaryYet = with1[string]("no-primary-yet",
+		"no node has a primary of %s yet: run `solovip guard clear %[1]s` on the one with the newest data")
+)
+
+// The record of who last ran a service.
+//
+//nolint:gochecknoglobals // a table
+var (
+	OwnRunForgotten    = with1[string]("own-run-forgotten", "this node last ran %s, but its state directory does not know of that")
+	RanAfterThisNode   = with2[string, string]("ran-after-this-node", "%s has run %s after this node")
+	RanWithoutThisNode = with2[string, string]("ran-without-this-node", "%s has run %s without this node")
+	OutUntilRejoined   = with1[Phrase]("out-until-rejoined", "%s: it does not take over until its rejoin command has succeeded")
+	OutUntilCleared    = with2[Phrase, string]("out-until-cleared", "%s: it does not take over until `solovip guard clear %s`")
+	RejoinRuns         = with1[string]("rejoin-runs", "the rejoin command of %s still runs")
+	GuardNeedsUpgrade  = with2[string, string]("guard-needs-upgrade", "guard %s needs all members upgraded, and %s is not")
+	RecordUnread       = with2[string, string]("record-unread", "%s may have run %s since this node did")
+	StaysOut           = plain("stays-out", "this node stays out: its data may be stale")
+	ExclusionUnsure    = with1[string]("exclusion-unsure", "this node has released %s: the other nodes may not be out")
+	OthersExcluded     = with1[string]("others-excluded", "the other nodes stay out of %s until they are cleared")
+)
+
+// Rejoining, and the commands that change the record.
+//
+//nolint:gochecknoglobals // a table
+var (
+	RejoinFails     = plain("rejoin-fails", "this node has not rejoined yet")
+	Rejoined        = plain("rejoined", "this node has rejoined as a replica")
+	RejoinSucceeded = with1[string]("rejoin-succeeded", "the rejoin command of %s has succeeded")
+	NoGuardStaysOut = with1[string]("no-guard-stays-out", "no guard of %s has roles or stay_out, so no node stays out of it")
+	GuardCleared    = with1[string]("guard-cleared",
+		"this node no longer stays out of %s: it may take over with the data that it has")
+	StartsUnread = with2[string, Phrase]("starts-unread",
+		"starting %s here, although %s. The other nodes stay out until they are cleared")
+	MayPromoteFirst        = with1[string]("may-promote-first", "this node may now promote %s to the first primary")
+	NotOut                 = with1[string]("not-out", "this node does not stay out of %s")
+	OperatorVouchesForData = plain("operator-vouches-for-data", "an operator says that this node has the newest data")
+	LacksStayOut           = with1[string]("lacks-stay-out", "guard %s lacks stay_out, so no node would stay out")
+	ExcludeOnHolder        = with2[string, string]("exclude-on-holder",
+		"%s does not run on this node: give the command on the holder of %s")
+	ExcludingOthers = plain("excluding-others", "marking the data of the other nodes as stale, so that they do not take over")
+	GoesOnAlone     = with1[string]("goes-on-alone", "%s goes on without them")
+)

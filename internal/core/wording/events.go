@@ -1,0 +1,27 @@
+package wording
+
+import (
+	"time"
+)
+
+// The reasons of the events in the history.
+//
+//nolint:gochecknoglobals // a table
+var (
+	MovedWhileOff        = with1[string]("moved-while-off", "solovip was not running on %s when it moved")
+	HolderFroze          = with2[string, time.Duration]("holder-froze", "%s was frozen for %v")
+	ReleasedAfterSilence = with1[string]("released-after-silence", "%s was unreachable, and has then released it")
+	ReleasedCleanly      = with1[string]("released-cleanly", "%s released it cleanly")
+	Preempted            = with3[string, uint8, uint8]("preempted", "preempted: %s has priority %d, this node %d")
+	AdvertsStopped       = with1[string]("adverts-stopped", "adverts of %s stopped arriving")
+	HolderStopped        = with1[string]("holder-stopped", "solovip was stopped on %s")
+	HolderUnreachable    = with1[string]("holder-unreachable", "%s became unreachable")
+	HolderRestarted      = with1[string]("holder-restarted", "solovip was restarted on %s, and has released what its former run held")
+	NoHolderSinceStartOn = with1[string]("no-holder-since-start-on", "no holder has been seen since solovip started on %s")
+	HolderWasUnheard     = with1[string]("holder-was-unheard", "this node could not reach %s")
+	NoHolderSinceStart   = plain("no-holder-since-start", "no holder has been seen since the start")
+	UsesAddress          = with1[string]("uses-address", "it uses %s")
+	MembersOfEpoch       = with2[string, uint64]("members-of-epoch", "%s (epoch %d)")
+	AfterRestart         = with1[string]("after-restart", "after a restart, %s")
+	Restarted            = plain("restarted", "they were restarted")
+)

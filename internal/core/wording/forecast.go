@@ -1,0 +1,56 @@
+package wording
+
+import (
+	"time"
+)
+
+// What would follow from the loss of a member.
+//
+//nolint:gochecknoglobals // a table
+var (
+	NoWitnessToLose      = plain("no-witness-to-lose", "no witness is configured: nothing would change")
+	WouldNotTake         = with2[string, string]("would-not-take", "%s takes no VIP: %s")
+	EvenFromLiveHolder   = with1[Phrase]("even-from-live-holder", "%s, even if the peer lives and holds it: two holders")
+	UnlessStillPermitted = with1[Phrase]("unless-still-permitted", "%s, unless the holder still has permission")
+	PeerIsolationDecides = with1[Phrase]("peer-isolation-decides",
+		"%s; on_isolation of the peer decides whether there are two holders")
+	PeerTakesItToo        = with1[Phrase]("peer-takes-it-too", "%s; a peer that is only cut off takes it too: two holders")
+	NotAMember            = plain("not-a-member", "this node is not a member, and cannot tell: ask a member")
+	NoHolderKnown         = plain("no-holder-known", "no holder of the VIP is known")
+	ButWouldNotServe      = with2[Phrase, string]("but-would-not-serve", "%s, but %s")
+	ReadyOnlyInOtherGroup = plain("ready-only-in-other-group",
+		"no other node is ready for this resource group; a node that has the VIPs in another one would take them")
+	NobodyReady        = plain("nobody-ready", "nobody would hold the VIP: no other node is ready to take it")
+	NobodyWouldHold    = with1[string]("nobody-would-hold", "nobody would hold the VIP: %s")
+	WouldTakeAfterStop = with2[string, string]("would-take-after-stop",
+		"%s takes the VIP when the guarded services have stopped on %s")
+	NobodyReadyAfterStop = with1[string]("nobody-ready-after-stop", "no other node would be ready to take the VIP from %s")
+	ButNoBackup          = with1[Phrase]("but-no-backup", "%s, but nobody could take over from it")
+	WouldFenceHolder     = with1[string]("would-fence-holder",
+		"%s has a fence agent switch the holder off, and takes the VIP when that is verified (on_isolation fence)")
+	WouldTakeThenStart = with3[string, string, time.Duration]("would-take-then-start",
+		"%s takes the VIP after %s, and starts its guarded services %v later")
+	WouldTake    = with2[string, string]("would-take", "%s takes the VIP after %s")
+	WouldRelease = with3[string, time.Duration, string]("would-release", "%s releases the VIP within %v: %s")
+	WouldKeepBy  = with2[string, string]("would-keep-by", "%s keeps the VIP %s")
+	WouldKeep    = with1[string]("would-keep", "%s keeps the VIP")
+	Between      = with2[time.Duration, time.Duration]("between", "%v to %v")
+)
+
+// Why a failover would not work, or this host may not be stopped.
+//
+//nolint:gochecknoglobals // a table
+var (
+	NoHolderOf         = with1[string]("no-holder-of", "no holder of %s is known")
+	OnlyThisNodeServes = with2[string, string]("only-this-node-serves", "only this node could serve %s, because %s")
+	NoOtherWouldServe  = with2[string, string]("no-other-would-serve", "no other node would serve %s, because %s")
+	NobodyServes       = with1[string]("nobody-serves", "no node is known to serve %s")
+	NoBackupKnown      = with1[string]("no-backup-known", "this node holds %s, and knows of no backup")
+	MoveLeaderFirst    = with1[string]("move-leader-first",
+		"this node holds %s: let the program that chooses the leader move it first")
+	HandoverWouldBeSlow = with1[string]("handover-would-be-slow",
+		"the witness or %s has just started, so a handover would take seconds")
+	BackupDoubtful = with2[string, string]("backup-doubtful",
+		"%s. If that is normal on a backup, move the VIP first: solovip handover %s")
+	NoOtherNode = plain("no-other-node", "there is no other node")
+)

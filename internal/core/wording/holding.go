@@ -1,0 +1,79 @@
+package wording
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/readiness"
+)
+
+// Why a node may not hold a claim, and how it knows the holder.
+//
+//nolint:gochecknoglobals // a table
+var (
+	DaemonStops            = plain("daemon-stops", "the daemon is stopping")
+	InStandby              = plain("in-standby", "this node is in standby mode, until `solovip standby off`")
+	InstancesMovedAway     = plain("instances-moved-away", "a reload has moved its instances to other resource groups")
+	ChangedByReload        = plain("changed-by-reload", "a reload has removed or changed it")
+	StateNotStored         = with1[string]("state-not-stored", "this node's state cannot be stored (%s)")
+	InstanceStillReleasing = with1[string]("instance-still-releasing", "another resource group is still releasing %s")
+	PausedHere             = with1[string]("paused-here", "its guarded services are paused here, until `solovip guard resume %s`")
+	KnownByMesh            = with2[arbiter.Path, time.Duration]("known-by-mesh", "mesh, %v, %v ago")
+	KnownByRecord          = with2[string, time.Duration]("known-by-record", "%s, renewed %v ago")
+	KnownByAdvert          = with1[time.Duration]("known-by-advert", "vrrp advert, %v ago")
+)
+
+// Why a backup does not take over.
+//
+//nolint:gochecknoglobals // a table
+var (
+	PreemptionWaits        = plain("preemption-waits", "preemption waits for the master of lower priority")
+	NotTakenWithoutAdverts = plain("not-taken-without-adverts", "adverts are missing, but this node does not take the VIP")
+	NobodyCanPermit        = plain("nobody-can-permit",
+		"no holder is known, and neither the witness nor a majority of the members can give this node permission")
+	FailbackWaits = plain("failback-waits",
+		"leaving the VIP to its holder for now, although this node has the higher priority")
+	AskingForHandover = plain("asking-for-handover", "asking for a handover")
+	KeptByOperator    = with2[string, string]("kept-by-operator",
+		"an operator has moved the VIP, so %s keeps it, although the priority is higher here: "+
+			"`solovip handover %s` on %[1]s gives it back")
+	KeptForFinding = with2[string, readiness.Finding]("kept-for-finding", "%s keeps the VIP, because on this node %v")
+	KeptForLink    = with2[string, string]("kept-for-link",
+		"%s keeps the VIP, because nothing shows that clients reach this node on %s")
+	LinkOf = with1[string]("link-of", "the link of %s")
+)
+
+// Taking a claim.
+//
+//nolint:gochecknoglobals // a table
+var (
+	TokenUsed         = with1[arbiter.Token]("token-used", "fencing token %d has been used meanwhile")
+	TakeFailsOnDisk   = plain("take-fails-on-disk", "cannot take the VIP: the fencing token cannot be stored")
+	TakeCancelled     = plain("take-cancelled", "the takeover was cancelled before this node added the VIP")
+	NowHolding        = plain("now-holding", "holding")
+	AddressesNotAdded = plain("addresses-not-added", "the addresses cannot be added")
+	OtherBecameMaster = plain("other-became-master", "another node has become master meanwhile")
+)
+
+// Handovers and releases.
+//
+//nolint:gochecknoglobals // a table
+var (
+	WouldDependOnHolder = with2[string, string]("would-depend-on-holder",
+		"%s would lose the VIP if %s failed, while %[2]s can keep it alone")
+	ReleasedInVain    = plain("released-in-vain", "the last holder has released the VIP, but this node got no permission")
+	TokenNotStored    = plain("token-not-stored", "the fencing token cannot be stored")
+	PeerServesBetter  = with2[readiness.Finding, string]("peer-serves-better", "%v, and %s would serve better")
+	PriorityNotHigher = with2[uint8, uint8]("priority-not-higher",
+		"the asking node's priority %d is not higher than the holder's %d")
+	NotANode         = with1[string]("not-a-node", "%s cannot hold it")
+	WitnessCatchesUp = plain("witness-catches-up", "the witness has just come back, and is still learning who holds which VIP")
+	LeaseInDoubt     = plain("lease-in-doubt",
+		"this node does not know whether its own lease request has succeeded, so it could not vote for another node")
+	FormerMayStillStop  = plain("former-may-still-stop", "the guarded services of the former holder may still be stopping")
+	AnotherAsksFirst    = with1[string]("another-asks-first", "%s asks for it too, and comes first")
+	HandedToHigher      = with3[string, uint8, uint8]("handed-to-higher", "handed over to %s, whose priority %d is higher than %d")
+	LettingGo           = plain("letting-go", "letting go")
+	ExpiredDuring       = with1[Phrase]("expired-during", "the permission has expired (%s)")
+	AddressesNotRemoved = plain("addresses-not-removed", "the addresses cannot be removed")
+)

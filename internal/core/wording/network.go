@@ -1,0 +1,69 @@
+package wording
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/vrrp"
+)
+
+// Other hosts that answer for a VIP.
+//
+//nolint:gochecknoglobals // a table
+var (
+	TakesDespiteARP   = plain("takes-despite-arp", "this node takes the VIP anyway once it has permission")
+	WaitsWhileARP     = plain("waits-while-arp", "this node does not take the VIP while that host answers for it")
+	WaitsForARPAtMost = with1[time.Duration]("waits-for-arp-at-most",
+		"with nopreempt this node waits until that host stops answering, but %v at most")
+	WaitsForARPOrPeer = with1[string]("waits-for-arp-or-peer",
+		"this node waits until that host stops answering, or %s is reachable")
+	StrangerAnswersARP = plain("stranger-answers-arp", "another host answers for the VIP although no holder is known")
+	ProbeFails         = plain("probe-fails", "cannot ask by ARP or neighbour discovery whether another host uses the VIPs")
+	AddressConflict    = plain("address-conflict", "another host uses the VIP")
+	ConflictIgnored    = with2[string, netip.Addr]("conflict-ignored", "%s has %s too: plain VRRP does nothing about it")
+	ConflictPersists   = with2[string, netip.Addr]("conflict-persists",
+		"%s has %s too: it keeps coming back, so this node sends no more gratuitous ARP against it. If it is a peer, "+
+			"the node with the lower fencing token releases. Any other device has to be found and stopped")
+	ConflictOpposed = with2[string, netip.Addr]("conflict-opposed",
+		"%s has %s too: this node sends gratuitous ARP again. If it is a peer, the node with the lower fencing token releases. "+
+			"Any other device has to be found and stopped")
+)
+
+// Adverts, and the states of VRRP.
+//
+//nolint:gochecknoglobals // a table
+var (
+	AdvertDiscarded = plain("advert-discarded", "advert discarded")
+	DiscardedFrom   = with2[netip.Addr, string]("discarded-from", "from %v: %s")
+	StateChange     = with2[vrrp.State, vrrp.State]("state-change", "%v -> %v")
+	AdvertFrom      = with2[netip.Addr, uint8]("advert-from", "from %v, priority %d")
+	HigherAdvert    = plain("higher-advert",
+		"an advert of a higher priority has arrived; this node does not step down for that alone")
+	AskingPeers = with1[Phrase]("asking-peers", "%s; asking the peers")
+)
+
+// The mesh.
+//
+//nolint:gochecknoglobals // a table
+var (
+	MemberUnreachable = plain("member-unreachable", "member unreachable")
+	MemberReachable   = plain("member-reachable", "member reachable")
+	UnknownClaim      = plain("unknown-claim", "no such instance or sync group here")
+	NotHeldHere       = with1[string]("not-held-here", "this node does not hold it (%s)")
+	UnknownRequest    = with1[arbiter.RequestKind]("unknown-request", "request kind %d is not known to this version")
+	VoterWithoutDisk  = with1[string]("voter-without-disk", "%s (it cannot store its state)")
+)
+
+// The evidence in the status and in the ledger.
+//
+//nolint:gochecknoglobals // a table
+var (
+	LastAdvert       = with1[uint8]("last-advert", "last advert, priority %d")
+	AnswersFor       = with1[string]("answers-for", "answers for %s")
+	ReferenceAnswers = with1[string]("reference-answers", "answers: %s")
+	PeerHolds        = with2[arbiter.Token, uint8]("peer-holds", "holds it, token %d, priority %d")
+	PeerDoesNotHold  = with2[arbiter.Token, uint8]("peer-does-not-hold", "does not hold it, knows token %d, priority %d")
+	PeerUnreachable  = plain("peer-unreachable", "unreachable by every path")
+	PeerUnreported   = plain("peer-unreported", "no report of it yet")
+)

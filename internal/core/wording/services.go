@@ -1,0 +1,52 @@
+package wording
+
+import (
+	"time"
+)
+
+// Starts, stops and failures of guarded services.
+//
+//nolint:gochecknoglobals // a table
+var (
+	StartedUnseen = plain("started-unseen", "the guarded services have started, but solovip would not notice if they crashed")
+	ServiceUnseen = with1[string]("service-unseen",
+		"solovip cannot see the service of %s, which has no process, member unit or status command")
+	ServicesStarted    = plain("services-started", "the guarded services have started")
+	ServicesNotStopped = plain("services-not-stopped", "solovip cannot verify that the guarded services have stopped")
+	ServicesUnknown    = plain("services-unknown", "solovip cannot tell whether the guarded services run")
+	StrayServices      = plain("stray-services", "somebody else has started the guarded services on this node: stopping them")
+	ServiceFailed      = plain("service-failed", "a guarded service has ended by itself, or is not healthy")
+	ServicesNotStarted = plain("services-not-started", "the guarded services cannot be started")
+	EarlyGuardFailed   = with1[string]("early-guard-failed", "a guard that comes before the address has failed (%s)")
+	GivingUp           = plain("giving-up", "giving the VIP up: its guarded services fail here")
+	MayRunElsewhere    = plain("may-run-elsewhere",
+		"this node has the VIP, but does not start its guarded services: they might still be running on another node")
+	PermissionExpired    = plain("permission-expired", "the permission has expired")
+	KillTimeoutOver      = plain("kill-timeout-over", "this node must not hold the VIP any more, and kill_timeout is over")
+	KillingServices      = plain("killing-services", "the guarded services have not stopped yet: killing them")
+	ServicesFailedHere   = with1[string]("services-failed-here", "its guarded services failed on this node (%s)")
+	FailedUntilSteady    = with1[string]("failed-until-steady", "%s; again when they have run for 30s")
+	StopUnverifiable     = with1[string]("stop-unverifiable", "solovip could not verify a stop of its guarded services (%s)")
+	NotShownStopped      = plain("not-shown-stopped", "solovip cannot verify that its guarded services have stopped")
+	AwaitsFormerServices = with2[string, time.Duration]("awaits-former-services",
+		"%s: those of the former holder may still run; they start here in %v at the latest")
+	EndedWhilePaused = plain("ended-while-paused", "ended while paused")
+	AgainWhenSteady  = plain("again-when-steady", "again when they have run for 30s")
+	StaysUnstopped   = with2[string, string]("stays-unstopped", "%s; it stays on this node, because it %s")
+)
+
+// The wait for the services of a former holder.
+//
+//nolint:gochecknoglobals // a table
+var (
+	StartDelayed        = plain("start-delayed", "the start of the guarded services is delayed")
+	TheyStart           = with1[Phrase]("they-start", "they start %s")
+	FormerMember        = plain("former-member", "a former member")
+	StartsAtLatest      = with2[time.Duration, string]("starts-at-latest", "in %v at the latest: %s may still be stopping its copy")
+	AwaitedAreReachable = with2[string, Phrase]("awaited-are-reachable",
+		"this node has %s already, and some of the nodes that it waits for are reachable; its guarded services start %s")
+	StartingWithoutProof = plain("starting-without-proof",
+		"starting the guarded services without proof that they have stopped on the former holder")
+	StartingConfirmed = with2[string, Phrase]("starting-confirmed", "starting the guarded services of %s: %s")
+	NoBan             = plain("no-ban", "it keeps nobody out")
+)

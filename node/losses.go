@@ -1,0 +1,170 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/status"
+)
+
+// This file plays the loss of each member for the status, and picks the phrase for what would follow.
+
+// candidateOf returns one of the candidates as the status shows it.
+func candidateOf(n readiness.Node) status.Candidate {
+	c := status.Candidate{Name: n.Name, Priority: n.Priority, Barred: n.Barred.Text, Follower: n.Follows(), Finding: n.Worst().String()}
+	blocked := n.Blocked
+	if !n.Serves() {
+		blocked = cmp.Or(blocked, arbiter.Because(arbiter.ReasonRehearsal, c.Finding))
+	}
+	if n.Barred.Code == "" {
+		c.Blocked = blocked.Text
+		c.BlockedCode = blocked.Code
+	}
+	return c
+}
+
+// show fills in the part of the status that is about the future. next has the candidates.
+func (f forecast) show(c *status.Claim, next readiness.Ranking) {
+	n := f.n
+	third := slices.Clone(f.n.peers.witnesses)
+	for _, source := range n.keeper.States(f.now) {
+		if !source.Member {
+			third = append(third, source.Name)
+		}
+	}
+	switch {
+	case len(third) == 0:
+		c.WitnessLost = wording.NoWitnessToLose.String()
+	case f.present.Holding:
+		c.WitnessLost = f.ofThisNode(third).String()
+	default:
+		_, follows := f.ofCluster(next, third...)
+		c.WitnessLost = follows.String()
+	}
+	c.PeersLost = f.ofThisNode(n.peers.nodes).String()
+	if len(n.peers.by) == 0 {
+		return
+	}
+	c.LettingGo = f.giver
+	for _, candidate := range next.Nodes {
+		c.Next = append(c.Next, candidateOf(candidate))
+	}
+	nodes := append([]string{n.cfg.Name}, n.peers.nodes...)
+	slices.Sort(nodes)
+	for _, name := range slices.Concat(nodes, third) {
+		holder, follows := f.ofCluster(next, name)
+		c.IfLost = append(c.IfLost, status.Loss{Member: name, Holder: holder, Follows: follows.String()})
+	}
+}
+
+// ofThisNode says what this node would do if those members and sources could not be reached any more.
+func (f forecast) ofThisNode(lost []string) wording.Phrase {
+	self := wording.ThisNode.String()
+	o := f.after(f.n.cfg.Name, f.present.Holding, lost...)
+	mode := f.n.cfg.Mode
+	switch {
+	case !f.present.Holding && o.blocked.Code != "":
+		return wording.WouldNotTake(self, o.blocked.Text)
+	case !f.present.Holding && !o.shoots && !mode.Permits():
+		return wording.EvenFromLiveHolder(f.takes(self, o))
+	case !f.present.Holding && mode.Permits():
+		return wording.UnlessStillPermitted(f.takes(self, o))
+	case !f.present.Holding:
+		return f.takes(self, o)
+	case o.blocked.Code != "" || mode.Permits():
+		return f.keeps(self, o)
+	case mode.ByEvidence():
+		return wording.PeerIsolationDecides(f.keeps(self, o))
+	}
+	return wording.PeerTakesItToo(f.keeps(self, o))
+}
+
+// ofCluster returns who would hold the claim if those members and sources lost power now, and says so in words.
+func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder string, follows wording.Phrase) {
+	holder = cmp.Or(f.holder.name, f.giver)
+	switch {
+	case view{f.n, f.now}.unlisted():
+		return "", wording.NotAMember
+	case holder == "":
+		return "", wording.NoHolderKnown
+	case slices.Contains(lost, holder):
+		taker, o := f.taker(next, lost)
+		switch {
+		case taker != "":
+			if n := next.Of(taker); !n.Serves() {
+				return taker, wording.ButWouldNotServe(f.takes(taker, o), quote.Reason(taker, n.Worst().String()))
+			}
+			return taker, f.takes(taker, o)
+		case o.blocked.Code == "" && f.n.reports.differs():
+			return "", wording.ReadyOnlyInOtherGroup
+		case o.blocked.Code == "":
+			return "", wording.NobodyReady
+		}
+		return "", wording.NobodyWouldHold(o.blocked.Text)
+	case f.giver != "":
+		if to := next.Successor(lost...).Name; to != "" {
+			return to, wording.WouldTakeAfterStop(to, holder)
+		}
+		return "", wording.NobodyReadyAfterStop(holder)
+	}
+	var o outcome
+	if f.holder.by != byAdvert { // else it may run keepalived, which needs no permission
+		o = f.after(holder, true, lost...)
+	}
+	if o.blocked.Code != "" {
+		taker, _ := f.taker(next, lost)
+		return taker, f.keeps(holder, o)
+	}
+	if o.By == f.after(holder, true).By {
+		o.Text = "" // that does not change
+	}
+	if taker, _ := f.taker(next, append(slices.Clip(lost), holder)); taker == "" {
+		return holder, wording.ButNoBackup(f.keeps(holder, o))
+	}
+	return holder, f.keeps(holder, o)
+}
+
+// taker returns the first of the candidates that would take the claim after the loss. If none would, the outcome
+// says what blocks the first.
+func (f forecast) taker(next readiness.Ranking, lost []string) (name string, first outcome) {
+	for _, c := range next.Nodes {
+		willing := c.Takes() || c.LastResort
+		if !willing || slices.Contains(lost, c.Name) {
+			continue
+		}
+		o := f.after(c.Name, false, lost...)
+		if o.blocked.Code == "" {
+			return c.Name, o
+		}
+		first.blocked = cmp.Or(first.blocked, o.blocked)
+	}
+	return "", first
+}
+
+// takes names the outcome of a node that would take the claim.
+func (f forecast) takes(who string, o outcome) wording.Phrase {
+	if o.shoots {
+		return wording.WouldFenceHolder(who)
+	}
+	after := Window(o.After).String()
+	if wait := f.guardsWait(); wait != 0 {
+		return wording.WouldTakeThenStart(who, after, wait.Round(100*time.Millisecond))
+	}
+	return wording.WouldTake(who, after)
+}
+
+// keeps does so for a node that holds it.
+func (f forecast) keeps(who string, o outcome) wording.Phrase {
+	switch {
+	case o.blocked.Code != "":
+		return wording.WouldRelease(who, f.n.cfg.Timing.Hold, o.blocked.Text)
+	case o.Text != "":
+		return wording.WouldKeepBy(who, o.Text)
+	}
+	return wording.WouldKeep(who)
+}

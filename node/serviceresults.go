@@ -1,0 +1,157 @@
+package node
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/internal/core/wording"
+)
+
+// This file handles what the drivers of guarded services report: the end of a start or a stop, and failures.
+
+// observation returns the event in the machine's terms.
+func (ev GuardsDone) observation() service.Observation {
+	o := service.Observation{Unseen: ev.Unseen}
+	if ev.Err != nil {
+		o.Why = ev.Err.Error()
+	}
+	switch good := ev.Err == nil; {
+	case ev.Stray:
+		o.Sign = service.Stray
+	case ev.Doubt && good:
+		o.Sign = service.Clear
+	case ev.Doubt && ev.Promotes:
+		o.Sign = service.Promoting
+	case ev.Doubt && ev.Hangs:
+		o.Sign = service.Mute
+	case ev.Doubt && ev.Unknown:
+		o.Sign = service.Blind
+	case ev.Doubt:
+		o.Sign = service.Doubt
+	case ev.On && good:
+		o.Sign = service.Up
+	case ev.On:
+		o.Sign = service.Broken
+	case good:
+		o.Sign = service.Down
+	default:
+		o.Sign = service.NotDown
+	}
+	return o
+}
+
+// done handles the result of a start or stop, or the end of a service.
+func (s *services) done(now time.Time, ev GuardsDone) {
+	m := s.Of(ev.Always)
+	o := ev.observation()
+	switch {
+	case s.Excuses(now, m, o):
+		m.ObserveInPause(now, o)
+	case ev.Stray && m.Rechecks() && s.c.is(Held): // it ran here before it got its guard
+	case ev.Stray && s.roles.spares(s.c.at(now)):
+	case o.Sign == service.Down || o.Sign == service.NotDown:
+		s.observe(now, ev.Always, o, false)
+		s.stopped(now, ev)
+	default:
+		ofPromotedServer := ev.Always && s.c.cfg.Stateful.Roles && s.Held.MayRun() // its role comes before the address
+		s.observe(now, ev.Always, o, ev.Before || ofPromotedServer)
+	}
+}
+
+// observe passes an observation to the machine, and draws the consequences for the claim. early says that it is about a guard that
+// comes before the address.
+func (s *services) observe(now time.Time, always bool, o service.Observation, early bool) {
+	c := s.c
+	m := s.Of(always)
+	outcome := s.Observe(now, s.rules(), m, o)
+	switch outcome {
+	case service.Started:
+		if o.Unseen != "" {
+			c.n.tell(Warning, c.cfg.Name, wording.StartedUnseen, wording.ServiceUnseen(o.Unseen))
+		} else if !always {
+			c.n.tell(Info, c.cfg.Name, wording.ServicesStarted, wording.Verbatim(strings.Join(c.cfg.Guards, ", ")))
+		}
+	case service.Ended, service.NotStarted:
+		s.tellBroken(m, outcome)
+		if c.serves() {
+			s.failed(now, m, early && c.is(Held) && c.comesEarly())
+		}
+	case service.NotStopped:
+		tellFailure(c.n, c.cfg.Name, wording.ServicesNotStopped, errors.New(o.Why))
+	case service.Lost:
+		tellFailure(c.n, c.cfg.Name, wording.ServicesUnknown, errors.New(o.Why))
+	case service.Abandoned:
+		if c.serves() {
+			s.giveUp(now, m)
+		}
+	case service.FirstStray: // the status has the count of the others
+		c.n.tell(Warning, c.cfg.Name, wording.StrayServices, wording.Phrase{})
+	case service.Unchanged:
+	}
+}
+
+// tellBroken logs a failure. The first one begins an outage, and is never summed up with an earlier one.
+func (s *services) tellBroken(m *service.Machine, outcome service.Outcome) {
+	text := wording.ServiceFailed
+	if outcome == service.NotStarted {
+		text = wording.ServicesNotStarted
+	}
+	if count, why := m.Failures(); count == 1 {
+		s.c.n.tell(Warning, s.c.cfg.Name, text, wording.Verbatim(why))
+	} else {
+		tellFailure(s.c.n, s.c.cfg.Name, text, errors.New(why))
+	}
+}
+
+// stopped notes the result of a stop in a fencing that is under way.
+func (s *services) stopped(now time.Time, ev GuardsDone) {
+	switch {
+	case ev.Always:
+		s.c.n.fencings.step(now, s.c, wording.StepAlwaysStopped, ev.Err)
+	case !s.Held.Partial(): // else some still run
+		s.c.n.fencings.step(now, s.c, wording.StepServicesStopped, ev.Err)
+		if !s.Held.MayRun() && s.c.cfg.Stateful.Roles {
+			s.roles.see(now, arbiter.RoleStandby)
+		}
+	}
+}
+
+// failed leaves the claim to another node if its services have failed too often. A guard that comes before the address (early) is not
+// restarted while clients can reach this host, so its failure always ends the holding.
+func (s *services) failed(now time.Time, m *service.Machine, early bool) {
+	if early {
+		_, why := m.Failures()
+		s.c.backoff.Fail(now, backoff.Failure{Cause: backoff.EarlyGuard, Why: wording.EarlyGuardFailed(why).String()})
+	}
+	if s.shouldGiveUp(now, m, early) {
+		s.giveUp(now, m)
+	}
+}
+
+// shouldGiveUp reports whether the services have used up their restarts, and another node would serve. Without one, an address whose
+// service may come back is better than none.
+func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) bool {
+	tries := s.c.cfg.GuardTries
+	if tries <= 0 {
+		return false // the configuration says never to
+	}
+	failures, _ := m.Failures()
+	usedUp := early || failures >= tries
+	return usedUp && s.c.at(now).others() == backoff.Serving
+}
+
+// giveUp leaves the claim to a node that may run its services better. It bars this node from the claim, so that the settle that follows
+// lets go in an orderly way. In plain VRRP the time does not grow, because it is not known whether there is another node.
+func (s *services) giveUp(now time.Time, m *service.Machine) {
+	s.c.n.tell(Warning, s.c.cfg.Name, wording.GivingUp, wording.Verbatim(m.Why()))
+	next := s.c.at(now).peerRanking().Successor()
+	s.c.backoff.Fail(now, backoff.Failure{
+		Cause: backoff.Service, Why: m.Why(), Everywhere: next.Has(readiness.ServiceFailed), Alone: !s.c.n.cfg.Mode.Consults(),
+	})
+	s.GiveUp()
+}
