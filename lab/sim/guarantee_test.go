@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/lab/sim"
+	"github.com/solovip/solovip/mesh/fresh"
 )
 
 // lasting is a fault that stays. It names the nodes that cannot get permission from the third voter while it does.
@@ -42,10 +44,10 @@ func lastingFaults() []lasting {
 // TestSimGuaranteeOfService plays each pair of lasting faults that leaves a healthy node with the third voter. Clients have to be
 // served from the time that docs/limits.md states, while the faults go on.
 func TestSimGuaranteeOfService(t *testing.T) {
-	lease, quorum, bucket := sim.Plain(arbiter.ModeLease, 2), sim.Plain(arbiter.ModeQuorum, 2), sim.Plain(arbiter.ModeQuorum, 2)
-	bucket.Voter, bucket.Bucket = false, true
+	lease, quorum, pair := sim.Plain(arbiter.ModeLease, 2), sim.Plain(arbiter.ModeQuorum, 2), sim.Plain(arbiter.ModeQuorum, 2)
+	pair.Voter, pair.Bucket = false, true
 	all, seed := lastingFaults(), *first
-	for _, shape := range []sim.Shape{lease, quorum, bucket} {
+	for _, shape := range []sim.Shape{lease, quorum, pair} {
 		var longest time.Duration
 		shape.ClearAfter = 30 * time.Second
 		for _, a := range all {
@@ -74,9 +76,19 @@ func TestSimGuaranteeOfService(t *testing.T) {
 	}
 }
 
+// The last write of a deaf holder may reach the bucket just before the backup's first one. docs/limits.md adds up these terms.
+const (
+	untilSilent     = fresh.Limit + bucket.SilentAfter // the holder's messages count for a while, although it hears nobody
+	yieldToHolder   = 2 * time.Second                  // the backup does not disturb a holder that may be renewing
+	bucketRequests  = 5 * bucket.Slow                  // a read, the refused bid, a read, the bid and the take
+	afterALateWrite = untilSilent + yieldToHolder + bucket.Wait + bucketRequests
+)
+
 // guaranteed is the time that docs/limits.md states.
 func guaranteed(shape sim.Shape, faults string) time.Duration {
 	switch {
+	case shape.Bucket && strings.Contains(faults, "n1 is deaf"):
+		return afterALateWrite
 	case strings.Contains(faults, "deaf"): // its renewals arrive until it lets go, and only then does the wait begin
 		return 8 * time.Second
 	case shape.Bucket:
