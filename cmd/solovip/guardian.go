@@ -1,17 +1,17 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
@@ -244,21 +244,20 @@ func signalNode(dir string, sig syscall.Signal) (worker int, err error) {
 
 // guardianOf returns the parent process of a worker.
 func guardianOf(worker int) (int, error) {
-	cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", worker))
+	process, err := procfs.NewProc(worker)
 	if err != nil {
 		return 0, fmt.Errorf("look at process %d: %w", worker, err)
 	}
-	if !strings.Contains(string(cmdline), "\x00--"+launch.WorkerFlag+"\x00") {
+	args, err := process.CmdLine()
+	if err != nil {
+		return 0, fmt.Errorf("look at process %d: %w", worker, err)
+	}
+	if !slices.Contains(args, "--"+launch.WorkerFlag) {
 		return 0, fmt.Errorf("process %d is not the worker of a node", worker)
 	}
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", worker))
+	stat, err := process.Stat()
 	if err != nil {
 		return 0, fmt.Errorf("look at process %d: %w", worker, err)
 	}
-	// PID (NAME) STATE PPID ...; see proc(5). The name may contain anything.
-	words := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	if len(words) < 2 {
-		return 0, fmt.Errorf("look at process %d: its stat has no parent", worker)
-	}
-	return strconv.Atoi(words[1])
+	return stat.PPID, nil
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
@@ -249,8 +249,7 @@ func isTerminal(r io.Reader) bool {
 	if !ok {
 		return false
 	}
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
+	return term.IsTerminal(int(f.Fd()))
 }
 
 // terminalWidth returns the number of columns to use, and whether w is a terminal.
@@ -259,12 +258,12 @@ func terminalWidth(w io.Writer) (int, bool) {
 	if !ok {
 		return plainWidth, false
 	}
-	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	width, _, err := term.GetSize(int(f.Fd()))
 	if err != nil {
 		return plainWidth, false
 	}
-	if size.Col == 0 { // the terminal does not know its size
+	if width == 0 { // the terminal does not know its size
 		return plainWidth, true
 	}
-	return int(size.Col), true
+	return width, true
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/lab/scenario"
@@ -93,11 +94,14 @@ func pageOut(pid int) error {
 }
 
 // majorFaults returns how often a process has waited for a page from the disk; 0: it has ended.
-func majorFaults(pid int) (faults int) {
-	const field = 9 // after the name: see proc_pid_stat(5)
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if words := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:])); len(words) > field {
-		_, _ = fmt.Sscan(words[field], &faults)
+func majorFaults(pid int) int {
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0
 	}
-	return faults
+	stat, err := process.Stat()
+	if err != nil {
+		return 0
+	}
+	return int(stat.MajFlt)
 }

@@ -10,8 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/syntax"
@@ -184,15 +187,20 @@ func LoadForAnyHost(file string, opt config.Options) (*config.Config, error) {
 
 // keepalivedArgs returns the command line of the keepalived that systemd runs; nil: there is none.
 func keepalivedArgs(ctx context.Context) []string {
-	pid, err := exec.CommandContext(ctx, "systemctl", "show", "--value", "-p", "MainPID", "keepalived.service").Output()
+	out, err := exec.CommandContext(ctx, "systemctl", "show", "--value", "-p", "MainPID", "keepalived.service").Output()
 	if err != nil {
 		return nil
 	}
-	line, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/cmdline")
+	pid, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	if err != nil {
+		return nil
+	}
+	process, err := procfs.NewProc(pid)
 	if err != nil {
 		return nil // the PID is 0
 	}
-	return strings.Split(string(line), "\x00")
+	args, _ := process.CmdLine() // nil if it has just ended
+	return args
 }
 
 // optionValue returns the value of one of keepalived's options; empty: it is not given.

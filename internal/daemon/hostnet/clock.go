@@ -1,12 +1,11 @@
 package hostnet
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"runtime"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/boottime"
@@ -85,6 +84,10 @@ func (c *Clock) dropOverdue() {
 
 // stoppedBySignal reports whether a process is known to be stopped: see proc_pid_stat(5).
 func stoppedBySignal(pid int) bool {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	return err == nil && bytes.HasPrefix(stat[bytes.LastIndexByte(stat, ')')+1:], []byte(" T"))
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return false
+	}
+	stat, err := process.Stat()
+	return err == nil && stat.State == "T"
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/script"
@@ -55,15 +57,13 @@ func (n *Notifier) runHook(ctx context.Context, cfg *config.Config, name string,
 
 // parentID identifies the guardian of this process by its process ID and start time.
 func parentID() ([]byte, error) {
-	pid := os.Getppid()
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	parent, err := procfs.NewProc(os.Getppid())
 	if err != nil {
 		return nil, err
 	}
-	// PID (NAME) STATE ...; field 22 is the start time. The name may contain anything. See proc_pid_stat(5).
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 20 {
-		return nil, fmt.Errorf("process %d: its stat file has no start time", pid)
+	stat, err := parent.Stat()
+	if err != nil {
+		return nil, fmt.Errorf("look at process %d: %w", parent.PID, err)
 	}
-	return fmt.Appendf(nil, "%d %s", pid, fields[19]), nil
+	return fmt.Appendf(nil, "%d %d", parent.PID, stat.Starttime), nil
 }
