@@ -95,6 +95,10 @@ linters:
             - "${base-path}/internal/bucket/*.go"
             - "${base-path}/internal/core/diagnose/*.go"
             - "${base-path}/internal/core/grant/*.go"
+            - "${base-path}/internal/core/membership/*.go"
+            - "${base-path}/internal/core/stopvote/*.go"
+            - "${base-path}/internal/core/tokens/*.go"
+            - "${base-path}/internal/core/trust/*.go"
             - "${base-path}/internal/core/backoff/*.go"
             - "${base-path}/internal/core/quote/*.go"
             - "${base-path}/internal/core/readiness/*.go"
@@ -152,6 +156,10 @@ linters:
             - github.com/solovip/solovip/internal/bucket$
             - github.com/solovip/solovip/internal/core/diagnose$
             - github.com/solovip/solovip/internal/core/grant$
+            - github.com/solovip/solovip/internal/core/membership$
+            - github.com/solovip/solovip/internal/core/stopvote$
+            - github.com/solovip/solovip/internal/core/tokens$
+            - github.com/solovip/solovip/internal/core/trust$
             - github.com/solovip/solovip/internal/core/backoff$
             - github.com/solovip/solovip/internal/core/quote$
             - github.com/solovip/solovip/internal/core/readiness$
@@ -177,7 +185,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # The bans on clocks, chance and logs are the core's.
-      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/diagnose|internal/core/grant|internal/core/backoff|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/core/tracking|internal/core/watchdog|internal/core/wording|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
+      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/diagnose|internal/core/grant|internal/core/membership|internal/core/stopvote|internal/core/tokens|internal/core/trust|internal/core/backoff|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/core/tracking|internal/core/watchdog|internal/core/wording|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
         linters: [forbidigo]
       - path: _test\.go$
         linters: [funlen, gochecknoglobals, noctx]

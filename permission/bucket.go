@@ -12,9 +12,9 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// A pair in mode quorum may have a bucket as its third voter. While the other node promises, the bucket is only looked at. When a
-// promise is overdue, the holder renews by a write. A node that gets no promise takes by a write that follows its own after a whole wait.
-// seat.go has the part of each claim.
+// A pair in mode quorum may have a bucket as its third voter. While the other node votes, the bucket is only looked at. When a
+// vote is overdue, the holder renews by a write. A node that gets no vote takes by a write that follows its own after a whole wait.
+// bucketpermit.go has the part of each claim.
 
 // AskBucket sends an operation to the bucket. Bucket.Done has to be called with the result.
 type AskBucket struct{ Operation bucket.Operation }
@@ -23,11 +23,11 @@ func (AskBucket) action() {}
 
 // Bucket is this node's use of the bucket. A Keeper without one has a nil Bucket, which ignores results.
 type Bucket struct {
-	k     *Keeper
-	name  string // tells this object from others
-	pacer bucket.Pacer
-	trial trial
-	wish  wishes
+	k         *Keeper
+	name      string // tells this object from others
+	pacer     bucket.Pacer
+	storeTest storeTest
+	demand    demand
 
 	answered time.Time
 	took     time.Duration // how long that answer took
@@ -37,8 +37,8 @@ type Bucket struct {
 	slow     struct{ reads, writes int } // how many of each in a row were slow
 	troubled bool                        // the operator was told that it cannot vote
 
-	offers map[string]offer // by claim: what the write under way asks for
-	told   told
+	requests map[string]request // by claim: what the write under way asks for
+	seen     observed
 }
 
 // theBucket is its name as a source of permission.
@@ -49,8 +49,8 @@ type bucketSource struct{ *Bucket }
 
 func (b bucketSource) Begin(claim string) grant.Permit {
 	c := b.k.claims[claim]
-	c.seat = &seat{b: b.Bucket, c: c}
-	return c.seat
+	c.bucket = &bucketPermit{b: b.Bucket, c: c}
+	return c.bucket
 }
 
 func (b bucketSource) Could(_ time.Time, o grant.Outlook) grant.Chance {
@@ -72,23 +72,28 @@ func (b bucketSource) State(time.Time) grant.State {
 
 func (b bucketSource) Show(now time.Time, s *status.Snapshot) {
 	s.Bucket = &status.Bucket{AnsweredMS: status.Age(now, b.answered), Votes: true, Slow: b.Slow()}
-	if err := b.Trouble(); err != nil {
-		s.Bucket.Votes, s.Bucket.Why = false, err.Error()
+	err := b.Trouble()
+	if err != nil {
+		s.Bucket.Votes = false
+		s.Bucket.Why = err.Error()
 	}
 }
 
-// trial is the result of the race at the start, by which a store shows that it keeps conditions.
-type trial struct {
+// storeTest is the result of the race at the start, by which a store shows that it keeps conditions.
+type storeTest struct {
 	passed bool
 	err    error // why it has not passed
-	lies   bool
+	unsafe bool  // it has ignored a condition
 }
 
-// wishes says when a claim last needed the bucket, for each kind of need.
-type wishes struct{ renew, take, bid time.Time }
+// demand says when a claim last needed the bucket, for each kind of need.
+type demand struct{ renew, take, bid time.Time }
 
-// wishFor is how long a wish counts. A claim that needs the bucket says so each wishEvery.
-const wishFor, wishEvery = 400 * time.Millisecond, 200 * time.Millisecond
+// demandFor is how long a demand counts. A claim that needs the bucket says so each demandEvery.
+const (
+	demandFor   = 400 * time.Millisecond
+	demandEvery = 200 * time.Millisecond
+)
 
 // failures counts the errors of one kind of operation in a row.
 type failures struct {
@@ -97,7 +102,9 @@ type failures struct {
 }
 
 func (f *failures) note(err error) {
-	if f.count, f.last = f.count+1, err; err == nil {
+	f.count++
+	f.last = err
+	if err == nil {
 		f.count = 0
 	}
 }
@@ -112,16 +119,24 @@ func (f *failures) lasting() error {
 
 // peer returns the other node; nil: the members are no pair, so the bucket has no vote.
 func (b *Bucket) peer() *other {
-	if k := b.k; len(k.nodes) == 1 && len(k.witnesses) == 0 && k.roll.bar.Code == "" {
-		return k.others[k.nodes[0]]
+	k := b.k
+	// Among more members a node and the bucket are no majority.
+	isPair := len(k.nodes) == 1 && len(k.witnesses) == 0
+	excluded := k.roll.bar.Code != ""
+	if !isPair || excluded {
+		return nil
 	}
-	return nil
+	return k.others[k.nodes[0]]
 }
 
-// together reports whether the other node is heard, and follows the same list of members.
-func (b *Bucket) together(now time.Time) bool {
+// peerInSync reports whether the other node is reachable, and follows the same list of members.
+func (b *Bucket) peerInSync(now time.Time) bool {
 	o := b.peer()
-	return o != nil && !o.leaving && !o.seen.IsZero() && now.Sub(o.seen) <= b.k.fresh && b.k.roll.heard[b.k.nodes[0]].same
+	if o == nil {
+		return false
+	}
+	reachable := !o.leaving && !o.seen.IsZero() && now.Sub(o.seen) <= b.k.fresh
+	return reachable && b.k.agreement.SharesList(b.k.nodes[0])
 }
 
 // pairing returns what the disk has when this pair is known to use the same object.
@@ -134,7 +149,8 @@ func (b *Bucket) pairing() string {
 // restart it could vote there.
 func (b *Bucket) stamp() uint64 {
 	object, _ := b.pacer.Object()
-	if kept := b.k.roll.kept.Bucket; kept != "" && kept != b.pairing() || b.trial.lies {
+	pairedElsewhere := b.k.agreement.OnDisk().Bucket != "" && !b.paired()
+	if pairedElsewhere || b.storeTest.unsafe {
 		return 0
 	}
 	return object.Record.Stamp
@@ -142,44 +158,70 @@ func (b *Bucket) stamp() uint64 {
 
 // pair notes on the disk that both nodes have seen the same record with the present list of members, and forgets any other pairing.
 func (b *Bucket) pair(now time.Time) {
-	roll, is := b.k.roll, b.k.roll.draft.Bucket
-	object, _ := b.pacer.Object()
-	switch {
-	case is == b.pairing():
-		return
-	case is != "":
-		roll.draft.Bucket = ""
-	case b.together(now) && b.stamp() != 0 && b.peer().store == b.stamp() && object.Record.Epoch == roll.kept.Members.Epoch:
-		roll.draft.Bucket = b.pairing()
-	default:
+	agreement := b.k.agreement
+	drafted := agreement.Draft().Bucket
+	if drafted == b.pairing() {
 		return
 	}
-	roll.draft.Revision++
+	if drafted != "" {
+		agreement.SetBucket("")
+		return
+	}
+	// Two nodes with different objects would each get a vote. Equal names prove nothing, but a stamp is unique.
+	sameRecord := b.peerInSync(now) && b.stamp() != 0 && b.peer().store == b.stamp()
+	if sameRecord && b.object().Record.Epoch == b.epoch() {
+		agreement.SetBucket(b.pairing())
+	}
+}
+
+// paired reports whether the disk says that both nodes use this object, with the present list of members.
+func (b *Bucket) paired() bool { return b.k.agreement.OnDisk().Bucket == b.pairing() }
+
+// epoch returns the epoch of the list of members in use.
+func (b *Bucket) epoch() uint64 {
+	return b.k.agreement.OnDisk().Members.Epoch
 }
 
 // The reasons why the bucket has no vote that are no error of the store.
 var (
-	errNoPair     = bucket.Trouble{Why: "the members are not two nodes without a witness", Next: "solovip member list; if that is intended, remove the bucket block and restart solovip"}
-	errUnpaired   = bucket.Trouble{Why: "the two nodes have not seen the same object there yet", Next: "solovip status --watch; if it lasts, start both nodes with the same bucket block"}
-	errChanging   = bucket.Trouble{Why: "a change of the members is under way", Next: "solovip member list"}
-	errSuperseded = bucket.Trouble{Why: "the object shows that the members have changed", Next: "solovip member list, on the other node"}
-	errShared     = bucket.Trouble{Why: "a node of another cluster writes to the same object", Next: "give each pair its own path in the url of its bucket block, and restart solovip"}
-	errUntried    = bucket.Trouble{Why: "solovip has not finished its test of the object store yet", Next: "solovip status --watch: this problem should clear by itself within seconds"}
+	errNoPair = bucket.Trouble{
+		Why:  "the members are not two nodes without a witness",
+		Next: "solovip member list; if that is intended, remove the bucket block and restart solovip",
+	}
+	errUnpaired = bucket.Trouble{
+		Why:  "the two nodes have not seen the same object there yet",
+		Next: "solovip status --watch; if it lasts, start both nodes with the same bucket block",
+	}
+	errChanging = bucket.Trouble{
+		Why:  "a change of the members is under way",
+		Next: "solovip member list",
+	}
+	errSuperseded = bucket.Trouble{
+		Why:  "the object shows that the members have changed",
+		Next: "solovip member list, on the other node",
+	}
+	errShared = bucket.Trouble{
+		Why:  "a node of another cluster writes to the same object",
+		Next: "give each pair its own path in the url of its bucket block, and restart solovip",
+	}
+	errUntried = bucket.Trouble{
+		Why:  "solovip has not finished its test of the object store yet",
+		Next: "solovip status --watch: this problem should clear by itself within seconds",
+	}
 )
 
 // barred returns why no write may permit anything now; nil: one may.
 func (b *Bucket) barred() error {
-	roll := b.k.roll
-	switch object, _ := b.pacer.Object(); {
-	case b.trial.lies:
-		return b.trial.err
+	switch {
+	case b.storeTest.unsafe: // the store could let both nodes win a swap
+		return b.storeTest.err
 	case b.peer() == nil:
 		return errNoPair
-	case roll.changing():
+	case b.k.agreement.Changing(): // a majority of the next list does not ask the bucket
 		return errChanging
-	case object.Record.Epoch > roll.kept.Members.Epoch:
+	case b.object().Record.Epoch > b.epoch(): // the same, for a change that this node has missed
 		return errSuperseded
-	case roll.kept.Bucket != b.pairing():
+	case !b.paired(): // the other node may write to another object
 		return errUnpaired
 	}
 	return nil
@@ -187,16 +229,19 @@ func (b *Bucket) barred() error {
 
 // Trouble returns why this node could not count on the bucket's vote now; nil: it could.
 func (b *Bucket) Trouble() error {
-	if b.trial.lies || b.peer() == nil {
+	if b.storeTest.unsafe || b.peer() == nil {
 		return b.barred()
 	}
-	if r := b.object().Record; r.Epoch == b.k.roll.kept.Members.Epoch && r.Node != "" && r.Node != b.k.set.Name && r.Node != b.k.nodes[0] {
+	r := b.object().Record
+	foreignWriter := r.Node != "" && r.Node != b.k.set.Name && r.Node != b.k.nodes[0]
+	if foreignWriter && r.Epoch == b.epoch() { // in another epoch it may have been a member
 		return errShared
 	}
-	if err := cmp.Or(b.reads.lasting(), b.writes.lasting(), b.trial.err, b.barred()); err != nil {
+	err := cmp.Or(b.reads.lasting(), b.writes.lasting(), b.storeTest.err, b.barred())
+	if err != nil {
 		return err
 	}
-	if !b.trial.passed || b.answered.IsZero() {
+	if !b.storeTest.passed || b.answered.IsZero() {
 		return errUntried
 	}
 	return nil
@@ -211,28 +256,34 @@ func (b *Bucket) Slow() bool { return max(b.slow.reads, b.slow.writes) >= 2 }
 // Answered returns when the store last answered; zero: never.
 func (b *Bucket) Answered() time.Time { return b.answered }
 
-// Tried handles the result of the race. With an error the store has not passed; lies says that it has ignored a condition.
-func (b *Bucket) Tried(err error, lies bool) {
+// Tried handles the result of the race. With an error the store has not passed; unsafe says that it has ignored a condition.
+func (b *Bucket) Tried(err error, unsafe bool) {
 	if b != nil {
-		b.trial = trial{err == nil, err, lies}
+		b.storeTest = storeTest{err == nil, err, unsafe}
 	}
 }
 
 // need returns what this node wants of the bucket now.
 func (b *Bucket) need(now time.Time) (need bucket.Need) {
-	if b.barred() == nil {
-		takes := b.trial.passed && !b.k.roll.Departed(now, 0)
-		need.Renew = now.Sub(b.wish.renew) < wishFor
-		need.Take = takes && now.Sub(b.wish.take) < wishFor
-		need.Bid = takes && now.Sub(b.wish.bid) < wishFor
+	mayVote := b.barred() == nil
+	if mayVote {
+		// An untested store may ignore conditions. And a removed node may hold by votes, which the object does not show.
+		mayTake := b.storeTest.passed && !b.k.agreement.RemovedMayHold(now, 0)
+		need.Renew = now.Sub(b.demand.renew) < demandFor
+		need.Take = mayTake && now.Sub(b.demand.take) < demandFor
+		need.Bid = mayTake && now.Sub(b.demand.bid) < demandFor
 	}
-	if b.together(now) && !b.trial.lies {
-		r, epoch := b.object().Record, b.k.roll.kept.Members.Epoch
-		need.Probe = !r.Whole || r.Epoch != epoch || b.k.roll.kept.Bucket == b.pairing()
-		need.Soon = !r.Whole || r.Epoch != epoch || !need.Probe
+	if b.peerInSync(now) && !b.storeTest.unsafe {
+		r := b.object().Record
+		outdated := !r.Whole || r.Epoch != b.epoch()
+		// Until they are paired the nodes only read a good record, so that both get to see the same stamp.
+		need.Probe = outdated || b.paired()
+		need.Soon = outdated || !need.Probe
 	}
-	if (b.writes.count > 0 || b.slow.writes > 0) && b.barred() == nil { // only a write shows that they work again
-		need.Probe, need.Soon = true, true
+	writesInDoubt := b.writes.count > 0 || b.slow.writes > 0
+	if writesInDoubt && mayVote { // only a write shows that they work again
+		need.Probe = true
+		need.Soon = true
 	}
 	return need
 }
@@ -255,11 +306,13 @@ func (b bucketSource) Update(now time.Time) {
 		return
 	}
 	b.pair(now)
-	switch err := b.Trouble(); {
+	err := b.Trouble()
+	hadTimeToAnswer := now.Sub(b.k.started) >= bucket.ReadEvery
+	switch {
 	case err == nil && b.troubled:
 		b.troubled = false
 		b.k.tell(false, "", "the bucket can vote", "")
-	case err != nil && !b.troubled && now.Sub(b.k.started) >= bucket.ReadEvery:
+	case err != nil && !b.troubled && hadTimeToAnswer:
 		b.troubled = true
 		b.k.tell(true, "", "the bucket cannot vote: both nodes are needed", err.Error())
 	}
@@ -274,13 +327,14 @@ func (b bucketSource) Send(now time.Time) {
 	var write *bucket.Record
 	id := b.k.NewRequest()
 	if step == bucket.Write {
-		write = b.record(now, id, need)
+		write = b.prepareWrite(now, id, need)
 	}
 	b.k.emit(AskBucket{b.pacer.Send(now, id, write)})
 }
 
 func (b bucketSource) Due(now time.Time) time.Time {
-	if _, at := b.pacer.Next(now, b.need(now)); now.Before(at) && !b.k.started.IsZero() {
+	_, at := b.pacer.Next(now, b.need(now))
+	if now.Before(at) && !b.k.started.IsZero() {
 		return at
 	}
 	return time.Time{}
@@ -296,7 +350,7 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	if !expected {
 		return
 	}
-	b.judge(r, out, before)
+	b.countFailures(r, out, before)
 	if r.Err != nil {
 		return
 	}
@@ -304,7 +358,10 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	if out.Write != nil { // a quick read says nothing about writes
 		slow = &b.slow.writes
 	}
-	if b.answered, b.took, *slow = now, now.Sub(out.Sent), *slow+1; b.took <= bucket.Slow {
+	b.answered = now
+	b.took = now.Sub(out.Sent)
+	*slow++
+	if b.took <= bucket.Slow {
 		*slow = 0
 	}
 	switch {
@@ -317,8 +374,8 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	b.k.Runs.count(b.object().Record.Serial)
 }
 
-// judge counts the failures. A swap that was refused has only lost a race if the next read shows another version.
-func (b *Bucket) judge(r bucket.Result, out bucket.Outcome, before bucket.Object) {
+// countFailures counts the failures. A swap that was refused has only lost a race if the next read shows another version.
+func (b *Bucket) countFailures(r bucket.Result, out bucket.Outcome, before bucket.Object) {
 	switch {
 	case r.Conflict:
 		b.refused = true
@@ -329,7 +386,8 @@ func (b *Bucket) judge(r bucket.Result, out bucket.Outcome, before bucket.Object
 		if r.Err != nil || !b.refused {
 			return
 		}
-		if b.refused = false; r.Object.Version == before.Version {
+		b.refused = false
+		if r.Object.Version == before.Version {
 			b.writes.note(errRefused)
 		} else {
 			b.writes.note(nil)
@@ -338,11 +396,15 @@ func (b *Bucket) judge(r bucket.Result, out bucket.Outcome, before bucket.Object
 }
 
 // errRefused is what a proxy looks like that answers writes itself, or reads from its cache.
-var errRefused = bucket.Trouble{Why: "the object store refuses a conditional write with the ETag that it has just returned", Next: "check the store, and any proxy or cache in front of it; then test them with `solovip witness setup`"}
+var errRefused = bucket.Trouble{
+	Why:  "the object store refuses a conditional write with the ETag that it has just returned",
+	Next: "check the store, and any proxy or cache in front of it; then test them with `solovip witness setup`",
+}
 
 // learn notes what a record says that this node has not written just now.
 func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
-	k, r := b.k, o.Record
+	k := b.k
+	r := o.Record
 	if o.Version == "" {
 		k.tell(true, "", "the object in the bucket was deleted: it is written again", "")
 		return
@@ -350,7 +412,8 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	if b.restored(r) {
 		k.tell(true, "", "the object in the bucket is older than one that this node has seen: it counts as deleted", "")
 	}
-	if r.Node == k.set.Name && r.Incarnation == k.disk.start {
+	ownWrite := r.Node == k.set.Name && r.Incarnation == k.incarnation
+	if ownWrite {
 		return // its tokens may be of a take that this node goes on with
 	}
 	for name, c := range r.Claims {
@@ -359,13 +422,16 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 			k.learnLimit(name, fromBucket, time.Duration(min(c.GuardMS, LongestPromise.Milliseconds()))*time.Millisecond)
 		}
 		if c.Held {
-			k.sawHolding(name, c.Token)
+			k.tokens.SawHolder(name, c.Token)
 		}
 	}
 	k.Runs.learn(r.Runs)
-	if b.told.renewed = (time.Time{}); before.Version != "" && r.Purpose == bucket.Holds {
+	b.seen.renewed = time.Time{}
+	// The first record that is read may be of any age. Only a change shows that its writer is alive.
+	seenRenewing := before.Version != "" && r.Purpose == bucket.Holds
+	if seenRenewing {
 		_, since := b.pacer.Object()
-		b.told.renewed = later(since, now.Add(-bucket.WriteEvery/2))
+		b.seen.renewed = later(since, now.Add(-bucket.WriteEvery/2))
 	}
 }
 

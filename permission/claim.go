@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/tokens"
 )
 
 // These are the rules between the sources of permission:
@@ -23,7 +24,7 @@ import (
 type Claim struct {
 	k       *Keeper
 	name    string
-	tokens  *tokens
+	tokens  *tokens.Record
 	permits []grant.Permit // of each source, in their order
 	busy    bool           // this node has the claim, or is taking it
 	has     string         // see Has
@@ -34,17 +35,16 @@ type Claim struct {
 	turn    time.Time // no source is asked before this time; zero: not decided yet
 
 	// Some of the permits by name.
-	lease *lease // nil: this mode has no lease
-	votes *votes // nil: this mode has no promises
-	word  *word
-	seat  *seat // nil: there is no bucket
+	lease  *lease // nil: this mode has no lease
+	votes  *votes // nil: this mode has no promises
+	word   *word
+	bucket *bucketPermit // nil: there is no bucket
 }
 
 // Begin starts to keep the permission for a claim. At first there is none.
 func (k *Keeper) Begin(name string) *Claim {
-	c := &Claim{k: k, name: name}
-	k.claims[name], k.away = c, nil
-	c.tokens = k.tokensOf(name) // not earlier: the limit on the names spares only a claim that is known
+	c := &Claim{k: k, name: name, tokens: k.tokens.Configure(name)}
+	k.claims[name] = c
 	for _, s := range k.sources {
 		c.permits = append(c.permits, s.Begin(name))
 	}
@@ -57,10 +57,9 @@ func (k *Keeper) Begin(name string) *Claim {
 // End forgets a claim that a reload has removed, but keeps its tokens.
 func (k *Keeper) End(name string) {
 	if c := k.claims[name]; c != nil {
-		c.tokens.known = c.Highest()
+		k.tokens.Unconfigure(name)
 		c.Consists(nil)
 		delete(k.claims, name)
-		k.away = nil
 	}
 }
 
@@ -150,8 +149,9 @@ func (c *Claim) Take(now time.Time, w Wish) (arbiter.Token, bool) {
 	if token == 0 {
 		return 0, false
 	}
-	if c.tokens.held = max(c.tokens.held, token); c.seat != nil {
-		c.seat.token = token
+	c.tokens.Hold(token)
+	if c.bucket != nil {
+		c.bucket.token = token
 	}
 	c.use() // not earlier: a claim that is not taken after all would never be released at the witness
 	return token, true
@@ -160,7 +160,8 @@ func (c *Claim) Take(now time.Time, w Wish) (arbiter.Token, bool) {
 // Adopt continues a holding that a previous run has left in place, with its token and the instant until which its
 // promises permit it. They bind for lasts.
 func (c *Claim) Adopt(token arbiter.Token, promised time.Time, lasts time.Duration) {
-	c.tokens.known, c.covered = max(c.tokens.known, token), c.has
+	c.tokens.Adopt(token)
+	c.covered = c.has
 	if c.use(); c.votes != nil {
 		c.votes.ballot.Adopt(promised, lasts)
 		c.k.retimed = c.k.retimed || lasts != c.k.set.Timing.Wait

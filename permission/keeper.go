@@ -8,6 +8,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/membership"
+	"github.com/solovip/solovip/internal/core/stopvote"
+	"github.com/solovip/solovip/internal/core/tokens"
+	"github.com/solovip/solovip/internal/core/trust"
 	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
@@ -39,7 +43,7 @@ type Restored struct {
 	Bind        time.Duration            // how long a promise of a previous run may bind this one at most
 	Left        bool                     // the node stopped while the witness was silent: see leave.go
 	Owed        []Debt                   // with Left: the nodes that may rely on that, besides all present members
-	Parting     arbiter.PartingVote      // with Left: what was left is only this vote, to the node in Owed; see returning.go
+	Parting     arbiter.PartingVote      // with Left: what was left is only this vote, to the node in Owed; see parting.go
 	Trusted     uint64                   // the etcd cluster that was the witness; 0: not known
 	// Held are the leases of the claims that the previous run has left in place for this one.
 	Held map[string]witness.Grant
@@ -53,29 +57,35 @@ type Keeper struct {
 	Runs   *Runs
 	Bucket *Bucket // nil: there is none
 
-	membership
-	absence
+	roster
 	binding
-	tokenBook
 
-	parting   parting
-	returning returning
+	tokens *tokens.Table
+	starts map[string]uint64 // by node: its newest incarnation that the witness has shown
+
+	// The votes that are left at a stop.
+	shutdown stopvote.Shutdown
+	debts    stopvote.Debts
+	disk     stopvote.Disk
+	pair     *stopvote.Pair
+	ownVote  stopvote.OwnVote
 
 	sources []grant.Source // in the order in which they are asked
 	lease   *leases        // one of them; nil: the mode has no lease
 	forcing *forcing       // another one
 
-	set        Settings
-	emit       func(Action)
-	started    time.Time
-	stopBy     time.Time // when stopping: how long to wait for a swap that is in flight
-	quietUntil time.Time // nothing is taken before: a member may still rely on a promise of a previous run
-	fresh      time.Duration
-	request    uint64
-	rehearsal  rehearsal
-	retimed    bool // there may be promises from before a change of the timing
-	claims     map[string]*Claim
-	in         map[string][]*Claim // by address or service: the claims that have it; two while a reload moves it
+	set         Settings
+	emit        func(Action)
+	incarnation uint64
+	started     time.Time
+	stopBy      time.Time // when stopping: how long to wait for a swap that is in flight
+	quietUntil  time.Time // nothing is taken before: a member may still rely on a promise of a previous run
+	fresh       time.Duration
+	request     uint64
+	rehearsal   rehearsal
+	retimed     bool // there may be promises from before a change of the timing
+	claims      map[string]*Claim
+	in          map[string][]*Claim // by address or service: the claims that have it; two while a reload moves it
 }
 
 // other is what the Keeper knows about another node.
@@ -84,23 +94,24 @@ type other struct {
 	leaving bool                  // its latest report said that it is stopping
 	store   uint64                // as Report.Store
 	wait    time.Duration         // how long others have to wait after its last renewal
-	left    time.Time             // when it stopped while the witness was silent; zero: it did not, or is back
-	heardOf time.Time             // with left: when the witness answered for the first time after that
+	vote    stopvote.LastingVote  // which it has left at its stop
 	met     bool                  // it has answered a request of this run
 	claims  []arbiter.ClaimReport // as it last reported them: what they say has been learned
 }
 
 // freshFor is how long a node's report counts as current. Several reports are sent in that time.
-const freshFor = time.Second
+const freshFor = membership.FreshFor
 
 // New returns a Keeper that has no permission for anything. The Keeper calls emit from within its methods.
 func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	k := &Keeper{set: set, emit: emit, fresh: freshFor, request: kept.Incarnation, claims: map[string]*Claim{}, in: map[string][]*Claim{}}
-	k.membership = membership{k: k, others: map[string]*other{}, strangers: map[string]time.Time{}}
-	k.absence = absence{k: k, disk: age{kept.Incarnation, kept.Before, kept.Beat, 0}}
-	k.parting = parting{k: k, last: map[string]said{}}
-	k.binding = binding{k: k, bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0}
-	k.tokenBook = tokenBook{k: k, tokens: map[string]*tokens{}, starts: map[string]uint64{}}
+	k.incarnation = kept.Incarnation
+	k.roster = roster{others: map[string]*other{}, strangers: map[string]time.Time{}}
+	k.binding = binding{bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0}
+	k.tokens = tokens.NewTable(kept.Tokens)
+	k.starts = map[string]uint64{}
+	k.disk = stopvote.NewDisk(kept.Incarnation, kept.Before, kept.Beat)
+	k.pair = stopvote.NewPair(stopvote.Self{Name: set.Name, Run: kept.Incarnation, IsWitness: set.Witness, Votes: k.Needed()})
 	k.forcing = &forcing{k: k}
 	if !k.Needed() {
 		if kept.Enrolled.Members.Mode.Permits() && !kept.untouched(set.Witness) {
@@ -112,19 +123,8 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 		kept.Enrolled = Enrolled{Revision: kept.Enrolled.Revision, Apart: kept.Enrolled.Apart} // as at a first start
 	}
 	k.Runs = newRuns(k, kept.Runs)
-	k.roll = NewRoll(set.Name, set.Members, kept.Enrolled, k.NewRequest, emit)
-	k.enrol()
-	k.returning = returning{k: k, unknown: k.lost && k.Voting()}
-	switch {
-	case kept.Left && kept.Parting.For > 0 && len(kept.Owed) == 1:
-		k.returning.out, k.returning.to, k.returning.unknown = kept.Parting, kept.Owed[0], false
-	case kept.Left:
-		k.owe(kept.Owed)
-	}
-	for claim, token := range kept.Tokens {
-		t := k.tokensOf(claim)
-		t.known, t.stored = token, token
-	}
+	k.beginRoll(set.Members, kept.Enrolled)
+	k.restoreVotes(kept)
 	if !k.Needed() {
 		k.sources = []grant.Source{k.forcing}
 		return k, nil
@@ -150,7 +150,7 @@ func (k *Keeper) sourcesOfMode(kept Restored) (all []grant.Source) {
 		k.Bucket = &Bucket{k: k, name: set.Bucket, pacer: bucket.Pacer{Node: set.Name}}
 		all = append(all, bucketSource{k.Bucket})
 	case set.Mode == arbiter.ModeLease && !set.Witness:
-		k.lease = &leases{k: k, trusted: kept.Trusted, Lease: witness.NewLease(witness.Config{
+		k.lease = &leases{k: k, noted: trust.NewWitness(kept.Trusted), Lease: witness.NewLease(witness.Config{
 			Node: set.Name, Incarnation: kept.Incarnation, Timing: set.Timing, Held: kept.Held, Settled: kept.Settled, Trusted: kept.Trusted, ByMembers: true,
 		})}
 		witness.TellRuns(k.lease.Lease, k.Runs.list)
@@ -168,13 +168,15 @@ func (r Restored) untouched(witness bool) bool {
 
 // untouched reports the same for the running member.
 func (k *Keeper) untouched() bool {
-	now := Restored{Enrolled: k.roll.draft, Bind: k.bind, Tokens: map[string]arbiter.Token{}}
+	now := Restored{Enrolled: Enrolled(k.agreement.Draft()), Bind: k.bind, Tokens: map[string]arbiter.Token{}}
 	if k.promises != nil {
 		now.Bind = max(now.Bind, k.promises.Longest())
 	}
-	for name, t := range k.tokens {
-		if max(t.stored, t.storing, t.spent) > 0 || k.claims[name] != nil && k.claims[name].busy {
-			now.Tokens[name] = t.stored
+	for _, name := range k.tokens.Names() {
+		t := k.tokens.Of(name)
+		busy := k.claims[name] != nil && k.claims[name].busy
+		if t.Used() || busy {
+			now.Tokens[name] = t.Stored()
 		}
 	}
 	return now.untouched(k.set.Witness)
@@ -219,14 +221,14 @@ func (k *Keeper) Start(now time.Time) {
 	if k.lease != nil {
 		k.lease.Limit(now)
 	}
-	k.promises = NewPromises(k.forgotten(now))
+	k.promises = NewPromises(k.inheritVotes(now))
 	if k.lost && k.Voting() {
 		k.promises.lost = now
 	}
 	k.roll.Start(now, max(k.bind, k.set.Timing.Wait))
-	k.returning.start(now)
-	if k.left {
-		k.storeLeft(k.owed) // store the names now: the next list of members may lack one of them
+	k.awaitOwnVote()
+	if k.debts.VoteOut() {
+		k.storeLastingVote(k.debts.Owed()) // store the names now: the next list of members may lack one of them
 	}
 }
 
@@ -253,10 +255,10 @@ func (k *Keeper) Heard(now time.Time, r arbiter.Report, by arbiter.Path) {
 	if k.Needed() { // also from a witness: it may be the only one that knows a newer list
 		k.roll.Hears(now, r, by.Via)
 		k.roll.Heard(now, r.Node, r.Epoch, r.Members, r.Founding)
-		k.parting.heard(now, r)
+		k.pair.NoteReport(now, r, k.starts[r.Node])
 	}
 	delete(k.strangers, r.Node) // it has come here
-	k.roll.together(r.Node)
+	k.agreement.RemoveApart(r.Node)
 	for _, name := range r.Apart {
 		if !slices.Contains(k.dismissed, name) {
 			k.setApart(name) // this node may be cut off from it
@@ -269,10 +271,7 @@ func (k *Keeper) Heard(now time.Time, r arbiter.Report, by arbiter.Path) {
 	if k.Bucket != nil {
 		k.Bucket.pacer.Hear(now, r.Store)
 	}
-	o.left, o.heardOf = time.Time{}, time.Time{}
-	if r.Leaving && r.Left {
-		o.left = now
-	}
+	o.vote = stopvote.LastingVoteIn(now, r)
 }
 
 // learnReport notes the tokens and limits in a report. It reports whether there is nothing more to learn from the same claims: of a
@@ -282,9 +281,9 @@ func (k *Keeper) learnReport(r arbiter.Report) (whole bool) {
 	for _, c := range r.Claims {
 		k.Learn(c.Claim, c.Token)
 		if c.Holds {
-			k.sawHolding(c.Claim, c.Token)
+			k.tokens.SawHolder(c.Claim, c.Token)
 		}
-		whole = whole && k.tokensOf(c.Claim).known >= c.Token
+		whole = whole && k.tokens.Of(c.Claim).Known() >= c.Token
 		if c.GuardLimit != 0 {
 			k.learnLimit(c.Claim, r.Node, c.GuardLimit)
 		}
@@ -298,7 +297,7 @@ func (k *Keeper) HeardDropped(now time.Time, r arbiter.Report) {
 		return
 	}
 	if k.roll.Same(r.Epoch, r.Members) {
-		k.roll.told(r.Node)
+		k.agreement.RemoveDropped(r.Node)
 	} else if mine, _ := k.roll.Members(); r.Epoch > mine.Epoch {
 		k.roll.Heard(now, r.Node, r.Epoch, r.Members, r.Founding)
 	}
@@ -307,7 +306,7 @@ func (k *Keeper) HeardDropped(now time.Time, r arbiter.Report) {
 // Back notes that another node has sent a request, so it has not left.
 func (k *Keeper) Back(name string) {
 	if o := k.others[name]; o != nil {
-		o.left = time.Time{}
+		o.vote = stopvote.LastingVote{}
 	}
 }
 
@@ -329,10 +328,10 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 	}
 	if o := k.others[a.From]; o != nil && !o.seen.IsZero() {
 		o.met = true
-		k.settleWith(a.From, false) // it knows that this node is back
+		k.clearDebt(a.From) // it knows that this node is back
 	}
 	if a.Yes && a.Bind > 0 {
-		k.parting.grantedBy(now, a.From)
+		k.pair.NoteGrant(now, a.From)
 	}
 	if c.votes != nil {
 		c.votes.answered(now, a)
@@ -340,7 +339,7 @@ func (k *Keeper) Answered(now time.Time, a arbiter.Answer) {
 	if a.GuardLimit != 0 {
 		k.learnLimit(a.Claim, "told by "+a.From, a.GuardLimit)
 	}
-	c.tokens.bar = max(c.tokens.bar, a.Token.Bounded(c.Highest()))
+	c.tokens.Reserve(a.Token.Bounded(c.Highest()))
 }
 
 // Settle updates what follows from recent events and from the time that has passed.
@@ -349,11 +348,12 @@ func (k *Keeper) Settle(now time.Time) {
 	for _, s := range k.sources {
 		s.Update(now)
 	}
-	k.settleReturn(now)
-	k.parting.settle(now)
-	k.returning.settle(now)
-	k.settleMembers(now)
-	k.Runs.settle(now)
+	k.updateLastingVotes()
+	k.updateDebts(now)
+	k.updatePair(now)
+	k.updateOwnVote(now)
+	k.updateMembers(now)
+	k.Runs.flush(now)
 }
 
 // Send has the sources send what is due.
@@ -372,7 +372,7 @@ func (k *Keeper) Deadline(now time.Time) (due time.Time) {
 	if k.promises != nil && !k.promises.found {
 		free = k.promises.freeAt()
 	}
-	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free, k.returning.free, k.returning.exitBy} {
+	for _, at := range []time.Time{k.quietUntil, k.stopBy, k.membersDue(now), free, k.ownVote.FreeAt(), k.ownVote.ExitBy()} {
 		if now.Before(at) {
 			due = earliest(due, at)
 		}
@@ -427,7 +427,7 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 	if why := k.membersBar(now, held); why.Code != "" {
 		return why
 	}
-	if why := k.returning.bar(now); why.Code != "" && !held {
+	if why := k.ownVoteBar(now); why.Code != "" && !held {
 		return why
 	}
 	if why := k.separate(); why != "" && !held {

@@ -7,49 +7,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/stopvote"
 	"github.com/solovip/solovip/witness"
 )
 
-// A holder may live by the promises of all other nodes while the witness is silent. If one of these nodes is
-// stopped then, it can no longer renew its promise, and the holder would have to let go although nothing is
-// wrong. So the stopping node leaves an open-ended promise: it writes to disk that it has left, and then tells
-// the others. When it is back, it takes nothing until no other node relies on its absence any more. It knows
-// that of a node that
-//
-//   - has answered a request, and so knows that this node is back, or
-//   - renews at the witness again, and so holds by its lease.
-//
-// Then it also waits until every holding by the old promise must have ended: the others rely on the promise for
-// one Wait after the witness has answered them again, and a holding that began by it ends within another Wait.
-// Until all of that is over, the disk says that this node has left, and names the nodes that may rely on it:
-// this node may be restarted in between, and the others may have been removed from the members.
-
-// quietWaits is how many Waits, by the slowest timing of all nodes, a node that is back takes nothing: two as
-// explained above, and one more for clocks that run at different rates.
-const quietWaits = 3
-
-// absence keeps this node's open-ended promise, and knows those of the others.
-type absence struct {
-	k        *Keeper
-	left     bool   // as Restored.Left, until that is settled
-	owed     []Debt // with left: the nodes that may not know yet that this node is back
-	returned bool   // with left: no node is owed anything any more; left ends after quietUntil
-	storing  int    // StoreLeft actions that are not done yet
-	leaving  leaving
-	disk     age // tells whether the disk lacks something that this node has done
-}
-
-// leaving is how far this node is with its open-ended promise.
-type leaving uint8
-
-const (
-	notLeft     leaving = iota
-	leftStoring         // being written to disk
-	leftStored          // on disk: the last report says so
-	partingNow          // it leaves a parting vote instead, and has not exited yet: see returning.go
-	parted              // that vote is on disk: the last report has it
-	leftPlainly         // without the promise: the witness answers, or the disk failed
-)
+// This file connects the shutdown and the lasting vote of package stopvote (S12) to the Keeper.
 
 // Debt is a node that may rely on this node's absence.
 type Debt struct {
@@ -60,33 +22,41 @@ type Debt struct {
 }
 
 // Leave reports whether this node may exit now. It may not while what it leaves behind is being stored.
-func (a *absence) Leave(now time.Time) bool {
-	if a.leaving == notLeft {
-		a.leaving = leftPlainly
-		if a.lastingVoteHelps(now) {
-			a.leaving = leftStoring
-			// Reports are relayed, so the vote may reach a node that this one does not hear. Every node is owed.
-			a.storeLeft(a.nodesAnd(slices.Concat(a.owed, a.k.returning.debts())))
-		} else if a.k.returning.part(now) {
-			a.leaving = partingNow
-		}
+func (k *Keeper) Leave(now time.Time) bool {
+	if k.shutdown.Phase() == stopvote.Running {
+		k.beginShutdown(now)
 	}
-	if a.leaving == partingNow && !a.k.returning.lingers(now) {
-		if a.leaving = parted; a.storing > 0 {
-			a.leaving = leftPlainly
-		}
+	if k.shutdown.Phase() == stopvote.StoringParting {
+		k.shutdown.FinishParting(now, k.ownVote.ExitBy(), k.awaitsSuccessor())
 	}
-	return a.leaving != leftStoring && a.leaving != partingNow
+	return !k.shutdown.Storing()
 }
 
-// lastingVoteHelps reports whether another node may need an open-ended promise of this one, and is there to get it. A vote that
+// beginShutdown chooses the vote that this node leaves.
+func (k *Keeper) beginShutdown(now time.Time) {
+	if k.lastingVoteHelps(now) {
+		k.shutdown.Begin(stopvote.StoringLasting)
+		// Reports are relayed, so the vote may reach a node that this one does not hear. Every node is owed.
+		k.storeLastingVote(k.allDebts(k.debts.Owed()))
+		return
+	}
+	k.shutdown.Begin(stopvote.LeftNothing)
+	k.leavePartingVote(now)
+}
+
+// running reports whether this node has started, and has not begun its shutdown. Only then may an old vote be erased from the disk:
+// during the shutdown that would erase the new one.
+func (k *Keeper) running() bool {
+	return !k.started.IsZero() && k.shutdown.Phase() == stopvote.Running
+}
+
+// lastingVoteHelps reports whether another node may need a lasting vote of this one, and is there to get it. A vote that
 // nobody gets would only keep this node waiting after its return. Without a vote the disk stays as it is, with the debts of earlier runs.
-func (a *absence) lastingVoteHelps(now time.Time) bool {
-	k := a.k
+func (k *Keeper) lastingVoteHelps(now time.Time) bool {
 	if k.lease == nil {
 		return false
 	}
-	votesNeeded := k.Silent(now) || a.unconfirmed()
+	votesNeeded := k.Silent(now) || k.releaseUnconfirmed()
 	return votesNeeded && slices.ContainsFunc(k.nodes, func(name string) bool { return k.others[name].mayListen(now) })
 }
 
@@ -96,14 +66,14 @@ func (o *other) mayListen(now time.Time) bool {
 	return !o.leaving && now.Sub(o.seen) <= max(freshFor, o.wait)
 }
 
-// LeftForGood reports whether this node has left an open-ended promise, which covers every claim.
-func (a *absence) LeftForGood() bool { return a.leaving == leftStored }
+// LeftForGood reports whether this node has left a lasting vote, which covers every claim.
+func (k *Keeper) LeftForGood() bool { return k.shutdown.Phase() == stopvote.LeftLasting }
 
-// unconfirmed reports whether the witness may have missed a release. Then the next holder may have to live by
+// releaseUnconfirmed reports whether the witness may have missed a release. Then the next holder may have to live by
 // promises after this node has exited.
-func (a *absence) unconfirmed() bool {
-	for name := range a.k.claims {
-		if a.k.lease.Unsettled(name) || a.k.lease.Releasing(name) {
+func (k *Keeper) releaseUnconfirmed() bool {
+	for name := range k.claims {
+		if k.lease.Unsettled(name) || k.lease.Releasing(name) {
 			return true
 		}
 	}
@@ -111,204 +81,204 @@ func (a *absence) unconfirmed() bool {
 }
 
 // LeftStored handles the result of a StoreLeft.
-func (a *absence) LeftStored(err error) {
-	a.storing--
-	switch {
-	case err != nil:
-		a.k.tell(true, "", "cannot store that this node left", err.Error())
-		if a.leaving == leftStoring || a.leaving == partingNow {
-			a.leaving = leftPlainly
-		}
-	case a.leaving == leftStoring && a.storing == 0:
-		a.leaving = leftStored
-	}
-}
-
-// noteAnswers notes when the witness answered for the first time after a node had left.
-func (a *absence) noteAnswers() {
-	if a.k.lease == nil {
+func (k *Keeper) LeftStored(err error) {
+	if err != nil {
+		k.tell(true, "", "cannot store that this node left", err.Error())
+		k.shutdown.WriteFailed()
 		return
 	}
-	at, _ := a.k.lease.Answered()
-	for _, o := range a.k.others {
-		if !o.left.IsZero() && o.heardOf.IsZero() && !at.Before(o.left) {
-			o.heardOf = at
-		}
+	k.shutdown.Written()
+}
+
+// updateLastingVotes tells the votes of other nodes when the witness has answered.
+func (k *Keeper) updateLastingVotes() {
+	if k.lease == nil {
+		return
+	}
+	at, _ := k.lease.Answered()
+	for _, o := range k.others {
+		o.vote.WitnessAnswered(at)
 	}
 }
 
-// PromiseLeft reports whether another node has stopped and its open-ended promise is valid. It is until the witness answers, and for
+// PromiseLeft reports whether another node has stopped and its lasting vote is valid. It is until the witness answers, and for
 // one Wait more, which is how long it may take to get a lease then.
-func (a *absence) PromiseLeft(now time.Time, name string) bool {
-	o := a.k.others[name]
-	if o == nil || o.left.IsZero() || a.k.lease == nil {
-		return false
+func (k *Keeper) PromiseLeft(now time.Time, name string) bool {
+	if k.lease == nil {
+		return false // without a witness nothing would end the vote
 	}
-	return o.heardOf.IsZero() || now.Before(o.heardOf.Add(a.k.set.Timing.Wait))
+	o := k.others[name]
+	return o != nil && o.vote.Counts(now, k.set.Timing.Wait)
 }
 
-// absent returns a node that has stopped and whose open-ended promise or parting vote is valid; empty: there is none.
-func (a *absence) absent(now time.Time) string {
-	for _, name := range a.k.nodes {
-		if a.PromiseLeft(now, name) || a.k.parting.covers(now, name) {
+// leftVote reports whether a member has stopped, and its lasting vote or parting vote is valid.
+func (k *Keeper) leftVote(now time.Time, name string) bool {
+	return k.PromiseLeft(now, name) || k.pair.Covers(now, name, k.terms())
+}
+
+// absent returns a node that has stopped and whose lasting vote or parting vote is valid; empty: there is none.
+func (k *Keeper) absent(now time.Time) string {
+	for _, name := range k.nodes {
+		if k.leftVote(now, name) {
 			return name
 		}
 	}
 	return ""
 }
 
-// owing returns the first node that may still rely on this node's absence; empty: there is none.
-func (a *absence) owing() string {
-	if len(a.owed) == 0 {
+// owing names the first node that may still count this node's lasting vote, for a sentence; empty: there is none.
+func (k *Keeper) owing() string {
+	if !k.debts.Any() {
 		return ""
 	}
-	m := a.owed[0]
-	if o, there := a.k.roll.kept.Members.Member(m.Name); there && o != m.Member {
-		return fmt.Sprintf("the former %s (%v)", m.Name, m.Address)
+	debt := k.debts.Owed()[0]
+	listed, member := k.agreement.OnDisk().Members.Member(debt.Name)
+	replaced := member && listed != debt.Member
+	if replaced {
+		return fmt.Sprintf("the former %s (%v)", debt.Name, debt.Address)
 	}
-	return m.Name
+	return debt.Name
 }
 
-// settleWith notes that the node with this name does not rely on this node's absence any more. If the node in
-// question was removed from the members, another machine may have its name now. Then only the witness can tell:
-// shown says that it has shown the node, and the incarnation must be the same.
-func (a *absence) settleWith(name string, shown bool) {
-	members := a.k.roll.kept.Members.List
-	a.owed = slices.DeleteFunc(a.owed, func(d Debt) bool {
-		same := slices.Contains(members, d.Member) || shown && d.Start != 0 && d.Start == a.k.starts[name]
-		return d.Name == name && same
-	})
-}
+// clearDebt notes that a node has answered this run, and so knows that this node is back.
+func (k *Keeper) clearDebt(name string) { k.debts.Clear(name, k.agreement.OnDisk().Members.List, 0) }
 
-// writeOff stops waiting for the nodes that may rely on this node's absence, because an operator says that they are off.
-// They may have held with tokens that nobody else knows: an open-ended promise stores none. So all claims skip
+// waiveDebts stops waiting for the nodes that may rely on this node's absence, because an operator says that they are off.
+// They may have held with tokens that nobody else knows: a lasting vote stores none. So all claims skip
 // tokens, and a restart must not undo that. The claim named by taken is left out: it skips them when it is taken.
-func (a *absence) writeOff(taken string) {
-	if a.owing() != "" {
-		for _, name := range slices.Sorted(maps.Keys(a.k.claims)) {
-			if c := a.k.claims[name]; name != taken {
-				c.tokens.bar = c.wordToken() - 1 // another node that does the same gets another token
-				c.Store(c.tokens.bar)
-			}
+func (k *Keeper) waiveDebts(taken string) {
+	if !k.debts.Any() {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(k.claims)) {
+		if name != taken {
+			c := k.claims[name]
+			skipped := c.wordToken() - 1 // another node that does the same gets another token
+			c.tokens.Reserve(skipped)
+			c.Store(skipped)
 		}
 	}
-	a.owed = nil
+	k.debts.ClearAll()
 }
 
-// absentStill reports whether another node may rely on an open-ended promise of a previous run, whatever this run says.
-func (a *absence) absentStill(now time.Time) bool {
-	return a.left || now.Before(a.k.quietUntil) || a.k.returning.out.For > 0
+// earlierVoteOut reports whether another node may rely on a vote of a previous run, whatever this run says.
+func (k *Keeper) earlierVoteOut(now time.Time) bool {
+	return k.debts.VoteOut() || now.Before(k.quietUntil) || k.ownVote.Out()
 }
 
 // Awaited reports whether a node that may rely on this node's absence has not been heard yet. This node then
 // has to send it requests until it answers.
-func (a *absence) Awaited() bool { return !a.k.started.IsZero() && a.owing() != "" }
+func (k *Keeper) Awaited() bool { return !k.started.IsZero() && k.debts.Any() }
 
-// settleReturn follows the return of this node after it had left an open-ended promise, and ends the promise.
-func (a *absence) settleReturn(now time.Time) {
-	k := a.k
-	a.noteAnswers()
-	if !a.left || k.started.IsZero() || a.leaving != notLeft {
+// updateDebts moves the lasting vote of a previous run towards its end.
+func (k *Keeper) updateDebts(now time.Time) {
+	if !k.debts.VoteOut() || !k.running() {
 		return
 	}
+	for _, d := range k.debts.Owed() {
+		renewsLease := k.lease != nil && k.lease.Alive(d.Name)
+		if renewsLease { // the witness answers that node, which ends the vote there
+			k.debts.Clear(d.Name, k.agreement.OnDisk().Members.List, k.starts[d.Name])
+		}
+	}
+	step := k.debts.Advance(now, k.quietUntil)
+	switch step {
+	case stopvote.KeepWaiting:
+	case stopvote.BeginQuiet:
+		k.quietUntil = later(k.quietUntil, now.Add(stopvote.QuietWaits*k.slowestWait()))
+	case stopvote.EraseVote:
+		k.storeVote(StoreLeft{})
+	}
+}
+
+// slowestWait returns the longest Wait of any node, by the witness's records and by the reports.
+func (k *Keeper) slowestWait() time.Duration {
 	longest := k.set.Timing.Wait
 	if k.lease != nil {
 		longest = k.lease.LongestWait()
 	}
-	for _, d := range slices.Clone(a.owed) {
-		if k.lease != nil && k.lease.Alive(d.Name) {
-			a.settleWith(d.Name, true)
-		}
-	}
 	for _, o := range k.others {
 		longest = max(longest, o.wait)
 	}
+	return longest
+}
+
+// restoreVotes continues the wait for the vote that the previous run has left.
+func (k *Keeper) restoreVotes(kept Restored) {
+	owed := make([]stopvote.Debt, len(kept.Owed))
+	for i, d := range kept.Owed {
+		owed[i] = stopvote.Debt(d)
+	}
+	// A parting vote goes to one node. Anything else counts as a lasting vote, whose wait is the stricter one.
+	partingOnly := kept.Parting.For > 0 && len(owed) == 1
 	switch {
-	case a.owing() != "":
-	case !a.returned:
-		a.returned = true
-		k.quietUntil = later(k.quietUntil, now.Add(quietWaits*longest))
-	case !now.Before(k.quietUntil): // a restart before this point has to wait again
-		a.left, a.returned = false, false
-		a.storing++
-		k.emit(StoreLeft{})
+	case kept.Left && partingOnly:
+		k.ownVote = stopvote.StoredVote(stopvote.Given{PartingVote: kept.Parting, To: owed[0]})
+	case kept.Left:
+		k.oweAll(owed)
+	case k.lost && k.Voting(): // no witness's records tell a first start from a lost disk, as they do in checkDisk
+		k.ownVote = stopvote.UnknownVote()
 	}
 }
 
-// owe notes that all other nodes, and the given ones, may rely on an open-ended promise of this node.
-func (a *absence) owe(former []Debt) {
-	a.left, a.returned, a.owed = true, false, a.nodesAnd(slices.Concat(former, a.k.returning.debts()))
-	a.k.returning.forget() // whatever ends this wait has ended a parting vote, too
+// oweAll notes that all other nodes, and the given ones, may count a lasting vote of this node.
+func (k *Keeper) oweAll(earlier []stopvote.Debt) {
+	k.debts = stopvote.Owing(k.allDebts(earlier))
+	k.forgetOwnVote() // whatever ends this wait has ended a parting vote, too
 }
 
-// nodesAnd returns the given nodes and all other nodes that are members now.
-func (a *absence) nodesAnd(named []Debt) []Debt {
-	all := slices.Clone(named)
-	for _, m := range a.k.roll.kept.Members.List {
-		if !m.Witness && m.Name != a.k.set.Name && !slices.ContainsFunc(all, func(d Debt) bool { return d.Member == m }) {
-			all = append(all, Debt{m, a.k.starts[m.Name]})
+// allDebts returns the earlier debts, the node that has a parting vote of this one, and all other nodes.
+func (k *Keeper) allDebts(earlier []stopvote.Debt) []stopvote.Debt {
+	if k.ownVote.Out() {
+		earlier = append(slices.Clone(earlier), k.ownVote.Earlier().To)
+	}
+	return stopvote.Merge(earlier, k.otherNodes())
+}
+
+// otherNodes returns the other nodes that are members now, each with its run at the witness.
+func (k *Keeper) otherNodes() (nodes []stopvote.Debt) {
+	members, _ := k.agreement.Members()
+	for _, name := range k.nodes {
+		m, _ := members.Member(name)
+		nodes = append(nodes, stopvote.Debt{Member: m, Start: k.starts[name]})
+	}
+	return nodes
+}
+
+// storeLastingVote writes to disk that this node has left a lasting vote, and who may count it.
+func (k *Keeper) storeLastingVote(owed []stopvote.Debt) {
+	store := StoreLeft{Left: true}
+	for _, d := range owed {
+		store.Owed = append(store.Owed, Debt(d))
+	}
+	k.storeVote(store)
+}
+
+// storeVote emits each StoreLeft, so that the shutdown knows how many are under way.
+func (k *Keeper) storeVote(s StoreLeft) {
+	k.shutdown.BeginWrite()
+	k.emit(s)
+}
+
+// checkDisk assumes a lasting vote if the witness shows that the disk lacks what a previous run has stored.
+func (k *Keeper) checkDisk(o witness.Observation) {
+	own := o.Nodes[k.set.Name].Record
+	loss := k.disk.Observe(own.Incarnation, own.Beat, k.debts.VoteOut())
+	if loss == stopvote.NoLoss {
+		return
+	}
+	k.oweAll(nil)
+	for name, other := range k.others {
+		if other.met {
+			k.clearDebt(name)
 		}
 	}
-	return all
-}
-
-// storeLeft writes to disk that this node has left an open-ended promise, and who may rely on it.
-func (a *absence) storeLeft(owed []Debt) {
-	a.storing++
-	a.k.emit(StoreLeft{Left: true, Owed: slices.Clone(owed)})
-}
-
-// age tells whether this node's disk is new or was put back to an older state: then the witness knows more
-// about the node than its disk does.
-type age struct {
-	start  uint64 // incarnation of this run
-	before uint64 // the last incarnation that the disk knows
-	beat   uint64 // on disk: how many renewals of this node the witness had seen; 0: not known
-	beats  uint64 // how many it has seen now; 0: none of this run
-}
-
-// beatsApart is the number of renewals after which the disk is updated, about every six minutes.
-const beatsApart = 500
-
-// note reports whether the number of renewals has to be written to disk now.
-func (a *age) note() bool {
-	if a.beats == 0 || a.beat != 0 && a.beat <= a.beats && a.beats < a.beat+beatsApart {
-		return false
-	}
-	a.beat = a.beats
-	return true
-}
-
-// lacks reports whether this node did something before this run that its disk does not know. r is the node's
-// record at the witness.
-func (a *age) lacks(r witness.NodeRecord) bool {
-	return r.Incarnation > a.before || a.beat != 0 && r.Beat > a.beat+2*beatsApart
-}
-
-// missStore checks whether this node's disk lacks what a previous run has stored. That run may have left an
-// open-ended promise.
-func (a *absence) missStore(o witness.Observation) {
-	r := o.Nodes[a.k.set.Name].Record
-	if r.Incarnation == a.disk.start {
-		a.disk.beats = r.Beat
-		return
-	}
-	if a.left || a.disk.beats != 0 || !a.disk.lacks(r) { // only the first observation shows what was there before this run
-		return
-	}
+	k.storeLastingVote(k.debts.Owed())
 	text := "the state directory of this node is new, but the witness knows the node"
-	if a.disk.before != 0 {
+	if loss == stopvote.Restored {
 		text = "the state directory of this node was restored from an older copy: the witness has newer records of the node"
 	}
-	a.disk.before, a.disk.beat = max(a.disk.before, r.Incarnation), r.Beat
-	a.owe(nil)
-	for name, other := range a.k.others {
-		if other.met {
-			a.settleWith(name, false)
-		}
-	}
-	a.storeLeft(a.owed)
-	a.k.tell(true, "", text, "another node may still rely on a vote of this node: it takes no VIP until it has reached each of them")
+	k.tell(true, "", text, "another node may still rely on a vote of this node: it takes no VIP until it has reached each of them")
 }
 
 func later(a, b time.Time) time.Time {

@@ -1,13 +1,14 @@
 package permission
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/stopvote"
+	"github.com/solovip/solovip/internal/core/tokens"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -62,26 +63,14 @@ func TestOldDiskOfAKnownNode(t *testing.T) {
 			members.Epoch = 3
 			k := leaseKeeper(t, Restored{Incarnation: 7, Before: c.before, Beat: c.beat, Trusted: 1, Enrolled: Enrolled{Members: members, File: members, Settled: true}}, "n1", "n2")
 			s := newStore(members)
-			s.nodes["n1"] = witness.Versioned[witness.NodeRecord]{Version: 5, Record: witness.NodeRecord{Node: "n1", Incarnation: 3, Beat: 4000 + beatsApart - 1}}
+			s.nodes["n1"] = witness.Versioned[witness.NodeRecord]{
+				Version: 5, Record: witness.NodeRecord{Node: "n1", Incarnation: 3, Beat: 4000 + stopvote.CheckpointEvery - 1},
+			}
 			s.play(k, tableNow, 5*time.Second)
 			if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why, "n2 may still hold by the vote that it left") != c.old {
 				t.Errorf("it is barred by %q", why)
 			}
 		})
-	}
-}
-
-// TestRenewalsAreCountedOnDisk: their number is stored now and then, so that an old copy of the disk can be
-// recognised.
-func TestRenewalsAreCountedOnDisk(t *testing.T) {
-	a, stored := age{start: 7}, []uint64{}
-	for beat := range uint64(3 * beatsApart) {
-		if a.beats = beat; a.note() {
-			stored = append(stored, a.beat)
-		}
-	}
-	if want := []uint64{1, 1 + beatsApart, 1 + 2*beatsApart}; !slices.Equal(stored, want) {
-		t.Errorf("stored at %v, want %v", stored, want)
 	}
 }
 
@@ -92,9 +81,9 @@ func TestRemovedPeerMayCountOnAPromise(t *testing.T) {
 	next := cluster(arbiter.ModeLease, "n1", "n3")
 	next.Epoch = 4
 	k.roll.Learn(next)
-	k.MembersStored(tableNow, k.roll.draft, nil)
+	k.MembersStored(tableNow, Enrolled(k.roll.agreement.Draft()), nil)
 	for _, name := range k.nodes {
-		k.settleWith(name, false)
+		k.clearDebt(name)
 	}
 	if why := k.Bars(tableNow, false); !strings.Contains(why, "n2 may still hold by the vote that it left") {
 		t.Errorf("n2 was removed, and this node is barred by %q", why)
@@ -124,7 +113,7 @@ func TestNodeThatIsOffMayHaveUsedTokens(t *testing.T) {
 			k.Begin("VI_2")
 			k.Start(tableNow)
 			say(k)
-			if c.floor() > 5+wordLeap != left || stored != c.floor() {
+			if c.floor() > 5+tokens.Gap != left || stored != c.floor() {
 				t.Errorf("%s, the node had left: %t: the next token is above %d, and the disk has %d", name, left, c.floor(), stored)
 			}
 		}
@@ -154,7 +143,7 @@ func TestStoppedNodeIsNotOff(t *testing.T) {
 	k := leaseKeeper(t, Restored{Incarnation: 7}, "n1", "n2")
 	for _, leaving := range []bool{false, true} {
 		k.Heard(tableNow, arbiter.Report{Node: "n2", Store: 2, Leaving: leaving}, arbiter.Path{})
-		if k.lease.allSee(tableNow, 2) == leaving {
+		if k.lease.switchFacts(tableNow, 2).Peers[0].Sees(2) == leaving {
 			t.Errorf("n2 sees the new witness, leaving: %t; it is trusted: %t", leaving, !leaving)
 		}
 	}
@@ -373,7 +362,7 @@ func TestPartingVoteEndsWithItsCluster(t *testing.T) {
 		if k.Start(tableNow); c.reset {
 			k.Reset()
 		}
-		if why := k.returning.bar(tableNow.Add(time.Minute)).Text; strings.Contains(why, "solovip take") != c.waits {
+		if why := k.ownVoteBar(tableNow.Add(time.Minute)).Text; strings.Contains(why, "solovip take") != c.waits {
 			t.Errorf("%+v: it is barred by %q", c, why)
 		}
 	}

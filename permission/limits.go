@@ -12,29 +12,7 @@ import (
 
 // learnLimit notes how long guarded services of the claim take to stop at most, according to who.
 func (k *Keeper) learnLimit(claim, who string, limit time.Duration) {
-	t := k.tokensOf(claim)
-	if t.limits == nil {
-		t.limits = map[string]time.Duration{}
-	}
-	t.limits[who] = min(max(limit, 0), LongestPromise)
-}
-
-func (t *tokens) limit() time.Duration {
-	longest := time.Duration(0)
-	for _, limit := range t.limits {
-		longest = max(longest, limit)
-	}
-	return longest
-}
-
-// passedLimit returns the limit to write into the bucket. What was read there is out of date if the other node is heard itself.
-func (t *tokens) passedLimit(heard bool) (longest time.Duration) {
-	for who, limit := range t.limits {
-		if !heard || who != fromBucket {
-			longest = max(longest, limit)
-		}
-	}
-	return longest
+	k.tokens.Of(claim).NoteStopTime(who, min(max(limit, 0), LongestPromise))
 }
 
 // Guards sets how long this node's own guarded services of the claim take to stop at most; 0: it has none.
@@ -47,4 +25,4 @@ func (c *Claim) Guards(limit time.Duration) {
 
 // GuardLimit returns how long guarded services of the claim may take to stop on any node, measured by this
 // node's clock.
-func (c *Claim) GuardLimit() time.Duration { return witness.WaitFor(c.tokens.limit(), 0) }
+func (c *Claim) GuardLimit() time.Duration { return witness.WaitFor(c.tokens.StopTime(), 0) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/tokens"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -50,7 +51,7 @@ func TestWishesAboutMembers(t *testing.T) {
 				r.Hears(tableNow, arbiter.Report{Node: m.Name, Incarnation: 1}, "")
 			}
 			got := ""
-			if next, wanted := r.next(tableNow); wanted {
+			if next, wanted := r.agreement.PlanNext(tableNow); wanted {
 				got = fmt.Sprint(c.agreed.Changes(next))
 			}
 			if got != c.want {
@@ -85,7 +86,7 @@ func TestWordsGiveDifferentTokens(t *testing.T) {
 		c := k.Begin("web")
 		k.Vouch(tableNow, "web")
 		token, ok := c.Take(tableNow, Wish{})
-		if !ok || token < 13+wordLeap || given[token] != "" {
+		if !ok || token < 13+tokens.Gap || given[token] != "" {
 			t.Errorf("%s holds with token %d (%v), and %s as well", name, token, ok, given[token])
 		}
 		given[token] = name
@@ -140,7 +141,7 @@ func TestFileThatTheOthersCameToIsNoTrouble(t *testing.T) {
 	if why := r.Trouble(); !strings.Contains(why, "is not what the members have agreed on") {
 		t.Errorf("the file has the right mode and a member too many, and an operator is told: %q", why)
 	}
-	if next, wanted := r.next(tableNow); wanted {
+	if next, wanted := r.agreement.PlanNext(tableNow); wanted {
 		t.Errorf("a file from before the change of the mode asks for %v", next)
 	}
 }
@@ -393,11 +394,11 @@ func TestEditTakenBack(t *testing.T) {
 	r.Hears(tableNow, arbiter.Report{Node: "n2", Incarnation: 1}, "")
 	r.Hears(tableNow, arbiter.Report{Node: "w1", Incarnation: 1}, "")
 	r.Edited(wrong)
-	if next, wanted := r.next(tableNow); !wanted || next.Same(right) {
+	if next, wanted := r.agreement.PlanNext(tableNow); !wanted || next.Same(right) {
 		t.Fatalf("the edit is no change that is wanted: %v", next)
 	}
 	r.Edited(right)
-	if next, wanted := r.next(tableNow); wanted {
+	if next, wanted := r.agreement.PlanNext(tableNow); wanted {
 		t.Errorf("the file is right again, and wanted is %v", next)
 	}
 }
@@ -415,10 +416,10 @@ func TestCommandIsGivenUp(t *testing.T) {
 	if _, err := k.Change(tableNow, arbiter.Change{Remove: "n3"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, wanted := k.roll.next(tableNow.Add(time.Second)); !wanted {
+	if _, wanted := k.roll.agreement.PlanNext(tableNow.Add(time.Second)); !wanted {
 		t.Error("nothing comes of the command")
 	}
-	if next, wanted := k.roll.next(tableNow.Add(ChangeWithin + time.Second)); wanted {
+	if next, wanted := k.roll.agreement.PlanNext(tableNow.Add(ChangeWithin + time.Second)); wanted {
 		t.Errorf("long after the command has failed, the next list is %v", next)
 	}
 }
@@ -432,12 +433,12 @@ func TestOldFileRemovesNobody(t *testing.T) {
 		r.Hears(tableNow, arbiter.Report{Node: name, Incarnation: 1}, "")
 	}
 	r.Edited(old) // a reload because of something else
-	if next, wanted := r.next(tableNow); wanted || r.Trouble() == "" {
+	if next, wanted := r.agreement.PlanNext(tableNow); wanted || r.Trouble() == "" {
 		t.Errorf("the next list is %v; told: %q", next, r.Trouble())
 	}
 	r.Edited(all)
 	r.Edited(old)
-	if _, wanted := r.next(tableNow); !wanted {
+	if _, wanted := r.agreement.PlanNext(tableNow); !wanted {
 		t.Error("nothing comes of an edit")
 	}
 }
@@ -468,7 +469,7 @@ func TestSlowMemberHasJustStarted(t *testing.T) {
 	}
 	const wait = 15 * time.Second
 	for after, refused := range map[time.Duration]bool{wait - time.Second: true, wait: false} {
-		k.roll.heard = map[string]heard{}
+		k.beginRoll(all, Enrolled{Members: all})
 		for at := time.Duration(0); at <= after; at += time.Second {
 			k.roll.Hears(tableNow.Add(at), arbiter.Report{Node: "n2", Incarnation: 1, Wait: wait}, "")
 		}
@@ -490,14 +491,14 @@ func TestTwoResetsApart(t *testing.T) {
 			}
 		})
 		r.Reset()
-		if len(r.draft.Dropped) != 2 {
-			t.Errorf("%s has dropped %v, want the other node and the witness", name, r.draft.Dropped)
+		if len(r.agreement.Draft().Dropped) != 2 {
+			t.Errorf("%s has dropped %v, want the other node and the witness", name, r.agreement.Draft().Dropped)
 		}
-		r.Stored(tableNow, r.draft, nil)
+		r.Stored(tableNow, Enrolled(r.agreement.Draft()), nil)
 		rolls[name] = r
 	}
 	higher, lower := "n1", "n2"
-	if rolls["n2"].kept.Members.Epoch > rolls["n1"].kept.Members.Epoch {
+	if rolls["n2"].agreement.OnDisk().Members.Epoch > rolls["n1"].agreement.OnDisk().Members.Epoch {
 		higher, lower = lower, higher
 	}
 	m, digest := rolls[higher].Members()
@@ -506,7 +507,7 @@ func TestTwoResetsApart(t *testing.T) {
 		t.Errorf("%s does not ask %s for its list: %v", lower, higher, asked)
 	}
 	rolls[lower].Learn(m)
-	rolls[lower].Stored(tableNow, rolls[lower].draft, nil)
+	rolls[lower].Stored(tableNow, Enrolled(rolls[lower].agreement.Draft()), nil)
 	if why := rolls[lower].Bars(); !strings.Contains(why, "not a member") {
 		t.Errorf("%s may go on: %q", lower, why)
 	}

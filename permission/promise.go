@@ -18,7 +18,7 @@ type Promises struct {
 	free    time.Time     // a promise of a previous run may bind this member until then
 	lost    time.Time     // start of this run, if the disk is new: it does not know how long old promises bind
 	lostFor time.Duration // with lost: how long an old promise may bind at most
-	found   bool          // with lost: lostFor is known, and not assumed. See binding.findLost
+	found   bool          // with lost: lostFor is known, and not assumed. See Keeper.findLost
 	given   map[string]promise
 	owing   map[string]map[string]uint64 // by claim and node: the last request, until the node says that it let go
 	longest time.Duration

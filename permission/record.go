@@ -2,6 +2,9 @@ package permission
 
 import (
 	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/membership"
 )
 
 // Besides the leases the witness keeps the list of members, how long each node outlasts its last renewal, and what a holder has.
@@ -10,64 +13,72 @@ import (
 // node's own Wait. The witness may have lost the records that say so when this node starts again.
 func (l *leases) noteOutlasting(now time.Time) {
 	k := l.k
+	own := k.configured().Wait
 	longest := l.LongestWait()
-	k.roll.Binds(longest)
-	if longest <= k.configured().Wait {
+	k.agreement.ExtendWait(longest)
+	if longest <= own {
 		longest = 0
 	}
-	if longest > k.roll.draft.Outlast || longest < k.roll.draft.Outlast && l.Watched(now) && !now.Before(k.quietUntil) {
-		k.roll.draft.Outlast = longest
-		k.roll.draft.Revision++
-	}
-	// While a write is under way, the disk may have any value that was drafted since the last one.
-	if l.outlast = min(l.outlast, k.roll.draft.Outlast); k.roll.kept.Revision == k.roll.draft.Revision {
-		l.outlast = k.roll.kept.Outlast
-	}
-	l.Outlasts(max(l.outlast, k.configured().Wait))
+	// Right after a start the records may lack a slow node that still holds.
+	mayShrink := l.Watched(now) && !now.Before(k.quietUntil)
+	stored := k.agreement.NoteOutlast(longest, mayShrink)
+	l.Outlasts(max(stored, own))
 }
 
-// settleRecord compares this node's list with the one at the witness.
-func (l *leases) settleRecord(now time.Time) {
+// reconcileMembers compares this node's list with the one at the witness.
+func (l *leases) reconcileMembers(now time.Time) {
 	k := l.k
-	theirs, version, known := l.Members()
-	mine, _ := k.roll.Members()
+	recorded, version, known := l.Members()
+	if !known {
+		return
+	}
+	sync, list := k.agreement.CompareWithWitness(recorded, version != 0)
+	switch sync {
+	case membership.Abstain:
+	case membership.Found:
+		if k.mayFound(now) {
+			l.Agree(now, list)
+		}
+	case membership.Repair:
+		l.Agree(now, list)
+	case membership.Adopt:
+		k.agreement.Learn(list)
+	case membership.Mute:
+		l.Mute()
+	case membership.Proceed:
+		l.acknowledge(now, list, version)
+		l.proposeNext(now)
+	}
+}
+
+// acknowledge makes this node write by the list, and say at the witness that it refuses everyone who uses an older one.
+func (l *leases) acknowledge(now time.Time, list arbiter.Members, version int64) {
+	epoch := list.Epoch
+	if l.k.earlierVoteOut(now) {
+		epoch = 0 // a node with an older list may hold by that vote without asking, and a new member would take its claims
+	}
+	_, member := list.Member(l.k.set.Name)
+	l.GoBy(now, epoch, version, member)
+}
+
+// proposeNext writes the next change of the members that an operator wants.
+func (l *leases) proposeNext(now time.Time) {
+	k := l.k
+	next, wanted := k.agreement.PlanNext(now)
 	switch {
-	case !known || k.roll.mode != mine.Mode:
-	case version == 0 && mine.Epoch == 0 && !k.mayFound(now):
-	case version == 0:
-		mine.Epoch = max(1, mine.Epoch) // the first node of a cluster, or of a witness that has lost its data
-		l.Agree(now, mine)
-	case theirs.Epoch > mine.Epoch:
-		k.roll.Learn(theirs)
-	case theirs.Epoch < mine.Epoch: // the witness was restored from an older backup
-		l.Agree(now, mine)
-	case !theirs.Same(mine): // written by a node without a list, at a witness that had lost its data
-		mine.Epoch++
-		l.Agree(now, mine)
-	case k.roll.Replaced():
-		l.Mute() // the records with this node's name belong to another machine
-	default:
-		epoch := mine.Epoch
-		if k.absentStill(now) {
-			epoch = 0 // a node may rely on this one's absence, and is not refused yet
-		}
-		_, member := mine.Member(k.set.Name)
-		l.GoBy(now, epoch, version, member)
-		next, wanted := k.roll.next(now)
-		switch {
-		case !wanted:
-			l.Retract() // the command that wanted it has failed
-		case wanted && k.counts(now):
-			l.Agree(now, next)
-		case wanted:
-			k.roll.waits = k.uncounted().Text
-		}
+	case !wanted:
+		l.Retract() // the command that wanted it has failed
+	case k.counts(now):
+		l.Agree(now, next)
+	default: // the next list would forget the nodes that may still hold by the previous one
+		k.agreement.Postpone(k.agreement.TransitionDelay(k.transition(now)))
 	}
 }
 
 // use notes that this node has the claim, or is taking it.
 func (c *Claim) use() {
-	if c.busy = true; c.k.lease != nil {
+	c.busy = true
+	if c.k.lease != nil {
 		c.k.lease.Use(c.name)
 	}
 }

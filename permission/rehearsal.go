@@ -11,7 +11,7 @@ import (
 type rehearsal struct {
 	id      uint64
 	asked   time.Time
-	waiting []string      // the voters that were heard then, and have not answered in time
+	waiting []string      // the voters that were reachable then, and have not answered in time
 	took    time.Duration // how long the slowest answer in time took
 }
 
@@ -21,13 +21,14 @@ func (k *Keeper) Rehearse(now time.Time) (late string) {
 		return ""
 	}
 	names, _ := k.voters()
-	heard := func(name string) bool { _, is := k.roll.HeardSince(now, name); return is }
-	if i := slices.IndexFunc(k.rehearsal.waiting, heard); i >= 0 {
+	reachable := func(name string) bool { return k.agreement.Reachable(now, name) }
+	i := slices.IndexFunc(k.rehearsal.waiting, reachable) // an unreachable voter is reported as that
+	if i >= 0 {
 		late = k.rehearsal.waiting[i]
 	}
 	k.rehearsal = rehearsal{id: k.NewRequest(), asked: now, took: k.rehearsal.took}
 	for _, name := range names {
-		if heard(name) {
+		if reachable(name) {
 			k.rehearsal.waiting = append(k.rehearsal.waiting, name)
 			k.emit(Ask{arbiter.Request{ID: k.rehearsal.id, Kind: arbiter.RequestHolds, To: name, Claim: arbiter.AboutRehearsal}})
 		}
@@ -38,10 +39,13 @@ func (k *Keeper) Rehearse(now time.Time) (late string) {
 // answered notes an answer, but no further copy of it. A take waits for at most half of the hold time: see votes.overdue.
 func (r *rehearsal) answered(now time.Time, a arbiter.Answer, hold time.Duration) {
 	i := slices.Index(r.waiting, a.From)
-	if a.ID != r.id || i < 0 || now.Sub(r.asked) > hold/2 {
+	awaited := a.ID == r.id && i >= 0
+	inTime := now.Sub(r.asked) <= hold/2
+	if !awaited || !inTime {
 		return
 	}
-	if r.waiting = slices.Delete(r.waiting, i, i+1); len(r.waiting) == 0 {
+	r.waiting = slices.Delete(r.waiting, i, i+1)
+	if len(r.waiting) == 0 {
 		r.took = now.Sub(r.asked)
 	}
 }

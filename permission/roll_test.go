@@ -58,7 +58,7 @@ func TestRollFollowsTheFile(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := NewRoll("n1", c.now, Enrolled{Members: c.members, File: c.file, Settled: true}, func() uint64 { return 1 }, func(Action) {})
-			if got := fmt.Sprint(r.edits); got != c.edits {
+			if got := fmt.Sprint(r.agreement.Wanted()); got != c.edits {
 				t.Errorf("wanted changes %s, want %s", got, c.edits)
 			}
 			for _, s := range [][2]string{{r.Bars(), c.bars}, {r.Trouble(), c.trouble}} {
@@ -78,22 +78,22 @@ func TestWishTakenBackTooLate(t *testing.T) {
 	r := NewRoll("n1", old, Enrolled{Members: old, File: old, Settled: true}, func() uint64 { return 1 }, func(Action) {})
 	learn := func(m arbiter.Members) {
 		r.Learn(m)
-		r.Stored(tableNow, r.draft, nil)
+		r.Stored(tableNow, Enrolled(r.agreement.Draft()), nil)
 	}
 	r.Edited(edited)
-	asked, _ := r.next(tableNow)
+	asked, _ := r.agreement.PlanNext(tableNow)
 	r.Edited(old)
-	if m, wanted := r.next(tableNow); wanted {
+	if m, wanted := r.agreement.PlanNext(tableNow); wanted {
 		t.Errorf("it still asks for %v", m)
 	}
 	learn(asked)
-	undone, wanted := r.next(tableNow)
+	undone, wanted := r.agreement.PlanNext(tableNow)
 	if !wanted || !undone.Same(old) {
 		t.Fatalf("it asks for %v, want the list in the file", undone)
 	}
 	learn(undone)
-	if m, wanted := r.next(tableNow); wanted || len(r.edits) > 0 {
-		t.Errorf("in the end it asks for %v, and wants %v", m, r.edits)
+	if m, wanted := r.agreement.PlanNext(tableNow); wanted || len(r.agreement.Wanted()) > 0 {
+		t.Errorf("in the end it asks for %v, and wants %v", m, r.agreement.Wanted())
 	}
 }
 
@@ -226,7 +226,7 @@ func (w *accordWorld) work(m *accordMember) {
 	if o := w.members[w.rand.IntN(len(w.members))]; o.roll != nil && o != m {
 		list, digest := o.roll.Members()
 		m.roll.Hears(w.now, arbiter.Report{Node: o.name, Incarnation: uint64(o.life) + 1}, "")
-		m.roll.Heard(w.now, o.name, list.Epoch, digest, o.roll.kept.Founding)
+		m.roll.Heard(w.now, o.name, list.Epoch, digest, o.roll.agreement.OnDisk().Founding)
 	}
 }
 
@@ -279,7 +279,7 @@ func TestImpossibleEditIsTold(t *testing.T) {
 	edited := cluster(arbiter.ModeLease, "n1", "n2", "n3")
 	edited.List[2].Name = "n4"
 	r.Edited(edited)
-	if _, changes := r.next(tableNow); changes || !strings.Contains(r.Trouble(), "is not applied (add node n4") {
+	if _, changes := r.agreement.PlanNext(tableNow); changes || !strings.Contains(r.Trouble(), "is not applied (add node n4") {
 		t.Errorf("changes: %v, trouble: %q", changes, r.Trouble())
 	}
 }

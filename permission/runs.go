@@ -52,7 +52,8 @@ func (r *Runs) Keeps(guard string) bool {
 
 // Clear notes that this node has the data of the runs up to a mark.
 func (r *Runs) Clear(guard string, upTo succession.Mark) {
-	r.known, r.dirty = r.known.Clear(guard, upTo), true
+	r.known = r.known.Clear(guard, upTo)
+	r.dirty = true
 }
 
 // Write records that this node runs a service, and returns the record's mark. With alone it puts all other nodes out.
@@ -60,21 +61,24 @@ func (r *Runs) Write(now time.Time, guard string, token arbiter.Token, alone boo
 	next := r.Last(guard).Next(r.k.set.Name, uint64(token), alone)
 	r.known.Book, _ = r.known.Book.With(succession.Book{guard: next})
 	r.Clear(guard, next.At)
-	r.settle(now)
+	r.flush(now)
 	return next.At
 }
 
 // learn notes newer records.
 func (r *Runs) learn(l succession.List) {
 	b, _ := l.Book() // it was checked when it was decoded
-	if merged, news := r.known.Book.With(b); news {
-		r.known.Book, r.dirty = merged, true
+	merged, news := r.known.Book.With(b)
+	if news {
+		r.known.Book = merged
+		r.dirty = true
 	}
 }
 
 // learnFrom is learn for a source that mostly says the same as before.
 func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succession.List) {
-	if before, known := sources[name]; !known || before != l {
+	before, known := sources[name]
+	if !known || before != l {
 		sources[name] = l
 		r.learn(l)
 	}
@@ -83,30 +87,45 @@ func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succ
 // count notes the serial of a record in the bucket. Nothing waits for the disk, which needs it only if there are records to lose.
 func (r *Runs) count(serial uint64) {
 	if serial > r.known.Serial {
-		r.known.Serial, r.counted = serial, len(r.known.Book) > 0
+		r.known.Serial = serial
+		r.counted = len(r.known.Book) > 0
 	}
 }
 
-// settle stores what is new.
-func (r *Runs) settle(now time.Time) {
-	unheard := func(name string) bool { _, heard := r.heard[name]; return !heard }
-	if !r.known.Whole && len(r.known.Book) > 0 && !slices.ContainsFunc(r.k.nodes, unheard) {
-		r.known.Whole, r.dirty = true, true
+// flush stores what is new.
+func (r *Runs) flush(now time.Time) {
+	unreached := func(name string) bool {
+		_, reported := r.heard[name]
+		return !reported
 	}
-	if (r.dirty || r.counted) && !r.storing && !now.Before(r.retry) {
-		r.dirty, r.counted, r.storing = false, false, true
+	// A new disk may have lost records. Each node has those that it wrote, so none is missing once all have reported.
+	becomesWhole := !r.known.Whole && len(r.known.Book) > 0 && !slices.ContainsFunc(r.k.nodes, unreached)
+	if becomesWhole {
+		r.known.Whole = true
+		r.dirty = true
+	}
+	changed := r.dirty || r.counted
+	diskReady := !r.storing && !now.Before(r.retry)
+	if changed && diskReady {
+		r.dirty = false
+		r.counted = false
+		r.storing = true
 		r.k.emit(StoreRuns{r.known})
 	}
 }
 
 // Stored handles the result of a StoreRuns.
 func (r *Runs) Stored(now time.Time, kept succession.Kept, err error) {
-	if r.storing = false; err != nil {
-		r.dirty, r.retry = true, now.Add(time.Second)
+	r.storing = false
+	if err != nil {
+		r.dirty = true
+		r.retry = now.Add(time.Second)
 		return
 	}
-	r.stored, r.list = kept, kept.Book.List()
-	if l := r.k.lease; l != nil {
+	r.stored = kept
+	r.list = kept.Book.List()
+	l := r.k.lease
+	if l != nil {
 		witness.TellRuns(l.Lease, r.list)
 		l.Hasten(now)
 	}
@@ -115,11 +134,14 @@ func (r *Runs) Stored(now time.Time, kept succession.Kept, err error) {
 // Asked answers a member's request for the records.
 func (r *Runs) Asked(req arbiter.Request) {
 	r.learn(req.Runs)
-	r.k.emit(Reply{arbiter.Answer{ID: req.ID, From: r.k.set.Name, To: req.From, Claim: req.Claim, Yes: true, Runs: r.list, Whole: r.stored.Whole}})
+	r.k.emit(Reply{arbiter.Answer{
+		ID: req.ID, From: r.k.set.Name, To: req.From, Claim: req.Claim, Yes: true, Runs: r.list, Whole: r.stored.Whole,
+	}})
 }
 
 func (r *Runs) answered(a arbiter.Answer) {
-	if r.learn(a.Runs); a.Yes && a.ID > r.answers[a.From].ID { // a member of format 2 says no
+	r.learn(a.Runs)
+	if a.Yes && a.ID > r.answers[a.From].ID { // a member of format 2 says no
 		r.answers[a.From] = a
 	}
 }
@@ -158,34 +180,41 @@ func (r *Runs) Inquire(now time.Time, q *Inquiry) time.Time {
 // Unread returns the nodes that may have written a newer record than is known here. There is none when enough members have answered
 // an Inquiry. A witness without the record of some node may have lost its data.
 func (r *Runs) Unread(q Inquiry) []string {
+	// An answer from before the inquiry may lack what the previous holder wrote last.
 	answered := func(name string) bool { return q.first != 0 && r.answers[name].ID > q.first }
 	missing := slices.DeleteFunc(slices.Clone(r.k.nodes), answered)
-	switch l := r.k.lease; {
+	// A member whose records are not whole may have lost the very one that its majority was to share with this one.
+	answeredWhole := func(name string) bool { return answered(name) && r.answers[name].Whole }
+	readBucket := r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.seen.read.After(q.began)
+	l := r.k.lease
+	switch {
 	case q.first == 0:
 	case l != nil && witness.ReadSince(l.Lease, q.began):
 		return slices.DeleteFunc(missing, l.Met)
-	case r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.told.read.After(q.began):
-		return nil
-	case r.majority(r.stored.Whole, func(name string) bool { return answered(name) && r.answers[name].Whole }):
+	case readBucket, r.majority(r.stored.Whole, answeredWhole):
 		return nil
 	}
 	return missing
 }
 
-// Counts reports whether the record with this mark is stored so that every later holder reads it. With word this node's disk is enough.
-func (r *Runs) Counts(guard string, at succession.Mark, word bool) bool {
+// Counts reports whether the record with this mark is stored so that every later holder reads it.
+// After a forced takeover this node's disk is enough.
+func (r *Runs) Counts(guard string, at succession.Mark, forced bool) bool {
 	has := func(l succession.List) bool {
 		b, _ := l.Book() // it was checked when it was decoded
 		return b[guard].At == at
 	}
 	confirms := func(name string) bool { return has(r.answers[name].Runs) || has(r.heard[name]) }
-	switch l := r.k.lease; {
-	case r.stored.Book[guard].At != at:
-		return false
-	case word, l != nil && has(witness.ToldRuns(l.Lease)), r.k.Bucket != nil && has(r.k.Bucket.told.runs), r.majority(true, confirms):
+	if r.stored.Book[guard].At != at {
+		return false // each of the sets below includes this node's disk
+	}
+	atWitness := r.k.lease != nil && has(witness.ToldRuns(r.k.lease.Lease))
+	inBucket := r.k.Bucket != nil && has(r.k.Bucket.seen.runs)
+	if forced || atWitness || inBucket {
 		return true
 	}
-	return !slices.ContainsFunc(r.k.nodes, func(name string) bool { return !confirms(name) })
+	onAllNodes := !slices.ContainsFunc(r.k.nodes, func(name string) bool { return !confirms(name) })
+	return onAllNodes || r.majority(true, confirms)
 }
 
 // majority reports whether the cluster is in mode quorum, and a majority of its members counts.

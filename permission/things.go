@@ -72,12 +72,19 @@ func (c *Claim) Unrecorded(now time.Time, thing string) bool {
 func (c *Claim) hasElsewhere(r arbiter.Request) string {
 	for thing := range strings.FieldsSeq(r.Has) {
 		for _, o := range c.k.in[thing] {
-			if o != c && (o.busy || o.Doubtful() || o.votes != nil && o.votes.ballot.Running() || o.seat != nil && !o.seat.since.IsZero()) && slices.Contains(strings.Fields(o.has), thing) {
+			if o != c && o.heldOrAsked() && slices.Contains(strings.Fields(o.has), thing) {
 				return o.name
 			}
 		}
 	}
 	return ""
+}
+
+// heldOrAsked reports whether this node has the claim, or may get it from any source at any moment.
+func (c *Claim) heldOrAsked() bool {
+	asksVoters := c.votes != nil && c.votes.ballot.Running()
+	asksBucket := c.bucket != nil && !c.bucket.since.IsZero()
+	return c.busy || c.Doubtful() || asksVoters || asksBucket
 }
 
 // Unavailable says why a node that asks for the claim could not take it, as far as this node knows: an address or service

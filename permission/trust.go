@@ -6,13 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/trust"
 	"github.com/solovip/solovip/witness"
 )
 
-// If another etcd cluster answers at the witness's endpoints, it is not the witness yet: other nodes may still
-// renew at the previous one. It becomes the witness when every other node says that it sees the new cluster,
-// too, which takes a moment if all are healthy; or when an operator says so because a node is off.
+// This file connects the witness to the Keeper. Package trust decides when another etcd cluster becomes the witness (S9).
 
 // Silent reports whether the last answer of the witness is too old to rely on. It returns true if the mode has
 // no witness.
@@ -25,7 +23,7 @@ func (k *Keeper) Silent(now time.Time) bool {
 func (k *Keeper) WitnessDone(now time.Time, id uint64, out witness.Outcome, err error, refused bool) {
 	if k.lease != nil {
 		if err == nil {
-			k.missStore(out.Observation)
+			k.checkDisk(out.Observation)
 		}
 		known := k.lease.Knows(out.Observation)
 		k.lease.Done(now, id, out, err, refused)
@@ -37,7 +35,7 @@ func (k *Keeper) WitnessDone(now time.Time, id uint64, out witness.Outcome, err 
 // WitnessSeen handles a change at the witness that was noticed by watching.
 func (k *Keeper) WitnessSeen(now time.Time, o witness.Observation) {
 	if k.lease != nil {
-		k.missStore(o)
+		k.checkDisk(o)
 		known := k.lease.Knows(o)
 		k.lease.Observe(now, o)
 		k.learnAll(o, known)
@@ -75,7 +73,7 @@ func (k *Keeper) Beat(node string) (time.Time, bool) {
 // Renewed returns when the node was last seen in the act of renewing at the witness; zero: never.
 func Renewed(k *Keeper, node string) time.Time {
 	if b := k.Bucket; b != nil && b.object().Record.Node == node {
-		return b.told.renewed
+		return b.seen.renewed
 	}
 	if k.lease == nil {
 		return time.Time{}
@@ -93,15 +91,12 @@ func (l *leases) tell(now time.Time) {
 	if at.IsZero() && now.Sub(k.started) < k.set.Timing.Wait {
 		return // it has hardly been asked yet
 	}
-	silent := arbiter.No
-	if l.silent(now) {
-		silent = arbiter.Yes
-	}
-	if silent == l.told {
+	reachable := !l.silent(now)
+	changed := l.noted.NoteReachable(reachable)
+	if !changed {
 		return
 	}
-	l.told = silent
-	if silent == arbiter.No {
+	if reachable {
 		k.tell(false, "", "the witness answers", l.Timing().String()+" renew/hold/wait")
 		return
 	}
@@ -115,46 +110,48 @@ func (l *leases) tell(now time.Time) {
 // Update trusts another etcd cluster when all other nodes use it, and stores which one is trusted.
 func (l *leases) Update(now time.Time) {
 	k := l.k
-	switch id := l.Stranger(); {
-	case id == 0:
+	candidate := l.Stranger()
+	switch trust.Next(l.switchFacts(now, candidate)) {
+	case trust.Keep: // a node with a record here has switched, and one that is no member any more is not waited for
 		k.moved(func(name string) bool { return l.Met(name) || k.others[name] == nil })
-	case !l.allSee(now, id):
-	case !slices.Equal(k.roll.draft.Unmoved, k.nodes): // to see it is not to trust it, and a restart must not forget that
-		k.roll.draft.Unmoved = slices.Clone(k.nodes)
-		k.roll.draft.Revision++
-	case k.roll.kept.Revision == k.roll.draft.Revision:
-		k.tell(true, "", "the witness is another etcd cluster from now on", fmt.Sprintf("%x; every node sees it", id))
+	case trust.AwaitPeers, trust.AwaitDisk:
+	case trust.ListUnmoved:
+		k.agreement.SetUnmoved(k.nodes)
+	case trust.Switch:
+		k.tell(true, "", "the witness is another etcd cluster from now on", fmt.Sprintf("%x; every node sees it", candidate))
 		l.Trust(now)
 	}
-	id, aged := l.Trusted(), k.disk.note()
-	if id != l.trusted || aged {
-		if id != l.trusted {
-			for _, c := range k.claims {
-				c.lease.told = "" // that was about the previous witness
-			}
+	switched := l.noted.NoteTrusted(l.Trusted())
+	if switched {
+		for _, c := range k.claims {
+			c.lease.told = "" // that was about the previous witness
 		}
-		l.trusted = id
-		k.emit(StoreWitness{Cluster: id, Beat: k.disk.beat})
+	}
+	renewals, due := k.disk.Checkpoint()
+	if switched || due {
+		k.emit(StoreWitness{Cluster: l.Trusted(), Beat: renewals})
 	}
 }
 
 // moved notes which nodes cannot hold at a former witness.
 func (k *Keeper) moved(has func(name string) bool) {
-	if r := k.roll; slices.ContainsFunc(r.draft.Unmoved, has) {
-		r.draft.Unmoved = slices.DeleteFunc(slices.Clone(r.draft.Unmoved), has)
-		r.draft.Revision++
-	}
+	unmoved := slices.Clone(k.agreement.Draft().Unmoved)
+	k.agreement.SetUnmoved(slices.DeleteFunc(unmoved, has))
 }
 
-// allSee reports whether every other node says that it sees the etcd cluster. A node that has stopped does not
-// count as one that does: it may be starting again, and renew at the previous cluster.
-func (l *leases) allSee(now time.Time, id uint64) bool {
-	for _, name := range l.k.nodes {
-		if o := l.k.others[name]; o.leaving || now.Sub(o.seen) > l.k.fresh || o.store != id {
-			return false
-		}
+// switchFacts returns what a switch to the candidate depends on; 0 is none.
+func (l *leases) switchFacts(now time.Time, candidate uint64) trust.Facts {
+	if candidate == 0 {
+		return trust.Facts{}
 	}
-	return true
+	k := l.k
+	facts := trust.Facts{Candidate: candidate, Unmoved: k.agreement.Draft().Unmoved, Stored: k.agreement.Synced()}
+	for _, name := range k.nodes {
+		o := k.others[name]
+		peer := trust.Peer{Name: name, Cluster: o.store, Stopped: o.leaving, Reachable: now.Sub(o.seen) <= k.fresh}
+		facts.Peers = append(facts.Peers, peer)
+	}
+	return facts
 }
 
 // Store returns what tells this node's witness, or the newest record in its bucket, from others; 0: there is none.
@@ -171,7 +168,8 @@ func (k *Keeper) Store() (store uint64) {
 func (l *leases) elsewhere() string {
 	for _, name := range l.k.nodes {
 		o := l.k.others[name]
-		if o.store != 0 && o.store != l.Trusted() && !o.leaving || slices.Contains(l.k.roll.draft.Unmoved, name) {
+		peer := trust.Peer{Name: name, Cluster: o.store, Stopped: o.leaving}
+		if peer.MayHoldElsewhere(l.Trusted(), l.k.agreement.Draft().Unmoved) {
 			return name
 		}
 	}
@@ -197,17 +195,13 @@ func (k *Keeper) Elsewhere() string {
 // NotByWitness is the message that a lease would not exclude all nodes, so that only promises can permit a claim.
 const NotByWitness = "not taken by the witness"
 
-// excludesAll reports whether a lease would exclude all other nodes, as far as is known. It cancels a take if not.
-func (l *lease) excludesAll() bool {
-	who := l.at.elsewhere()
-	if who != "" {
-		l.Drop()
-		if who != l.told {
-			l.c.k.tell(false, l.c.name, NotByWitness, who+" uses another etcd cluster: if that host is powered off, run `solovip trust-witness`")
-		}
+// warnElsewhere tells the operator once that this node keeps the claim from being taken by a lease; empty: none does.
+func (l *lease) warnElsewhere(node string) {
+	if node != "" && node != l.told {
+		why := node + " uses another etcd cluster: if that host is powered off, run `solovip trust-witness`"
+		l.c.k.tell(false, l.c.name, NotByWitness, why)
 	}
-	l.told = who
-	return who == ""
+	l.told = node
 }
 
 // SayAgain is in the answer of Trust if a node may have been switched off just now.
@@ -217,7 +211,7 @@ const SayAgain = "say this again"
 // the witness from now on, and nobody relies on this node's absence. It returns a sentence on what has changed.
 func (k *Keeper) Trust(now time.Time) string {
 	text := "nothing to do: this node does not wait for that"
-	owing := cmp.Or(k.owing(), k.returning.writeOff(now))
+	owing := cmp.Or(k.owing(), k.waiveOwnVote(now))
 	for _, name := range k.nodes {
 		if o := k.others[name]; now.Sub(o.seen) > k.fresh {
 			o.store = 0
@@ -236,7 +230,7 @@ func (k *Keeper) Trust(now time.Time) string {
 	if who := k.Elsewhere(); who != "" {
 		text += fmt.Sprintf("; %s was reachable just now, and uses another one: if it has just been switched off, %s in a few seconds", who, SayAgain)
 	}
-	k.writeOff("")
+	k.waiveDebts("")
 	k.tell(true, "", "an operator confirms that unreachable nodes are off", text)
 	return text
 }

@@ -2,11 +2,13 @@ package permission
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/membership"
+	"github.com/solovip/solovip/internal/core/stopvote"
+	"github.com/solovip/solovip/internal/core/tokens"
 )
 
 // This is the side of a member that gives promises; votes.go has the side that asks.
@@ -26,7 +28,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 		return
 	case arbiter.RequestPromise:
 		c := k.claims[r.Claim]
-		if c == nil && len(k.claims) >= maxNames {
+		if c == nil && len(k.claims) >= tokens.MaxNames {
 			a.Why = "too many resource groups: the fencing token of this one could not be stored"
 			break
 		}
@@ -44,7 +46,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 		}
 		a.Yes = true
 	case arbiter.RequestHolds, arbiter.RequestHandover:
-		a.Token, a.Why = k.tokensOf(r.Claim).known, "a witness holds no VIP"
+		a.Token, a.Why = k.tokens.Of(r.Claim).Known(), "a witness holds no VIP"
 	default:
 		a.Why = "this version does not know the request"
 	}
@@ -53,23 +55,24 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 
 // Stored handles the result of a StoreToken.
 func (k *Keeper) Stored(now time.Time, s StoreToken, err error) {
-	t := k.tokensOf(s.Claim)
+	t := k.tokens.Of(s.Claim)
 	if err != nil {
-		t.storing = 0
+		t.WriteFailed()
 	}
 	if c := k.claims[s.Claim]; c != nil {
 		c.Stored(now, s, err)
 	} else if err == nil {
-		t.stored = max(t.stored, s.Token)
+		t.Written(s.Token)
 	}
 }
 
 // Remember writes tokens to disk that this member has heard of, so that a node that was away can learn them here.
 func (k *Keeper) Remember() {
-	for _, name := range slices.Sorted(maps.Keys(k.tokens)) {
-		if t := k.tokens[name]; t.known > max(t.stored, t.storing) {
-			t.storing = t.known
-			k.emit(StoreToken{Claim: name, Token: t.known, Bind: k.bound})
+	for _, name := range k.tokens.Names() {
+		t := k.tokens.Of(name)
+		if t.Volatile() {
+			t.BeginWrite(t.Known())
+			k.emit(StoreToken{Claim: name, Token: t.Known(), Bind: k.bound})
 		}
 	}
 }
@@ -106,9 +109,9 @@ func (c *Claim) Promise(now time.Time, r arbiter.Request, priority uint8) {
 		c.k.emit(Reply{a})
 		return
 	}
-	a.Yes, a.Bind, a.GuardLimit = true, r.Bind, c.tokens.limit()
-	c.tokens.bar = max(c.tokens.bar, r.Token)
-	if r.Token <= c.tokens.stored && r.Bind <= c.k.bound {
+	a.Yes, a.Bind, a.GuardLimit = true, r.Bind, c.tokens.StopTime()
+	c.tokens.Reserve(r.Token)
+	if r.Token <= c.tokens.Stored() && r.Bind <= c.k.bound {
 		c.k.emit(Reply{a})
 		return
 	}
@@ -125,7 +128,7 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 		return "this node's mode has no votes"
 	case c.busy:
 		return "this node holds it"
-	case k.roll.Refuses(r) != "":
+	case k.agreement.CheckSender(r.Epoch, r.Members) != membership.NotRefused:
 		return k.roll.Refuses(r)
 	case c.Doubtful():
 		return "this node is taking it"
@@ -133,8 +136,8 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 		return "the asking node has released the VIP since it sent this request" // the promise would bind this member for nothing
 	case r.Token != r.Token.Bounded(c.Highest()):
 		return "the fencing token is implausibly high"
-	case k.Voting() && r.Token < c.tokens.held: // the asker's host may have been paused
-		return fmt.Sprintf("it has been held with the higher fencing token %d since", c.tokens.held)
+	case k.Voting() && c.tokens.Superseded(r.Token): // the asker's host may have been paused
+		return fmt.Sprintf("it has been held with the higher fencing token %d since", c.tokens.Held())
 	case c.votes.ballot.Running() && !ComesFirst(r, priority, k.set.Name) && k.promises.To(now, c.name).Node != r.From:
 		return "this node is asking for it too, and outranks the other one"
 	}
@@ -189,7 +192,7 @@ type release struct {
 }
 
 // overtakesFor is by how much a release can overtake an earlier request: the mesh accepts no older packet.
-const overtakesFor = 2 * time.Second
+const overtakesFor = stopvote.MaxDelay
 
 // Released handles a member's message that it has let go of the claim and has verified that.
 func (c *Claim) Released(now time.Time, r arbiter.Request) {
@@ -205,7 +208,7 @@ func (c *Claim) Released(now time.Time, r arbiter.Request) {
 // ReleasedFormer is the part of Released that also concerns a claim which a reload has removed here. Its promise would keep this node from
 // the same addresses in another claim.
 func ReleasedFormer(k *Keeper, r arbiter.Request) {
-	k.sawHolding(r.Claim, r.Token)
+	k.tokens.SawHolder(r.Claim, r.Token)
 	if k.promises != nil {
 		k.promises.Release(r)
 	}

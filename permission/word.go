@@ -63,10 +63,6 @@ func (w *word) GiveBack(time.Time, string) { w.until = time.Time{} }
 // wordFor is how long the word waits for the claim to be taken, in a mode that needs no permission.
 const wordFor = 10 * time.Second
 
-// wordLeap is how many tokens a holding by an operator's word skips: the nodes that are off may have held with
-// them, and nobody who knows can be asked.
-const wordLeap = 1000
-
 // wordToken returns the token for a holding by an operator's word. Two nodes that both have such a word and do
 // not hear each other get different tokens. When they hear each other again, the one with the lower token lets go.
 func (c *Claim) wordToken() arbiter.Token {
@@ -76,18 +72,20 @@ func (c *Claim) wordToken() arbiter.Token {
 }
 
 // leap returns a token above all that nodes which are off may have held with, and above that of a take that was given up.
-func (c *Claim) leap() arbiter.Token { return (max(c.floor(), c.tokens.spent)/wordLeap + 2) * wordLeap }
+func (c *Claim) leap() arbiter.Token { return c.tokens.Skip(c.floor()) }
 
 // Vouch accepts an operator's word that every member that is not heard is off.
 func (k *Keeper) Vouch(now time.Time, claim string) {
 	members, _ := k.roll.Members()
-	k.writeOff(claim)
-	k.returning.writeOff(now)
-	k.quietUntil, k.inherited, k.returned = time.Time{}, 0, true
+	k.waiveDebts(claim)
+	k.waiveOwnVote(now)
+	k.debts.SkipQuiet()
+	k.quietUntil = time.Time{}
+	k.inherited = 0
 	k.forcing.vouched, k.forcing.vouchedFor = true, members.Epoch
 	for _, name := range k.Apart() {
 		k.dismissed = append(k.dismissed, name)
-		k.roll.together(name)
+		k.agreement.RemoveApart(name)
 	}
 	w := k.claims[claim].word
 	w.from, w.silentAt = now, now
@@ -151,7 +149,8 @@ func (w *word) Renew(now time.Time, h grant.Holding) grant.Holding {
 func (f *forcing) needed(now time.Time) bool {
 	k := f.k
 	mine, _ := k.roll.Members()
-	return k.roll.kept.Founding || !slices.Contains(mine.Former, k.set.Name) && !k.counts(now)
+	newMember := !slices.Contains(mine.Former, k.set.Name) && !k.counts(now)
+	return k.agreement.OnDisk().Founding || newMember
 }
 
 // refuted reports whether the witness shows that another node is alive and has the claim. Right after a silence
@@ -172,7 +171,7 @@ func (w *word) refuted(now time.Time) bool {
 func (w *word) overruled(now time.Time) bool {
 	refuse, returned := 0, false
 	for _, name := range w.c.votes.ballot.Refuse() {
-		if since, ok := w.c.k.roll.HeardSince(now, name); ok && now.Sub(since) >= 2*w.c.k.roll.wait {
+		if since, ok := w.c.k.roll.HeardSince(now, name); ok && now.Sub(since) >= 2*w.c.k.agreement.Wait() {
 			refuse++
 			returned = returned || since.After(w.from)
 		}

@@ -65,7 +65,12 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"internal/core/service", "internal/core/backoff status"},
-	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/succession status witness"},
+	{"internal/core/membership", "arbiter"},
+	{"internal/core/stopvote", "arbiter witness"},
+	{"internal/core/tokens", "arbiter"},
+	{"internal/core/trust", "arbiter"},
+	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/stopvote " +
+		"internal/core/tokens internal/core/trust internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status " +
 		"internal/core/quote vrrp witness"},
 	{"internal/core/tracking", ""},

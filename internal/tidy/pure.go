@@ -10,7 +10,8 @@ import (
 // they import and call: .golangci.yml has the same list.
 var pure = []string{ //nolint:gochecknoglobals // a table
 	"arbiter", "bfd", "checks", "control/text", "fencing", "health", "holding", "internal/bucket", "internal/core/quote",
-	"internal/core/diagnose", "internal/core/grant", "internal/core/backoff", "internal/core/readiness", "internal/core/service",
+	"internal/core/diagnose", "internal/core/grant", "internal/core/membership", "internal/core/stopvote",
+	"internal/core/tokens", "internal/core/trust", "internal/core/backoff", "internal/core/readiness", "internal/core/service",
 	"internal/format", "internal/nearest", "internal/core/tracking", "internal/core/watchdog", "internal/core/wording",
 	"internal/shellword", "internal/succession", "lab/scenario", "lab/verify", "lvs", "mesh/fresh", "node", "permission", "status", "vrrp", "witness",
 }

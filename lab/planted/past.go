@@ -11,7 +11,7 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/pace.go", "	k.keepQuiet()\n", ""},
 	}, "TestSimReloadShortensTheTimingAfterARestart"},
 	{"the tokens of a lost node are not skipped", sim.TokensGrow, []Edit{
-		{"permission/leave.go", "c := a.k.claims[name]; name != taken {", "c := a.k.claims[name]; false {"},
+		{"permission/leave.go", "if name != taken {", "if false {"},
 	}, "TestSimLostNodeHasUsedTokensThatNobodyKnows"},
 	{"a node asks for a handover that it cannot use", sim.KeepsHealthy, []Edit{
 		{"node/idle.go", `c.n.outOfReach(now) == "" { // else`, "true { // else"},

@@ -67,13 +67,16 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"witness/lease.go", "token := max(rec.Record.Token, w.floor) + 1", "token := rec.Record.Token + 1"},
 	}, ""},
 	{"a promise is given to one who goes by another list", sim.ByTheList, []Edit{
-		{"permission/vote.go", "case k.roll.Refuses(r) != \"\":", "case false:"},
+		{"permission/vote.go", "case k.agreement.CheckSender(r.Epoch, r.Members) != membership.NotRefused:", "case false:"},
 	}, ""},
 	{"the witness is written to whatever the list of members is there", sim.ByTheList, []Edit{
 		{"witness/lease.go", "		s.IfMembers = &version\n", "		_ = version\n"},
 	}, ""},
 	{"a node that was removed is not refused", sim.ByTheList, []Edit{
-		{"permission/roll.go", "		return fmt.Sprintf(\"the members have changed since: %v\", mine)", "		return \"\""},
+		{
+			"permission/vote.go", "!= membership.NotRefused:",
+			"!= membership.NotRefused && k.agreement.CheckSender(r.Epoch, r.Members) != membership.OlderList:",
+		},
 	}, ""},
 	{"a promise binds for less than it says", sim.OneHolder, []Edit{
 		{"permission/promise.go", "	until := now.Add(r.Bind)\n", "	until := now.Add(min(r.Bind, time.Second))\n"},
@@ -82,13 +85,13 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"permission/bound.go", "if run > b.Earlier {", "if run > 0 {"},
 	}, "TestSimStartedTwiceWithinAPromise"},
 	{"a new disk counts as one that has promised nothing", sim.OneHolder, []Edit{
-		{"permission/binding.go", "max(p.lostFor, LostBind), false", "p.lostFor, false"},
+		{"permission/binding.go", "longest = max(longest, LostBind)", "longest = max(longest, 0)"},
 	}, "TestSimNewDiskBesideASlowHolder"},
 	{"a member that is removed while it is off is not told", sim.OneHolder, []Edit{
-		{"permission/roll.go", "r.draft.Dropped = r.drop(m)", "r.draft.Dropped = nil"},
+		{"internal/core/membership/agreement.go", "a.draft.Dropped = a.droppedBy(list)", "a.draft.Dropped = nil"},
 	}, "TestSimRemovedWhileOff"},
 	{"a new member takes at once", sim.OneHolder, []Edit{
-		{"permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !ms.counts(now):", "case false:"},
+		{"permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):", "case false:"},
 		{"arbiter/decide.go", `wary := in.Unmet != "" && !in.Vouched;`, "wary := false;"}, // asking the link takes time, which hides the bug
 	}, "TestSimNewMemberWaitsForWhoDoesNotKnowIt"},
 	{"what was recorded in the mesh counts", sim.KeepsHealthy, []Edit{
@@ -96,10 +99,17 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"mesh/fresh/fresh.go", "said := time.UnixMilli(int64(p.Echo.At)).UTC()", "said := now"},
 	}, "mesh/fresh.TestNothingOldIsEverTaken"},
 	{"the services of a former holder get the time that one's own need", sim.OneGuard, []Edit{
-		{"permission/limits.go", "return witness.WaitFor(c.tokens.limit(), 0)", "return witness.WaitFor(c.tokens.limits[c.k.set.Name], 0)"},
+		{
+			"permission/limits.go", "return witness.WaitFor(c.tokens.StopTime(), 0)",
+			"return witness.WaitFor(c.tokens.StopTime(\"\", c.k.set.Name), 0)",
+		},
+		{
+			"internal/core/tokens/stoptime.go", "\treturn longest\n",
+			"\tif len(ignored) == 2 {\nreturn r.stopTimes[ignored[1]]\n}\nreturn longest\n",
+		},
 	}, "TestSimServicesOfTheFormerHolder"},
 	{"nobody waits for the services of a node that was removed", sim.OneGuard, []Edit{
-		{"permission/former.go", "return !c.k.roll.Departed(now, limit)", "return true"},
+		{"permission/former.go", "return !c.k.agreement.RemovedMayHold(now, limit)", "return true"},
 	}, "TestSimServicesOfTheFormerHolder"},
 	{"the permission is not renewed during a slow stop", sim.KeepsHealthy, []Edit{
 		{"node/grace.go", "if c.is(Leaving) && g.cut.IsZero() {", "if false {"},
@@ -133,13 +143,13 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"permission/things.go", "if by == arbiter.ByNothing || by == arbiter.ByWord {", "if by != arbiter.ByLease {"},
 	}, "node.TestScripts"},
 	{"a restart forgets who may use the former witness", sim.OneHolder, []Edit{
-		{"permission/trust.go", " || slices.Contains(l.k.roll.draft.Unmoved, name) {", " {"},
+		{"internal/core/trust/switch.go", "return slices.Contains(unmoved, p.Name)", "return false"},
 	}, "TestSimFormerWitnessOutlastsARestart"},
 	{"a node that has heard nobody takes what another host answers for", sim.OneHolder, []Edit{
 		{"arbiter/decide.go", "case wary && in.Unclaimed == No:", "case wary && false:"},
 	}, "TestSimTheLinkShowsTheHolder"},
 	{"a voter promises to a holder with an old token", sim.TokensGrow, []Edit{
-		{"permission/vote.go", "case k.Voting() && r.Token < c.tokens.held:", "case false:"},
+		{"permission/vote.go", "case k.Voting() && c.tokens.Superseded(r.Token):", "case false:"},
 	}, "TestSimPausedHostGetsNoPromises"},
 	{"a shut gate is opened without a ticket", sim.OneHolder, []Edit{
 		{"fencing/gate/gate_linux.go", "append(known, ticket...)", "known"},
@@ -148,13 +158,13 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"internal/bucket/pacer.go", "Wait = 3 * time.Second", "Wait = time.Second"},
 	}, "TestSimBucket"},
 	{"a write to the bucket is counted from its answer", sim.OneHolder, []Edit{
-		{"permission/seat.go", "c.seat.until = out.Sent.Add(bucket.Hold)", "c.seat.until = now.Add(bucket.Hold)"},
+		{"permission/bucketpermit.go", "c.bucket.until = out.Sent.Add(bucket.Hold)", "c.bucket.until = now.Add(bucket.Hold)"},
 	}, "TestSimBucketIsSlowAndThenGone"},
 	{"a restored object continues a chain of writes", sim.OneHolder, []Edit{
 		{"internal/bucket/pacer.go", "linkLimit = 2 * Wait", "linkLimit = time.Hour"},
 	}, "TestSimBucketObjectIsRestoredToABid"},
 	{"a bucket votes that only one node has seen", sim.OneHolder, []Edit{
-		{"permission/bucket.go", "case roll.kept.Bucket != b.pairing():", "case false:"},
+		{"permission/bucket.go", "case !b.paired():", "case false:"},
 	}, "TestSimBucketVotesOnlyAfterBothHaveSeenIt"},
 	{"a claim rests although its permission has changed", sim.Attends, []Edit{
 		{"node/rest.go", "return c.permission.Grant(now).Until.Equal(c.verdict.Until)", "return !c.permission.Grant(now).Until.IsZero()"},

@@ -41,31 +41,34 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/daemon/loop_stall.go", "if len(c.Guards)+len(c.Always) > 0 {", "if false {"},
 	}, "node/daemon.TestWatchdogsFollowTheFile"},
 	{"a node that has left its vote does not wait", sim.OneHolder, []Edit{
-		{"permission/keeper.go", `why := k.returning.bar(now); why.Code != "" && !held`, `why := k.returning.bar(now); false`},
+		{"permission/keeper.go", "why := k.ownVoteBar(now); why.Code != \"\" && !held", "why := k.ownVoteBar(now); false"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a new disk has left no vote", sim.OneHolder, []Edit{
-		{"permission/keeper.go", "unknown: k.lost && k.Voting()", "unknown: false"},
+		{"permission/leave.go", "case k.lost && k.Voting():", "case false:"},
 	}, "TestSimPartingVoteOutlivesStartsAndTheDisk"},
 	{"a notice counts for any run", sim.OneHolder, []Edit{
-		{"permission/parting.go", "p.notice == v.run", "p.notice != 0"},
+		{"internal/core/stopvote/received.go", "p.notice == v.run", "p.notice != 0"},
 	}, "TestSimWitnessEndsAVoteOrNamesIt"},
 	{"a witness that nobody has accepted ends a vote", sim.OneHolder, []Edit{
-		{"permission/parting.go", "k.set.Witness && p.last[p.pair[1-place]].accepts", "k.set.Witness"},
+		{"internal/core/stopvote/pair.go", "mayName = p.reports[p.nodes[1-place]].acceptsSelf", "mayName = true"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a parting vote has no end", sim.OneHolder, []Edit{
-		{"permission/parting.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},
+		{"internal/core/stopvote/pair.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a vote is left although no node is there to get it", sim.Live, []Edit{
 		{"permission/leave.go", "return k.others[name].mayListen(now)", "return true"},
 	}, "TestSimSiteReturnsWithoutItsBackup"},
 	{"only the nodes that are heard are owed", sim.OneHolder, []Edit{
 		{
-			"permission/leave.go", "a.storeLeft(a.nodesAnd(slices.Concat(a.owed, a.k.returning.debts())))",
-			"a.storeLeft(slices.DeleteFunc(a.nodesAnd(nil), func(d Debt) bool { return !a.k.others[d.Name].mayListen(now) }))",
+			"permission/leave.go", "k.storeLastingVote(k.allDebts(k.debts.Owed()))",
+			"k.storeLastingVote(slices.DeleteFunc(k.otherNodes(), func(d stopvote.Debt) bool { return !k.others[d.Name].mayListen(now) }))",
 		},
 	}, "permission.TestALastingVoteOwesEveryNode"},
 	{"a stop without a vote forgets the debts of earlier runs", sim.OneHolder, []Edit{
-		{"permission/leave.go", "a.leaving = partingNow\n", "a.leaving = partingNow\n} else {\na.k.emit(StoreLeft{})\n"},
+		{
+			"permission/leave.go", "k.leavePartingVote(now)\n",
+			"k.leavePartingVote(now)\nif !k.shutdown.Storing() {\nk.emit(StoreLeft{})\n}\n",
+		},
 	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
 	{"a node that was merely late sits out", sim.Live, []Edit{
 		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},

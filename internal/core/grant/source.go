@@ -44,7 +44,7 @@ type State struct {
 type Permit interface {
 	Taker
 	Holder
-	Teller
+	Reporter
 }
 
 // Taker gets the permission for a claim that is not held.
@@ -74,8 +74,8 @@ type Holder interface {
 	Unfinished(now time.Time) Unfinished
 }
 
-// Teller says what a source knows of a claim. Its methods change nothing.
-type Teller interface {
+// Reporter says what a source knows of a claim. Its methods change nothing.
+type Reporter interface {
 	// Grant returns this node's permission. It may have expired.
 	Grant(now time.Time) Grant
 	// Record returns what the source shows of the claim's holder.
@@ -90,7 +90,7 @@ type Teller interface {
 type Wish struct {
 	Priority uint8
 	Before   int  // how many other nodes would take it, too, and go first
-	Offered  bool // the last holder has let go in favour of this node, so nobody else asks
+	Offered  bool // the last holder has released it in favour of this node, so nobody else asks
 	Stopping bool // another node is still stopping the claim's guarded services
 }
 

@@ -1,0 +1,185 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// Agreement is what one member knows about the list of members.
+type Agreement struct {
+	self string
+	mode arbiter.Mode // in which this process runs
+
+	disk    State
+	draft   State     // shares its slices with disk and with writes under way, so they are cloned before a change
+	writing uint64    // the revision that was last given to the disk
+	retryAt time.Time // no write begins before
+
+	digest      string        // of the list in use
+	usedSince   time.Time     // when this run began to use that list
+	wait        time.Duration // how long a lease or a vote may last
+	removedAt   time.Time     // when a removed node may last have got permission; zero: none was removed
+	frozenUntil time.Time     // see FreezeUntil
+	outlast     time.Duration // the disk has at least this State.Outlast
+
+	file      arbiter.Members // what the configuration says now
+	fileStale bool            // it differs from the agreed list, and nobody has edited it
+	rejection Rejection
+	wanted    []wantedChange
+	proposed  arbiter.Members // the last list that the others were asked for
+	delay     Delay
+
+	contacts  map[string]contact // by member
+	conflict  conflict
+	fetchedAt time.Time // when a member was last asked for its newer list
+
+	unsent  []unsentAnswer
+	attempt attempt
+}
+
+// New returns the Agreement of the member self, with the list in its configuration file and the state on its disk. If the file was
+// edited since the last run, the operator wants that change.
+func New(self string, file arbiter.Members, disk State) *Agreement {
+	a := &Agreement{self: self, mode: file.Mode, disk: disk, draft: disk, contacts: map[string]contact{}}
+	// A file that has lost a member while the daemon was off may be an old copy. Taken as an edit, it would remove a healthy node.
+	mayBeOldCopy := len(file.List) < len(disk.File.List) && !file.Same(disk.Members)
+	if mayBeOldCopy {
+		a.draft.File = file
+		a.draft.Revision++
+	}
+	a.FileChanged(file)
+	newDisk := len(disk.Members.List) == 0
+	if newDisk {
+		a.draftFirstList(file)
+		a.disk.Members = file
+		a.disk.Settled = true
+		a.disk.Founding = a.draft.Founding
+	}
+	a.digest = a.disk.Members.Digest()
+	return a
+}
+
+// Start says that this member begins to act now. wait is how long an old vote may last.
+func (a *Agreement) Start(now time.Time, wait time.Duration) {
+	a.usedSince = now
+	a.wait = wait
+	if len(a.disk.Members.Former) > 0 {
+		a.removedAt = now // the list has a predecessor, and the disk does not say how long ago it changed
+	}
+}
+
+// Members returns the list in use, and its digest.
+func (a *Agreement) Members() (list arbiter.Members, digest string) { return a.disk.Members, a.digest }
+
+// Uses reports whether the epoch and the digest are those of the list in use.
+func (a *Agreement) Uses(epoch uint64, digest string) bool {
+	return epoch == a.disk.Members.Epoch && digest == a.digest
+}
+
+// Wait returns how long a lease or a vote may last.
+func (a *Agreement) Wait() time.Duration { return a.wait }
+
+// ExtendWait notes that a lease or a vote may last that long. The wait never shrinks, because an older permission may still last.
+func (a *Agreement) ExtendWait(wait time.Duration) { a.wait = max(a.wait, wait) }
+
+// ExpiryOfPrevious returns when the votes have expired that this member has given under the previous list.
+func (a *Agreement) ExpiryOfPrevious() time.Time { return a.usedSince.Add(a.wait) }
+
+// PreviousExpired reports whether they have, in this run or in an earlier one.
+func (a *Agreement) PreviousExpired(now time.Time) bool {
+	return a.disk.Settled || !now.Before(a.ExpiryOfPrevious())
+}
+
+// MarkInForce stores that the list is in force, so that a restart need not wait again.
+func (a *Agreement) MarkInForce(now time.Time) {
+	// The mark would otherwise land on a newer list in the draft, whose wait has not even begun.
+	sameList := a.disk.Members.Epoch == a.draft.Members.Epoch
+	if sameList && !a.draft.Settled && a.PreviousExpired(now) {
+		a.draft.Settled = true
+		a.draft.Revision++
+	}
+}
+
+// RemovedMayHold reports whether a removed node may still have something of a claim: its permission may last, and its services take
+// up to stopTime after that. Removed nodes are not asked, so only time tells.
+func (a *Agreement) RemovedMayHold(now time.Time, stopTime time.Duration) bool {
+	return !a.removedAt.IsZero() && now.Sub(a.removedAt) < a.wait+stopTime
+}
+
+// Bootstrap uses the list in the file as at a first start. It is only for a member that has taken no part in anything yet, and lets
+// an operator correct a mistake in the file of a new cluster.
+func (a *Agreement) Bootstrap(file arbiter.Members) {
+	if file.Same(a.draft.Members) {
+		return
+	}
+	a.draftFirstList(file)
+	a.draft.File = file
+	a.draft.Revision++
+	a.wanted = nil
+}
+
+// draftFirstList drafts a list on which nobody has agreed yet. In mode quorum no witness can confirm it, so the members have to.
+func (a *Agreement) draftFirstList(file arbiter.Members) {
+	a.draft.Members = file
+	a.draft.Settled = true // there is no previous list to wait for
+	a.draft.Founding = file.Mode == arbiter.ModeQuorum
+}
+
+// Learn adopts a list that was agreed on, if it is valid and newer than the known one.
+func (a *Agreement) Learn(list arbiter.Members) {
+	if list.Epoch > a.draft.Members.Epoch && list.Check() == nil {
+		a.draft.Dropped = a.droppedBy(list)
+		a.adopt(list)
+	}
+}
+
+// Reset adopts the list in the file without asking anybody, because an operator confirms that all other members are off.
+func (a *Agreement) Reset() arbiter.Members {
+	next := a.file
+	next.Epoch = a.resetEpoch()
+	a.wanted = nil
+	a.rejection = Rejection{}
+	a.fileStale = false
+	a.draft.File = a.file
+	a.draft.Dropped = a.droppedBy(next)
+	a.adopt(next)
+	return next
+}
+
+// resetGap is how many epochs a Reset skips at least: the others may have agreed on lists that this member has not heard of.
+const resetGap = 1000
+
+// resetEpoch returns the epoch of a list that begins anew. Two members that are reset apart from each other get different epochs, so
+// that the higher one counts when they meet.
+func (a *Agreement) resetEpoch() uint64 {
+	self, _ := a.file.Member(a.self)
+	ip := self.Address.As16()
+	host := uint64(ip[14])<<8 | uint64(ip[15]) // hosts of one network differ in the last bytes
+	return (a.draft.Members.Epoch/resetGap+2)*resetGap + host%resetGap
+}
+
+// droppedBy returns State.Dropped for the next list: the other members that it lacks, with those that were dropped before.
+func (a *Agreement) droppedBy(next arbiter.Members) (dropped []arbiter.Member) {
+	for _, m := range slices.Concat(a.draft.Members.List, a.draft.Dropped) {
+		// The mesh can have each name and each address only once.
+		collides := func(o arbiter.Member) bool { return o.Name == m.Name || o.Address == m.Address }
+		inMesh := slices.ContainsFunc(next.List, collides) || slices.ContainsFunc(dropped, collides)
+		if m.Name != a.self && !inMesh {
+			dropped = append(dropped, m)
+		}
+	}
+	return dropped
+}
+
+// adopt drafts an agreed list, which is used as soon as it is on disk. Paxos begins anew for the epoch after it.
+func (a *Agreement) adopt(list arbiter.Members) {
+	a.draft.Members = list
+	a.draft.Settled = len(list.Former) == 0 // without former nodes there is no old permission to wait for
+	a.draft.Founding = false
+	a.draft.Next = arbiter.Proposal{}
+	a.draft.Accepted = arbiter.Proposal{}
+	a.draft.Revision++
+	a.attempt = attempt{}
+}

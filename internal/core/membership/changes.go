@@ -1,0 +1,160 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// wantedChange is a change that an operator wants.
+type wantedChange struct {
+	arbiter.Change
+	// until is when the command gives up that has asked for it; zero: it is an edit of the file, which does not expire.
+	until time.Time
+}
+
+func (c wantedChange) fromFile() bool { return c.until.IsZero() }
+
+// Delay is why a wanted change has to wait. The zero Delay is none.
+type Delay struct {
+	Code    DelayCode
+	List    arbiter.Members // the list that is not in force; with NoMajority the one that is wanted
+	Change  arbiter.Change  // with NoMajority
+	Missing []MissingVoter  // with NoMajority
+}
+
+// DelayCode is the kind of a Delay.
+type DelayCode uint8
+
+// The kinds of delay.
+const (
+	NoDelay          DelayCode = iota
+	NoMajority                 // too few members of the wanted list could vote
+	AwaitsExpiry               // permissions under the previous list may still last
+	AwaitsFormerNode           // no node of the previous list uses the present one
+)
+
+// Delay returns why the last PlanNext has led to no change.
+func (a *Agreement) Delay() Delay { return a.delay }
+
+// Postpone notes why the result of the last PlanNext is not proposed.
+func (a *Agreement) Postpone(d Delay) { a.delay = d }
+
+// Want queues changes that an operator wants until that instant; zero: for as long as it takes.
+func (a *Agreement) Want(until time.Time, steps ...arbiter.Change) {
+	for _, s := range steps {
+		a.wanted = append(a.wanted, wantedChange{s, until})
+	}
+}
+
+// Wanted returns the queued changes.
+func (a *Agreement) Wanted() (steps []arbiter.Change) {
+	for _, c := range a.wanted {
+		steps = append(steps, c.Change)
+	}
+	return steps
+}
+
+// PlanNext returns the list with the first queued change that can be made now; false: there is none. On its way it drops changes
+// that are done or impossible, and notes the first Delay.
+func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
+	a.dropVoidChanges(now)
+	a.delay = Delay{}
+	list := a.disk.Members
+	for i := 0; i < len(a.wanted); {
+		change := a.wanted[i]
+		// The operator may have repeated the change, or taken it back. The last request about a member is the goal.
+		goal := lastAbout(change.About(), a.wanted)
+		next, err := list.With(change.Change)
+		if err == nil && !goal.Done(list) {
+			missing, lost := a.LosesMajority(now, list, next)
+			if !lost {
+				a.delay = Delay{}
+				a.proposed = next
+				return next, true
+			}
+			if a.delay.Code == NoDelay {
+				a.delay = Delay{Code: NoMajority, List: next, Change: change.Change, Missing: missing}
+			}
+			i++
+			continue
+		}
+		// The change does not apply now. It may after one that waits before it, or after a proposal that the others may still accept.
+		behindAnother := i > 0
+		mayHaveToUndo := a.proposed.Epoch > list.Epoch && !goal.Done(a.proposed)
+		if behindAnother || mayHaveToUndo {
+			i++
+			continue
+		}
+		// A command reports its own failure. An edit that is still in the file would fail unnoticed.
+		failedEdit := !goal.Done(list) && change.fromFile() && !a.file.Same(list)
+		if failedEdit {
+			a.rejection = Rejection{Code: Impossible, Change: change.Change, Err: err}
+		}
+		a.wanted = a.wanted[1:]
+	}
+	return arbiter.Members{}, false
+}
+
+// dropVoidChanges drops all changes of a machine that is no member. It also drops those whose command has reported its failure: they
+// would happen when nobody expects it any more.
+func (a *Agreement) dropVoidChanges(now time.Time) {
+	if !isMember(a.disk.Members, a.self) || a.Replaced() {
+		a.wanted = nil
+	}
+	expired := func(c wantedChange) bool { return !c.fromFile() && now.After(c.until) }
+	a.wanted = slices.DeleteFunc(a.wanted, expired)
+}
+
+// lastAbout returns the last change that adds or removes the member.
+func lastAbout(member string, changes []wantedChange) (last arbiter.Change) {
+	for _, c := range changes {
+		if c.About() == member {
+			last = c.Change
+		}
+	}
+	return last
+}
+
+// MissingVoter is a member that could not vote after a change.
+type MissingVoter struct {
+	Name  string
+	Relay string // it is reachable only through this member, which the change removes; empty: it cannot vote even now
+}
+
+// LosesMajority reports whether too few members could vote after a change, and which ones could not. Then no node could hold
+// anything, and no majority could undo the change.
+func (a *Agreement) LosesMajority(now time.Time, from, to arbiter.Members) (missing []MissingVoter, lost bool) {
+	if a.mode != arbiter.ModeQuorum {
+		return nil, false
+	}
+	cannotVote := func(m arbiter.Member) bool { return !a.canVote(now, m) }
+	for _, m := range to.List {
+		c := a.contacts[m.Name]
+		onlyRelayed := m.Name != a.self && c.relay != "" && now.Sub(c.direct) > FreshFor
+		switch {
+		case cannotVote(m):
+			missing = append(missing, MissingVoter{Name: m.Name})
+		case onlyRelayed && !isMember(to, c.relay):
+			missing = append(missing, MissingVoter{Name: m.Name, Relay: c.relay})
+		}
+	}
+	majorityLeft := 2*len(missing) < len(to.List)
+	// A new member cannot vote yet. Without this exception a single node could never become two.
+	healthyAndGrowing := len(to.List) > len(from.List) && !slices.ContainsFunc(from.List, cannotVote)
+	return missing, !majorityLeft && !healthyAndGrowing
+}
+
+// canVote reports whether a machine could give a vote now.
+func (a *Agreement) canVote(now time.Time, m arbiter.Member) bool {
+	if m.Name == a.self {
+		return true
+	}
+	// Contacts go by name. They say nothing about a new machine that takes over the name.
+	listed := slices.Contains(a.disk.Members.List, m)
+	c := a.contacts[m.Name]
+	// After a start a member abstains until the votes of its previous run have expired.
+	warmedUp := now.Sub(c.since) >= max(a.wait, c.wait)
+	return listed && a.Reachable(now, m.Name) && c.diskWorks && warmedUp
+}

@@ -1,0 +1,137 @@
+package membership
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+const (
+	// FreshFor is how long a member's report counts as current. Several reports are sent in that time.
+	FreshFor = time.Second
+	// fetchEvery is the time between two requests for a newer list.
+	fetchEvery = 100 * time.Millisecond
+)
+
+// contact says when and how the reports of a member have arrived.
+type contact struct {
+	incarnation uint64        // 0: none has
+	since, last time.Time     // they have arrived without a gap between these
+	direct      time.Time     // when the last one came without a relay
+	relay       string        // the last one
+	sameList    bool          // it uses the same list as this member
+	diskWorks   bool          // it can store a vote
+	wait        time.Duration // how long it gives no vote after a start, by its own timing
+}
+
+func (c contact) fresh(now time.Time) bool { return now.Sub(c.last) <= FreshFor }
+
+// conflict is a member that uses another list of the same epoch.
+type conflict struct {
+	member   string // empty: there is none
+	founding bool   // it has just started with its list, and takes nothing by it yet
+}
+
+// NoteReport notes that a member is reachable. relay is empty if the report has come directly.
+func (a *Agreement) NoteReport(now time.Time, r arbiter.Report, relay string) {
+	c := a.contacts[r.Node]
+	restarted := c.incarnation != r.Incarnation
+	if restarted || !c.fresh(now) {
+		c = contact{incarnation: r.Incarnation, since: now}
+	}
+	c.last = now
+	c.diskWorks = r.Disk == ""
+	c.wait = r.Wait
+	if relay == "" {
+		c.direct = now
+	} else {
+		c.relay = relay
+	}
+	a.contacts[r.Node] = c
+}
+
+// EverReached reports whether a report of the member has arrived in this run.
+func (a *Agreement) EverReached(name string) bool { return a.contacts[name].incarnation != 0 }
+
+// Reachable reports whether the member's last report is current.
+func (a *Agreement) Reachable(now time.Time, name string) bool {
+	return a.EverReached(name) && a.contacts[name].fresh(now)
+}
+
+// ReachableSince returns since when the reports of a reachable member have arrived without a gap or a restart.
+func (a *Agreement) ReachableSince(name string) time.Time { return a.contacts[name].since }
+
+// SharesList reports whether the member has last reported the list that is in use here.
+func (a *Agreement) SharesList(name string) bool { return a.contacts[name].sameList }
+
+// PeerList is the list that another member reports.
+type PeerList struct {
+	Member   string
+	Epoch    uint64
+	Digest   string // empty: its mode has no agreed list
+	Founding bool   // as State.Founding
+}
+
+// NoteList notes which list another member uses. With fetch that list is newer, and the member has to be asked for it.
+func (a *Agreement) NoteList(now time.Time, p PeerList) (fetch bool) {
+	if p.Digest == "" {
+		return false
+	}
+	c := a.contacts[p.Member]
+	// Until now that member may have used the old list, and voted for the removed node. So the wait for that node begins again.
+	mayHaveVotedForRemoved := a.mode == arbiter.ModeQuorum && !c.sameList && !a.removedAt.IsZero()
+	if mayHaveVotedForRemoved {
+		a.removedAt = now
+	}
+	c.sameList = a.Uses(p.Epoch, p.Digest)
+	a.contacts[p.Member] = c
+	if c.sameList {
+		a.finishFounding(now, p)
+	}
+	if a.conflictsWith(p) {
+		a.conflict = conflict{p.Member, p.Founding}
+	} else if a.conflict.member == p.Member {
+		a.conflict = conflict{}
+	}
+	fetch = p.Epoch > a.draft.Members.Epoch && now.Sub(a.fetchedAt) >= fetchEvery
+	if fetch {
+		a.fetchedAt = now
+	}
+	return fetch
+}
+
+// finishFounding ends the founding when all members have confirmed the list, here or to the member p. If a majority were enough,
+// new nodes that are a majority in their own files could hold beside the cluster that they are meant to join.
+func (a *Agreement) finishFounding(now time.Time, p PeerList) {
+	confirmed := !p.Founding || len(a.Unconfirmed(now)) == 0
+	if a.draft.Founding && confirmed {
+		a.draft.Founding = false
+		a.draft.Revision++
+	}
+}
+
+// Unconfirmed returns the other members that do not report the same list at present.
+func (a *Agreement) Unconfirmed(now time.Time) (names []string) {
+	for _, m := range a.disk.Members.List {
+		c := a.contacts[m.Name]
+		confirms := c.sameList && c.fresh(now)
+		if m.Name != a.self && !confirms {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// conflictsWith reports whether p is another list of the same epoch, so that neither list replaces the other.
+func (a *Agreement) conflictsWith(p PeerList) bool {
+	if p.Epoch != a.disk.Members.Epoch || p.Digest == a.digest {
+		return false
+	}
+	// The member may have started with an edit that the file has here, too, and that is yet to be agreed on. That is harmless if it
+	// is about one member: then any two majorities of the two lists overlap.
+	oneEditAhead := a.mode == arbiter.ModeQuorum && p.Digest == a.file.Digest() && len(a.disk.Members.Changes(a.file)) == 1
+	return !oneEditAhead
+}
+
+// Conflicting returns a member that uses another list of the same epoch; empty: there is none.
+func (a *Agreement) Conflicting() string { return a.conflict.member }

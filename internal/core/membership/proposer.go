@@ -1,0 +1,113 @@
+package membership
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// attempt is one run of Paxos by this member. acceptor.go describes the phases.
+type attempt struct {
+	request  uint64 // the ID of the present phase; 0: no attempt is running
+	began    time.Time
+	proposal arbiter.Proposal // it has a list in the second phase
+	yes      map[string]bool  // who has agreed in the present phase
+	accepted arbiter.Proposal // the highest proposal with which one of them has accepted a list
+	highest  uint64           // the highest proposal number in any answer
+}
+
+// attemptFor is how long an attempt may take before the next one is started.
+const attemptFor = 500 * time.Millisecond
+
+// MayPropose reports whether a new attempt may begin.
+func (a *Agreement) MayPropose(now time.Time) bool {
+	running := a.attempt.request != 0 && now.Sub(a.attempt.began) < attemptFor
+	switch {
+	case a.disk.Founding: // a majority of an unconfirmed list may be no majority of the real cluster
+		return false
+	case running: // a new attempt would outbid it
+		return false
+	case !a.PreviousExpired(now): // the last change is not in force
+		return false
+	}
+	return a.Synced() // the proposal's number and list come from the disk, which must not be out of date
+}
+
+// Prepare begins an attempt, with a number above all known ones. It returns the request for all members, including this one.
+func (a *Agreement) Prepare(now time.Time, id uint64) arbiter.Request {
+	number := max(a.disk.Next.Number, a.attempt.highest) + 1
+	a.attempt = attempt{began: now, proposal: arbiter.Proposal{Number: number, By: a.self, ID: id}}
+	return a.beginPhase(id)
+}
+
+// Accept begins the second phase, with the list that Answered has returned. It returns the request as Prepare does.
+func (a *Agreement) Accept(list arbiter.Members, id uint64) arbiter.Request {
+	a.attempt.proposal.Members = &list
+	return a.beginPhase(id)
+}
+
+// beginPhase counts anew. The id has to be new, or a late answer to the first phase would count as an acceptance.
+func (a *Agreement) beginPhase(id uint64) arbiter.Request {
+	a.attempt.request = id
+	a.attempt.yes = map[string]bool{}
+	proposal := a.attempt.proposal
+	return arbiter.Request{
+		ID: id, Kind: arbiter.RequestMembers, Claim: arbiter.AboutMembers,
+		Epoch: a.disk.Members.Epoch, Members: a.digest, Proposal: &proposal,
+	}
+}
+
+// Answered counts an answer. With prepared the first phase is won, and Accept has to be called with the list.
+func (a *Agreement) Answered(now time.Time, answer arbiter.Answer) (list arbiter.Members, prepared bool) {
+	if answer.Members != nil {
+		a.Learn(*answer.Members) // a newer list ends the attempt
+	}
+	if !a.belongsToPhase(answer) {
+		return list, false
+	}
+	a.attempt.highest = max(a.attempt.highest, answer.Proposal.Number)
+	if !answer.Yes {
+		return list, false
+	}
+	acceptedLater := answer.Proposal.Members != nil && a.attempt.accepted.Before(*answer.Proposal)
+	if acceptedLater {
+		a.attempt.accepted = *answer.Proposal
+	}
+	a.attempt.yes[answer.From] = true
+	majority := len(a.attempt.yes) > len(a.disk.Members.List)/2
+	switch {
+	case !majority:
+		return list, false
+	case a.attempt.proposal.Members != nil: // the second phase is won, so the list is chosen
+		a.Learn(*a.attempt.proposal.Members)
+		return list, false
+	case a.attempt.accepted.Members != nil: // that list may be chosen already, and another one would give the epoch two lists
+		return *a.attempt.accepted.Members, true
+	}
+	list, wanted := a.PlanNext(now)
+	if !wanted {
+		a.attempt = attempt{}
+	}
+	return list, wanted
+}
+
+// belongsToPhase reports whether a member answers the present proposal. Any other answer would fake a majority.
+func (a *Agreement) belongsToPhase(answer arbiter.Answer) bool {
+	current := a.attempt.request != 0 && answer.ID == a.attempt.request
+	return current && answer.Proposal != nil && isMember(a.disk.Members, answer.From)
+}
+
+// Due returns when a write or an attempt can begin next; zero: no timer is needed. wanted is the result of PlanNext.
+func (a *Agreement) Due(now time.Time, wanted bool) time.Time {
+	switch {
+	case now.Before(a.retryAt):
+		return a.retryAt
+	case !wanted:
+		return time.Time{}
+	case !a.PreviousExpired(now):
+		return a.ExpiryOfPrevious()
+	case a.attempt.request != 0:
+		return a.attempt.began.Add(attemptFor)
+	}
+	return time.Time{}
+}

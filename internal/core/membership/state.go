@@ -1,0 +1,148 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// State is what a member keeps on its disk about who belongs to the cluster.
+type State struct {
+	Revision uint64          `json:"revision"` // grows with each change of the fields below
+	Settled  bool            `json:"settled"`  // nobody can act by the previous list any more
+	Members  arbiter.Members `json:"members"`  // the list that the member uses
+	File     arbiter.Members `json:"file"`     // what its configuration said last
+	// Founding: in mode quorum, the member started with the list in its file, and has not heard all members on it yet.
+	Founding bool `json:"founding,omitzero"`
+	// Outlast is how long another node may go on after its last renewal at the witness, if that is longer than
+	// this node's own Wait; else 0.
+	Outlast time.Duration `json:"outlast_ns,omitzero"`
+	// Next is the highest proposal for the next epoch that this member has given its Paxos promise to, and Accepted the
+	// last one that it has accepted a list with.
+	Next     arbiter.Proposal `json:"next,omitzero"`
+	Accepted arbiter.Proposal `json:"accepted,omitzero"`
+	// Dropped has the members that were removed, until they are heard to know it. They remain in the mesh: when one
+	// of them returns, it has to learn that the list is another one, or it would hold by the old one.
+	Dropped []arbiter.Member `json:"dropped,omitempty"`
+	// Apart has the nodes that took part in another cluster when they were last heard, and have not been heard in this one since.
+	Apart []string `json:"apart,omitempty"`
+	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet.
+	Unmoved []string `json:"unmoved,omitempty"`
+	// Bucket names the object and the list of members with which both nodes of a pair were seen to use the same; empty: none.
+	Bucket string `json:"bucket,omitempty"`
+}
+
+// OnDisk returns the state that survives a restart. The member acts by this one.
+func (a *Agreement) OnDisk() State { return a.disk }
+
+// Draft returns the state with the changes that may not be on disk yet.
+func (a *Agreement) Draft() State { return a.draft }
+
+// Synced reports whether all changes are on disk.
+func (a *Agreement) Synced() bool { return a.disk.Revision == a.draft.Revision }
+
+// AddApart notes that a node takes part in another cluster.
+func (a *Agreement) AddApart(name string) {
+	if !slices.Contains(a.draft.Apart, name) {
+		a.draft.Apart = append(slices.Clone(a.draft.Apart), name)
+		a.draft.Revision++
+	}
+}
+
+// RemoveApart notes that a node has come to this cluster, or that an operator confirms that it is off.
+func (a *Agreement) RemoveApart(name string) {
+	at := slices.Index(a.draft.Apart, name)
+	if at >= 0 {
+		a.draft.Apart = slices.Delete(slices.Clone(a.draft.Apart), at, at+1)
+		a.draft.Revision++
+	}
+}
+
+// RemoveDropped notes that a removed member knows of its removal, so the mesh need not reach it any more.
+func (a *Agreement) RemoveDropped(name string) {
+	named := func(m arbiter.Member) bool { return m.Name == name }
+	if slices.ContainsFunc(a.draft.Dropped, named) {
+		a.draft.Dropped = slices.DeleteFunc(slices.Clone(a.draft.Dropped), named)
+		a.draft.Revision++
+	}
+}
+
+// SetUnmoved notes the nodes that may still use a former witness.
+func (a *Agreement) SetUnmoved(names []string) {
+	if !slices.Equal(a.draft.Unmoved, names) {
+		a.draft.Unmoved = slices.Clone(names)
+		a.draft.Revision++
+	}
+}
+
+// SetBucket notes the object that both nodes of a pair are known to use; empty: none.
+func (a *Agreement) SetBucket(pairing string) {
+	a.draft.Bucket = pairing
+	a.draft.Revision++
+}
+
+// retryWrite is the pause after a failed write.
+const retryWrite = time.Second
+
+// BeginWrite returns the draft if it has to be written now. Written or WriteFailed has to follow.
+func (a *Agreement) BeginWrite(now time.Time) (draft State, due bool) {
+	if a.writing == a.draft.Revision || now.Before(a.retryAt) {
+		return State{}, false
+	}
+	a.writing = a.draft.Revision
+	return a.draft, true
+}
+
+// WriteFailed schedules another write. Meanwhile the member acts by what is on disk.
+func (a *Agreement) WriteFailed(now time.Time) {
+	a.writing = a.disk.Revision
+	a.retryAt = now.Add(retryWrite)
+}
+
+// Written notes that a state is on disk. It returns the answers that have waited for that, and whether another list is in use now.
+func (a *Agreement) Written(now time.Time, s State) (answers []arbiter.Answer, changed bool) {
+	// Same ignores the epoch, and the lists of two files both have epoch 0.
+	changed = s.Members.Epoch != a.disk.Members.Epoch || !s.Members.Same(a.disk.Members)
+	if changed {
+		a.switchTo(now, s.Members)
+	}
+	a.disk = s
+	fileWasWrong := a.fileStale || a.rejection.Code != Followed
+	if fileWasWrong && a.file.Same(s.Members) {
+		a.FileChanged(a.file) // the members have now agreed on what the file says
+	}
+	return a.releaseAnswers(s.Revision), changed
+}
+
+// switchTo starts the waits of a list that replaces the one in use, and forgets what was known about the old one.
+func (a *Agreement) switchTo(now time.Time, next arbiter.Members) {
+	a.usedSince = now
+	a.digest = next.Digest()
+	a.conflict = conflict{}
+	// In an epoch that this member has missed, a node may have been added and removed again.
+	missedEpoch := next.Epoch > a.disk.Members.Epoch+1
+	if missedEpoch || removesNode(a.disk.Members, next) {
+		a.removedAt = now
+	}
+	for name, c := range a.contacts {
+		c.sameList = false
+		a.contacts[name] = c
+	}
+}
+
+// removesNode reports whether next lacks a node of the previous list, as this member knew it or as next.Former names it. A witness
+// does not count, because it holds nothing.
+func removesNode(previous, next arbiter.Members) bool {
+	for _, m := range previous.List {
+		if !m.Witness && !slices.Contains(next.List, m) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(next.Former, func(name string) bool { return !isMember(next, name) })
+}
+
+func isMember(list arbiter.Members, name string) bool {
+	_, found := list.Member(name)
+	return found
+}

@@ -1,0 +1,94 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// In mode lease the list is a record at the witness, and every write there has the condition that the writer uses that list. But a
+// node that holds by votes while the witness is unreachable may use an older one. It needs the votes of all other nodes on its list.
+// So a new list is in force only when a node of the previous list uses it, and therefore refuses everyone who does not, and when that
+// node's earlier votes have expired. Before that a new node takes nothing, and no further change is made.
+
+// Transition is what is known about the nodes of the previous list.
+type Transition struct {
+	Acknowledged bool      // one of them has said at the witness that it uses the present list
+	Since        time.Time // with Acknowledged: when that was seen
+	OwnVoteOut   bool      // a vote that this node has left at a stop may still count
+}
+
+// InTransition reports whether the list has a predecessor, and is not marked as in force yet.
+func (a *Agreement) InTransition() bool { return !a.disk.Settled && len(a.disk.Members.Former) > 0 }
+
+// TransitionOver reports whether nobody can hold by the previous list any more, in mode lease.
+func (a *Agreement) TransitionOver(now time.Time, t Transition) bool {
+	// A holder by the previous list needs this node's vote. A vote that was left at a stop counts without being asked for.
+	refusedHere := slices.Contains(a.disk.Members.Former, a.self) && a.PreviousExpired(now) && !t.OwnVoteOut
+	// The other node's last vote under the previous list lasts for a whole wait.
+	refusedElsewhere := t.Acknowledged && now.Sub(t.Since) >= a.wait
+	return refusedHere || refusedElsewhere
+}
+
+// TransitionDelay returns what a transition waits for. Once a node of the previous list uses the present one, that is only time.
+func (a *Agreement) TransitionDelay(t Transition) Delay {
+	list := a.disk.Members
+	if t.Acknowledged || slices.Contains(list.Former, a.self) {
+		return Delay{Code: AwaitsExpiry, List: list}
+	}
+	return Delay{Code: AwaitsFormerNode, List: list}
+}
+
+// Sync is what a node has to do about the list at the witness.
+type Sync uint8
+
+// The results of CompareWithWitness.
+const (
+	Abstain Sync = iota // nothing: the members have agreed on another mode
+	Found               // write the first list, unless a member is in another cluster
+	Repair              // write the list, which the witness has lost
+	Adopt               // learn the list, which is newer
+	Mute                // write nothing: the records under this node's name belong to another machine
+	Proceed             // take and renew: the lists are the same
+)
+
+// CompareWithWitness returns what to do about the list that is recorded at the witness, and with which list. Without exists the
+// witness has none.
+func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (Sync, arbiter.Members) {
+	list := a.disk.Members
+	switch {
+	case a.mode != list.Mode:
+		return Abstain, list
+	case !exists && list.Epoch == 0:
+		list.Epoch = 1
+		return Found, list
+	case !exists, recorded.Epoch < list.Epoch: // it was wiped, or restored from a backup, and would admit removed nodes
+		return Repair, list
+	case recorded.Epoch > list.Epoch:
+		return Adopt, recorded
+	case !recorded.Same(list): // a new node has founded a cluster at a wiped witness, and learns only a higher epoch
+		list.Epoch++
+		return Repair, list
+	case a.Replaced():
+		return Mute, list
+	}
+	return Proceed, list
+}
+
+// NoteOutlast drafts State.Outlast, and returns the value that a restart finds at least. mayShrink says that no permission by an
+// earlier, slower timing is left. Before that, a lower value would let a restart wait too briefly.
+func (a *Agreement) NoteOutlast(outlast time.Duration, mayShrink bool) time.Duration {
+	grows := outlast > a.draft.Outlast
+	shrinks := outlast < a.draft.Outlast && mayShrink
+	if grows || shrinks {
+		a.draft.Outlast = outlast
+		a.draft.Revision++
+	}
+	if a.Synced() {
+		a.outlast = a.disk.Outlast
+	} else { // the disk may have any value that was drafted since the last confirmed write
+		a.outlast = min(a.outlast, a.draft.Outlast)
+	}
+	return a.outlast
+}

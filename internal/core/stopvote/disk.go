@@ -1,0 +1,66 @@
+package stopvote
+
+// CheckpointEvery is the number of renewals after which their count is stored, about every six minutes.
+const CheckpointEvery = 500
+
+// Disk notices that this node's disk is new, or was restored from an older copy: the witness then knows more about the node than its
+// disk does. Such a disk may have lost a lasting vote.
+type Disk struct {
+	run        uint64 // the present one
+	lastRun    uint64 // the last earlier one that the disk knows; 0: none
+	checkpoint uint64 // the count of renewals on disk; 0: not known
+	renewals   uint64 // the count at the witness; 0: it has shown no record of this run
+}
+
+// NewDisk returns the Disk of a run, with the last run and the count of renewals that were stored.
+func NewDisk(run, lastRun, checkpoint uint64) Disk {
+	return Disk{run: run, lastRun: lastRun, checkpoint: checkpoint}
+}
+
+// Checkpoint returns the count of renewals for the disk. With due it is a new one, and has to be written.
+func (d *Disk) Checkpoint() (renewals uint64, due bool) {
+	first := d.checkpoint == 0
+	wentBack := d.renewals < d.checkpoint // the witness has lost its data, and counts anew
+	old := d.renewals >= d.checkpoint+CheckpointEvery
+	due = d.renewals != 0 && (first || wentBack || old)
+	if due {
+		d.checkpoint = d.renewals
+	}
+	return d.checkpoint, due
+}
+
+// Loss is what has happened to a disk.
+type Loss uint8
+
+// The losses.
+const (
+	NoLoss   Loss = iota
+	Wiped         // it knows no earlier run
+	Restored      // it is an older copy
+)
+
+// Observe compares the disk with the run and the count of renewals in this node's record at the witness. It returns each loss once.
+// With voteOut the node waits for all others already, so a loss changes nothing.
+func (d *Disk) Observe(run, renewals uint64, voteOut bool) Loss {
+	if run == d.run {
+		d.renewals = renewals
+		return NoLoss
+	}
+	overwritten := d.renewals != 0 // only a record from before this run's first renewal shows what earlier runs have done
+	if voteOut || overwritten {
+		return NoLoss
+	}
+	unknownRun := run > d.lastRun
+	// A copy from the middle of the last run knows that run, but not how it ended. An intact disk may miss one checkpoint.
+	unknownRenewals := d.checkpoint != 0 && renewals > d.checkpoint+2*CheckpointEvery
+	if !unknownRun && !unknownRenewals {
+		return NoLoss
+	}
+	loss := Restored
+	if d.lastRun == 0 {
+		loss = Wiped
+	}
+	d.lastRun = max(d.lastRun, run)
+	d.checkpoint = renewals
+	return loss
+}

@@ -1,0 +1,45 @@
+package stopvote
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// Allows reports whether such a vote of this member could ever count. Without Always it needs the notice of the only witness.
+func (p *Pair) Allows(vote arbiter.PartingVote) bool {
+	confirmable := vote.Always || len(p.witnesses) == 1
+	return p.self.Votes && p.hasPeer() && confirmable
+}
+
+// Helps reports whether the other node could use the vote if it were left now. A useless vote only keeps this node waiting after
+// its return. A member that reports no run is of a release without parting votes, or was never reached.
+func (p *Pair) Helps(vote arbiter.PartingVote, peerReachable, witnessReachable bool) bool {
+	peer := p.Peer()
+	w := p.Witness()
+	peerGetsIt := peer.Run != 0 && !peer.Stopping && peerReachable
+	// A witness that has crashed gives no notice.
+	noticePossible := w.Run != 0 && (w.Stopping || witnessReachable)
+	return peerGetsIt && (vote.Always || noticePossible)
+}
+
+// Ended reports whether a member has said that a vote of this node counts no more, and how long a permission may still rest on it.
+func (p *Pair) Ended(g Given) (remaining time.Duration, ended bool) {
+	peer := p.reports[g.To.Name]
+	if peer.From == g.To.Member { // another machine of that name cannot speak for the one that has the vote
+		released := p.runOf(p.self.Name, peer.Parting) == p.self.Run
+		switch {
+		case peer.Run == 0: // it counts no such vote, but its previous run may have
+			return g.Bind, true
+		case released && peer.Run == g.To.Start: // the run that got the vote knows that nothing rests on it
+			return 0, true
+		case released: // it has restarted, and does not know what its previous run got by the vote
+			return g.Bind, true
+		}
+	}
+	w := p.Witness()
+	// Once a running witness names this run, its notice cannot name the one that has left the vote. A stopping witness may have sent
+	// that notice already. And a vote with Always needs none.
+	noticeRuledOut := !w.Stopping && p.runOf(p.self.Name, w.Parting) == p.self.Run
+	return g.Bind, noticeRuledOut && !g.Always
+}

@@ -1,0 +1,101 @@
+package stopvote
+
+import (
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/witness"
+)
+
+// MaxDelay is how late a message can arrive: the mesh accepts no older packet.
+const MaxDelay = 2 * time.Second
+
+// exitWithin is how much a parting vote may delay a shutdown.
+const exitWithin = time.Second
+
+// Given is a parting vote of this node, as its disk has it. The zero Given is none.
+type Given struct {
+	arbiter.PartingVote
+	To Debt // the node that has it, and the run to which it was given
+}
+
+// OwnVote is the side of the node that leaves a parting vote. When it is back it takes nothing until the vote has ended.
+type OwnVote struct {
+	earlier  Given     // the vote of an earlier run that may still count
+	freeAt   time.Time // when no permission rests on it for certain; zero: before Start
+	diskLost bool      // the disk is new, so a vote may be out that it does not know
+
+	leaving arbiter.PartingVote // the vote that this run leaves
+	exitBy  time.Time           // how long this run waits for its disk and its successor
+}
+
+// StoredVote returns the OwnVote of a node whose disk has this vote.
+func StoredVote(g Given) OwnVote { return OwnVote{earlier: g} }
+
+// UnknownVote returns the OwnVote of a node whose disk may have lost a vote.
+func UnknownVote() OwnVote { return OwnVote{diskLost: true} }
+
+// Out reports whether a vote of an earlier run may still count.
+func (o *OwnVote) Out() bool { return o.earlier.For != 0 }
+
+// Earlier returns that vote.
+func (o *OwnVote) Earlier() Given { return o.earlier }
+
+// FreeAt returns when no permission rests on it any more; zero: none is out, or the wait has not begun.
+func (o *OwnVote) FreeAt() time.Time { return o.freeAt }
+
+// Blocks reports whether the other node may hold by that vote now, so that this one may take nothing.
+func (o *OwnVote) Blocks(now time.Time) bool {
+	waitOver := !o.freeAt.IsZero() && !now.Before(o.freeAt)
+	return o.Out() && !waitOver
+}
+
+// Start begins the wait for a vote that is out. The disk does not say how long the node was off, so the vote may arrive only after
+// this start. It then counts for For, and the last permission by it lasts for Bind.
+func (o *OwnVote) Start(started time.Time) {
+	o.freeAt = started.Add(witness.WaitFor(o.earlier.For+o.earlier.Bind, MaxDelay))
+}
+
+// MayHaveLost reports whether a new disk may have lost a vote that still counts. usual is the vote that this node would leave.
+func (o *OwnVote) MayHaveLost(usual arbiter.PartingVote, uptime time.Duration) bool {
+	return o.diskLost && usual.For > 0 && uptime < usual.For
+}
+
+// EndBy notes that no permission rests on the vote after that instant. It never prolongs the wait. A zero instant says nothing.
+func (o *OwnVote) EndBy(at time.Time) {
+	sooner := o.freeAt.IsZero() || at.Before(o.freeAt)
+	if sooner && !at.IsZero() {
+		o.freeAt = at
+	}
+}
+
+// Forget drops the vote of an earlier run, because it has ended or a longer wait covers it.
+func (o *OwnVote) Forget() {
+	o.earlier = Given{}
+	o.freeAt = time.Time{}
+	o.diskLost = false
+}
+
+// Leave begins to leave a vote to the peer, and returns what has to be stored first; false: it cannot be left.
+func (o *OwnVote) Leave(now time.Time, vote arbiter.PartingVote, peer Report) (Given, bool) {
+	store := Given{vote, Debt{peer.From, peer.Run}}
+	// The disk has room for one vote, which has to cover an earlier one that is still out.
+	if o.Out() {
+		if o.earlier.To.Member != peer.From {
+			return Given{}, false // the next run would not wait for the machine that has the earlier one
+		}
+		store.To.Start = 0 // different runs may have the two, so no run can say that nothing rests on either
+		store.For = max(vote.For, o.earlier.For)
+		store.Bind = max(vote.Bind, o.earlier.Bind)
+		store.Always = vote.Always || o.earlier.Always
+	}
+	o.leaving = vote
+	o.exitBy = now.Add(exitWithin)
+	return store, true
+}
+
+// Leaving returns the vote that this run leaves; zero: none.
+func (o *OwnVote) Leaving() arbiter.PartingVote { return o.leaving }
+
+// ExitBy returns until when that vote may delay the shutdown.
+func (o *OwnVote) ExitBy() time.Time { return o.exitBy }

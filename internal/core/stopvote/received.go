@@ -1,0 +1,120 @@
+package stopvote
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// receivedVote is a parting vote of the other node. The zero value is none.
+type receivedVote struct {
+	arbiter.PartingVote
+	run      uint64 // that has left it
+	recorded uint64 // the run of that node in the witness's records when the vote arrived
+	epoch    uint64 // with digest: the list of members for which it counts
+	digest   string
+	until    time.Time
+}
+
+// Terms are the list of members and the timing by which this node asks for votes.
+type Terms struct {
+	Epoch    uint64
+	Digest   string
+	Changing bool          // another list may be agreed on already
+	Wait     time.Duration // how long a vote has to bind
+}
+
+// Idle reports whether there is neither a vote nor a notice. Then it does not matter whether this node holds anything.
+func (p *Pair) Idle() bool { return p.vote.run == 0 && p.notice == 0 }
+
+// inForce reports whether the other node's vote counts now.
+func (p *Pair) inForce(now time.Time, t Terms) bool {
+	v := p.vote
+	// A witness that is running, or has named a later run, may have told that node that its vote has ended. It cannot end one with Always.
+	confirmed := v.Always || p.notice == v.run
+	// A majority of another list may do without both nodes.
+	sameMembers := v.epoch == t.Epoch && v.digest == t.Digest && !t.Changing
+	return now.Before(v.until) && confirmed && sameMembers
+}
+
+// Covers reports whether a parting vote stands in for this voter's answer now. That may only extend a holding, because the voter has
+// stored no token for it.
+func (p *Pair) Covers(now time.Time, voter string, t Terms) bool {
+	// The voter waits only for Bind when it is back. A permission by a slower timing would outlast that.
+	bindsLongEnough := t.Wait <= p.vote.Bind
+	return bindsLongEnough && slices.Contains(p.peers, voter) && p.inForce(now, t)
+}
+
+// Rely notes that a round of votes which begins now counts the parting vote. Announce does not release its node before that is over.
+func (p *Pair) Rely(now time.Time) {
+	until := now.Add(p.vote.Bind)
+	if until.After(p.reliedUntil) {
+		p.reliedUntil = until
+	}
+}
+
+// PeerIsBack ends the vote, because its node runs again. holds says that this node has a claim.
+func (p *Pair) PeerIsBack(now time.Time, t Terms, holds bool) {
+	if p.vote.run == 0 {
+		return
+	}
+	end := now
+	if holds && p.inForce(now, t) {
+		end = now.Add(t.Wait) // a node that has just started may give no vote for that long, and the holder would have to release
+	}
+	if end.Before(p.vote.until) { // never later: the other node counts on the original end
+		p.vote.until = end
+	}
+}
+
+// ExpireVote ends the vote at any sign of another run of its node, and forgets it when its time is over. recorded is that node's run
+// in the witness's records.
+func (p *Pair) ExpireVote(now time.Time, t Terms, holds bool, recorded uint64) {
+	if p.vote.run == 0 {
+		return
+	}
+	reportsNewRun := p.Peer().Run != p.vote.run
+	// The records may lag behind, so neither the run that they had before nor the one that has left the vote is news.
+	recordsNewRun := recorded != p.vote.recorded && recorded != p.vote.run
+	if reportsNewRun || recordsNewRun {
+		p.PeerIsBack(now, t, holds)
+	}
+	if !now.Before(p.vote.until) {
+		p.vote = receivedVote{}
+	}
+}
+
+// NoteGrant notes that a member has given a vote or a lease. The first one of a new run of the witness starts the wait in AcceptWitness.
+func (p *Pair) NoteGrant(now time.Time, member string) {
+	w := p.Witness()
+	byNewWitnessRun := w.From.Name == member && w.Run != p.accepted
+	if byNewWitnessRun && p.witnessBack.IsZero() {
+		p.witnessBack = now
+	}
+}
+
+// AcceptWitness accepts a new run of the witness. That voids the notice of the old one, because the new run may then end the vote.
+func (p *Pair) AcceptWitness(now time.Time, wait time.Duration, holds bool) {
+	run := p.Witness().Run
+	if run == p.accepted {
+		return
+	}
+	// A holder would lose its claims if it gave up the notice before the witness permits them all. That takes a wait from the first grant.
+	needsNotice := p.notice != 0 && holds
+	witnessPermitsAll := !p.witnessBack.IsZero() && now.Sub(p.witnessBack) >= wait
+	if needsNotice && !witnessPermitsAll {
+		return
+	}
+	p.accepted = run
+	p.notice = 0
+	p.witnessBack = time.Time{}
+}
+
+// PeerAway reports whether a vote is in force whose node has not returned, and when that vote ends.
+func (p *Pair) PeerAway(now time.Time, t Terms) (until time.Time, away bool) {
+	return p.vote.until, p.inForce(now, t) && p.Peer().Run == p.vote.run
+}
+
+// WitnessAway reports whether the witness has given notice, and has granted nothing since.
+func (p *Pair) WitnessAway() bool { return p.notice != 0 && p.witnessBack.IsZero() }

@@ -1,0 +1,66 @@
+package trust
+
+import "slices"
+
+// Peer is what is known about another node's witness.
+type Peer struct {
+	Name      string
+	Cluster   uint64 // the etcd cluster that it has last reported to see; 0: not known
+	Stopped   bool   // that report was its last one before a clean shutdown
+	Reachable bool   // that report is current
+}
+
+// Sees reports whether the node is known to see the cluster now. One that is unreachable may renew at the former witness. So may one
+// that has stopped, because it may be starting again.
+func (p Peer) Sees(cluster uint64) bool { return p.Reachable && !p.Stopped && p.Cluster == cluster }
+
+// MayHoldElsewhere reports whether a lease at the trusted cluster would not exclude the node. unmoved is as in Facts.
+func (p Peer) MayHoldElsewhere(trusted uint64, unmoved []string) bool {
+	usesAnother := p.Cluster != 0 && p.Cluster != trusted
+	// A node holds nothing after a clean shutdown. One that is merely unreachable may.
+	if usesAnother && !p.Stopped {
+		return true
+	}
+	// A node reports a cluster as soon as it sees it, which is before it switches. And a restart here forgets all reports.
+	return slices.Contains(unmoved, p.Name)
+}
+
+// Facts are what a switch to another etcd cluster depends on.
+type Facts struct {
+	Candidate uint64   // the cluster that answers in place of the trusted one; 0: none
+	Peers     []Peer   // all other nodes, sorted by name
+	Unmoved   []string // the nodes that are listed as having no record at the new witness yet
+	Stored    bool     // that list is on disk
+}
+
+// Step is what a node has to do next about its witness.
+type Step uint8
+
+// The steps of a switch, in their order.
+const (
+	Keep        Step = iota // there is no candidate
+	AwaitPeers              // another node may still renew at the trusted cluster
+	ListUnmoved             // list all other nodes as unmoved
+	AwaitDisk               // that list is being stored
+	Switch                  // trust the candidate
+)
+
+// Next returns the next step.
+func Next(f Facts) Step {
+	if f.Candidate == 0 {
+		return Keep
+	}
+	for _, p := range f.Peers {
+		if !p.Sees(f.Candidate) {
+			return AwaitPeers // the two nodes would each get a lease, from different clusters
+		}
+	}
+	allListed := slices.EqualFunc(f.Peers, f.Unmoved, func(p Peer, name string) bool { return p.Name == name })
+	switch {
+	case !allListed: // a node that sees the candidate has not switched yet, and may go back
+		return ListUnmoved
+	case !f.Stored: // a restart would keep the new witness, and forget who may hold at the former one
+		return AwaitDisk
+	}
+	return Switch
+}

@@ -1,0 +1,29 @@
+package trust
+
+import "github.com/solovip/solovip/arbiter"
+
+// Witness remembers what a node has stored and logged about its witness, so that it does each once for a change.
+type Witness struct {
+	cluster   uint64      // the trusted etcd cluster, as it was last given to the disk; 0: none
+	reachable arbiter.Tri // as it was last logged
+}
+
+// NewWitness returns a Witness for the etcd cluster that the disk names.
+func NewWitness(stored uint64) Witness { return Witness{cluster: stored} }
+
+// NoteTrusted notes the trusted cluster. With changed it has to be stored, or a restart would go back to the former one.
+func (w *Witness) NoteTrusted(cluster uint64) (changed bool) {
+	changed = cluster != w.cluster
+	w.cluster = cluster
+	return changed
+}
+
+// NoteReachable notes whether the witness answers. The first call is always a change.
+func (w *Witness) NoteReachable(reachable bool) (changed bool) {
+	before := w.reachable
+	w.reachable = arbiter.No
+	if reachable {
+		w.reachable = arbiter.Yes
+	}
+	return w.reachable != before
+}

@@ -1,0 +1,174 @@
+package permission
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/membership"
+)
+
+// These are the sentences for the codes of package membership. Nothing here decides.
+
+// Bars says why the list forbids this member to hold anything; empty: it does not.
+func (r *Roll) Bars() string { return r.bar.Text }
+
+func (r *Roll) exclusionReason() arbiter.Reason {
+	mine, _ := r.Members()
+	configured, _ := r.agreement.File().Member(r.name)
+	address := configured.Address
+	switch r.agreement.Exclusion() {
+	case membership.Included:
+	case membership.WrongMode:
+		return arbiter.Because(arbiter.ReasonManual, modesDiffer(mine, r.mode))
+	case membership.MissedReset:
+		return arbiter.Because(arbiter.ReasonOther, r.missedResetText())
+	case membership.Renamed:
+		name := mine.At(address)
+		text := fmt.Sprintf("the members know this node by another name (%s), which it gets by `solovip join`; "+
+			"to keep its own, run `solovip member replace %[1]s %s %v` on another node", name, r.name, address)
+		return arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: name, Text: text}
+	case membership.NotANode:
+		text := fmt.Sprintf("this node is not a member of the cluster (%v); run `solovip member add %s %v` on a node that is, "+
+			"or stop solovip here; if all of them are off permanently, run `solovip member reset` here", mine, r.name, address)
+		return arbiter.Reason{Code: arbiter.ReasonNotMember, Subject: address.String(), Text: text}
+	case membership.WrongAddress:
+		listed, _ := mine.Member(r.name)
+		text := fmt.Sprintf("the members know this node by another address (%v); if it has that one now, write it into the cluster "+
+			"block here and restart solovip; else run `solovip member replace %s %s %v` on another node; if that one says the same, "+
+			"or is unreachable, stop solovip on all others and run `solovip member reset` here", listed.Address, r.name, r.name, address)
+		return arbiter.Because(arbiter.ReasonManual, text)
+	case membership.FilesDiffer:
+		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf(
+			"%s has other members than this node (%v); make the cluster blocks the same, and reload", r.agreement.Conflicting(), mine))
+	}
+	return arbiter.Reason{}
+}
+
+// missedResetText says what to do about two agreed lists of the same epoch.
+func (r *Roll) missedResetText() string {
+	mine, _ := r.Members()
+	return fmt.Sprintf("%s has other members than this node, and the epoch is the same (%v): the cluster has been reset since. "+
+		"On the node that missed it stop solovip, move node.json in its state directory away, and start it",
+		r.agreement.Conflicting(), mine)
+}
+
+// Refuses says why this member promises nothing to the sender of q, because it uses another list; empty: it
+// uses the same.
+func (r *Roll) Refuses(q arbiter.Request) string {
+	return r.refusalText(time.Time{}, r.agreement.CheckSender(q.Epoch, q.Members), q) // none of these refusals names a time
+}
+
+func (r *Roll) refusalText(now time.Time, refusal membership.Refusal, q arbiter.Request) string {
+	mine, _ := r.Members()
+	switch refusal {
+	case membership.NotRefused:
+	case membership.OtherMode:
+		return "this member's file sets the mode " + r.mode.String() + ", but the members have agreed on " + mine.Mode.String()
+	case membership.OlderList:
+		return fmt.Sprintf("the members have changed since: %v", mine)
+	case membership.NewerList:
+		return fmt.Sprintf("this member does not know the members of epoch %d yet", q.Epoch)
+	case membership.OtherList:
+		return fmt.Sprintf("this member uses another list: %v: make the cluster blocks the same", mine)
+	case membership.Switching:
+		return "this member is about to use a newer list of members"
+	case membership.NotInForce:
+		left := r.agreement.ExpiryOfPrevious().Sub(now)
+		return fmt.Sprintf("the members have changed just now: try again in %v", left.Round(time.Millisecond))
+	case membership.Frozen:
+		return "a node may still hold a VIP without the other one's vote: by the bucket, or by a vote left at a clean shutdown"
+	case membership.Outbid:
+		return "another change of the members is in progress"
+	case membership.InvalidList:
+		return "not a valid next list: it must have the next epoch and differ in one member"
+	}
+	return ""
+}
+
+// Trouble says what an operator should correct about the list although this member takes part; empty: nothing.
+func (r *Roll) Trouble() string {
+	a := r.agreement
+	mine, _ := r.Members()
+	switch {
+	case a.Rejection().Code != membership.Followed:
+		return "the change of members in the cluster block is not applied (" + rejectionText(a.Rejection()) + ")"
+	case a.FileStale():
+		return fmt.Sprintf("the cluster block here is not what the members have agreed on, and is ignored (%v); "+
+			"correct it in the configuration, or run `solovip join`, and reload", mine)
+	case a.Conflicting() != "" && mine.Epoch > 0:
+		return r.missedResetText()
+	case a.Conflicting() != "":
+		return a.Conflicting() + " has other members"
+	case a.Delay().Code != membership.NoDelay:
+		return "a change of the members waits " + delayReason(a.Delay()).Text
+	}
+	return ""
+}
+
+func rejectionText(r membership.Rejection) string {
+	switch r.Code {
+	case membership.Followed:
+	case membership.ChangesMode:
+		return fmt.Sprintf("it sets the mode %v, but the members have agreed on %v: %s, "+
+			"or stop all other members and then run `solovip member reset` here", r.FileMode, r.Agreed, ModeBack(r.Agreed, r.FileMode))
+	case membership.ChangesSeveral:
+		return "it changes more than one member: change one, reload, and continue when `solovip member list` shows it"
+	case membership.Impossible:
+		return fmt.Sprintf("%v: %v", r.Change, r.Err)
+	}
+	return ""
+}
+
+// delayReason continues a sentence that ends with "waits".
+func delayReason(d membership.Delay) arbiter.Reason {
+	switch d.Code {
+	case membership.NoDelay:
+	case membership.NoMajority:
+		return arbiter.Because(arbiter.ReasonManual, "("+d.Change.String()+"): "+noMajorityText(d.List, d.Missing))
+	case membership.AwaitsExpiry:
+		return arbiter.Because(arbiter.ReasonOther, "until the permissions under the previous list of members have expired")
+	case membership.AwaitsFormerNode:
+		text := fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does; start one of them (%s) with "+
+			"the address that it has there; if that cannot be, stop solovip on all others and run `solovip member reset` here",
+			d.List, strings.Join(d.List.Former, ", "))
+		return arbiter.Because(arbiter.ReasonManual, text)
+	}
+	return arbiter.Reason{}
+}
+
+func noMajorityText(list arbiter.Members, missing []membership.MissingVoter) string {
+	names := make([]string, len(missing))
+	for i, m := range missing {
+		names[i] = m.Name
+		if m.Relay != "" {
+			names[i] += " (reachable only through " + m.Relay + ")"
+		}
+	}
+	return fmt.Sprintf("no node could hold a VIP after that: of %d members these would be unreachable, have just started, "+
+		"or cannot store their state: %s; start the missing ones first, or replace a member that is permanently gone by the new one: "+
+		"`solovip member replace`", len(list.List), strings.Join(names, ", "))
+}
+
+// modesDiffer says why a node holds nothing while its file sets another mode than the members have agreed on:
+// the others may hold by the agreed mode.
+func modesDiffer(agreed arbiter.Members, file arbiter.Mode) string {
+	return fmt.Sprintf("the members have agreed on mode %v (epoch %d), but this node's file sets %v: %s and restart solovip, "+
+		"or stop all other members and then run `solovip member reset` here", agreed.Mode, agreed.Epoch, file, ModeBack(agreed.Mode, file))
+}
+
+// ModeBack says how to correct a file that sets another mode than the members have agreed on.
+func ModeBack(agreed, file arbiter.Mode) string {
+	switch {
+	case file == arbiter.ModeVRRP && agreed == arbiter.ModeLease:
+		return "put the cluster and witness blocks back"
+	case file == arbiter.ModeVRRP:
+		return "put the cluster block back"
+	case file == arbiter.ModeVeto && agreed == arbiter.ModeQuorum:
+		return "write `mode quorum` into the cluster block"
+	case agreed == arbiter.ModeLease:
+		return "put the witness block back"
+	}
+	return "remove the witness block"
+}
