@@ -68,7 +68,7 @@ func TrackerState(r tracking.Reading) string {
 }
 
 // TrackerEffect is TrackerState after the tracker's name.
-func TrackerEffect(r tracking.Reading) string { return r.ID.String() + " " + TrackerState(r) }
+func TrackerEffect(r tracking.Reading) string { return r.String() + " " + TrackerState(r) }
 
 // Weights returns a line for each tracker that explains the priority of an instance.
 func Weights(values tracking.Values, in tracking.Instance) (lines []string) {
