@@ -367,3 +367,13 @@ func TestPartingVoteEndsWithItsCluster(t *testing.T) {
 		}
 	}
 }
+
+// A node that is back stops again before it has reached anybody. It leaves no new vote, and the old one has to stay on disk.
+func TestAStopWithoutAVoteErasesNoDebt(t *testing.T) {
+	k := leaseKeeper(t, Restored{Incarnation: 7, Left: true}, "n1", "n2")
+	k.Start(tableNow)
+	k.emit = func(a Action) { t.Errorf("the stop emits %#v", a) }
+	if !k.Leave(tableNow) {
+		t.Error("the node may not exit")
+	}
+}

@@ -181,3 +181,28 @@ func TestTheWaitOnlyGetsShorter(t *testing.T) {
 		}
 	}
 }
+
+func TestIdle(t *testing.T) {
+	for name, c := range map[string]struct{ vote, notice, want bool }{
+		"all run":       {false, false, true},
+		"only a vote":   {true, false, false},
+		"only a notice": {false, true, false},
+	} {
+		r := play(func(r *reboot) {
+			r.peer.Leaving = c.vote
+			r.witness.Leaving = c.notice
+		})
+		if r.Idle() != c.want {
+			t.Errorf("%s: idle is %t", name, !c.want)
+		}
+	}
+}
+
+func TestOnlyAModeWithVotesLeavesOne(t *testing.T) {
+	for _, votes := range []bool{false, true} {
+		r := play(func(r *reboot) { r.self.Votes = votes })
+		if r.Allows(usualVote()) != votes {
+			t.Errorf("the mode has votes: %t; one is allowed: %t", votes, !votes)
+		}
+	}
+}
