@@ -103,6 +103,8 @@ type Report struct {
 	Rehearsal   Rehearsal  `json:"rehearsal,omitzero"`
 	Needs       []string   `json:"needs,omitempty"`    // the members without which it would have to let go of what it holds
 	MeshKey     string     `json:"mesh_key,omitempty"` // the fingerprint of the mesh keys that it uses. The mesh sets it
+	// Tried has what it has found, as a backup, at the VIPs of other nodes.
+	Tried []TriedVIP `json:"tried,omitempty"`
 	// FailoverMS is how long it would need to take over from a holder that is lost now; 0: it could not, or does not say.
 	FailoverMS int64 `json:"failover_ms,omitempty"`
 }

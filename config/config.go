@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -36,6 +37,8 @@ type Config struct {
 	Guards       []Guard
 	Fencing      Fencing
 	KeyFiles     []string `json:"-"` // the files that were read for keys of auth_hmac
+	// HealthChecks has, by claim, the health URLs of guards without a service, and the VIPs that a backup tries.
+	HealthChecks map[string][]healthcheck.Check `json:",omitempty"`
 	// IdleChecks has each check once. Those in advisory_checks are left out.
 	IdleChecks []IdleCheck `json:"-"`
 	Defects

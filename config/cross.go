@@ -20,6 +20,7 @@ func (l *loader) cross() {
 	l.crossVRIDs()
 	l.crossNames()
 	l.crossGuards()
+	l.byURL.finish(l.Reader, l.cfg)
 	l.crossStateful()
 	l.crossClaims()
 	l.crossPorts()

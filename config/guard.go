@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/ocf"
 )
 
@@ -32,6 +33,8 @@ type Guard struct {
 	HealthTimeout  time.Duration   // default: HealthInterval
 	HealthFall     int             // failures in a row until the service is unhealthy; default 2
 	Restarts       int             // failures in a row after which the service is still restarted here; default 2; -1: any number
+
+	HealthURL healthcheck.Endpoint `json:",omitzero"` // in place of Health; zero: none
 
 	OCF      ocf.Agent // instead of a unit or commands; zero: none
 	Stateful Stateful
@@ -65,10 +68,11 @@ func (l *loader) readGuard(block *syntax.Node) {
 		g.HealthInterval, g.HealthTimeout, g.KillTimeout = defaultOCFHealth, defaultOCFTimeout, defaultOCFKill
 	}
 	l.plainName(name, "guard")
-	if slices.ContainsFunc(l.cfg.Guards, func(o Guard) bool { return o.Name == g.Name }) {
+	if slices.ContainsFunc(l.cfg.Guards, func(o Guard) bool { return o.Name == g.Name }) || l.byURL.has(g.Name) {
 		l.Fail(name, "give each guard a name of its own", "guard %s is given twice", quote(g.Name))
 	}
 	var replaced []syntax.Word
+	var byURL *healthLine
 	l.fields(block, []string{"replaces"}, []string{"start", "stop", "status", "health", "replaces", "promote", "demote", "role", "rejoin"}, func(n *syntax.Node, w syntax.Word) {
 		switch n.Keyword() {
 		case "protects":
@@ -93,6 +97,8 @@ func (l *loader) readGuard(block *syntax.Node) {
 			}
 		case "may_overlap":
 			g.MayOverlap = len(n.Args()) == 0 || l.onOff(n, w)
+		case "health":
+			byURL = l.readHealth(&g, n, onlyChecks(block))
 		case "replaces":
 			replaced = append(replaced, n.Args()...)
 		default:
@@ -102,12 +108,33 @@ func (l *loader) readGuard(block *syntax.Node) {
 		}
 	})
 	g.HealthTimeout = cmp.Or(g.HealthTimeout, g.HealthInterval)
-	l.guardComplete(block, name, g, has)
-	l.statefulComplete(name, g, has)
+	if !onlyChecks(block) {
+		l.guardComplete(block, name, g, has)
+		l.statefulComplete(name, g, has)
+		l.cfg.Guards = append(l.cfg.Guards, g)
+	}
 	for _, w := range replaced {
 		l.replace(g, w)
 	}
-	l.cfg.Guards = append(l.cfg.Guards, g)
+	if byURL != nil {
+		l.byURL = append(l.byURL, urlGuard{g, byURL, onlyChecks(block)})
+	}
+}
+
+// readHealth reads the health line of a guard. It returns nil for a command.
+func (l *loader) readHealth(g *Guard, n *syntax.Node, withoutService bool) *healthLine {
+	switch {
+	case isHealthURL(n):
+		line := readHealthLine(l.Reader, n)
+		g.HealthURL = line.endpoint
+		return line
+	case withoutService:
+		const remedy = "write a URL such as http://127.0.0.1/; for a command add systemd UNIT, or use a vrrp_script"
+		l.Fail(n.Args()[0], remedy, "guard %s has no service, so its health has to be a URL", quote(g.Name))
+	default:
+		g.Health = l.guardCommand(n)
+	}
+	return nil
 }
 
 // replace removes a vrrp_script or vrrp_track_process from the instances of the guard's claim. It would check
@@ -126,7 +153,9 @@ func (l *loader) replace(g Guard, w syntax.Word) {
 	}
 	for i := range l.cfg.Instances {
 		in := &l.cfg.Instances[i]
-		if group := l.groupOf(in.Name); in.Name == g.Protects || group != nil && group.Name == g.Protects {
+		group := l.groupOf(in.Name)
+		named := in.Name == g.Protects || (group != nil && group.Name == g.Protects)
+		if named || g.Protects == "" { // a guard without a service may protect all
 			replaced := func(t Track) bool { return t.Name == w.Text }
 			in.TrackScripts, in.TrackProcs = slices.DeleteFunc(in.TrackScripts, replaced), slices.DeleteFunc(in.TrackProcs, replaced)
 			l.dropped.forget(in.Name, w.Text)
@@ -143,8 +172,6 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 		"health_interval": &g.HealthInterval, "health_timeout": &g.HealthTimeout,
 	}
 	switch k := n.Keyword(); k {
-	case "health":
-		g.Health = l.guardCommand(n)
 	case "health_fall":
 		if v, ok := l.Number(Error, k, w, 1, 100, "it cannot be used"); ok {
 			g.HealthFall = v

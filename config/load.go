@@ -256,6 +256,7 @@ type loader struct {
 
 	keyFiles map[string]keyFile // by path
 	dropped  droppedChecks
+	byURL    urlGuards
 
 	strange map[string]int           // the unknown keywords: how often each was found
 	idle    map[string][]syntax.Word // keywords without effect, by their note in the table

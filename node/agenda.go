@@ -239,7 +239,7 @@ const (
 // concern notes the claims that the event is about.
 func (a *agenda) concern(n *Node, ev Event) reach {
 	switch ev := ev.(type) {
-	case Tick, Rehearse, Rehearsed:
+	case Tick, Rehearse, Rehearsed, CheckDone:
 	case Passed:
 		if ev.Began.Before(a.passesBy) {
 			return allNow
@@ -396,6 +396,7 @@ func (n *Node) schedule(now time.Time) {
 		d.add(now.Add(askEvery))
 	}
 	d.add(n.former.due())
+	d.add(n.health.Deadline())
 	if n.agenda.owes {
 		d.add(n.agenda.rested(n))
 	}

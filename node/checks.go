@@ -123,6 +123,9 @@ func (s claimView) futileChecks() *diagnose.FutileChecks {
 	if !s.is(Held) || len(s.n.peers.nodes) == 0 {
 		return nil
 	}
+	if len(s.ownChecks()) > 0 {
+		return nil // a health URL moves the claim, whatever the priorities are
+	}
 	names := map[string]bool{}
 	for rule := range s.trackRules() {
 		if rule.IsCheck() {

@@ -124,6 +124,7 @@ func inOrder(some, all []string) bool {
 // fixed returns the part of c that cannot change while the claim is held.
 func (c ClaimConfig) fixed() ClaimConfig {
 	c.GuardTries, c.GuardLimit, c.GuardKill, c.GuardLate, c.Overlap, c.GuardTimed = 0, 0, 0, 0, false, false
+	c.Checks = nil
 	c.Instances = slices.Clone(c.Instances)
 	for i, in := range c.Instances {
 		c.Instances[i] = in.fixed()

@@ -8,6 +8,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/backoff"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/succession"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
@@ -113,6 +114,8 @@ type ClaimConfig struct {
 	// GuardTimed says that a guard has a start_timeout. Otherwise a restart is cut short while another node is ready.
 	GuardTimed bool
 	Stateful   Stateful
+	// Checks are the health URLs that this node asks for the claim.
+	Checks []healthcheck.Check
 	// Version changes whenever something about the claim changes that only the daemon knows, such as
 	// commands. A reload then replaces the claim.
 	Version string

@@ -111,7 +111,7 @@ func (v view) renews(p *peer) bool {
 }
 
 func (s claimView) claimFacts() diagnose.Claim {
-	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts()}
+	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts(), Health: s.healthFacts()}
 	if len(c.Conflicts) > 0 {
 		c.Rival = outsider(s)
 	}

@@ -37,6 +37,8 @@ func (n *Node) applyFound(now time.Time, ev Event) {
 		n.neighbours = ev
 	case Passed:
 		n.checks.Passed(ev.Tracker.id(), ev.Began)
+	case CheckDone:
+		n.checkDone(now, ev)
 	case Rehearse:
 		n.rehearse(now, ev.Checks)
 	case Rehearsed:
@@ -70,7 +72,7 @@ func (h hostFindings) of(claim string) (all []readiness.Finding) {
 
 // findings returns what would keep this node from serving the claim.
 func (s claimView) findings() []readiness.Finding {
-	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings())
+	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings(), s.healthFindings())
 	if _, dead := s.deadLink(); dead.Code != "" {
 		all = append(all, dead)
 	}

@@ -422,7 +422,7 @@ func (c *chaos) step(ev Event) string {
 			c.results = append(c.results, PeerPower{Peer: a.Peer})
 		case OpenWatchdog:
 			atOnce = append(atOnce, WatchdogDone{Timeout: a.Timeout})
-		case StoreChecks:
+		case StoreChecks, RunCheck:
 		case Begin, End, Moved, StoreRuns, Rejoin, HurryGuards, SendAdvert, ArmGate, ShutGate, Announce, Notify, Publish, Reply, Respond, StoreStandby, StoreWitness, PetWatchdog, Tell, WriteFencing, Stopped:
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/tracking"
 	"github.com/solovip/solovip/internal/core/watchdog"
 	"github.com/solovip/solovip/internal/core/wording"
@@ -37,6 +38,7 @@ type Node struct {
 	neighbours Neighbours
 	found      hostFindings
 	checks     tracking.Checks
+	health     healthcheck.Schedule
 	rehearsal  rehearsal
 	reports    reports
 	fencings   fencings
@@ -108,6 +110,7 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	n.replaceClaims(now)
 	n.keeper.Send(now)
 	n.probeForForecast(now)
+	n.runChecks(now)
 	n.reports.settle(now)
 	n.finishStop(now)
 	n.driveWatchdog(now)
@@ -145,7 +148,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 		}
 	case Speaks, Link, Tracked:
 		n.applyTracked(now, ev)
-	case Lacking, Findings, Targets, Neighbours, Passed, Rehearse, Rehearsed:
+	case Lacking, Findings, Targets, Neighbours, Passed, CheckDone, Rehearse, Rehearsed:
 		n.applyFound(now, ev)
 	case PeerReport, PeerOther, PeerRelease, PeerAlive, PeerAsked, PeerAnswered:
 		n.applyMesh(now, ev)
@@ -251,6 +254,7 @@ func (n *Node) start(now time.Time) {
 	n.started = now
 	n.history.recall(now, n.kept.Holders)
 	n.reports.layOut()
+	n.configureHealth(now)
 	n.keeper.Start(now)
 	n.tell(Info, "", wording.Started, wording.Verbatim(n.cfg.Mode.InWords()))
 	if why := n.keeper.Excluded(); why != "" {
@@ -341,6 +345,7 @@ func (n *Node) reconfigure(now time.Time, ev Reconfigure) {
 		makeWay(now, c)
 	}
 	n.reports.layOut()
+	n.configureHealth(now)
 	n.reports.compare(now)
 	n.tracked.KeepOnly(usedTrackers(ev.Claims))
 	n.track(now)
@@ -393,6 +398,7 @@ func (n *Node) replaceClaims(now time.Time) {
 	}
 	n.pending.succeed(now, n)
 	n.reports.layOut()
+	n.configureHealth(now)
 	if !waiting && len(n.pending.moves) == 0 && len(n.claims) <= len(n.pending.claims) {
 		n.pending.claims = nil
 	}

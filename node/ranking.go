@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
@@ -63,6 +64,9 @@ func (s claimView) relief() (to string, why readiness.Finding) {
 	due := later(s.unfitness.since, s.since).Add(unfitGrace)
 	if target, dead := s.deadLink(); dead.Code != "" {
 		due = later(target.Answered, s.since).Add(s.patience()) // as long as a backup waits for adverts
+	}
+	if s.healthIs(healthcheck.Down) {
+		due = s.now // health_fall was its grace
 	}
 	if s.early(due) || !s.mayHandOver() {
 		return "", why

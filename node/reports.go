@@ -95,6 +95,7 @@ func (r *reports) publish(now time.Time) {
 	if !next.Same(r.last) || !now.Before(r.next) {
 		o := r.n.ifHolderLost(now)
 		next.Blocked, next.BlockedCode = o.blocked.Text, o.blocked.Code
+		next.Tried = r.n.triedVIPs(now)
 		next.FailoverMS = o.serves.Milliseconds()
 		if next.Rehearsal, _ = r.n.rehearsed(now); r.n.rehearsal.checks != nil {
 			next.Needs, next.Rehearsal.LagMS = r.n.needed(now), o.Lag.Milliseconds()

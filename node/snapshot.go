@@ -108,6 +108,7 @@ func (v view) claim(c *claim) status.Claim {
 		}
 	}
 	s.Conflicts = c.link.status(v.now)
+	s.Checks = at.shownChecks()
 	s.Services = at.servicesOf()
 	for _, in := range c.instances {
 		s.Instances = append(s.Instances, status.Instance{

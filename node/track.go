@@ -121,6 +121,9 @@ func (n *Node) trackClaim(now time.Time, c *claim) {
 		}
 		was := tracking.State{Priority: in.machine.Priority(), Holds: c.is(Held), AtFault: in.machine.State() == vrrp.StateFault}
 		priority, fault := values.Next(in.trackers, was)
+		if c.yieldsByPriority() && in.trackers.HasWeights() {
+			priority = 1
+		}
 		in.adjust(now, priority, wording.TrackerFault(fault, in.cfg.Interface))
 	}
 	if c.is(Idle) {

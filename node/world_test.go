@@ -241,7 +241,7 @@ func (w *world) do(a Action) Event {
 		if w.node.Clear() {
 			w.petted = time.Time{} // it is stopped
 		}
-	case StoreChecks:
+	case StoreChecks, RunCheck:
 	case Begin, End, Moved, StoreRuns, Rejoin, UseMembers, SendAdvert, ArmGate, ShutGate, Announce, Notify, Publish, Reply, Respond, StoreStandby, StoreWitness, Tell, WriteFencing:
 	}
 	return nil
@@ -506,7 +506,7 @@ func (w *world) describe(a Action) string {
 		return "go by " + a.Members.String()
 	case StoreWitness:
 		return "" // every story would begin with it
-	case StoreChecks:
+	case StoreChecks, RunCheck:
 		return fmt.Sprint("store checks: ", a.Common)
 	case StoreStandby:
 		return fmt.Sprintf("store standby: %t", a.On)

@@ -236,6 +236,8 @@ type Claim struct {
 	Needs       string             `json:"needs"` // in words: what has to happen before this changes
 	WitnessLost string             `json:"if_witness_lost"`
 	PeersLost   string             `json:"if_peers_lost"`
+	// Checks has the results of the health URLs of guards without a service, and of try_vip.
+	Checks []Check `json:"checks,omitempty"`
 	// LettingGo is the node that has removed the addresses, and releases the claim when its guarded services have stopped.
 	LettingGo string `json:"letting_go,omitempty"`
 	// Next has the other nodes in the order in which they would take the claim from its holder; those that would not

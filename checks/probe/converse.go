@@ -19,9 +19,18 @@ import (
 // converse connects to the target and calls talk. It returns no later than ctx ends. The reason of a failure
 // starts with the protocol's name and the target.
 func converse(ctx context.Context, c virtual.Checker, network, name string, talk func(net.Conn) error) Outcome {
-	conn, err := dial(ctx, c, network)
+	err := talkTo(ctx, c, network, name, talk)
 	if err != nil {
 		return failed(err)
+	}
+	return Outcome{OK: true}
+}
+
+// talkTo is converse with the error itself.
+func talkTo(ctx context.Context, c virtual.Checker, network, name string, talk func(net.Conn) error) error {
+	conn, err := dial(ctx, c, network)
+	if err != nil {
+		return err
 	}
 	defer func() { _ = conn.Close() }() // everything needed has been read
 	defer endWith(ctx, conn)()
@@ -32,9 +41,9 @@ func converse(ctx context.Context, c virtual.Checker, network, name string, talk
 		err = talk(conn)
 	}
 	if err != nil {
-		return failed(fmt.Errorf("%s %s: %w", name, c.Target, err))
+		return fmt.Errorf("%s %s: %w", name, c.Target, err)
 	}
-	return Outcome{OK: true}
+	return nil
 }
 
 // endWith makes all reads and writes of a connection fail when ctx ends, until stop is called.

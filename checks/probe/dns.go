@@ -67,7 +67,7 @@ func dnsAnswer(asked *dns.Msg, packet []byte) (ours bool, err error) {
 	case got.Id != asked.Id || !got.Response:
 		return false, nil
 	case got.Rcode != dns.RcodeSuccess:
-		return true, fmt.Errorf("%s instead of NOERROR", dnsCode(got.Rcode))
+		return true, rcodeError(got.Rcode)
 	case err != nil && !got.Truncated:
 		return true, fmt.Errorf("an invalid answer: %w", err)
 	case len(got.Question) > 0 && !dnsSame(got.Question[0], asked.Question[0]):

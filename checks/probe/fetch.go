@@ -124,6 +124,9 @@ func (q request) appendTo(b []byte) []byte {
 	if q.url.Host == "" {
 		b = q.target.AppendTo(b)
 	}
+	if q.url.Authorization != "" {
+		b = append(b, "\r\nAuthorization: "+q.url.Authorization...)
+	}
 	return append(b, "\r\n\r\n"...)
 }
 

@@ -83,6 +83,8 @@ type URL struct {
 	Regex     *Regex        // nil: any body
 	Compliant bool          // tls_compliant of the URL, in addition to that of the checker
 	Pos       syntax.Pos    `json:"-"`
+	// Authorization is the value of that header with HTTP/1; empty: none. Only the health URL of a guard has one.
+	Authorization string `json:"-"`
 }
 
 // String returns the path for people, without secrets in its query.

@@ -70,6 +70,9 @@ func (p *page) vips(c status.Claim) {
 	if len(c.VIPs) > 0 {
 		p.line("  VIP         ", c.VIPsInWords(most))
 	}
+	for _, check := range c.Checks {
+		p.line("  check       ", check.String())
+	}
 }
 
 // otherNodes writes the state of the claim on each other node.

@@ -61,6 +61,8 @@ type Config struct {
 	HealthInterval time.Duration
 	HealthTimeout  time.Duration
 	HealthFall     int
+	// HealthProbe checks the service in place of Health, without a process. Its value has to be comparable.
+	HealthProbe healthProbe
 
 	// Systemd is the name of the unit, if the service is a systemd unit. Units opens a connection to systemd
 	// for each operation. The result of go-systemd's dbus.NewWithContext can be used.

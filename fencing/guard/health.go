@@ -14,9 +14,15 @@ import (
 	"github.com/solovip/solovip/internal/wait"
 )
 
+// healthProbe returns why a service is not healthy, or nil.
+type healthProbe interface {
+	Check(ctx context.Context) error
+}
+
 // healthCheck is how a service is checked. It never changes: Tune replaces it.
 type healthCheck struct {
 	command           Command
+	probe             healthProbe
 	interval, timeout time.Duration
 	fall              int
 	replaced          chan struct{} // closed when another one counts
@@ -24,11 +30,15 @@ type healthCheck struct {
 
 func healthOf(cfg Config) *healthCheck {
 	cfg.fill()
-	return &healthCheck{command: cfg.Health, interval: cfg.HealthInterval, timeout: cfg.HealthTimeout, fall: cfg.HealthFall, replaced: make(chan struct{})}
+	return &healthCheck{
+		command: cfg.Health, probe: cfg.HealthProbe,
+		interval: cfg.HealthInterval, timeout: cfg.HealthTimeout, fall: cfg.HealthFall, replaced: make(chan struct{}),
+	}
 }
 
 func (h *healthCheck) equal(o *healthCheck) bool {
-	return slices.Equal(h.command.Args, o.command.Args) && h.interval == o.interval && h.timeout == o.timeout && h.fall == o.fall
+	sameTest := slices.Equal(h.command.Args, o.command.Args) && h.probe == o.probe
+	return sameTest && h.interval == o.interval && h.timeout == o.timeout && h.fall == o.fall
 }
 
 // Fixed returns the configurations without the settings that Tune can change.
@@ -37,6 +47,7 @@ func Fixed(all []Config) []Config {
 	for i := range all {
 		c := &all[i]
 		c.Health, c.HealthInterval, c.HealthTimeout, c.HealthFall = Command{}, 0, 0, 0
+		c.HealthProbe = nil
 		c.StartTimeout, c.StopTimeout, c.Grace = 0, 0, 0
 	}
 	return all
@@ -208,6 +219,9 @@ func (g *Guard) healthy(ctx context.Context) error {
 		if err := p.probe(ctx, health.interval); err != nil {
 			return err
 		}
+	}
+	if health.probe != nil && !g.IsRole() {
+		return health.probe.Check(ctx)
 	}
 	if !health.command.isSet() || g.IsRole() { // the guard of the service runs it
 		return nil

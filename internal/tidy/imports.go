@@ -61,6 +61,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lvs", ""},
 	{"checks", "lvs"},
 	{"internal/core/backoff", ""},
+	{"internal/core/healthcheck", ""},
 	{"internal/core/readiness", "arbiter health internal/core/backoff internal/core/quote internal/format"},
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
@@ -71,15 +72,16 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/trust", "arbiter"},
 	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/stopvote " +
 		"internal/core/tokens internal/core/trust internal/succession status witness"},
-	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/readiness internal/shellword lvs permission status " +
-		"internal/core/quote vrrp witness"},
+	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/healthcheck internal/core/quote " +
+		"internal/core/readiness internal/shellword lvs permission status vrrp witness"},
 	{"internal/core/tracking", ""},
 	{"internal/core/watchdog", "witness"},
 	{"internal/core/wording", "arbiter internal/core/diagnose internal/core/quote internal/core/readiness internal/core/tracking " +
 		"internal/shellword status vrrp"},
 	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant " +
-		"internal/core/readiness internal/core/service internal/format internal/shellword internal/succession " +
-		"internal/core/quote internal/core/tracking internal/core/watchdog internal/core/wording permission status vrrp witness"},
+		"internal/core/healthcheck internal/core/quote internal/core/readiness internal/core/service internal/core/tracking " +
+		"internal/core/watchdog internal/core/wording internal/format internal/shellword internal/succession permission status vrrp " +
+		"witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.
@@ -89,7 +91,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"config/syntax", ""},
 	{"config/reading", "config/syntax internal/nearest internal/script"}, // checks which commands need a shell
 	{"config/virtual", "config/reading config/syntax internal/pcre"},
-	{"config", "arbiter config/reading config/syntax config/virtual holding internal/host/ internal/nearest internal/ocf internal/own internal/processes internal/script vrrp"}, // knows the limits of a report, checks who may change a script, and has routes and keys in the form of holding and vrrp
+	// knows the limits of a report, checks who may change a script, and has routes and keys in the form of holding and vrrp
+	{"config", "arbiter config/reading config/syntax config/virtual holding internal/core/healthcheck internal/host/ " +
+		"internal/nearest internal/ocf internal/own internal/processes internal/script vrrp"},
 	{"config/upgrade", "config config/reading config/syntax"},
 	{"status/dump", "config config/reading holding status vrrp"},
 	{"lvs/settings", "config config/reading config/virtual lvs"},
@@ -105,7 +109,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"holding/routing", "holding internal/boottime internal/host/"},
 	{"holding/vmac", "holding internal/host/ internal/wait"},
 	{"lvs/ipvs", "internal/wait lvs"},
-	{"checks/probe", "config/virtual internal/descriptor internal/numberfile internal/pcre internal/script lvs"},
+	{"checks/probe", "config/virtual internal/core/healthcheck internal/descriptor internal/numberfile internal/pcre internal/script " +
+		"lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"internal/source", ""},
 	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket
@@ -120,7 +125,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"fencing/selftest", "fencing/gate internal/boottime internal/descriptor internal/wait vrrp/vip witness"},
 
 	// A node's configuration, including what the adapters need.
-	{"node/settings", "arbiter bfd bfd/speaker config config/reading fencing/guard holding internal/bucket internal/numberfile internal/ocf node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
+	{"node/settings", "arbiter bfd bfd/speaker checks/probe config config/reading fencing/guard holding internal/bucket " +
+		"internal/core/healthcheck internal/numberfile internal/ocf node vrrp vrrp/rawip vrrp/speaker vrrp/vip witness"},
 
 	// The status of a daemon: over the socket, and as text.
 	{"control", "arbiter health internal/descriptor internal/durable internal/fair internal/host/ lvs status"},
@@ -147,12 +153,12 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Each has one type, and one job.
 	{"internal/daemon/", "arbiter bfd/speaker checks/probe config config/reading config/syntax config/upgrade config/virtual control " +
 		"control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger " +
-		"fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/adapter/ " +
-		"internal/boottime internal/bucket internal/bus internal/core/diagnose internal/core/readiness " +
-		"internal/durable internal/executor/ internal/fifo internal/format internal/host/ internal/lanes " +
-		"internal/latest internal/mail internal/numberfile internal/ocf internal/own internal/repeats internal/script " +
-		"internal/shellword internal/source internal/wait lvs mesh node node/settings permission status status/dump " +
-		"status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd"},
+		"fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/adapter/ internal/boottime " +
+		"internal/bucket internal/bus internal/core/diagnose internal/core/healthcheck internal/core/readiness internal/durable " +
+		"internal/executor/ internal/fifo internal/format internal/host/ internal/lanes internal/latest internal/mail " +
+		"internal/numberfile internal/ocf internal/own internal/repeats internal/script internal/shellword internal/source " +
+		"internal/wait lvs mesh node node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness " +
+		"witness/etcd"},
 
 	// The shell: it connects everything above.
 	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
@@ -178,9 +184,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"lab/netns", "health internal/boottime internal/testing/ lab/disk lab/scenario lab/verify lab/vm vrrp vrrp/rawip"}, // vrrp: to forge adverts
 	// The exception is the simulator, which drives the core under virtual time.
 	// With the daemon's own executor and placer.
-	{"lab/sim", "arbiter config fencing health holding holding/placer internal/core/diagnose " +
-		"internal/core/readiness internal/bucket internal/core/grant internal/executor/ " +
-		"internal/format internal/testing/ mesh/fresh node " +
+	{"lab/sim", "arbiter config fencing health holding holding/placer internal/bucket internal/core/diagnose internal/core/grant " +
+		"internal/core/healthcheck internal/core/readiness internal/executor/ internal/format internal/testing/ mesh/fresh node " +
 		"node/settings permission status vrrp vrrp/vip witness"},
 	// As the simulator.
 	{"lab/explore", "arbiter fencing holding holding/placer internal/bucket internal/executor/ internal/testing/ lab/sim node " +

@@ -95,6 +95,7 @@ func (s stage) servedIfPossible() {
 // ailment is a kind of trouble on one host.
 type ailment struct {
 	weight      int  // of the tracked script
+	needsURL    bool // the file has a health URL
 	needsRouter bool // nothing else shows it, and only by a difference between the nodes
 	set         func(s stage, h *sim.Host, on bool)
 }
@@ -109,6 +110,7 @@ var ailments = map[string]ailment{
 	"a check without a weight": {set: failsCheck},
 	"a negative weight":        {weight: -60, set: failsCheck},
 	"a positive weight":        {weight: 60, set: failsCheck},
+	"a health URL":             {weight: -60, needsURL: true, set: failsURL},
 	"a masked unit":            finding(readiness.UnitMasked),
 	"standby mode":             {weight: -60, set: func(_ stage, h *sim.Host, on bool) { h.SetStandby(on) }},
 	"a dead port": {weight: -60, needsRouter: true, set: func(_ stage, h *sim.Host, on bool) {
@@ -258,7 +260,9 @@ func playRows(t *testing.T, a ailment, first, every int) {
 		}
 		mode := permitting[i/5%len(permitting)]
 		t.Run(fmt.Sprint(mode, row), func(t *testing.T) {
-			s := servingCluster(t, uint64(i), weighted(mode, row.nodes, a.weight), clientNetworks[row.network])
+			network := clientNetworks[row.network]
+			network.HealthURL = a.needsURL
+			s := servingCluster(t, uint64(i), weighted(mode, row.nodes, a.weight), network)
 			if a.weight > 0 {
 				s.once(10 * time.Second) // it has to pass on all nodes for a while
 			}
@@ -304,11 +308,12 @@ func TestSimANewKindOfTroubleIsOneRow(t *testing.T) {
 // TestSimServingStories turns random troubles on and off. After each change the answers are true, a node serves if one could, and the VIP
 // comes to rest.
 func TestSimServingStories(t *testing.T) {
-	kinds := []string{"a negative weight", "a masked unit", "standby mode", "a dead port", "a missing route"}
+	kinds := []string{"a negative weight", "a masked unit", "standby mode", "a dead port", "a missing route", "a health URL"}
 	for i := range uint64(*seeds) / 10 {
 		seed := *first + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			network := clientNetwork{sim.Site{Router: true, MeshOnLink: seed&4 == 0, Fall: 1 + int(seed>>3&1)}, seed&16 == 0}
+			network.HealthURL = true
 			s := servingCluster(t, seed, weighted(permitting[seed&1], 2+int(seed>>1&1), -60), network)
 			keepsPort := s.Hosts[s.Rand.IntN(len(s.Hosts))] // else a dead port looks like a router that is away
 			for range 8 {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/node"
 )
@@ -22,7 +23,8 @@ type site struct {
 	MeshOnLink   bool // the nodes have a path of the mesh on that network
 	NoPreempt    bool
 	PreemptDelay time.Duration
-	Fall         int // of the tracked script
+	Fall         int  // of the tracked script
+	HealthURL    bool // a guard without a service checks a URL on each node, and at the VIP
 }
 
 // impairments are what keeps a host from serving, besides its tracked script.
@@ -30,6 +32,8 @@ type impairments struct {
 	DeadPort   bool // its port to the clients forwards nothing
 	Policed    bool // the router drops its ARP requests, and nothing else
 	LacksRoute bool
+	URLFails   bool                    // its service answers with an error
+	Firewalled bool                    // its service answers only on the host itself
 	StartFails bool                    // its guarded service cannot be started, which no test shows beforehand
 	Found      map[readiness.Code]bool // whether a part of the daemon finds this
 }
@@ -66,6 +70,33 @@ func (s *site) scriptText() string {
 	return fmt.Sprintf("vrrp_script %s {\n script /bin/check\n fall %d\n}\n", scriptName, fall)
 }
 
+// healthText returns the guard with the health URL.
+func (s *site) healthText() string {
+	if s == nil || !s.HealthURL {
+		return ""
+	}
+	return "guard web {\n health http://127.0.0.1/ try_vip\n}\n"
+}
+
+// ask returns the result of a request of this host.
+func (h *Host) ask(check healthcheck.Check) healthcheck.Failure {
+	server := h
+	if check.TriesVIP() {
+		reached := func(o *Host) bool {
+			return o.answers(0) && !o.impaired.Firewalled && h.world.portsWork(h.number, o.number, VRRP)
+		}
+		i := slices.IndexFunc(h.world.Hosts, reached)
+		if i < 0 {
+			return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no route to host"}
+		}
+		server = h.world.Hosts[i]
+	}
+	if server.impaired.URLFails {
+		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 503"}
+	}
+	return healthcheck.Failure{}
+}
+
 // portsWork reports whether traffic of this kind can pass the ports of two members.
 func (w *World) portsWork(from, to int, k Kind) bool {
 	dead := func(i int) bool { return i < len(w.Hosts) && w.Hosts[i].impaired.DeadPort }
@@ -87,7 +118,7 @@ func (i impairments) startFails() bool { return i.StartFails || i.finds(readines
 
 // losesClients reports whether clients get nothing even from a service that runs.
 func (i impairments) losesClients() bool {
-	return i.DeadPort || i.LacksRoute || i.finds(readiness.HandsOver)
+	return i.DeadPort || i.LacksRoute || i.URLFails || i.Firewalled || i.finds(readiness.HandsOver)
 }
 
 // testHost tells the node what the daemon's tests of its host find.

@@ -54,6 +54,8 @@ func (d *daemon) Do(a node.Action) node.Event {
 		d.host.world.read(a)
 	case node.ShootPeer:
 		return node.PeerShot{Peer: a.Peer, Err: errNoAgent}
+	case node.RunCheck:
+		return node.CheckDone{Run: a.Run.Number, Failure: d.host.ask(a.Run.Check)}
 	case node.AskReference:
 		return node.ReferenceDone{Answers: true}
 	case node.Stopped:

@@ -79,7 +79,7 @@ func (s Shape) loaded(set Setting) Setting {
 // text returns the host's file.
 func (h *Host) text() string {
 	s := h.world.Shape
-	blocks := []string{s.clusterText(h.file), s.fencingText(), h.world.site.scriptText()}
+	blocks := []string{s.clusterText(h.file), s.fencingText(), h.world.site.scriptText(), h.world.site.healthText()}
 	for claim := range s.Claims {
 		if !h.without[claim] {
 			blocks = append(blocks, h.claimText(claim), h.guardText(claim))

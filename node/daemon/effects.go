@@ -30,6 +30,8 @@ func (d effects) Do(a node.Action) node.Event {
 		d.announcer.Announce(a)
 	case node.AskReference:
 		d.prober.AskReference()
+	case node.RunCheck:
+		d.trackers.RunCheck(a)
 	case node.StoreToken:
 		d.records.StoreToken(a)
 	case node.StoreMembers, node.StoreLeft, node.StoreStandby, node.StoreChecks, node.StoreWitness:

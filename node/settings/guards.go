@@ -144,6 +144,9 @@ func service(g config.Guard) guard.Config {
 		Start: guard.Command{Args: g.Start.Args}, Stop: guard.Command{Args: g.StopCmd.Args}, Status: guard.Command{Args: g.Status.Args},
 		Health: guard.Command{Args: g.Health.Args}, HealthInterval: g.HealthInterval, HealthTimeout: g.HealthTimeout, HealthFall: g.HealthFall,
 	}
+	if g.HealthURL.Protocol != "" {
+		c.HealthProbe = healthURL{g.HealthURL}
+	}
 	is := g.Stateful
 	c.Stateful = guard.Stateful{
 		Early: is.BeforeAddress, Promote: guard.Command{Args: is.Promote.Args}, Demote: guard.Command{Args: is.Demote.Args},

@@ -268,7 +268,7 @@ func AddressList(addrs []netip.Addr) string {
 
 // claim adds a claim with its instances and guarded services.
 func (s *Settings) claim(name string, group bool, notify config.Notify, members []config.Instance) {
-	c := node.ClaimConfig{Name: name, Group: group}
+	c := node.ClaimConfig{Name: name, Group: group, Checks: s.Config.HealthChecks[name]}
 	set := Claim{Scripts: scripts(notify)}
 	for _, in := range members {
 		is := instance(in, s.Config.Global)

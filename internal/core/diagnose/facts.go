@@ -90,15 +90,16 @@ type Claim struct {
 	Services  Services
 	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
 	Fencing   *fencing.Record
-	Rescuable bool       // with Fencing: only `solovip take` would help
-	Manual    bool       // with Fencing: only an operator can clear it
-	CutOff    bool       // with Fencing: nobody could give this node permission
+	Rescuable bool // with Fencing: only `solovip take` would help
+	Manual    bool // with Fencing: only an operator can clear it
+	CutOff    bool // with Fencing: nobody could give this node permission
+	Health    []FailedHealth
 	Instances []Instance // those with a fault or a failing check
 }
 
 // Healthy reports whether no rule would find a problem in c.
 func (c Claim) Healthy() bool {
-	return len(c.Conflicts)+len(c.Instances) == 0 && c.Services.Problem == Row{} && c.Discarded == nil && c.Fencing == nil
+	return len(c.Conflicts)+len(c.Instances)+len(c.Health) == 0 && c.Services.Problem == Row{} && c.Discarded == nil && c.Fencing == nil
 }
 
 // Services is what is wrong with the guarded services of a claim. The zero value is nothing.

@@ -71,6 +71,9 @@ func (all *problems) addClaim(node string, c *Claim) {
 	if c.Fencing != nil {
 		all.add(c.fencingRow(), subject{claim: c.Name}, c.Fencing.Cause.InWords(), c.fencingEnds())
 	}
+	for _, failed := range c.Health {
+		all.addHealth(node, c.Name, failed)
+	}
 	for _, in := range c.Instances {
 		all.addInstance(c.Name, in)
 	}

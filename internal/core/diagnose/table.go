@@ -24,6 +24,38 @@ const (
 		"if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"
 )
 
+const (
+	listeners = "ss -tulpn sport = :{3}"
+	vipFails  = "its own check passes, but the VIP {1} fails when {4} asks it ({2}). "
+)
+
+// The problems of health URLs. {1} is what was asked, {2} the error, {3} the port, and {4} the backup that has asked.
+//
+//nolint:gochecknoglobals // a table
+var (
+	healthFailsOnHolder = Row{
+		health.CheckFails, health.Down,
+		"{1} of {about} fails here, where the VIP is held ({2})", "repair the service; to see what listens: " + listeners,
+	}
+	healthFailsOnBackup = Row{
+		health.Check, health.Degraded,
+		"{1} of {about} fails ({2})", "repair the service; to see what listens: " + listeners,
+	}
+	vipRefuses = Row{
+		health.CheckFails, health.Down,
+		vipFails + "The service probably does not listen on the VIP, or a firewall rejects the port",
+		listeners + "; if the service listens on the VIP or on all addresses: nft list ruleset",
+	}
+	vipUnanswered = Row{
+		health.CheckFails, health.Down,
+		vipFails + "A firewall probably blocks the port", "nft list ruleset; then open port {3} to the clients and to {4}",
+	}
+	vipAnswersWrongly = Row{
+		health.CheckFails, health.Down,
+		vipFails + "The service treats the VIP or other hosts differently", "check the access rules and the virtual hosts of the service",
+	}
+)
+
 // The problems of guarded services. {1} is Services.Names, {2} Services.Detail, and {3} the command that shows their state.
 //
 //nolint:gochecknoglobals // a table

@@ -125,6 +125,8 @@ func (r Ranking) Relief(holder Node) Node {
 	better := func(n Node) bool {
 		// An older release would hand the claim back for its own impairment, or may have the same one without saying so.
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
+		// A fault that all nodes share shows on one of them first.
+		unsure = unsure || n.Has(HealthDoubted)
 		return n.Takes() && r.class(n) > r.class(holder) && !unsure
 	}
 	return r.first(func(n Node) bool { return holder.Unfit().Code != "" && better(n) })

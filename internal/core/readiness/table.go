@@ -41,6 +41,10 @@ const (
 	CheckFails     Code = "check-fails"
 	TrackerLowers  Code = "tracker-lowers"
 	BonusMissing   Code = "bonus-missing"
+	HealthFails    Code = "health-fails"
+	HealthRecovers Code = "health-recovers"
+	HealthPending  Code = "health-pending"
+	HealthDoubted  Code = "health-doubted"
 )
 
 // OnHolder is what a finding means on the node that holds the claim.
@@ -75,6 +79,11 @@ var Table = map[Code]Row{
 	UnitMasked:    {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "its guarded unit {1} is masked"},
 	UnitNotLoaded: {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "systemd cannot load its guarded unit {1}"},
 	ServiceFails:  {Level: Broken, OnHolder: Stays, Text: "a guarded service is down"},
+
+	HealthFails:    {Level: Broken, Refuses: true, Text: "{2} of guard {1} fails ({3})"},
+	HealthRecovers: {Level: Broken, OnHolder: Stays, Text: "{2} of guard {1} has only just begun to answer again"},
+	HealthPending:  {Level: Broken, OnHolder: Harmless, Text: "{2} of guard {1} has not answered yet"},
+	HealthDoubted:  {Level: Doubtful, OnHolder: Stays, Text: "{2} of guard {1} has just failed ({3})"},
 
 	MissingPart:    {Level: Impaired, Text: "{1} is missing"},
 	MissingVIP:     {Level: Impaired, OnHolder: Harmless, Text: "its configuration lacks the VIP {1}"},

@@ -50,3 +50,15 @@ var (
 	StartingConfirmed = with2[string, Phrase]("starting-confirmed", "starting the guarded services of %s: %s")
 	NoBan             = plain("no-ban", "it keeps nobody out")
 )
+
+// Health URLs.
+//
+//nolint:gochecknoglobals // a table
+var (
+	HealthFails      = plain("health-fails", "a health check fails")
+	HealthPasses     = plain("health-passes", "a health check passes again")
+	HealthError      = with3[string, string, string]("health-error", "guard %s, %s: %s")
+	HealthOf         = with2[string, string]("health-of", "guard %s, %s")
+	FirstRunUnderWay = plain("first-run-under-way", "the first request is under way")
+	NoBackupAsks     = plain("no-backup-asks", "that needs a backup with try_vip, and a holder whose own check passes")
+)

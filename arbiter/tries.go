@@ -1,0 +1,24 @@
+package arbiter
+
+import "net/netip"
+
+// TriedVIP is what a backup has found when it asked a VIP as a client would. It is for people only.
+type TriedVIP struct {
+	Claim   string         `json:"claim"`
+	Guard   string         `json:"guard"`
+	Address netip.AddrPort `json:"address"`
+	Result  CheckResult    `json:"result"`
+	Why     string         `json:"why,omitempty"` // the error, or why it was not checked
+	At      int64          `json:"at"`            // on the clock of Report.Clock
+}
+
+// CheckResult sums up the last runs of a check.
+type CheckResult string
+
+// The results. Treat one that is not listed as NotChecked.
+const (
+	Answers    CheckResult = "answers"
+	Unsteady   CheckResult = "unsteady" // it has failed, but fewer than health_fall times in a row
+	Fails      CheckResult = "fails"
+	NotChecked CheckResult = "not-checked"
+)

@@ -1,0 +1,200 @@
+package config
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/solovip/solovip/config/reading"
+	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+)
+
+// A guard with a health URL and no service only checks: it starts and stops nothing, and runs on every node. So it is not among
+// Config.Guards. This file turns such guards, and each try_vip, into Config.HealthChecks.
+
+// maxTriedVIPs limits the size of reports, which have the result for each VIP.
+const maxTriedVIPs = 32
+
+// urlGuard is a guard whose health is a URL.
+type urlGuard struct {
+	Guard
+	*healthLine
+	onlyChecks bool
+}
+
+// urlGuards collects them until the claims are known.
+type urlGuards []urlGuard
+
+// onlyChecks reports whether a guard block has a health line, and no keyword about a service.
+func onlyChecks(block *syntax.Node) bool {
+	keywords := []string{"protects", "replaces", "health", "health_interval", "health_timeout", "health_fall"}
+	hasHealth := false
+	for _, n := range block.Children {
+		_, known := find("guard", n.Keyword()) // a mistyped one has its own error
+		if known && !slices.Contains(keywords, n.Keyword()) {
+			return false
+		}
+		hasHealth = hasHealth || n.Keyword() == "health"
+	}
+	return hasHealth
+}
+
+// has reports whether one of the guards has this name.
+func (all urlGuards) has(name string) bool {
+	return slices.ContainsFunc(all, func(g urlGuard) bool { return g.Name == name })
+}
+
+// finish sets the HealthChecks.
+func (all urlGuards) finish(r *reading.Reader, cfg *Config) {
+	if len(all) == 0 || len(cfg.Instances) == 0 {
+		return
+	}
+	cfg.HealthChecks = map[string][]healthcheck.Check{}
+	claims := claimsOf(cfg)
+	tried := 0
+	for _, g := range all {
+		if g.endpoint == (healthcheck.Endpoint{}) {
+			continue
+		}
+		protected := claims.protectedBy(g.Protects)
+		g.checkPlace(r, cfg, protected)
+		if g.onlyChecks {
+			for claim := range protected {
+				cfg.HealthChecks[claim] = append(cfg.HealthChecks[claim], g.check())
+			}
+		}
+		for _, check := range g.triesOfVIPs(r, cfg, protected) {
+			tried++
+			if tried > maxTriedVIPs {
+				r.Fail(*g.tryVIP, "name the most important VIPs after try_vip", "a backup tries at most %d VIPs", maxTriedVIPs)
+				return
+			}
+			check.Balanced = mayBalance(cfg.Virtual, check.Endpoint.Address)
+			cfg.HealthChecks[check.Claim] = append(cfg.HealthChecks[check.Claim], check)
+		}
+	}
+}
+
+func (g urlGuard) check() healthcheck.Check {
+	return healthcheck.Check{Name: g.Name, Endpoint: g.endpoint, Interval: g.HealthInterval, Timeout: g.HealthTimeout, Fall: g.HealthFall}
+}
+
+// checkPlace finds checks that would not do their job with the claims that they protect.
+func (g urlGuard) checkPlace(r *reading.Reader, cfg *Config, protected claimInstances) {
+	runsWithoutVIP := g.onlyChecks || g.Always || g.HasRoles() || g.Stateful.BeforeAddress
+	if addr := g.endpoint.Address.Addr(); runsWithoutVIP && protected.claimOf(addr) != "" {
+		const remedy = "write 127.0.0.1 or this node's own address; add try_vip to have a backup try the VIP"
+		r.Fail(g.url, remedy, "%v is a VIP, but this check also runs where the VIP is not: it would not test that node's service", addr)
+	}
+	if g.onlyChecks && cfg.Cluster == nil {
+		r.Advise(g.url, "make a cluster with `solovip init`",
+			"without a cluster a failure of this check only lowers the priority to 1, so with nopreempt the VIP stays")
+	}
+}
+
+// triesOfVIPs returns a check for each VIP that a backup has to try.
+func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimInstances) (checks []healthcheck.Check) {
+	if g.tryVIP == nil {
+		return nil
+	}
+	if cfg.Cluster == nil {
+		r.Advise(*g.tryVIP, "make a cluster with `solovip init`", "try_vip is ignored, because only a cluster tells a backup who holds")
+		return nil
+	}
+	add := func(claim string, vip netip.Addr) {
+		check := g.check()
+		check.Claim = claim
+		check.Endpoint.Address = netip.AddrPortFrom(vip, g.endpoint.Address.Port())
+		checks = append(checks, check)
+	}
+	for _, w := range g.vips {
+		claim := protected.claimOf(addressOf(w))
+		if claim == "" {
+			r.Fail(w, "write a VIP of what the guard protects, which is not link-local", "try_vip cannot try %s", quote(w.Text))
+			continue
+		}
+		add(claim, addressOf(w))
+	}
+	if len(g.vips) > 0 {
+		return checks
+	}
+	for _, claim := range slices.Sorted(maps.Keys(protected)) {
+		if vips := protected.vips(claim); len(vips) > 0 {
+			add(claim, vips[0])
+		}
+	}
+	if len(checks) == 0 && len(protected) > 0 {
+		r.Fail(*g.tryVIP, "remove try_vip", "there is no VIP to try: what the guard protects has none, or only link-local ones")
+	}
+	return checks
+}
+
+// mayBalance reports whether this host's IPVS table may take a request for an address. Nothing in the file says what gets a firewall mark.
+func mayBalance(table virtual.Config, to netip.AddrPort) bool {
+	takes := func(s virtual.ServiceAddr) bool {
+		allPorts := s.Addr == netip.AddrPortFrom(to.Addr(), 0)
+		return s.Addr == to || allPorts || s.FWMark != 0
+	}
+	return slices.ContainsFunc(table.Servers, func(s virtual.Server) bool { return slices.ContainsFunc(s.Services, takes) })
+}
+
+// claimInstances has the instances of each claim, in the order of the file.
+type claimInstances map[string][]*Instance
+
+func claimsOf(cfg *Config) claimInstances {
+	groupOf := map[string]string{}
+	for _, g := range cfg.SyncGroups {
+		for _, name := range g.Instances {
+			groupOf[name] = g.Name
+		}
+	}
+	claims := claimInstances{}
+	for i := range cfg.Instances {
+		in := &cfg.Instances[i]
+		claim := cmp.Or(groupOf[in.Name], in.Name)
+		claims[claim] = append(claims[claim], in)
+	}
+	return claims
+}
+
+// protectedBy returns the claim that protects names. An instance stands for its sync group, and no name for all claims.
+func (all claimInstances) protectedBy(name string) claimInstances {
+	if name == "" {
+		return all
+	}
+	if instances, is := all[name]; is {
+		return claimInstances{name: instances}
+	}
+	for claim, instances := range all {
+		if i := slices.IndexFunc(instances, func(in *Instance) bool { return in.Name == name }); i >= 0 {
+			namedFirst := slices.Concat(instances[i:], instances[:i]) // its VIP is the one to try
+			return claimInstances{claim: namedFirst}
+		}
+	}
+	return nil
+}
+
+// vips returns those of a claim, except for link-local ones. Clients of a service do not use those.
+func (all claimInstances) vips(claim string) (vips []netip.Addr) {
+	for _, in := range all[claim] {
+		for _, a := range slices.Concat(in.Addresses, in.Excluded) {
+			if !a.Unheld && !a.Prefix.Addr().IsLinkLocalUnicast() {
+				vips = append(vips, a.Prefix.Addr())
+			}
+		}
+	}
+	return vips
+}
+
+// claimOf returns the claim that has a VIP; empty: none has.
+func (all claimInstances) claimOf(vip netip.Addr) string {
+	for _, claim := range slices.Sorted(maps.Keys(all)) {
+		if slices.Contains(all.vips(claim), vip) {
+			return claim
+		}
+	}
+	return ""
+}

@@ -1,0 +1,100 @@
+package config
+
+import (
+	"cmp"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"github.com/solovip/solovip/config/reading"
+	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+)
+
+// healthLine is a line health URL [virtualhost NAME] [status_code CODES] [try_vip [VIP...]].
+type healthLine struct {
+	url      syntax.Word
+	endpoint healthcheck.Endpoint // zero: the URL has a mistake
+	tryVIP   *syntax.Word         // nil: no backup tries the VIP
+	vips     []syntax.Word        // those to try; none: the first one of each claim
+}
+
+// isHealthURL reports whether a statement is such a line.
+func isHealthURL(n *syntax.Node) bool {
+	return n.Keyword() == "health" && len(n.Args()) > 0 && urlStart().MatchString(n.Args()[0].Text)
+}
+
+// readHealthLine reads one.
+func readHealthLine(r *reading.Reader, n *syntax.Node) *healthLine {
+	line := &healthLine{url: n.Args()[0]}
+	endpoint, wrong := parseHealthURL(line.url.Text)
+	if wrong != nil {
+		r.Fail(line.url, wrong.remedy, "the URL of health %s", wrong.text)
+		return line
+	}
+	line.endpoint = endpoint
+	for rest := n.Args()[1:]; len(rest) > 0; {
+		rest = line.readOption(r, rest[0], rest[1:])
+	}
+	return line
+}
+
+// readOption reads one option with its values, and returns the words after them.
+func (line *healthLine) readOption(r *reading.Reader, option syntax.Word, rest []syntax.Word) []syntax.Word {
+	ofHTTP := option.Text == "virtualhost" || option.Text == "status_code"
+	switch {
+	case option.Text == "try_vip":
+		line.tryVIP = &option
+		for len(rest) > 0 && addressOf(rest[0]).IsValid() {
+			line.vips = append(line.vips, rest[0])
+			rest = rest[1:]
+		}
+		return rest
+	case !ofHTTP:
+		const options = "write try_vip, virtualhost or status_code; health_interval, health_timeout and health_fall have lines of their own"
+		remedy := cmp.Or(reading.DidYouMean(option.Text, []string{"try_vip", "virtualhost", "status_code"}), options)
+		r.Fail(option, remedy, "health has no option %s", quote(option.Text))
+	case line.endpoint.Request == "":
+		r.Fail(option, "remove it", "%s is only for http and https", option.Text)
+	case len(rest) == 0:
+		r.Fail(option, "write it as in virtualhost www.example.com, or status_code 200-299", "%s has no value", option.Text)
+	case option.Text == "virtualhost":
+		line.readHost(r, rest[0])
+		return rest[1:]
+	default:
+		line.readStatus(r, rest[0])
+		return rest[1:]
+	}
+	return nil
+}
+
+// addressOf returns the address in a word, which may have a prefix length as in virtual_ipaddress; invalid: it has none.
+func addressOf(w syntax.Word) netip.Addr {
+	text, _, _ := strings.Cut(w.Text, "/")
+	addr, _ := netip.ParseAddr(text)
+	return addr
+}
+
+func (line *healthLine) readHost(r *reading.Reader, w syntax.Word) {
+	if !isDomainName(w.Text) { // it goes into a header
+		r.Fail(w, "write a name such as www.example.com", "virtualhost %s is not the name of a host", quote(w.Text))
+		return
+	}
+	line.endpoint.Host = w.Text
+}
+
+func (line *healthLine) readStatus(r *reading.Reader, w syntax.Word) {
+	from, to, isRange := strings.Cut(w.Text, "-")
+	if !isRange {
+		to = from
+	}
+	first, _ := strconv.Atoi(from) // what is no number is out of range
+	last, _ := strconv.Atoi(to)
+	inRange := 200 <= first && first <= last && last <= 599
+	if !inRange {
+		r.Fail(w, "write one code from 200 to 599, or a range such as 200-299", "status_code %s is not valid", quote(w.Text))
+		return
+	}
+	line.endpoint.FirstStatus = first
+	line.endpoint.LastStatus = last
+}

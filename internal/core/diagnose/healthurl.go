@@ -1,0 +1,48 @@
+package diagnose
+
+import (
+	"strconv"
+
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+)
+
+// FailedHealth is a health URL that has failed often enough, at this node's service or at a VIP.
+type FailedHealth struct {
+	Check    healthcheck.Check
+	Failure  healthcheck.Failure
+	HeldHere bool
+
+	Holder        string // of the VIP that was tried
+	AnswersOthers bool   // that VIP answers another backup
+}
+
+func (all *problems) addHealth(node, claim string, f FailedHealth) {
+	endpoint := f.Check.Endpoint
+	about := subject{member: f.Holder, claim: claim, about: "guard " + f.Check.Name}
+	port := strconv.Itoa(int(endpoint.Address.Port()))
+	switch {
+	case f.Check.TriesVIP():
+		all.add(f.rowOfVIP(), about, endpoint.Address.String(), f.Failure.Detail, port, node)
+	case f.HeldHere:
+		all.add(healthFailsOnHolder, about, endpoint.Shown, f.Failure.Detail, port)
+	default:
+		all.add(healthFailsOnBackup, about, endpoint.Shown, f.Failure.Detail, port)
+	}
+}
+
+// rowOfVIP names the likely cause for which a VIP does not answer although the holder's own check passes.
+func (f FailedHealth) rowOfVIP() Row {
+	row := vipUnanswered
+	switch f.Failure.Cause {
+	case healthcheck.Refused:
+		row = vipRefuses
+	case healthcheck.WrongAnswer:
+		row = vipAnswersWrongly
+	case healthcheck.Unanswered, healthcheck.NotAsked:
+	}
+	if f.AnswersOthers { // some clients are served
+		return row.at(health.Degraded)
+	}
+	return row
+}

@@ -1,0 +1,93 @@
+package healthcheck
+
+import (
+	"slices"
+	"time"
+)
+
+// Schedule has the monitors of a node. Each has at most one run under way. The zero Schedule has none.
+type Schedule struct {
+	monitors []*Monitor
+	byCheck  map[Check]*Monitor
+	lastRun  uint64
+	deadline time.Time
+}
+
+// Configure sets the checks. One that is unchanged keeps its state, and a new one is due at once.
+func (s *Schedule) Configure(now time.Time, checks []Check) {
+	before := s.byCheck
+	s.monitors = nil
+	s.byCheck = map[Check]*Monitor{}
+	for _, c := range checks {
+		if s.byCheck[c] != nil {
+			continue // several claims share it
+		}
+		m := before[c]
+		if m == nil {
+			m = &Monitor{Check: c, due: now}
+			s.deadline = now
+		}
+		s.byCheck[c] = m
+		s.monitors = append(s.monitors, m)
+	}
+}
+
+// Monitors returns all, in the order of the checks.
+func (s *Schedule) Monitors() []*Monitor { return s.monitors }
+
+// Of returns the monitor of a check. That of a check which is not configured yet is Pending.
+func (s *Schedule) Of(c Check) *Monitor {
+	if m := s.byCheck[c]; m != nil {
+		return m
+	}
+	return &Monitor{Check: c}
+}
+
+// Deadline returns when Start has to be called; zero: there is no check.
+func (s *Schedule) Deadline() time.Time { return s.deadline }
+
+// Run is one request.
+type Run struct {
+	Number uint64
+	Check  Check
+}
+
+// Start returns the runs that are due, and awaits their results.
+func (s *Schedule) Start(now time.Time) (runs []Run) {
+	s.deadline = time.Time{}
+	for _, m := range s.monitors {
+		if m.run == 0 && !now.Before(m.due) {
+			m.due = now.Add(m.Interval)
+			nobodyToAsk := m.TriesVIP() && m.Of == Holding{}
+			if !nobodyToAsk {
+				s.lastRun++
+				m.run = s.lastRun
+				runs = append(runs, Run{m.run, m.Check})
+			}
+		}
+		if now.Before(m.due) { // otherwise its run takes longer than the interval, and Finish makes it due
+			s.dueBy(m.due)
+		}
+	}
+	return runs
+}
+
+func (s *Schedule) dueBy(at time.Time) {
+	if s.deadline.IsZero() || at.Before(s.deadline) {
+		s.deadline = at
+	}
+}
+
+// Finish takes the result of a run. It returns the monitor before and after that. Both are zero if a reload or a move has outdated the run.
+func (s *Schedule) Finish(now time.Time, run uint64, failure Failure) (before, after Monitor) {
+	s.dueBy(now) // the next run may be overdue
+	i := slices.IndexFunc(s.monitors, func(m *Monitor) bool { return m.run == run })
+	if i < 0 {
+		return before, after
+	}
+	m := s.monitors[i]
+	before = *m
+	m.run = 0
+	m.observe(now, failure)
+	return before, *m
+}

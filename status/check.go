@@ -1,0 +1,36 @@
+package status
+
+import (
+	"fmt"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// Check is the result of a guard's health URL: at this node's own service, or at a VIP.
+type Check struct {
+	Guard  string              `json:"guard"`
+	VIP    bool                `json:"vip"`            // a backup has tried the VIP
+	Target string              `json:"target"`         // the VIP and its port, or else the URL without user, password and query
+	From   string              `json:"from,omitempty"` // the node that has asked; empty: no backup does
+	Result arbiter.CheckResult `json:"result"`
+	Why    string              `json:"why,omitempty"` // the error, or why it was not checked
+	AgeMS  int64               `json:"age_ms"`        // -1: there is no result
+}
+
+// String returns the result as in "answers at 10.0.0.100:80 (asked from lb02, 2 s ago)".
+func (c Check) String() string {
+	asked := fmt.Sprintf("(asked from %s, %d s ago)", c.From, c.AgeMS/1000)
+	switch c.Result {
+	case arbiter.Answers:
+		return fmt.Sprintf("answers at %s %s", c.Target, asked)
+	case arbiter.Unsteady:
+		return fmt.Sprintf("has just failed at %s: %s %s", c.Target, c.Why, asked)
+	case arbiter.Fails:
+		return fmt.Sprintf("FAILS at %s: %s %s", c.Target, c.Why, asked)
+	case arbiter.NotChecked:
+	}
+	if c.From == "" {
+		return fmt.Sprintf("not checked at %s: %s", c.Target, c.Why)
+	}
+	return fmt.Sprintf("not checked at %s from %s: %s", c.Target, c.From, c.Why)
+}
