@@ -69,7 +69,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 			"permission/leave.go", "k.leavePartingVote(now)\n",
 			"k.leavePartingVote(now)\nif !k.shutdown.Storing() {\nk.emit(StoreLeft{})\n}\n",
 		},
-	}, "permission.TestAStopWithoutAVoteErasesNoDebt"},
+	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
 	{"a node that was merely late sits out", sim.Live, []Edit{
 		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
 		{"internal/core/backoff/backoff.go", "min(Pause(s.retries), AfterTake)", "AfterTake"},

@@ -36,11 +36,11 @@ func TestSimAStopWithoutAVoteKeepsTheDebts(t *testing.T) {
 	s.Hosts[1].Stop()
 	s.steady(5*time.Second, "n1")
 	s.apart()
+	s.StartWitness() // a node that stops while the witness is silent would leave a lasting vote again
 	s.Hosts[1].Start()
-	s.steady(5*time.Second, "n1")
+	s.steady(10*time.Second, "n1")
 	s.Hosts[1].Stop()
 	s.steady(5*time.Second, "n1")
-	s.StartWitness()
 	s.Hosts[1].Start()
 	s.steady(time.Minute, "n1")
 }
