@@ -27,8 +27,10 @@ var (
 	// urlStart tells a URL from a command. It also matches one that has lost a slash.
 	urlStart     = syntax.Pattern(`^[A-Za-z][A-Za-z0-9+.-]*:/`)
 	domainName   = syntax.Pattern(`^(\.|([\w-]{1,63}\.)*[\w-]{1,63}\.?)$`)
-	defaultPorts = map[healthcheck.Protocol]string{healthcheck.HTTP: "80", healthcheck.HTTPS: "443", healthcheck.DNS: "53", healthcheck.TCP: ""}
-	recordTypes  = []string{"A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"}
+	defaultPorts = map[healthcheck.Protocol]string{
+		healthcheck.HTTP: "80", healthcheck.HTTPS: "443", healthcheck.DNS: "53", healthcheck.TCP: "",
+	}
+	recordTypes = []string{"A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"}
 )
 
 func isDomainName(name string) bool { return len(name) <= 253 && domainName().MatchString(name) }

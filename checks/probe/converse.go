@@ -19,15 +19,15 @@ import (
 // converse connects to the target and calls talk. It returns no later than ctx ends. The reason of a failure
 // starts with the protocol's name and the target.
 func converse(ctx context.Context, c virtual.Checker, network, name string, talk func(net.Conn) error) Outcome {
-	err := talkTo(ctx, c, network, name, talk)
+	err := dialAndTalk(ctx, c, network, name, talk)
 	if err != nil {
 		return failed(err)
 	}
 	return Outcome{OK: true}
 }
 
-// talkTo is converse with the error itself.
-func talkTo(ctx context.Context, c virtual.Checker, network, name string, talk func(net.Conn) error) error {
+// dialAndTalk is converse with the error itself.
+func dialAndTalk(ctx context.Context, c virtual.Checker, network, name string, talk func(net.Conn) error) error {
 	conn, err := dial(ctx, c, network)
 	if err != nil {
 		return err

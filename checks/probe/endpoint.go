@@ -19,10 +19,10 @@ func Ask(ctx context.Context, e healthcheck.Endpoint) healthcheck.Failure {
 	c := virtual.Checker{Target: e.Address}
 	switch e.Protocol {
 	case healthcheck.TCP:
-		return failureOf(talkTo(ctx, c, "tcp", "TCP", func(net.Conn) error { return nil }), e)
+		return failureOf(dialAndTalk(ctx, c, "tcp", "TCP", func(net.Conn) error { return nil }), e)
 	case healthcheck.DNS:
 		question := dns.Question{Name: dns.Fqdn(e.Name), Qtype: dns.StringToType[e.RecordType], Qclass: dns.ClassINET}
-		return failureOf(talkTo(ctx, c, "udp", "DNS", func(conn net.Conn) error { return dnsTalk(conn, question) }), e)
+		return failureOf(dialAndTalk(ctx, c, "udp", "DNS", func(conn net.Conn) error { return dnsTalk(conn, question) }), e)
 	case healthcheck.HTTP, healthcheck.HTTPS:
 	}
 	check := virtual.HTTPCheck{Version: virtual.HTTP11}

@@ -28,6 +28,10 @@ var secretValues = []func() *regexp.Regexp{ //nolint:gochecknoglobals // a table
 	Pattern(`(?i)\s--?[a-z-]*(?:token|key|auth|credentials?)\s+['"]?([^\s'"/-][^\s'"]*)`),                  // check --api-key hunter2
 	Pattern(`(?i)(?:authorization|[a-z-]*(?:token|key|auth)):\s*(?:(?:bearer|basic|token)\s+)?([^\s'"]+)`), // curl -H "X-Token: hunter2"
 	Pattern(`://[^\s'"]*?/([\w:-]{20,})`),                                                                  // https://hooks.example.com/T0/Zx81...
+
+	// The user and the query of a health URL, even if it is not valid.
+	Pattern(`\bhealth\s+"?\w+:/+(\S+)@`),
+	Pattern(`\bhealth\s+"?(?i:h)\w+:/[^\s?]*\?([^\s"]+)`),
 }
 
 // hideValues replaces the secrets that secretValues match by stars. It also returns them.

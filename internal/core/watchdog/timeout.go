@@ -37,6 +37,7 @@ func (c Cluster) Timeouts(claims []Guards) Timeouts {
 	for _, guards := range claims {
 		if !guards.Exist {
 			// The gate silences everything. The reset only brings the machine back, so it waits until the VIP is lost anyway.
+			// One second makes up for the rounding, and one for the time since the last pet.
 			t.Want = min(t.Want, silentAfter.Truncate(time.Second)+2*time.Second)
 			continue
 		}
