@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/internal/nearest"
@@ -183,12 +184,20 @@ func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 		return
 	}
 	a, err := netip.ParseAddr(args[1].Text)
-	if err != nil || a.IsUnspecified() || a.IsMulticast() {
+	if err != nil || a.Unmap().IsUnspecified() || a.IsMulticast() {
 		l.Fail(args[1], "write the address of the host, without a prefix", "%s %s: %s is not the address of a host", n.Keyword(), args[0].Text, quote(args[1].Text))
 		return
 	}
 	if a.Is6() && a.IsLinkLocalUnicast() {
 		l.Fail(args[1], "use addresses that are not link-local, for instance from fd00::/8", "%s %s: a link-local address can be a different host on each link", n.Keyword(), args[0].Text)
+		return
+	}
+	if a.Unmap().Zone() != "" {
+		l.Fail(args[1], "remove the % and what follows it", "%s %s: a zone means something on one host only", n.Keyword(), args[0].Text)
+		return
+	}
+	if len(c.Nodes)+len(c.Witnesses) == arbiter.MaxMembers {
+		l.Fail(args[0], "divide the nodes among several clusters", "a cluster has at most %d members, witnesses included", arbiter.MaxMembers)
 		return
 	}
 	m := Member{Name: args[0].Text, Addr: a.Unmap(), Pos: args[0].Pos}

@@ -79,11 +79,11 @@ func checkFiles(cfg Config) error {
 	if cfg.CertFile == "" || cfg.KeyFile == "" {
 		return fmt.Errorf("listen on %s: https needs the witness's own cert_file and cert_key_file", strings.Join(cfg.ListenClient, " "))
 	}
-	if _, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile); err != nil {
-		return fmt.Errorf("read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
-	}
 	if cfg.CAFile == "" {
 		return errors.New("https without ca_file: name the CA that signs the nodes' certificates, or anybody may write to the witness")
+	}
+	if _, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile); err != nil {
+		return fmt.Errorf("read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
 	}
 	pem, err := os.ReadFile(cfg.CAFile)
 	if err != nil {

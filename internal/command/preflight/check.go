@@ -3,7 +3,6 @@ package preflight
 import (
 	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -42,7 +41,7 @@ func Check(site *config.Site, self string) []config.Finding {
 		}
 	}
 	if served {
-		return found
+		return checkWitness(site, host, self, found)
 	}
 	s, err := settings.New(cfg, host)
 	if err != nil {
@@ -52,14 +51,13 @@ func Check(site *config.Site, self string) []config.Finding {
 				remedy = "to check for one of its nodes from another host, write --node " + c.Nodes[0].Name
 			}
 		}
-		var refused *settings.Error
-		if !errors.As(err, &refused) {
-			refused = &settings.Error{Err: err}
-		}
-		return []config.Finding{refused.Finding(remedy)}
+		return []config.Finding{refusal(err, remedy)}
 	}
 	for _, e := range s.Check() {
 		found = append(found, e.Finding(""))
+	}
+	if self != "" {
+		found = append(found, checkBucketElsewhere(cfg.Bucket)...)
 	}
 	if self == "" {
 		found = slices.Concat(found, checkCapabilities(), checkInterfaces(cfg, host), checkPlaces(cfg))

@@ -53,19 +53,29 @@ type cluster struct {
 	left    []control.Departure
 }
 
+// idSource returns the id of a cluster's records, as member.RecordsID does.
+type idSource func(*config.Cluster) (string, error)
+
+// refuse returns an error about a place in the configuration.
+func refuse(at config.Pos, format string, args ...any) error {
+	return &settings.Error{Pos: at, Err: fmt.Errorf(format, args...)}
+}
+
 // planCluster works out how a witness serves a cluster. It starts nothing.
-func planCluster(cfg *config.Config, host []netip.Addr) (*cluster, error) {
+func planCluster(cfg *config.Config, host []netip.Addr, recordsID idSource) (*cluster, error) {
 	self, isWitness, ok := cfg.Cluster.Host(host)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("%v: no witness of cluster %s has an address of this host (%s): add this host to the cluster block, or give it the address",
-			cfg.Cluster.Pos, cfg.Cluster.Name, settings.AddressList(host))
+		return nil, refuse(cfg.Cluster.Pos,
+			"no witness of cluster %s has an address of this host (%s): add this host to the cluster block, or give it the address",
+			cfg.Cluster.Name, settings.AddressList(host))
 	case !isWitness:
-		return nil, fmt.Errorf("%v: this host (%s, %v) is a node of cluster %s: run `solovip node` here, not `solovip witness`", self.Pos, self.Name, self.Addr, cfg.Cluster.Name)
+		return nil, refuse(self.Pos, "this host (%s, %v) is a node of cluster %s: run `solovip node` here, not `solovip witness`",
+			self.Name, self.Addr, cfg.Cluster.Name)
 	}
-	id, err := member.RecordsID(cfg.Cluster)
+	id, err := recordsID(cfg.Cluster)
 	if err != nil {
-		return nil, fmt.Errorf("%v: cluster %s: %w", cfg.Cluster.Pos, cfg.Cluster.Name, err)
+		return nil, refuse(cfg.Cluster.Pos, "cluster %s: %w", cfg.Cluster.Name, err)
 	}
 	timing, err := settings.Timing(cfg)
 	return &cluster{

@@ -164,29 +164,40 @@ type sitePlan struct {
 	wanted   map[string]*cluster // by cluster.key
 	broken   map[string]bool     // files with an error
 	problems []string
+	refusals []error // why clusters cannot be served
 }
 
 // planSite works out which clusters can be served. An error in one cluster excludes only that one.
 func planSite(next *config.Site) sitePlan {
-	p := sitePlan{wanted: map[string]*cluster{}, broken: map[string]bool{}}
+	host, err := vip.LocalAddresses()
+	p := planClusters(next, host, member.RecordsID)
 	for _, f := range next.LeftOut {
 		p.problems = append(p.problems, fmt.Sprintf("%v: %s: %s", f.Pos, f.Text, f.Remedy))
 		p.broken[f.Pos.File], p.broken[f.Of.File] = true, true
 	}
-	host, err := vip.LocalAddresses()
 	if err != nil {
 		p.problems = append(p.problems, err.Error())
 	}
+	for _, refusal := range p.refusals {
+		p.problems = append(p.problems, refusal.Error())
+	}
+	return p
+}
+
+// planClusters is the part of planSite that `config check` runs, too.
+func planClusters(next *config.Site, host []netip.Addr, recordsID idSource) sitePlan {
+	p := sitePlan{wanted: map[string]*cluster{}, broken: map[string]bool{}}
 	for _, c := range next.Clusters {
 		one := *next.Config
 		one.Cluster = c
-		made, err := planCluster(&one, host)
+		made, err := planCluster(&one, host, recordsID)
 		if err == nil && p.wanted[made.key] != nil {
-			err = fmt.Errorf("%v: cluster %s is already defined at %v, with the same mesh key: take one of the two out, or give it a key of its own",
-				c.Pos, c.Name, p.wanted[made.key].config.Cluster.Pos)
+			err = refuse(c.Pos,
+				"cluster %s is already defined at %v, with the same mesh key: take one of the two out, or give it a key of its own",
+				c.Name, p.wanted[made.key].config.Cluster.Pos)
 		}
 		if err != nil {
-			p.problems = append(p.problems, err.Error())
+			p.refusals = append(p.refusals, err)
 			p.broken[c.Pos.File] = true
 			continue
 		}
@@ -304,14 +315,23 @@ func newServer(w *config.Witness, opt member.Options) (*server.Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newServerAt(w, host, opt)
+}
+
+// newServerAt is newServer for a host with these addresses.
+func newServerAt(w *config.Witness, host []netip.Addr, opt member.Options) (*server.Server, error) {
 	listen, err := server.Listeners(w.Endpoints, host)
 	if err != nil {
-		return nil, fmt.Errorf("%v: %w", w.Pos, err)
+		return nil, refuse(w.Pos, "%w", err)
 	}
-	return server.New(server.Config{
+	made, err := server.New(server.Config{
 		DataDir: filepath.Join(opt.StateDir, "etcd"), ListenClient: listen,
 		CertFile: w.CertFile, KeyFile: w.CertKeyFile, CAFile: w.CAFile, Logger: opt.Logger,
 	})
+	if err != nil {
+		return nil, refuse(w.Pos, "%w", err)
+	}
+	return made, nil
 }
 
 // examine notes every second what is wrong with the witness itself, until ctx ends. Its reports have it, so that every member can

@@ -1,0 +1,50 @@
+package preflight
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/adapter/s3store"
+	"github.com/solovip/solovip/internal/command/witnessd"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// checkWitness adds what a witness would refuse to the findings about its files. self is as in Check.
+func checkWitness(site *config.Site, host []netip.Addr, self string, found []config.Finding) []config.Finding {
+	hasUnusableFile := slices.ContainsFunc(found, func(f config.Finding) bool { return f.Severity == config.Error })
+	if hasUnusableFile {
+		return found // the witness would name it again
+	}
+	check := witnessd.CheckElsewhere
+	if self == "" {
+		check = witnessd.Check
+	}
+	for _, err := range check(site, host) {
+		found = append(found, refusal(err, ""))
+	}
+	return found
+}
+
+// checkBucketElsewhere makes the bucket's client as the start does, but without the files of the host. b may be nil.
+func checkBucketElsewhere(b *config.Bucket) []config.Finding {
+	if b == nil {
+		return nil
+	}
+	_, err := s3store.Open(&config.Bucket{URL: b.URL, Region: b.Region}, &net.Dialer{})
+	if err != nil {
+		return []config.Finding{checked(b.Pos, err, "write url https://HOST/BUCKET/PATH")}
+	}
+	return nil
+}
+
+// refusal turns an error of the start into a finding, at its place if it has one.
+func refusal(err error, remedy string) config.Finding {
+	refused, hasPlace := errors.AsType[*settings.Error](err)
+	if !hasPlace {
+		refused = &settings.Error{Err: err}
+	}
+	return refused.Finding(remedy)
+}
