@@ -197,7 +197,8 @@ func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 		return
 	}
 	if len(c.Nodes)+len(c.Witnesses) == arbiter.MaxMembers {
-		l.Fail(args[0], "divide the nodes among several clusters", "a cluster has at most %d members, witnesses included", arbiter.MaxMembers)
+		l.Fail(args[0], "divide the nodes among several clusters",
+			"a cluster has at most %d members, witnesses included", arbiter.MaxMembers)
 		return
 	}
 	m := Member{Name: args[0].Text, Addr: a.Unmap(), Pos: args[0].Pos}

@@ -21,6 +21,13 @@ var named = []string{"vrrp_instance", "cluster", "guard"} //nolint:gochecknoglob
 // supported, supported is false, and only the keywords are checked.
 func (l *loader) check(nodes []*syntax.Node, section string, supported bool) {
 	for i, n := range nodes {
+		if l.hopeless {
+			return
+		}
+		if len(l.Report.Findings) > mostFindings {
+			l.giveUp(n, mostFindings, "errors and warnings")
+			return
+		}
 		if len(n.Words) == 0 {
 			l.Add(l.lost(section, nodes[i+1:]), n.Head(), "write the keyword that the block belongs to, or remove { and its }",
 				"{ without a keyword before it: keepalived ignores it%s", closes(section))
@@ -29,9 +36,10 @@ func (l *loader) check(nodes []*syntax.Node, section string, supported bool) {
 			continue
 		}
 		r, ok := find(section, n.Keyword())
-		if !ok && len(l.strange) <= mostUnknown && (l.strange[n.Keyword()] < mostUnknown || n.Block || slices.Contains(ours, section)) {
+		if !ok && (l.strange[n.Keyword()] < mostUnknown || n.Block || slices.Contains(ours, section)) {
 			if l.strange[n.Keyword()]++; len(l.strange) > mostUnknown {
-				l.Fail(n.Head(), "name the right file", "more than %d different unknown keywords: this is no configuration", mostUnknown)
+				l.giveUp(n, mostUnknown, "different unknown keywords")
+				return
 			}
 			r, ok = l.unknown(nodes, i, section, supported)
 		}
@@ -324,6 +332,17 @@ var keywords = sync.OnceValue(func() map[string]bool { //nolint:gochecknoglobals
 
 // mostUnknown is how many different unknown keywords a configuration may have, and how often one is reported. Each costs a search for the one that was meant.
 const mostUnknown = 1000
+
+// mostFindings is the number of findings at which the check of the grammar ends. It allows each of 37,000 real servers three.
+const mostFindings = 1 << 17
+
+// giveUp refuses the configuration at a statement, because it has too much of something. It keeps only a few other findings.
+func (l *loader) giveUp(n *syntax.Node, limit int, what string) {
+	const examples = 10
+	l.Report.Findings = l.Report.Findings[:min(len(l.Report.Findings), examples)]
+	l.Fail(n.Head(), "name the right file", "more than %d %s: this is no configuration", limit, what)
+	l.hopeless = true
+}
 
 // unknown adds a finding for a keyword that is not valid in its block. If the word clearly stands for the keyword of a
 // block, it returns that keyword's row and true, and the content of the block is checked as well.

@@ -163,7 +163,7 @@ func loadTree(path string, opt Options) (*loader, *syntax.Tree) {
 		l.last = tree.Nodes[n-1].Pos()
 	}
 	l.check(tree.Nodes, "root", true)
-	if len(l.strange) > mostUnknown {
+	if l.hopeless {
 		tree.Nodes = nil
 	}
 	l.reportIdle()
@@ -253,6 +253,8 @@ type loader struct {
 	leases    bool              // there is a witness block
 	fencing   *syntax.Node      // the fencing block
 	gate      syntax.Word       // the value of its gate
+
+	hopeless bool // there are too many mistakes to read anything
 
 	keyFiles map[string]keyFile // by path
 	dropped  droppedChecks

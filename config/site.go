@@ -74,6 +74,10 @@ func (emptied) Read([]byte) (int, error) { return 0, io.EOF }
 func loadSite(path string, opt Options) (*Site, *Report) {
 	l, tree := loadTree(path, opt)
 	s := &Site{Config: l.cfg, Sound: true}
+	unread := len(tree.Nodes) == 0 && l.Report.HasErrors() // a file beyond a limit has cost all clusters
+	if unread {
+		s.Sound = false
+	}
 	shared := map[string]bool{path: true} // files that affect every cluster
 	for _, n := range tree.Nodes {
 		if n.Keyword() == "witness" {

@@ -70,8 +70,10 @@ func (l *lexer) include(src *source, t text) bool {
 	switch names := braces(in.pattern.s); {
 	case src.depth+1 > maxIncludeDepth:
 		in.add(Error, fmt.Sprintf("includes are nested more than %d files deep", maxIncludeDepth), "a file includes itself, or a file that includes it")
+		l.giveUp()
 	case len(names) > maxFiles:
 		in.add(Error, fmt.Sprintf("the braces result in more than %d names", maxFiles), "write a pattern with *")
+		l.giveUp()
 	default:
 		in.read(in.find(names))
 	}
@@ -122,11 +124,15 @@ func (in inclusion) read(files []string) {
 	l, src := in.lexer, in.src
 	bottom := len(l.stack)
 	for _, name := range files {
+		if l.work.searchedTooMuch() {
+			break // next reports it
+		}
+		l.work.lookups++
 		full := l.resolve(src, name)
 		if slices.ContainsFunc(l.stack[:bottom], func(s *source) bool { return s.path == full && s.next > 0 }) {
 			in.add(Error, fmt.Sprintf("%s %s: the file includes itself: keepalived reads it without end", in.word, name), "remove it here, or write a pattern that does not match this file")
 			if l.circles++; l.circles >= maxCircles {
-				l.stack = nil
+				l.giveUp()
 				return
 			}
 			continue
@@ -141,7 +147,7 @@ func (in inclusion) read(files []string) {
 		switch err := l.open(show(src, name), full, src.depth+1); {
 		case remedyFor(err, "") != "":
 			in.add(Error, fmt.Sprintf("include %s: %v: the rest is not read", name, err), remedyFor(err, ""))
-			l.stack = nil
+			l.giveUp()
 			return
 		case err != nil:
 			in.lacks(in.strict.readable, name, fmt.Sprintf("include %s: %v", name, err), "")
@@ -192,6 +198,7 @@ func show(src *source, name string) string {
 // glob returns the sorted names that match the pattern. They are absolute if the pattern is.
 func (l *lexer) glob(src *source, pattern string) []string {
 	if !strings.ContainsAny(pattern, "*?[") {
+		l.work.lookups++
 		if l.exists(src, pattern) {
 			return []string{pattern}
 		}
@@ -214,16 +221,18 @@ func (l *lexer) glob(src *source, pattern string) []string {
 func (l *lexer) globPart(src *source, dirs []string, part string) []string {
 	var out []string
 	for _, dir := range dirs {
+		if l.work.searchedTooMuch() {
+			return nil // next reports it
+		}
+		l.work.lookups++
 		if !strings.ContainsAny(part, "*?[") {
 			if name := path.Join(dir, part); l.exists(src, name) {
 				out = append(out, name)
 			}
 			continue
 		}
-		entries, err := fs.ReadDir(l.opt.FS, l.resolve(src, dir))
-		if err != nil {
-			continue // like glob(3), treat an unreadable directory as empty
-		}
+		entries := l.readDir(l.resolve(src, dir))
+		l.work.matches += len(entries)
 		for _, e := range entries {
 			if strings.HasPrefix(e.Name(), ".") && !strings.HasPrefix(part, ".") {
 				continue
@@ -237,6 +246,20 @@ func (l *lexer) globPart(src *source, dirs []string, part string) []string {
 		}
 	}
 	return out
+}
+
+// readDir returns the entries of a directory, which it reads only once. Like glob(3), it treats an unreadable one as empty.
+func (l *lexer) readDir(fspath string) []fs.DirEntry {
+	entries, known := l.dirs[fspath]
+	if known {
+		return entries
+	}
+	entries, err := fs.ReadDir(l.opt.FS, fspath)
+	if err != nil {
+		entries = nil
+	}
+	l.dirs[fspath] = entries
+	return entries
 }
 
 // maxBraces is the maximum number of braces in a pattern, because each one may double the number of alternatives.

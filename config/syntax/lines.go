@@ -2,6 +2,7 @@ package syntax
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,13 +31,15 @@ type lexer struct {
 	defs   map[string]*definition
 	files  map[string][]string // lines of the files that were read, by path
 	stack  []*source           // the last one is being read
-	opened int                 // number of files
-	count  int                 // number of lines
 	listed int                 // number of lines in files
 	size   int                 // number of bytes in files
 	odd    []*oddity
 	last   Pos  // the end of the file that was read last
 	inside bool // the next line is inside a block
+
+	work    work
+	refusal *Finding                 // the limit that has ended the reading; nil: none
+	dirs    map[string][]fs.DirEntry // the directories that were read, by path
 
 	absent string // see Tree.Missing
 
@@ -49,19 +52,17 @@ type lexer struct {
 func (l *lexer) next() (it item, ok bool) {
 	for len(l.stack) > 0 {
 		src := l.stack[len(l.stack)-1]
-		if l.count++; l.count > l.opt.MaxLines {
-			l.stack = nil
-			l.report.Add(Finding{
-				Pos: Pos{File: src.name, Line: max(src.next, 1), Col: 1}, Width: 1,
-				Text:   fmt.Sprintf("more than %d lines after expansion: the rest is not read", l.opt.MaxLines),
-				Remedy: "a ~SEQ, or a definition that uses itself, creates too many lines",
-			})
+		excess := l.excess()
+		if excess != "" {
+			l.refuseExcess(src, excess)
 			break
 		}
 		switch {
 		case len(src.queue) > 0:
 			it = src.queue[len(src.queue)-1]
 			src.queue = src.queue[:len(src.queue)-1]
+			l.work.lines++
+			l.work.addText(it.t)
 		case src.next < len(src.lines):
 			it = item{lineEnd: true}
 			it.t, it.goesOn = l.physical(src)
@@ -164,14 +165,15 @@ func (l *lexer) tooDeep(it item) bool {
 // endless adds the finding that a definition uses itself. Each such line is expensive to detect, so nothing
 // more is read after a number of them.
 func (l *lexer) endless(t text) {
-	if l.circles++; l.circles >= maxCircles {
-		l.stack = nil
-	}
 	pos, via := t.at(0)
 	l.report.Add(Finding{
 		Pos: pos, Via: via, Text: "definition that uses itself, or uses too many others: the line is not read",
 		Remedy: "remove the circular reference",
 	})
+	l.circles++
+	if l.circles >= maxCircles {
+		l.giveUp()
+	}
 }
 
 // condition evaluates the @id or @^id before a line. It returns the rest of the line, and
@@ -238,8 +240,7 @@ func (l *lexer) define(src *source, it item, name string, value text) {
 // body reads the further lines of a definition: all lines that end in a backslash, and the one after them.
 func (l *lexer) body(src *source) []text {
 	var lines []text
-	for src.next < len(src.lines) {
-		l.count++
+	for src.next < len(src.lines) && l.excess() == "" {
 		t, goesOn := l.physical(src)
 		if t = l.uncommented(dropBackslash(t)); t.s != "" {
 			lines = append(lines, t)
@@ -277,6 +278,9 @@ func (l *lexer) substitute(src *source, t text, kept bool) (out text, more []tex
 			l.endless(t)
 			return text{}, nil, false
 		}
+		if l.excess() != "" {
+			return text{}, nil, false // next reports it
+		}
 		at, via := t.at(i)
 		if !via.IsZero() {
 			at = via
@@ -294,11 +298,13 @@ func (l *lexer) substitute(src *source, t text, kept bool) (out text, more []tex
 			var lines []text
 			for _, v := range value[1:] {
 				lines = append(lines, v.usedAt(at))
+				l.work.bytes += spanBytes * len(v.spans)
 			}
 			lines[len(lines)-1] = lines[len(lines)-1].join(tail)
 			more, tail = append(lines, more...), text{} // an inner definition ends before the outer one goes on
 		}
 		t = head.join(value[0].usedAt(at)).join(tail)
+		l.work.addText(t)
 		if i == 0 && directive(t.s, kept) {
 			break
 		}

@@ -25,7 +25,7 @@ type Options struct {
 	Getenv func(name string) (string, bool)
 	// Random returns the value of ${_RANDOM}, a number from lo to hi; default: a random one.
 	Random func(lo, hi int) int
-	// MaxLines is the maximum number of lines after expansion; default 262144.
+	// MaxLines is the maximum number of lines after expansion; default 2097152.
 	MaxLines int
 	// Level says to which of the open blocks a statement belongs. path contains their keywords, the outermost
 	// first. The result is the number of blocks around the statement; if it is less than len(path), a } is
@@ -162,7 +162,7 @@ func (n *Node) Pos() Pos {
 }
 
 // Parse reads a file with all files that it includes. Even if the report has errors, the tree contains
-// everything that could be read.
+// everything that could be read. It is empty if a limit has ended the reading.
 func Parse(name string, opt Options) (*Tree, *Report) {
 	opt = opt.filled()
 	level, files := opt.Level, make(map[string][]string)
@@ -185,6 +185,7 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 		lexer:    lexer{opt: opt, report: &Report{}, defs: make(map[string]*definition), files: files},
 		tree:     &Tree{},
 	}
+	p.dirs = make(map[string][]fs.DirEntry)
 	full := name
 	if !filepath.IsAbs(full) {
 		full = filepath.Join(opt.Dir, name)
@@ -211,6 +212,10 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 			break
 		}
 		p.line(it)
+	}
+	if p.refusal != nil {
+		p.discard()
+		return p
 	}
 	p.end()
 	p.reportOddities(func(o *oddity) bool { // the byte order mark before global_defs, for example
@@ -341,6 +346,7 @@ func (p *parser) undefined(t text, i, end int) {
 // statement adds one statement. block means that its { follows immediately.
 func (p *parser) statement(t text, block bool) {
 	p.scratch = splitWords(p.scratch[:0], t)
+	p.work.words += len(p.scratch)
 	n := &p.nodes.take(1)[0]
 	n.line, n.Words = t, p.words.take(len(p.scratch))
 	copy(n.Words, p.scratch)
@@ -403,6 +409,7 @@ func (p *parser) openUnopened() {
 
 // attach adds n to the innermost open block.
 func (p *parser) attach(n *Node) {
+	p.work.statements++
 	siblings := p.siblings()
 	*siblings = append(*siblings, n)
 }
@@ -467,7 +474,7 @@ func (p *parser) openBlock(pos, via Pos) {
 			Pos: pos, Via: via, Text: fmt.Sprintf("blocks more than %d deep: the rest is not read", maxNesting),
 			Remedy: "a } is missing somewhere above",
 		})
-		p.stack = nil
+		p.giveUp()
 	}
 	p.blocks = append(p.blocks, n)
 }

@@ -68,6 +68,24 @@ func (t text) at(off int) (pos, via Pos) {
 	return sp.pos, sp.via
 }
 
+// cursor finds the positions of rising offsets in a text, and counts each character only once.
+type cursor struct {
+	here  span // begins at the last offset
+	ahead []span
+}
+
+// advance moves to an offset of s, and returns what [text.at] does.
+func (c *cursor) advance(s string, off int) (pos, via Pos) {
+	for len(c.ahead) > 0 && c.ahead[0].off <= off {
+		c.here = c.ahead[0]
+		c.ahead = c.ahead[1:]
+	}
+	pos, via = text{s: s, spans: []span{c.here}}.at(off)
+	c.here.off = off
+	c.here.pos = pos
+	return pos, via
+}
+
 // slice returns the bytes from i up to j, with their positions.
 func (t text) slice(i, j int) text {
 	if i >= j {

@@ -12,21 +12,6 @@ import (
 	"unicode/utf8"
 )
 
-// Limits on the size of a configuration, far beyond all files seen in practice. Exceeding one is an error,
-// and the excess is not read.
-const (
-	maxFileBytes    = 16 << 20 // size of a file
-	maxTotalBytes   = 64 << 20 // size of all files
-	maxLineBytes    = 8 << 10  // length of a line, before and after expansion
-	keepalivedLine  = 1023     // keepalived splits longer lines
-	maxIncludeDepth = 32       // nested includes
-	maxFiles        = 4096     // number of files
-	maxReplacements = 100      // number of definitions replaced in one line
-	maxCircles      = 8        // number of definitions that use themselves
-	maxNesting      = 64       // nested definitions, or nested blocks
-	defaultMaxLines = 1 << 18  // number of lines after expansion; Options.MaxLines
-)
-
 // source is a file that is being read.
 type source struct {
 	name  string // for findings
@@ -68,11 +53,11 @@ const divide = "name the right file, or divide the configuration among several p
 
 // open reads the file at fspath and makes it the current source.
 func (l *lexer) open(name, fspath string, depth int) error {
-	if l.opened++; l.opened > maxFiles {
-		return refusalError{fmt.Sprintf("more than %d files", maxFiles), "put several blocks into one file"}
-	}
 	lines, ok := l.files[fspath]
 	if !ok {
+		if len(l.files) >= maxFiles {
+			return refusalError{fmt.Sprintf("more than %d files", maxFiles), "put several blocks into one file"}
+		}
 		var err error
 		if lines, err = l.readLines(name, fspath); err != nil {
 			return err
@@ -92,17 +77,16 @@ func (l *lexer) readLines(name, fspath string) ([]string, error) {
 	}
 	defer func() { _ = f.Close() }() // read-only, so an error does not matter
 	var data bytes.Buffer
+	room := int64(maxTotalBytes - l.size)
 	if st, err := f.Stat(); err == nil && st.IsDir() {
 		return nil, errors.New("is a directory")
 	} else if err == nil {
-		data.Grow(int(min(max(st.Size(), 0), maxFileBytes)) + bytes.MinRead)
+		data.Grow(int(min(max(st.Size(), 0), room)) + bytes.MinRead)
 	}
-	if _, err := data.ReadFrom(io.LimitReader(f, maxFileBytes+1)); err != nil {
+	if _, err := data.ReadFrom(io.LimitReader(f, room+1)); err != nil {
 		return nil, unwrapPath(err)
 	}
 	switch l.size += data.Len(); {
-	case data.Len() > maxFileBytes:
-		return nil, refusalError{"larger than 16 MiB", divide}
 	case l.size > maxTotalBytes:
 		return nil, refusalError{"more than 64 MiB in all files", divide}
 	case isUTF16(data.Bytes()):
@@ -161,6 +145,8 @@ func (l *lexer) physical(src *source) (t text, goesOn bool) {
 		indent++
 	}
 	t, end := l.clean(src, raw[indent:min(len(raw), indent+maxLineBytes)], Pos{File: pos.File, Line: pos.Line, Col: 1 + indent})
+	l.work.lines++
+	l.work.addText(text{s: raw, spans: t.spans})
 	l.checkLength(t, raw, indent+end, pos)
 	if _, hidden, _ := strings.Cut(raw[indent+end:], "\r"); strings.Trim(hidden, blanks) != "" {
 		l.report.Add(Finding{

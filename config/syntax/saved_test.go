@@ -32,7 +32,7 @@ func TestAsPeopleSaveAndNest(t *testing.T) {
 		"a space in Latin-1":       {"a\xa01\n", "[a][1]", "no-break space in Latin-1"},
 		"a definition that begins": {two + "$B=\\\n$A \\\nc\n$B\n", "[a] [b] [c]", ""},
 		"~SEQ in a definition":     {"$A=\\\na${I} \\\nb${I}\n$B=~SEQ(I,2) $A\n$B\n", "[a1] [b1] [a2] [b2]", ""},
-		"too many lines":           {strings.Repeat("\n", defaultMaxLines+1), "", "error: open /etc/k/k.conf: more than 262144 lines"},
+		"too many lines":           {strings.Repeat("\n", defaultMaxLines+1), "", "error: open /etc/k/k.conf: more than 2097152 lines"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tree, report := parse(c.text)
@@ -55,7 +55,7 @@ func TestIncludesLoseNothingInSilence(t *testing.T) {
 		want, finding string
 	}{
 		"too many":           {many, false, "", "error: include d/999.conf: more than 4096 files"},
-		"too large":          {one(strings.Repeat("a", maxFileBytes+1), 0o644), false, "", "error: include d/a.conf: larger than 16 MiB"},
+		"too large":          {one(strings.Repeat("a", maxTotalBytes), 0o644), false, "", "error: include d/a.conf: more than 64 MiB"},
 		"executable":         {one("a", 0o645), false, "[a]", "warning: include d/a.conf: it is executable: solovip reads it"},
 		"executable, skips":  {one("a", 0o744), true, "", "warning: include d/a.conf: it is executable, so it is skipped"},
 		"not regular, skips": {one("a", fs.ModeNamedPipe), true, "", "it is no regular file"},

@@ -10,6 +10,7 @@ import (
 // and text in double quotes is one word. Single quotes and backslashes are normal characters.
 // It appends the words to out.
 func splitWords(out []Word, t text) []Word {
+	places := cursor{ahead: t.spans}
 	glued := false
 	for i := 0; i < len(t.s); {
 		if isBlank(t.s[i]) {
@@ -18,7 +19,7 @@ func splitWords(out []Word, t text) []Word {
 			continue
 		}
 		w := Word{Glued: glued}
-		w.Pos, w.Via = t.at(i)
+		w.Pos, w.Via = places.advance(t.s, i)
 		start := i
 		if t.s[i] == '"' {
 			w.Quoted = true

@@ -52,12 +52,40 @@ func (l *loader) lostCheckers(server *syntax.Node, outer inherited) (all []Check
 
 // errorIn returns the first error in the lines of a statement and its block; empty: there is none.
 func (l *loader) errorIn(n *syntax.Node) string {
-	first := n.Pos()
-	for i := range l.Report.Findings {
-		f := &l.Report.Findings[i]
-		if f.Severity == syntax.Error && f.Pos.File == first.File && first.Line <= f.Pos.Line && f.Pos.Line <= max(first.Line, n.Close.Line) {
-			return fmt.Sprintf("%v: %s", f.Pos, f.Text)
+	l.errorLines.update(l.Report.Findings)
+	begin := n.Pos()
+	first := len(l.Report.Findings)
+	for line := begin.Line; line <= max(begin.Line, n.Close.Line); line++ {
+		i, found := l.errorLines.first[syntax.Pos{File: begin.File, Line: line}]
+		if found {
+			first = min(first, i)
 		}
 	}
+	if first < len(l.Report.Findings) {
+		f := l.Report.Findings[first]
+		return fmt.Sprintf("%v: %s", f.Pos, f.Text)
+	}
 	return ""
+}
+
+// errorLines is an index of a report's errors. A template can put its mistake into each of many thousand checks.
+type errorLines struct {
+	first map[syntax.Pos]int // by file and line: the index of the first error
+	seen  int                // number of findings
+}
+
+// update adds the findings that are new.
+func (e *errorLines) update(findings []syntax.Finding) {
+	if e.first == nil {
+		e.first = make(map[syntax.Pos]int)
+	}
+	for ; e.seen < len(findings); e.seen++ {
+		f := findings[e.seen]
+		line := syntax.Pos{File: f.Pos.File, Line: f.Pos.Line}
+		_, known := e.first[line]
+		isFirstError := f.Severity == syntax.Error && !known
+		if isFirstError {
+			e.first[line] = e.seen
+		}
+	}
 }

@@ -92,6 +92,8 @@ type loader struct {
 	sync     *syncDraft // lvs_sync_daemon
 	groups   []serverGroup
 	services map[service]syntax.Pos // where the service of a virtual server was first defined
+
+	errorLines errorLines
 }
 
 // quote returns s in double quotes for a finding. It does not escape anything.

@@ -18,7 +18,7 @@ func TestCheckRefusesWhatTheStartWould(t *testing.T) {
 		"a sound witness":         {endpoints + "http://127.0.0.1:2379\n}", both, ""},
 		"an endpoint by name":     {endpoints + "http://localhost:2379\n}", both, "none of the endpoints"},
 		"https without files":     {endpoints + "https://127.0.0.1:2379\n}", both, "cert_file"},
-		"https without a CA":      {endpoints + "https://127.0.0.1:2379\ncert_file /c\ncert_key_file /k\n}", []string{"w"}, "without ca_file"},
+		"https without a CA":      {endpoints + "https://127.0.0.1:2379\ncert_file /c\ncert_key_file /k\n}", both[1:], "ca_file"},
 		"a cluster twice":         {cluster + cluster, both, "already defined"},
 		"a timing that is unsafe": {endpoints + "http://127.0.0.1:2379\ntiming fast\n}\nfencing {\ngate lifetime\n}", both, "timing"},
 		"another host's endpoint": {endpoints + "http://192.0.2.9:2379\n}", []string{""}, "none of the endpoints"},
