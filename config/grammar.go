@@ -41,6 +41,11 @@ func (l *loader) check(nodes []*syntax.Node, section string, supported bool) {
 				l.giveUp(n, mostUnknown, "different unknown keywords")
 				return
 			}
+			l.guesses++
+			if l.guesses > mostGuesses {
+				l.giveUp(n, mostGuesses, "unknown keywords")
+				return
+			}
 			r, ok = l.unknown(nodes, i, section, supported)
 		}
 		if !ok {
@@ -332,6 +337,9 @@ var keywords = sync.OnceValue(func() map[string]bool { //nolint:gochecknoglobals
 
 // mostUnknown is how many different unknown keywords a configuration may have, and how often one is reported. Each costs a search for the one that was meant.
 const mostUnknown = 1000
+
+// mostGuesses limits those searches in all. It allows twenty mistakes that each real server of a large table repeats.
+const mostGuesses = 20 * mostUnknown
 
 // mostFindings is the number of findings at which the check of the grammar ends. It allows each of 37,000 real servers three.
 const mostFindings = 1 << 17

@@ -254,6 +254,7 @@ type loader struct {
 	fencing   *syntax.Node      // the fencing block
 	gate      syntax.Word       // the value of its gate
 
+	guesses  int  // how many unknown keywords were reported
 	hopeless bool // there are too many mistakes to read anything
 
 	keyFiles map[string]keyFile // by path

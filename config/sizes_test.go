@@ -107,7 +107,7 @@ func TestLargeInputIsRefused(t *testing.T) {
 		{often + "include empty", "262144 look-ups"},
 		{often + "include d/x*", "file names to compare"},
 		{often + "}", "131072 errors and warnings"},
-		{"}\n" + strings.Repeat("zzz {\n}\n", 1<<18), "131072 errors and warnings"},
+		{"}\n" + strings.Repeat("zzz {\n}\n", 1<<18), "20000 unknown keywords"},
 	} {
 		files["x.conf"] = openServer + c.text
 		expectRefusal(t, files, c.want)
