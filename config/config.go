@@ -39,6 +39,8 @@ type Config struct {
 	KeyFiles     []string `json:"-"` // the files that were read for keys of auth_hmac
 	// HealthChecks has, by claim, the health URLs of guards without a service, and the VIPs that a backup tries.
 	HealthChecks map[string][]healthcheck.Check `json:",omitempty"`
+	// IgnoredNotify has the places of the notify scripts of instances and sync groups that are dropped with a warning.
+	IgnoredNotify []syntax.Pos `json:"-"`
 	// IdleChecks has each check once. Those in advisory_checks are left out.
 	IdleChecks []IdleCheck `json:"-"`
 	Defects
@@ -142,6 +144,8 @@ type Instance struct {
 	Strict         bool `json:",omitempty"` // strict_mode or vrrp_strict
 	// NoAccept (no_accept) drops packets to the virtual addresses, which are then only used for routing.
 	NoAccept bool
+	// StrictDrops says that the instance has addresses, and NoAccept only because it is Strict.
+	StrictDrops bool `json:"-"`
 	// ResetConnections (reset_connections) resets the TCP connections with the virtual addresses at an orderly release.
 	ResetConnections bool
 	Conduct          Conduct

@@ -349,6 +349,15 @@ func (l *loader) readAuth(d *draft, n *syntax.Node) {
 	}
 }
 
+// namesCommand reports whether a keyword has more than the empty quotes that a template leaves for no script.
+func namesCommand(n *syntax.Node) bool {
+	words, err := n.Script()
+	if err != nil {
+		return true
+	}
+	return len(words) > 0 && strings.TrimSpace(words[0].Text) != ""
+}
+
 // readHooks reads a notify keyword of an instance or a sync group. It returns false for any other keyword.
 func (l *loader) readHooks(to *Notify, n *syntax.Node) bool {
 	var c *reading.Command
@@ -382,6 +391,9 @@ func (l *loader) readHooks(to *Notify, n *syntax.Node) bool {
 		return true
 	}
 	*c = l.NotifyCommand(n)
+	if len(c.Args) == 0 && namesCommand(n) {
+		l.cfg.IgnoredNotify = append(l.cfg.IgnoredNotify, n.Head().Pos)
+	}
 	return true
 }
 

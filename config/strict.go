@@ -93,6 +93,11 @@ func (l *loader) finishStrict(d *draft) {
 	l.reset(d, d.Version == 2 && d.family.Is6(), "version 2 over IPv6", func() { d.Version = 3 })
 	version := cmp.Or(d.Version, l.cfg.Global.Version)
 	l.reset(d, d.strict.accept.Text == "accept" && !owner && version == 2 && !d.family.Is6(), "accept in version 2", func() { d.NoAccept = true })
+	d.StrictDrops = d.NoAccept && d.strict.accept.Text != "no_accept" && len(d.Addresses)+len(d.Excluded) > 0
+	if d.StrictDrops {
+		l.Advise(d.name, "remove vrrp_strict and strict_mode; if the addresses are only gateways, write no_accept in the instance",
+			"vrrp_strict drops every packet to the addresses of vrrp_instance %s, as in keepalived: no client is served", quote(d.Name))
+	}
 }
 
 // reset removes a setting that vrrp_strict does not allow, and adds a warning.

@@ -12,7 +12,7 @@ import (
 
 func TestUnderTheNameKeepalived(t *testing.T) {
 	needs.CleanCheck(t)
-	const server = "virtual_server 10.0.0.100 80 {\nprotocol TCP\nreal_server 10.0.0.1 80 {\n@\n}\n}\n"
+	const server = "virtual_server 10.0.0.100 80 {\nprotocol TCP\nreal_server 127.0.0.1 80 {\n@\n}\n}\n"
 	file := filepath.Join(t.TempDir(), "k.conf")
 	for _, c := range []struct {
 		line, statement string

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/command/preflight"
 	"github.com/solovip/solovip/internal/command/trial"
 	"github.com/solovip/solovip/node/launch"
 )
@@ -29,12 +30,17 @@ func tryChecks(c *cli.Context) error {
 		return cli.Exit(file+" has no virtual_server: name the file that has them", exitUsage)
 	}
 	report := trial.Run(c.Context, cfg)
-	switch _, err := fmt.Fprint(c.App.Writer, report.Table(), report.Summary()); {
+	obstacles := config.Report{Findings: preflight.CheckForwarding(cfg)}
+	_, err := fmt.Fprint(c.App.Writer, report.Table(), report.Summary())
+	if err == nil {
+		err = obstacles.Render(c.App.Writer)
+	}
+	switch {
 	case err != nil:
 		return err
 	case findings.HasErrors():
 		return cli.Exit(errs, exitUsage)
-	case report.Count(trial.Down) > 0:
+	case report.Count(trial.Down) > 0, len(obstacles.Findings) > 0:
 		return cli.Exit("", exitFailed)
 	}
 	return nil

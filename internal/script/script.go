@@ -46,7 +46,8 @@ func (s Script) Run(ctx context.Context, limit time.Duration) error {
 		cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	}
 	cmd.Cancel = func() error {
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		tooOld := errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), errOutlived)
+		if tooOld {
 			return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM)
 		}
 		return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
@@ -55,30 +56,6 @@ func (s Script) Run(ctx context.Context, limit time.Duration) error {
 		return fmt.Errorf("%s: timeout: killed after %v", s.Args[0], limit)
 	}
 	return err
-}
-
-// longest is how long a script may run that nobody waits for any more. It bounds how many hanging ones pile up.
-const longest = time.Hour
-
-// Await runs the script, and waits for its end for at most patience. Until then it is like Run. A script that takes longer
-// is an error, but goes on for up to an hour, whatever becomes of ctx: it may be in the middle of promoting a database.
-func (s Script) Await(ctx context.Context, patience time.Duration) error {
-	apart, kill := context.WithCancel(context.WithoutCancel(ctx))
-	detach := context.AfterFunc(ctx, kill)
-	defer detach()
-	ended := make(chan error, 1)
-	go func() {
-		defer kill()
-		ended <- s.Run(apart, longest)
-	}()
-	late := time.NewTimer(patience)
-	defer late.Stop()
-	select {
-	case err := <-ended:
-		return err
-	case <-late.C:
-		return fmt.Errorf("%s: still runs after %v: the next script does not wait for it", s.Args[0], patience)
-	}
 }
 
 // Serve runs a script that should run as long as this process, and returns when the script ends. When ctx ends, its whole

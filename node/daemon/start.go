@@ -149,6 +149,7 @@ func (d *daemon) start(socket net.Listener) {
 	d.connect(commands)
 	d.monitor = monitor.Start(d.bg, d.claims, d.opt.shared(), monitor.Parts{
 		Node: d.node, Host: d.host, Lacks: hostcheck.New(d.claims, d.host), Sockets: d.sockets, Cluster: d.cluster, Records: d.records, Trackers: d.trackers, Guards: d.guards, FIFOs: d.notifier.FIFOs, Reloads: &d.loader.Outcome,
+		Scripts: d.notifier.Runs,
 	})
 	server := commands.Server()
 	server.Snapshot, server.Roles = d.monitor.Snapshot, d.monitor.Roles

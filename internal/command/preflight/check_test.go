@@ -210,7 +210,7 @@ func siteOf(t *testing.T, text string) *config.Site {
 // TestCheckNamesAllThatCannotWork: each thing that the host lacks gets one warning, which names all that depends on it.
 func TestCheckNamesAllThatCannotWork(t *testing.T) {
 	needs.CleanCheck(t)
-	const server = "virtual_server 10.0.0.3 80 {\nprotocol TCP\nreal_server 10.0.0.4 80 {\n}\n}\n"
+	const server = "virtual_server 10.0.0.3 80 {\nprotocol TCP\nreal_server 127.0.0.1 80 {\n}\n}\n"
 	const bfd = "bfd_instance b {\nneighbor_ip 192.0.2.2\nsource_ip 192.0.2.77\n}\n"
 	two := func(lines string) string {
 		return fmt.Sprintf("vrrp_instance V {\n%s\nvirtual_router_id 5\n}\nvrrp_instance W {\n%[1]s\nvirtual_router_id 6\n}\n", lines)

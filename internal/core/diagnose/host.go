@@ -36,6 +36,7 @@ type Host struct {
 	Ports     []status.Port
 	Other     []health.Problem // from parts that describe their own: alerts, unsent adverts
 	Outages   []lvs.Outage
+	Causes    Causes
 	Holds     bool // it holds a claim, so clients come to it
 }
 
@@ -103,7 +104,7 @@ func (h Host) Problems() []health.Problem {
 			all.add(portFails, subject{about: p.Address}, p.Error)
 		}
 	}
-	return slices.Concat(all, h.Other, h.outages())
+	return slices.Concat(all, h.Other, h.outages(), h.Causes.problems())
 }
 
 // outages returns the problems of virtual servers.

@@ -3,5 +3,5 @@
 //
 // It changes nothing on the host, and does not decide who holds. It leaves out what puts an instance into FAULT anyway.
 //
-// Start at Survey.
+// Start at Survey. Causes watches for what would keep a VIP that is held from serving, and Director tests what forwarding needs.
 package hostcheck

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/internal/daemon/adverts"
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/internal/daemon/hostnet"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/daemon/peering"
@@ -88,9 +89,7 @@ func (l *Loader) readConfig(from fs.FS) (*config.Config, error) {
 	if len(cfg.Virtual.Servers) > 0 {
 		own.SpareSoon()
 	}
-	for i := range cfg.Virtual.Servers {
-		cfg.Virtual.Servers[i].RealServers = nil // they belong to the other worker, and may take more memory than everything else
-	}
+	hostcheck.Thin(cfg.Virtual.Servers) // the real servers belong to the other worker, and may take more memory than everything else
 	return cfg, nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/internal/daemon/hostnet"
 	"github.com/solovip/solovip/internal/daemon/loader"
 	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/notify"
 	"github.com/solovip/solovip/internal/daemon/peering"
 	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/internal/daemon/track"
@@ -39,6 +40,7 @@ type Parts struct {
 	Records  *records.Records
 	Trackers *track.Trackers
 	Guards   *guarding.Guards
+	Scripts  *notify.Runs
 	FIFOs    *fifo.Pipes
 	Reloads  *loader.Outcome
 }
@@ -56,6 +58,7 @@ type Monitor struct {
 	api       *remote.Server
 	alerts    member.Alerts
 	balancing balancing
+	causes    hostcheck.Causes
 }
 
 // Start serves metrics and the API if the configuration wants them, and watches for incidents. Nothing waits for that.
@@ -85,6 +88,7 @@ func Start(bg *background.Group, claims *executor.Claims, opt member.Options, pa
 func (m *Monitor) Configure() {
 	s := m.claims.Settings()
 	m.alerts.Use(s.Config)
+	m.causes.Watch(m.bg.Ctx, s)
 	m.metrics.Keep(member.MetricsAt(s.Config.Cluster, s.Self))
 	m.api.Use(s.Config.API, s.Self.Addr)
 }

@@ -34,6 +34,9 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	if len(s.Config.Virtual.Servers) > 0 { // a worker that was killed leaves its socket
 		h.Outages = m.balancing.current()
 	}
+	h.Causes = m.causes.Found()
+	h.Causes.FailedScripts = m.Scripts.Failed()
+	h.Causes.DelayedScripts = m.Scripts.Delayed(time.Now())
 	if m.Host.OwnAddrLost {
 		h.LostAddress = s.Self.Addr
 	}

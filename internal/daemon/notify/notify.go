@@ -3,6 +3,7 @@ package notify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,7 @@ import (
 type Notifier struct {
 	Scripts Scripts
 	FIFOs   *fifo.Pipes
+	Runs    *Runs
 
 	bg       *background.Group
 	claims   *executor.Claims
@@ -40,7 +42,7 @@ func New(bg *background.Group, claims *executor.Claims, runDir, stateDir string)
 	return &Notifier{
 		Scripts: Scripts{claims: claims, waiting: map[string]bool{}, early: map[string]string{}, holdings: map[string]*tenure{}},
 		FIFOs:   fifo.New(bg.Log), bus: bus.New(bg.Log), mails: mail.Open(filepath.Join(stateDir, "mail-vrrp.json"), bg.Log),
-		bg: bg, claims: claims, runDir: runDir, notified: map[string]uint8{},
+		bg: bg, claims: claims, runDir: runDir, notified: map[string]uint8{}, Runs: newRuns(),
 	}
 }
 
@@ -89,6 +91,7 @@ func (n *Notifier) Notify(a node.Notify) {
 		return
 	case strings.HasSuffix(a.State, node.HeardLower):
 		n.tellFIFOs(a)
+		n.Runs.enter(notifyLane(a), "MASTER") // the previous program may have told that state
 		n.runNotify(n.claimOf(a), a, set.Lower)
 		return
 	}
@@ -116,6 +119,7 @@ func (n *Notifier) scriptsOf(a node.Notify) config.Notify {
 
 // runScripts runs the script for a state, then the general one.
 func (n *Notifier) runScripts(claim *executor.Claim, a node.Notify, set config.Notify, meant reading.Command) {
+	n.Runs.enter(notifyLane(a), a.State)
 	n.runNotify(claim, a, meant)
 	n.runNotify(claim, a, set.Any, kindOf(a), a.Name, a.State, strconv.Itoa(int(a.Priority)))
 }
@@ -141,6 +145,7 @@ func (n *Notifier) deleted(claim *executor.Claim, name string, set config.Notify
 	}
 	n.tellFIFOs(a)
 	n.runScripts(claim, a, set, set.Deleted)
+	n.Runs.remove(notifyLane(a))
 }
 
 // kindOf returns keepalived's word for an instance or a sync group.
@@ -161,20 +166,40 @@ func (n *Notifier) runNotify(claim *executor.Claim, a node.Notify, c reading.Com
 		Args: slices.Concat(c.Args, more), User: cmp.Or(c.User, n.claims.Settings().Config.Global.ScriptUser),
 		Env: []string{"SOLOVIP_NAME=" + a.Name, "SOLOVIP_STATE=" + a.State, fmt.Sprintf("SOLOVIP_TOKEN=%d", a.Token)},
 	}
-	await := s.Await
-	if n.Scripts.move(claim) {
-		await = s.Run
-		if strings.HasPrefix(a.State, "MASTER") {
-			await = n.Scripts.holding(claim.Name).runs(s)
-		}
-	}
+	one := n.Runs.queue(time.Now(), notifyLane(a), claim.Name, c)
+	await := n.runner(claim, a, s, one)
 	run := func(ctx context.Context) {
+		defer n.Runs.dequeue(one)
 		if err := await(ctx, notifyLimit); err != nil {
 			n.bg.Log.Warn("notify script failed", "name", a.Name, "state", a.State, "err", err)
 		}
 	}
 	if !n.bg.Lanes.Run(notifyLane(a), run) {
+		n.Runs.dequeue(one)
+		n.Runs.ended(one, errQueueFull)
 		n.bg.Log.Error("a notify script was not run: too many are queued", "name", a.Name, "state", a.State)
+	}
+}
+
+var errQueueFull = errors.New("too many scripts are queued")
+
+// runner returns a function that runs a script, waits for it up to a limit, and has its result noted.
+func (n *Notifier) runner(claim *executor.Claim, a node.Notify, s script.Script, one *run) func(context.Context, time.Duration) error {
+	if !n.Scripts.move(claim) {
+		state := script.State{Result: func(err error) { n.Runs.ended(one, err) }}
+		if !strings.HasSuffix(a.State, node.HeardLower) { // that comes with each advert, so its scripts would pile up
+			state.Left = one.term.left
+		}
+		return func(ctx context.Context, limit time.Duration) error { return s.AwaitIn(ctx, limit, state) }
+	}
+	toItsEnd := s.Run
+	if strings.HasPrefix(a.State, "MASTER") {
+		toItsEnd = n.Scripts.holding(claim.Name).runs(s)
+	}
+	return func(ctx context.Context, limit time.Duration) error {
+		err := toItsEnd(ctx, limit)
+		n.Runs.ended(one, err)
+		return err
 	}
 }
 

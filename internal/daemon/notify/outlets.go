@@ -14,7 +14,7 @@ import (
 	"github.com/solovip/solovip/node"
 )
 
-// Configure switches to the FIFOs, the mail relay and the bus of the current settings.
+// Configure switches to the FIFOs, the mail relay and the bus of the current settings. It forgets which scripts have failed.
 func (n *Notifier) Configure() {
 	s := n.claims.Settings()
 	var all []fifo.Config
@@ -24,6 +24,7 @@ func (n *Notifier) Configure() {
 	n.FIFOs.Use(all...)
 	n.mails.Use(s.Config.Global.Mail)
 	n.useBus()
+	n.Runs.forgetFailures()
 }
 
 // useBus publishes the states of the instances on D-Bus, if configured.
