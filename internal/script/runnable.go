@@ -87,6 +87,7 @@ func readable(path string) error {
 	}
 	line, _, _ = bytes.Cut(line, []byte("\n"))
 	reader, _, _ := strings.Cut(strings.Trim(string(line), " \t"), " ")
+	reader, _, _ = strings.Cut(reader, "\t")
 	switch _, err := exec.LookPath(reader); {
 	case err == nil:
 		return nil

@@ -39,6 +39,7 @@ func TestRunnable(t *testing.T) {
 	}{
 		"a script":                       {open, 0o755, "#!/bin/sh\n", "", ""},
 		"with an option":                 {open, 0o755, "#! /bin/sh -e\n", "nobody", ""},
+		"with a tab":                     {open, 0o755, "#!/bin/sh\t-e\n", "", ""},
 		"of nobody's group":              {open, 0o755, "#!/bin/sh\n", "nobody:root", ""},
 		"not executable":                 {open, 0o644, "#!/bin/sh\n", "", "permission denied"},
 		"for root":                       {open, 0o700, "#!/bin/sh\n", "", ""},
