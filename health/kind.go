@@ -10,7 +10,7 @@ const (
 	Station      Kind = "station"      // another station on the link uses an address of a held claim
 	NoHolder     Kind = "no-holder"    // nobody is known to hold a claim
 	Service      Kind = "service"      // a guarded service does not run where the claim is held
-	CheckFails   Kind = "check-fails"  // a script or process is down where the claim is held, and up nowhere else
+	CheckFails   Kind = "check-fails"  // a check fails on the holder and no better node takes over, or a VIP fails a backup's try
 	Mode         Kind = "mode"         // a node runs in a mode that permits two holders
 	Word         Kind = "word"         // a claim is held on an operator's word
 	Members      Kind = "members"      // the list of members has to be corrected
@@ -22,7 +22,7 @@ const (
 	FilesDiffer  Kind = "files-differ" // two nodes have other addresses or services in their claims
 	NoSpare      Kind = "no-spare"     // nobody would take a claim over
 	Fault        Kind = "fault"        // a VRRP instance is in FAULT
-	Check        Kind = "check"        // a tracker lowers the priority
+	Check        Kind = "check"        // a tracker lowers the priority, or a health URL fails on a backup
 	SpareService Kind = "spare"        // guarded services fail on a node that does not hold the claim
 	Standby      Kind = "standby"      // a node is in standby
 	Fenced       Kind = "fenced"       // a node is fenced from a claim

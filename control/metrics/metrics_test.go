@@ -45,6 +45,10 @@ func everything() status.Snapshot {
 		Claims: []status.Claim{
 			{
 				Name: "web", State: "MASTER", Phase: status.Held, Token: 18, Priority: 150, RemainingMS: 2100, Services: status.Services{Guards: "running"},
+				Checks: []status.Check{
+					{Guard: "site", Target: "http://127.0.0.1/", From: "lb01", Result: arbiter.Answers},
+					{Guard: "site", VIP: true, Target: "10.0.0.100:80", From: "lb02", Result: arbiter.Fails},
+				},
 				Conflicts: []status.Conflict{{Station: "02:00:00:00:00:01"}},
 				Instances: []status.Instance{{Name: "web4", State: "MASTER", Adverts: status.Adverts{Sent: 90, Received: 4, Discarded: 1, Mastered: 1}}},
 			},

@@ -24,6 +24,7 @@ func (s scrape) node(n status.Snapshot) {
 	}
 	s.claims(n)
 	s.instances(n.Claims)
+	s.checks(n.Claims)
 	s.cluster(n)
 	if n.Witness != nil {
 		s.witness(*n.Witness)

@@ -42,6 +42,11 @@ func fine() status.Snapshot {
 // broken is the same node after its service has died, with a text from another member that looks like markup.
 func broken() status.Snapshot {
 	s := fine()
+	s.Claims[0].Checks = []status.Check{
+		{Target: "http://127.0.0.1/" + strings.Repeat("long", 25), From: "lb01", Result: arbiter.Answers},
+		{VIP: true, Target: "10.0.0.100:80", From: "lb02", Result: arbiter.Fails, Why: "<b>status 503</b>", AgeMS: 2000},
+		{VIP: true, Target: "[2001:db8::100]:80", Result: arbiter.NotChecked, Why: "no backup asks", AgeMS: -1},
+	}
 	s.Judgement = status.Judgement{}
 	s.Judge([]health.Problem{
 		{Kind: health.Service, Level: health.Down, Member: "lb01", Claim: "web", Text: "nginx.service does not run", Next: "systemctl status nginx.service"},
@@ -195,6 +200,11 @@ func TestPageInABrowser(t *testing.T) {
 	for _, want := range []string{"nginx.service does not run", "Next, on lb01: systemctl status nginx.service", "<img src=x", "held by lb02", "up, weight 1, 12 connections, HTTP_GET passes, PING_CHECK has no result yet", "down, TCP_CHECK fails: connection refused", ", no known holder from ", "10.0.0.100, 2001:db8::100"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
+		}
+	}
+	for _, check := range broken().Claims[0].Checks {
+		if !strings.Contains(text, check.String()) {
+			t.Errorf("%q is not in\n%s", check, text)
 		}
 	}
 	if got := title(); got != "DOWN: edge, seen by lb01" {

@@ -162,6 +162,9 @@ func claim(c status.Claim, here string, now time.Time) card {
 		add("because", c.Why)
 		add("needs", c.Needs)
 	}
+	for _, check := range c.Checks {
+		add("check", check.String())
+	}
 	add("next in line", next(c.Next))
 	if c.Guards != "" {
 		add("services", c.Guards+" on "+here)

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,12 +35,14 @@ type claimKind struct {
 	needs, witnessLost, peersLost         string
 	priority                              uint8
 	services                              status.Services
+	checks                                string
 }
 
 func kindOfClaim(c status.Claim) claimKind {
 	k := claimKind{
 		state: c.State, phase: c.Phase, holder: c.Holder, permission: c.Permission, why: c.Why,
 		witnessLost: c.WitnessLost, peersLost: c.PeersLost, priority: c.Priority, services: c.Services,
+		checks: kindOfChecks(c.Checks),
 	}
 	if !c.Served() {
 		k.needs = c.Needs
@@ -49,6 +52,19 @@ func kindOfClaim(c status.Claim) claimKind {
 		k.name = c.Name
 	}
 	return k
+}
+
+// kindOfChecks returns the results of checks without their ages. Only a VIP that has failed counts by its address, so it is always shown.
+func kindOfChecks(all []status.Check) string {
+	var kind strings.Builder
+	for _, c := range all {
+		failed := c.Result == arbiter.Fails || c.Result == arbiter.Unsteady
+		if c.VIP && !failed {
+			c.Target = ""
+		}
+		fmt.Fprintf(&kind, "%q %q %q %q\n", c.Target, c.From, c.Result, c.Why)
+	}
+	return kind.String()
 }
 
 // kindOfReport returns what a peer says about a claim, without the name, the token and the times.
