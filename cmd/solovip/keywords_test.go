@@ -146,6 +146,7 @@ witness/cert_key_file = ca_file /d/ca | cert_file /d/cert
 // special keywords and blocks need a context that no other keyword needs. The tests of package config cover them.
 var special = []string{
 	"enable_script_security", "replaces", "ip_family", "no_virtual_ipaddress", "accept", "iproute_etc_dir", "iproute_usr_dir",
+	checkingGuard, // its keywords are those of guard
 	"promote", "demote", "role", "stay_out", "rejoin", "ocf", "promotable", "bucket",
 }
 

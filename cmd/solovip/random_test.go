@@ -159,7 +159,8 @@ start guard/stop = "/bin/true" | "/bin/true x" || /no/such
 guard/status = "/bin/false" | "/bin/false x"
 promote demote role rejoin = "/bin/true" | "/bin/true x" || /no/such
 ocf = state DIR/state || state
-guard/health = "/bin/true" | "/bin/false"
+guard/health = "/bin/true" | "/bin/false" | http://127.0.0.1:8#/ | tcp://[::1]:2# try_vip || tcp://127.0.0.1 | http://localhost/ try
+url_guard/health = http://localhost:8#/ try_vip | https://[::1]:44#/ virtualhost a.test status_code 20# | dns://127.0.0.1:5#/a.test || x
 run_on = master | always || slave
 replaces = check_1 || check_9
 pid_file = DIR/pid || relative
@@ -186,6 +187,7 @@ cluster = node a 192.0.2.1 | node b 192.0.2.2 | key_file DIR/mesh.key
 witness = endpoints http://127.0.0.1:2379
 api = cert_file DIR/no.pem | cert_key_file DIR/no.pem | read_token_file DIR/no.pem
 guard = protects VI_1 | start /bin/true | stop /bin/true
+url_guard = health
 vrrp_instance = interface | virtual_router_id | virtual_ipaddress
 auth_hmac = key 1 a-made-up-key-of-at-least-32-bytes | key 3 another-made-up-key-of-at-least-32-bytes | active_key 1
 vrrp_script = script
@@ -231,7 +233,11 @@ witness < cluster c = 6
 api = 1
 guard web~ = 1
 fencing = 1
+guard url~ = 2 | 1
 `
+
+// checkingGuard is the section of a guard without a service. The parser's table has none for it.
+const checkingGuard = "url_guard"
 
 // scribe writes configurations that people could have written.
 type scribe struct {
@@ -283,6 +289,9 @@ func newScribe(t *testing.T, dir string) *scribe {
 			s.sections[section] = append(s.sections[section], keyword{f[1], f[3], f[5], f[7]})
 		}
 	}
+	s.sections[checkingGuard] = slices.DeleteFunc(slices.Clone(s.sections["guard"]), func(k keyword) bool {
+		return !strings.HasPrefix(k.name, "health") && k.name != "protects" && k.name != "replaces"
+	})
 	s.values, _ = choices(behind)
 	s.must, _ = choices(must)
 	_, s.names = choices(names)
@@ -345,7 +354,11 @@ func (s *scribe) write(seed uint64) string {
 				s.family = "::"
 			}
 			at := slices.IndexFunc(s.sections["root"], func(k keyword) bool { return k.name == head[0] })
-			s.statement("root", s.sections["root"][at], strings.Join(head[1:], " "), "")
+			k := s.sections["root"][at]
+			if what == "guard url~" {
+				k.block = checkingGuard
+			}
+			s.statement("root", k, strings.Join(head[1:], " "), "")
 		}
 	}
 	return s.text.String()
