@@ -20,6 +20,8 @@ const (
 	nginxCheck = "/usr/bin/curl -fsS --noproxy 127.0.0.1 -o /dev/null http://127.0.0.1/healthz"
 	// firstGuard is that of docs/guards.md.
 	firstGuard = "guard web {\n protects VI_1\n systemd nginx\n health \"" + nginxCheck + "\"\n restart 2\n}\n"
+	// checkByURL is the same check for an nginx that runs on both nodes.
+	checkByURL = "guard web {\n health http://127.0.0.1/healthz\n health_interval 1\n health_fall 2\n}\n"
 )
 
 // newWebSite returns a site whose nodes have nginx. Nothing runs on them yet.
@@ -55,48 +57,68 @@ func TestSickNginx(t *testing.T) {
 	}
 }
 
-// BenchmarkSickNginx measures the time from an nginx that answers 503 until a client is served again. keepalived has the same check as a
-// track_script, with the same interval and fall, and runs nginx on both nodes.
+// BenchmarkSickNginx measures the time from an nginx that answers 503 until a client is served again. All rows have the same interval
+// and fall. In "keepalived" and "url" nginx runs on both nodes. In "guard" it runs on the holder, and is restarted first.
 //
 //	go test ./lab/stories -run - -bench SickNginx -benchtime 5x
 func BenchmarkSickNginx(b *testing.B) {
-	for _, system := range []string{"keepalived", "solovip"} {
-		b.Run(system, func(b *testing.B) {
-			var took []time.Duration
-			s := newWebSite(b, firstGuard)
-			for name, priority := range map[string]int{"n1": 150, "n2": 100} {
-				if system == "keepalived" {
-					tracks := strings.Replace(siteInstance("VI_1", 100, priority), " priority", " track_script {\n  web\n }\n priority", 1)
-					s.put(name, "/etc/keepalived/keepalived.conf", "vrrp_script web {\n script \""+nginxCheck+"\"\n interval 1\n fall 2\n}\n"+tracks)
-					s.shell(name, "systemctl start nginx keepalived")
-				}
-			}
-			if system == "solovip" {
-				s.begin()
-			}
-			for b.Loop() {
-				s.await("n1 serves", func() bool { return s.page(s.vip) == "n1" })
-				<-time.After(5 * time.Second) // until the backup has heard it
-				s.put("n1", "/run/sick", "")
-				took = append(took, s.b.await(5*time.Minute, "n2 serves", func() bool { return s.page(s.vip) == "n2" }))
-				if s.shell("n1", "rm /run/sick"); system == "solovip" {
-					s.must("n1", "guard", "resume", "VI_1")
-					s.awaitReady()
-					s.must("n2", "handover", "VI_1", "--to", "n1", "--yes")
-				}
-			}
-			slices.Sort(took)
-			b.ReportMetric(milliseconds(quantile(took, 0.5)), "median-ms")
-			b.ReportMetric(milliseconds(slices.Max(took)), "worst-ms")
-			b.ReportMetric(0, "ns/op")
+	b.Run("keepalived", func(b *testing.B) {
+		const script = "vrrp_script web {\n script \"" + nginxCheck + "\"\n interval 1\n fall 2\n}\n"
+		s := newWebSite(b, "")
+		for name, priority := range map[string]int{"n1": 150, "n2": 100} {
+			tracks := strings.Replace(siteInstance("VI_1", 100, priority), " priority", " track_script {\n  web\n }\n priority", 1)
+			s.put(name, "/etc/keepalived/keepalived.conf", script+tracks)
+			s.shell(name, "systemctl start nginx keepalived")
+		}
+		s.timeSickness(b, func() {}) // n1 preempts
+	})
+	b.Run("url", func(b *testing.B) {
+		s := newWebSite(b, checkByURL)
+		for _, name := range siteNodes {
+			s.shell(name, "systemctl start nginx")
+		}
+		s.begin()
+		s.timeSickness(b, func() {
+			s.awaitReady()
+			_, _ = s.node("n2").solovip("handover", "VI_1", "--to", "n1", "--yes") // it fails if n1 has preempted already
 		})
+	})
+	b.Run("guard", func(b *testing.B) {
+		s := newWebSite(b, firstGuard)
+		s.begin()
+		s.timeSickness(b, func() {
+			s.must("n1", "guard", "resume", "VI_1")
+			s.awaitReady()
+			s.must("n2", "handover", "VI_1", "--to", "n1", "--yes")
+		})
+	})
+}
+
+// timeSickness makes n1's nginx sick in each round, and reports the time until n2 serves. failBack returns the VIP to n1.
+func (s servingSite) timeSickness(b *testing.B, failBack func()) {
+	b.Helper()
+	var took []time.Duration
+	for b.Loop() {
+		s.await("n1 serves", func() bool { return s.page(s.vip) == "n1" })
+		// A failback follows a check, so a fixed wait would always hit the same point between two checks.
+		phase := time.Duration(len(took)%5) * time.Second / 5
+		<-time.After(5*time.Second + phase) // until the backup has heard it
+		s.put("n1", "/run/sick", "")
+		took = append(took, s.b.await(5*time.Minute, "n2 serves", func() bool { return s.page(s.vip) == "n2" }))
+		s.shell("n1", "rm /run/sick")
+		failBack()
 	}
+	slices.Sort(took)
+	b.ReportMetric(milliseconds(quantile(took, 0.5)), "median-ms")
+	b.ReportMetric(milliseconds(slices.Max(took)), "worst-ms")
+	b.ReportMetric(0, "ns/op")
 }
 
 // Each sample that has no story of its own runs with its real service. That fails on the holder for good, and the other node serves.
 func TestSampleWithAFailingService(t *testing.T) {
 	t.Parallel()
-	const haproxy = "defaults\n mode http\n timeout client 5s\nfrontend web\n bind :80\n http-request return status 200 content-type text/plain lf-string @NAME@\n"
+	const haproxy = "defaults\n mode http\n timeout client 5s\nfrontend web\n bind :80\n monitor-uri /healthz\n" +
+		" http-request return status 200 content-type text/plain lf-string @NAME@\n"
 	for sample, tt := range map[string]struct{ prepare, fault string }{
 		"nginx":      {"true", "touch /run/sick"},
 		"antisplit":  {"systemctl start nginx", "touch /run/sick"},
@@ -122,6 +144,12 @@ func TestSampleWithAFailingService(t *testing.T) {
 				s.shell(name, "chmod -R u+x /etc/solovip; "+strings.ReplaceAll(tt.prepare, "@NAME@", name))
 			}
 			s.begin()
+			if strings.Contains(textOf(t, files[0]), "try_vip") {
+				s.await("n2 has tried the VIP", func() bool {
+					said, _ := s.node("n1").solovip("status") // the exit code is the verdict
+					return strings.Contains(said, "answers at "+siteVIP+":80 (asked from n2")
+				})
+			}
 			s.shell("n1", tt.fault)
 			s.awaitServed("the service has failed", "n2")
 		})
