@@ -40,7 +40,8 @@ func (w *writer) suggestChecks(taken []string) {
 		}
 		w.line("")
 		w.line("# %s (%s) only makes a request. solovip can do that without a script and a weight:", s.Name, place(s.Command.Pos))
-		w.line("# the VIP then goes to a node that passes, also with nopreempt, and stays if all fail. To use that, uncomment this on all nodes:")
+		w.line("# the VIP then goes to a node that passes, also with nopreempt, and stays if all fail.")
+		w.line("# To use that, uncomment this on all nodes:")
 		for _, claim := range claims {
 			name := freeName(s.Name, taken)
 			taken = append(taken, name)

@@ -78,7 +78,7 @@ func (c client) meaningOf(option string) meaning {
 //nolint:gochecknoglobals // patterns
 var (
 	hostHeader = syntax.Pattern(`^(?i:host): *((?:[\w-]{1,40}\.){0,5}[\w-]{1,40})$`)
-	// publicURL has no user and no query, and a path of a few words. Anything else may be a secret, which others could read in the new file.
+	// publicURL has no user and no query, and a path of a few words. Anything else may be a secret, and others may read the file.
 	publicURL = syntax.Pattern(`^(?:https?|tcp)://[\w.:\[\]]+(?:/[A-Za-z]?[a-z_.-]{0,24}\d?){0,6}$`)
 )
 

@@ -11,7 +11,7 @@ import (
 
 func TestNotCheckedIsNeitherUpNorDown(t *testing.T) {
 	claim := status.Claim{Name: "web"}
-	for _, result := range []arbiter.CheckResult{arbiter.Answers, arbiter.Fails, arbiter.Unsteady, arbiter.NotChecked, "of-a-later-release"} {
+	for _, result := range []arbiter.CheckResult{arbiter.Answers, arbiter.Fails, arbiter.Unsteady, arbiter.NotChecked, "unknown"} {
 		check := status.Check{Guard: string(result), VIP: true, Target: "10.0.0.100:80", From: "lb02", Result: result}
 		claim.Checks = append(claim.Checks, check, check) // try_vip names it twice
 	}

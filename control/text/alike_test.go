@@ -30,8 +30,8 @@ func TestFoldingKeepsFailedChecks(t *testing.T) {
 	snap.Claims[8].Checks[1].Result = arbiter.NotChecked
 	for _, text := range []string{Status(snap, night, 200), Summary(snap, night, 200)} {
 		for _, want := range []string{
-			"FAILS at http://127.0.0.1/", "FAILS at 10.0.0.5:80", "FAILS at 10.0.0.6:80", "failed at 10.0.0.7:80", "not checked at 10.0.0.8:80",
-			"the same    VI_1 VI_2 VI_4 VI_9 ",
+			"FAILS at http://127.0.0.1/", "FAILS at 10.0.0.5:80", "FAILS at 10.0.0.6:80", "failed at 10.0.0.7:80",
+			"not checked at 10.0.0.8:80", "the same    VI_1 VI_2 VI_4 VI_9 ",
 		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q is not in\n%s", want, text)
