@@ -108,6 +108,7 @@ func (s servingSite) timeSickness(b *testing.B, failBack func()) {
 		s.shell("n1", "rm /run/sick")
 		failBack()
 	}
+	b.Log("the rounds took", took)
 	slices.Sort(took)
 	b.ReportMetric(milliseconds(quantile(took, 0.5)), "median-ms")
 	b.ReportMetric(milliseconds(slices.Max(took)), "worst-ms")
