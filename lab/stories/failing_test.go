@@ -2,6 +2,7 @@ package stories_test
 
 import (
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -104,7 +105,7 @@ func (s servingSite) timeSickness(b *testing.B, failBack func()) {
 		phase := time.Duration(len(took)%5) * time.Second / 5
 		<-time.After(5*time.Second + phase) // until the backup has heard it
 		s.put("n1", "/run/sick", "")
-		took = append(took, s.b.await(5*time.Minute, "n2 serves", func() bool { return s.page(s.vip) == "n2" }))
+		took = append(took, s.b.await(5*time.Minute, "n2 serves", func() bool { return s.pageAtOnce() == "n2" }))
 		s.shell("n1", "rm /run/sick")
 		failBack()
 	}
@@ -113,6 +114,14 @@ func (s servingSite) timeSickness(b *testing.B, failBack func()) {
 	b.ReportMetric(milliseconds(quantile(took, 0.5)), "median-ms")
 	b.ReportMetric(milliseconds(slices.Max(took)), "worst-ms")
 	b.ReportMetric(0, "ns/op")
+}
+
+// pageAtOnce returns the page at the VIP; empty: none came within 100 ms. TCP repeats a SYN that a move has lost only after a second,
+// so a patient client takes that long for a gap of any length.
+func (s servingSite) pageAtOnce() string {
+	args := []string{"netns", "exec", s.b.ns(s.client.name), "curl", "-fs", "--noproxy", "*", "-m", "0.1", "http://" + s.vip + "/"}
+	out, _ := exec.CommandContext(s.t.Context(), "ip", args...).Output() // a request that fails prints nothing
+	return strings.TrimSpace(string(out))
 }
 
 // Each sample that has no story of its own runs with its real service. That fails on the holder for good, and the other node serves.
