@@ -506,7 +506,9 @@ func (w *world) describe(a Action) string {
 		return "go by " + a.Members.String()
 	case StoreWitness:
 		return "" // every story would begin with it
-	case StoreChecks, RunCheck:
+	case RunCheck:
+		return "check " + targetOf(a.Run.Check)
+	case StoreChecks:
 		return fmt.Sprint("store checks: ", a.Common)
 	case StoreStandby:
 		return fmt.Sprintf("store standby: %t", a.On)

@@ -54,6 +54,9 @@ type Config struct {
 	// Stop nor Status is needed. It is optional.
 	PIDFile string
 
+	// HealthProbe checks the service in place of Health, without a process. Its value has to be comparable.
+	HealthProbe healthProbe
+
 	// Health checks a running service: exit status 0 means healthy. If it is empty, the service is always
 	// healthy. It runs every HealthInterval (default 1 s) and fails after HealthTimeout (default:
 	// HealthInterval). After HealthFall failures in a row (default 2) the service is unhealthy.
@@ -61,8 +64,6 @@ type Config struct {
 	HealthInterval time.Duration
 	HealthTimeout  time.Duration
 	HealthFall     int
-	// HealthProbe checks the service in place of Health, without a process. Its value has to be comparable.
-	HealthProbe healthProbe
 
 	// Systemd is the name of the unit, if the service is a systemd unit. Units opens a connection to systemd
 	// for each operation. The result of go-systemd's dbus.NewWithContext can be used.

@@ -97,7 +97,7 @@ func TestOnlyADoubtLeavesAFailoverReady(t *testing.T) {
 	}
 	for _, code := range codes {
 		f := rank("n1", reportOf(150, ""), reportOf(140, code)).Without("n1").Failover()
-		if f.Taker.Name != "n2" || (f.Why == "") != (code == readiness.BonusMissing) {
+		if f.Taker.Name != "n2" || (f.Why == "") != (code == readiness.BonusMissing || code == readiness.HealthDoubted) {
 			t.Errorf("%s: %s takes over, and fails because %q", code, f.Taker.Name, f.Why)
 		}
 	}
