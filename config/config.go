@@ -39,6 +39,8 @@ type Config struct {
 	KeyFiles     []string `json:"-"` // the files that were read for keys of auth_hmac
 	// HealthChecks has, by claim, the health URLs of guards without a service, and the VIPs that a backup tries.
 	HealthChecks map[string][]healthcheck.Check `json:",omitempty"`
+	// HealthHosts has the addresses in health URLs, each with a place that has it.
+	HealthHosts map[netip.Addr]syntax.Pos `json:"-"`
 	// IgnoredNotify has the places of the notify scripts of instances and sync groups that are dropped with a warning.
 	IgnoredNotify []syntax.Pos `json:"-"`
 	// IdleChecks has each check once. Those in advisory_checks are left out.

@@ -553,6 +553,9 @@ func synonym(section, word string) string {
 // elsewhere returns a remedy if the keyword is valid in another block. It only mentions
 // braces if their numbers do not match.
 func (l *loader) elsewhere(section, word string) string {
+	if section == "guard" && slices.Contains(healthOptions, word) {
+		return "write it after the URL, on the line of health"
+	}
 	home := homes(word)
 	around := func(h string) bool { // h is a block that contains this one
 		return slices.ContainsFunc(sections()[h], func(r row) bool { return r.inside == section })

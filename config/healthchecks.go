@@ -53,12 +53,14 @@ func (all urlGuards) finish(r *reading.Reader, cfg *Config) {
 		return
 	}
 	cfg.HealthChecks = map[string][]healthcheck.Check{}
+	cfg.HealthHosts = map[netip.Addr]syntax.Pos{}
 	claims := claimsOf(cfg)
 	tried := 0
 	for _, g := range all {
 		if g.endpoint == (healthcheck.Endpoint{}) {
 			continue
 		}
+		cfg.HealthHosts[g.endpoint.Address.Addr()] = g.url.Pos
 		protected := claims.protectedBy(g.Protects)
 		g.checkPlace(r, cfg, protected)
 		if g.onlyChecks {

@@ -19,6 +19,8 @@ type healthLine struct {
 	vips     []syntax.Word        // those to try; none: the first one of each claim
 }
 
+var healthOptions = []string{"try_vip", "virtualhost", "status_code"} //nolint:gochecknoglobals // a table
+
 // isHealthURL reports whether a statement is such a line.
 func isHealthURL(n *syntax.Node) bool {
 	return n.Keyword() == "health" && len(n.Args()) > 0 && urlStart().MatchString(n.Args()[0].Text)
@@ -51,8 +53,8 @@ func (line *healthLine) readOption(r *reading.Reader, option syntax.Word, rest [
 		}
 		return rest
 	case !ofHTTP:
-		const options = "write try_vip, virtualhost or status_code; health_interval, health_timeout and health_fall have lines of their own"
-		remedy := cmp.Or(reading.DidYouMean(option.Text, []string{"try_vip", "virtualhost", "status_code"}), options)
+		const options = "write try_vip, virtualhost NAME, or status_code with one code or range; other keywords have lines of their own"
+		remedy := cmp.Or(reading.DidYouMean(option.Text, healthOptions), options)
 		r.Fail(option, remedy, "health has no option %s", quote(option.Text))
 	case line.endpoint.Request == "":
 		r.Fail(option, "remove it", "%s is only for http and https", option.Text)

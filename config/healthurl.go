@@ -45,7 +45,7 @@ func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {
-		return e, &urlMistake{"is not valid", urlExamples}
+		return e, &urlMistake{"is not valid", urlExamples + "; write # as %23, ! as %21, and a / before the @ as %2F"}
 	}
 	e.Protocol = healthcheck.Protocol(u.Scheme)
 	e.Address, wrong = healthAddress(u)

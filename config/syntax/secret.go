@@ -30,7 +30,7 @@ var secretValues = []func() *regexp.Regexp{ //nolint:gochecknoglobals // a table
 	Pattern(`://[^\s'"]*?/([\w:-]{20,})`),                                                                  // https://hooks.example.com/T0/Zx81...
 
 	// The user and the query of a health URL, even if it is not valid.
-	Pattern(`\bhealth\s+"?\w+:/+(\S+)@`),
+	Pattern(`\bhealth\s+"?(?:\w+:/+)?([^\s/"]\S*)@`),
 	Pattern(`\bhealth\s+"?(?i:h)\w+:/[^\s?]*\?([^\s"]+)`),
 }
 

@@ -118,8 +118,10 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/grace.go", "g.until = end.at\n", "g.until = end.at.Add(time.Minute)\n"},
 	}, ""},
 	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
-		{"internal/core/service/observe.go", "	m.state = Failed\n	m.why =",
-			"	if outcome == Ended {\n		m.state = Stopped\n		return outcome\n	}\n	m.state = Failed\n	m.why ="},
+		{
+			"internal/core/service/observe.go", "	m.state = Failed\n	m.why =",
+			"	if outcome == Ended {\n		m.state = Stopped\n		return outcome\n	}\n	m.state = Failed\n	m.why =",
+		},
 	}, ""},
 	{"the witness's word on an address is for one name of its claim alone", sim.OneHolder, []Edit{
 		{"witness/things.go", "return c.Record, true", "return c.Record, false"},

@@ -78,7 +78,7 @@ func (s *Settings) Check() []*Error {
 			}
 		}
 	}
-	return found
+	return append(found, s.checksOfOtherNodes()...)
 }
 
 // Err returns the result of Check as one error; nil: a node can run with the settings.

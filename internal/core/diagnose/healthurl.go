@@ -21,14 +21,23 @@ func (all *problems) addHealth(node, claim string, f FailedHealth) {
 	endpoint := f.Check.Endpoint
 	about := subject{member: f.Holder, claim: claim, about: "guard " + f.Check.Name}
 	port := strconv.Itoa(int(endpoint.Address.Port()))
-	switch {
-	case f.Check.TriesVIP():
+	if f.Check.TriesVIP() {
 		all.add(f.rowOfVIP(), about, endpoint.Address.String(), f.Failure.Detail, port, node)
-	case f.HeldHere:
-		all.add(healthFailsOnHolder, about, endpoint.Shown, f.Failure.Detail, port)
-	default:
-		all.add(healthFailsOnBackup, about, endpoint.Shown, f.Failure.Detail, port)
+	} else {
+		all.add(f.rowOfService(), about, endpoint.Shown, f.Failure.Detail, port)
 	}
+}
+
+// rowOfService returns the row for this node's own service.
+func (f FailedHealth) rowOfService() Row {
+	row := healthFailsOnBackup
+	if f.HeldHere {
+		row = healthFailsOnHolder
+	}
+	if f.Failure.Cause == healthcheck.WrongAnswer { // it runs, and the URL may have a mistyped path
+		return row.remedy(readServiceLog)
+	}
+	return row
 }
 
 // rowOfVIP names the likely cause for which a VIP does not answer although the holder's own check passes.

@@ -25,8 +25,11 @@ const (
 )
 
 const (
-	listeners = "ss -tulpn sport = :{3}"
-	vipFails  = "its own check passes, but the VIP {1} fails when {4} asks it ({2}). "
+	listeners      = "ss -tulpn sport = :{3}"
+	restartService = "start or restart the service; to see what listens: " + listeners
+	readServiceLog = "read the log of the service; if the service is well, correct the URL or its options in the guard"
+	orHandOver     = "; if another node would do better: solovip handover {claim}"
+	vipFails       = "its own check passes, but the VIP {1} fails when {4} asks it ({2}). "
 )
 
 // The problems of health URLs. {1} is what was asked, {2} the error, {3} the port, and {4} the backup that has asked.
@@ -35,20 +38,21 @@ const (
 var (
 	healthFailsOnHolder = Row{
 		health.CheckFails, health.Down,
-		"{1} of {about} fails here, where the VIP is held ({2})", "repair the service; to see what listens: " + listeners,
+		"{1} of {about} fails on the holder ({2})", restartService,
 	}
 	healthFailsOnBackup = Row{
 		health.Check, health.Degraded,
-		"{1} of {about} fails ({2})", "repair the service; to see what listens: " + listeners,
+		"{1} of {about} fails ({2})", restartService,
 	}
 	vipRefuses = Row{
 		health.CheckFails, health.Down,
 		vipFails + "The service probably does not listen on the VIP, or a firewall rejects the port",
-		listeners + "; if the service listens on the VIP or on all addresses: nft list ruleset",
+		listeners + "; if the service listens on the VIP or on all addresses: nft list ruleset" + orHandOver,
 	}
 	vipUnanswered = Row{
 		health.CheckFails, health.Down,
-		vipFails + "A firewall probably blocks the port", "nft list ruleset; then open port {3} to the clients and to {4}",
+		vipFails + "A firewall probably blocks the port, as vrrp_strict and no_accept also do",
+		"solovip config check; nft list ruleset; then open port {3} to the clients and to {4}" + orHandOver,
 	}
 	vipAnswersWrongly = Row{
 		health.CheckFails, health.Down,

@@ -60,5 +60,5 @@ var (
 	HealthError      = with3[string, string, string]("health-error", "guard %s, %s: %s")
 	HealthOf         = with2[string, string]("health-of", "guard %s, %s")
 	FirstRunUnderWay = plain("first-run-under-way", "the first request is under way")
-	NoBackupAsks     = plain("no-backup-asks", "that needs a backup with try_vip, and a holder whose own check passes")
+	NoBackupAsks     = plain("no-backup-asks", "no backup has asked since the VIP moved or its holder failed a check, or none is up")
 )
