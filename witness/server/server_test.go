@@ -426,10 +426,12 @@ func TestNewRefuses(t *testing.T) {
 		{"missing certificate", func(c *Config) {
 			c.ListenClient = []string{"https://10.0.0.13:2379"}
 			c.CertFile, c.KeyFile = filepath.Join(dir, "no.pem"), filepath.Join(dir, "no-key.pem")
+			c.CAFile = c.CertFile
 		}, "no.pem: no such file"},
 		{"empty certificate", func(c *Config) {
 			c.ListenClient = []string{"https://10.0.0.13:2379"}
 			c.CertFile, c.KeyFile = filepath.Join(dir, "empty.pem"), filepath.Join(dir, "empty.pem")
+			c.CAFile = c.CertFile
 		}, "read cert_file " + dir + "/empty.pem"},
 	}
 	for _, test := range tests {
