@@ -86,6 +86,15 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a node takes its own lease for a rival's", sim.Live, []Edit{
 		{"node/taking.go", "c.permission.Doubtful() && now.Before(", "false && now.Before("},
 	}, "TestSimAHandoverOutlastsTheNewsOfItsOwnToken"},
+	{"a holder hands over to a node whose health URL has just failed too", sim.Live, []Edit{
+		{"internal/core/readiness/rank.go", "unsure || n.Has(HealthDoubted)", "unsure || false"},
+	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
+	{"a holder whose health URL answers again hands over", sim.Live, []Edit{
+		{"internal/core/healthcheck/monitor.go", "m.State = Recovering", "m.State = Down"},
+	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
+	{"a backup goes on trying a VIP that is moving", sim.Live, []Edit{
+		{"node/health.go", "|| !couldReach {\n\t\treturn healthcheck.Holding{}", "|| !couldReach {\nreturn healthcheck.Holding{Since: 1}"},
+	}, "TestSimAMoveIsNoFailureOfTheVIP"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},
