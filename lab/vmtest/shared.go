@@ -35,7 +35,7 @@ const guestTests = "/test"
 // long, because the emulator may get only the processor time that other tests leave.
 const (
 	testsLimit = 4*time.Minute - 10*time.Second
-	hostLimit  = 40 * time.Minute
+	hostLimit  = 75 * time.Minute
 )
 
 // Shared is a machine in which several tests of a package run, one after the other, in one boot. Declare it as a
