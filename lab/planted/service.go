@@ -67,8 +67,10 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	{"a stop without a vote forgets the debts of earlier runs", sim.OneHolder, []Edit{
 		{
 			"permission/leave.go", "k.leavePartingVote(now)\n",
-			"k.leavePartingVote(now)\nif !k.shutdown.Storing() {\nk.emit(StoreLeft{})\n}\n",
+			"k.leavePartingVote(now)\nif !k.shutdown.Storing() {\nk.storeVote(StoreLeft{})\nk.shutdown.Begin(stopvote.StoringParting)\n}\n",
 		},
+		// Otherwise the daemon would exit before that write has reached the disk.
+		{"permission/leave.go", "k.ownVote.ExitBy(), k.awaitsSuccessor()", "now.Add(time.Second), false"},
 	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
 	{"a node that was merely late sits out", sim.Live, []Edit{
 		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
