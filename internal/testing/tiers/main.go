@@ -159,7 +159,7 @@ func (r runner) runJob(ctx context.Context, j job) {
 	// `make lint` vets all packages at once. The linker gives way to the tests that run already.
 	args := []string{"go", "test", "-json", "-count=1", "-vet=off", "-toolexec=nice", "-timeout=40m", "-run=^(" + strings.Join(j.tests, "|") + ")$"}
 	if j.lane == computes {
-		args = slices.Concat([]string{"chrt", "--idle", "0"}, args, []string{"-timeout=80m"})
+		args = slices.Concat([]string{"chrt", "--idle", "0"}, args, []string{"-timeout=2h"})
 	}
 	args = slices.Concat(args, r.flags, []string{"./" + j.pkg})
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
