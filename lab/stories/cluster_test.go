@@ -62,6 +62,7 @@ type outage struct {
 	b       *bench
 	longest atomic.Int64 // ns
 	answers atomic.Int64
+	misses  atomic.Int64 // connections that have failed
 	stop    chan struct{}
 }
 
@@ -80,10 +81,16 @@ func (m *machine) watch(addr string) *outage {
 				o.longest.Store(max(o.longest.Load(), int64(time.Since(answered))))
 				o.answers.Add(1)
 				answered = time.Now()
+			} else {
+				o.misses.Add(1)
 			}
 		}
 	})
-	m.b.t.Cleanup(func() { close(o.stop) })
+	m.b.t.Cleanup(func() {
+		close(o.stop)
+		// A gap without failed connections is a stall of this client, and no outage.
+		m.b.t.Logf("the client's last gap was %v, and %d connections have failed in all", time.Duration(o.longest.Load()), o.misses.Load())
+	})
 	return o
 }
 
