@@ -143,6 +143,7 @@ func TestWhenACheckBecomesCommon(t *testing.T) {
 		common     bool
 	}{
 		"long on both":  {bonus, "+++", "+++", true},
+		"stored once":   {bonus, "++++", "++++", true},
 		"briefly":       {bonus, "++", "++", false},
 		"interrupted":   {bonus, "+++++", "++-++", false},
 		"only there":    {bonus, "---", "+++", false},
