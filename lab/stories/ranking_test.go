@@ -3,7 +3,6 @@ package stories_test
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
-	"github.com/solovip/solovip/internal/testing/release"
 )
 
 const tracksWeb = "track_script {\nweb\n}\n"
@@ -79,12 +77,7 @@ func TestCheckFailsWithoutAdverts(t *testing.T) {
 // lastWithoutRanking returns the program of the last release that has rules of its own for each move.
 func lastWithoutRanking(tb testing.TB) string {
 	tb.Helper()
-	all, err := release.All()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	i := slices.IndexFunc(all, func(r release.Release) bool { return r.Number == "0.4.0" })
-	return released(tb, all[i]).path
+	return releaseNumbered(tb, "0.4.0").path
 }
 
 // mixedPair is a cluster in which one node ranks, and the other one does not.

@@ -73,6 +73,15 @@ func firstOfFormat(t *testing.T, format int) program {
 	return released(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Format == format })])
 }
 
+func releaseNumbered(tb testing.TB, number string) program {
+	tb.Helper()
+	all, err := release.All()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return released(tb, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Number == number })])
+}
+
 func newestRelease(t *testing.T) program {
 	t.Helper()
 	r, err := release.Newest()

@@ -10,11 +10,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// TestUpgradeWhileTheWitnessIsAway: the holder lives by the vote of the backup, whichever of them runs the newest release.
+// TestUpgradeWhileTheWitnessIsAway: the holder lives by the vote of the backup, whichever of them runs release 0.4.0.
 // A live upgrade of the holder keeps its VIPs in both directions, also one with preferred_lft, which 0.4.0 ignores.
 func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 	t.Parallel()
-	old := newestRelease(t)
+	old := releaseNumbered(t, "0.4.0")
 	next := underTest(t)
 	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
 		c := cluster.New(t, cluster.Config{Mode: mode, Blocks: "fencing {\nclear_after 1\n}\n", Instance: preferredVIP})
