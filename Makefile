@@ -5,12 +5,15 @@ GO ?= go
 VERSION := $(shell sed -n 's/^var version = "\([^"]*\)".*/\1/p' cmd/solovip/version.go)
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# Knobs: make fuzz FUZZTIME=1000000x, make sim SEEDS=100000, make test TESTFLAGS=-v
+# Knobs: make fuzz FUZZTIME=1000000x, make sim SEEDS=100000, make test TESTFLAGS=-v, make test-more ONLY=Upgrade
 FUZZTIME ?= 5000x
 FUZZ ?= .
 BENCH ?= .
 SEEDS ?= 10000
 TESTFLAGS ?=
+ONLY ?=
+LONGEST ?= 10
+SEARCHTIME ?= 60m
 export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
@@ -83,15 +86,15 @@ VULNDB ?= https://vuln.go.dev
 vuln: ## look for known vulnerabilities in what the program calls, and in this Go; VULNDB=file:///DIR takes a copy of the database
 	$(GO) run $(GOVULNCHECK) -db $(VULNDB) ./...
 
-# internal/testing/tiers/tiers.txt says which test runs in which target, and beside what. With -trimpath the tests, and the programs
+# internal/testing/tiers/tiers.txt says which test runs in which target. With -trimpath the tests, and the programs
 # that they build, share Go's build cache with `make build`. A test that calls make must not inherit this one's flags.
-TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/tiers
+TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/tiers -only '$(ONLY)' -longest $(LONGEST)
 
 .PHONY: quick
-quick: ## run the tests that need neither root nor anything installed; about a minute
+quick: ## run the light tests of the core, which need neither root nor anything installed
 	$(TIERS) quick $(TESTFLAGS)
 
-# The Debian packages that the tier "test" runs. Go downloads the modules that it compiles.
+# The Debian packages that `make test` runs. Go downloads the modules that it compiles.
 MAIN_DEPS := iproute2 keepalived nftables nginx-light util-linux
 
 .PHONY: test
@@ -100,17 +103,21 @@ test: ## run the quick tests, and the main job on real daemons; as root it insta
 	@$(TIERS) test $(TESTFLAGS)
 
 .PHONY: test-more
-test-more: deps ## run what CI adds to `make test`: adapters, commands, packages, upgrades, more stories; needs root and the git history
+test-more: deps ## run the tests of CI: all light ones, packages, upgrades, most stories, planted bugs; needs root and the git history
 	@$(TIERS) more $(TESTFLAGS)
 
 .PHONY: test-all
-test-all: deps ## run every test: those two, and the longest
-	sh lab/vm/kernel.sh oldest
+test-all: deps lint api ## what a release has to pass: lint, api, and every kind of test
 	sh lab/outside.sh
-	@SOLOVIP_TEST_ALL=1 $(TIERS) all $(TESTFLAGS)
+	@$(TIERS) all $(TESTFLAGS)
+
+.PHONY: search
+search: deps ## look for new faults: each variant of a story once, and fresh seeds until SEARCHTIME (60m) has passed
+	sh lab/vm/kernel.sh oldest
+	@$(TIERS) -budget $(SEARCHTIME) search $(TESTFLAGS)
 
 .PHONY: race
-race: deps ## run `make test` and the tier "raced" of `make test-more` under the race detector, in the packages that have goroutines
+race: deps ## run the light tests of the packages that have goroutines, four scenarios and ten stories under the race detector
 	@$(TIERS) race $(TESTFLAGS)
 
 # Without a limit most of the time goes into making inputs shorter that are merely new.
@@ -144,6 +151,9 @@ packed: ## find packed code in new lines: over 140 columns, an effect in the fir
 api: ## check that programs which use the Go packages of a release still compile, and that each new exported name is listed
 	.ci/apidiff
 
+# These name heavy tests, which plain `go test` skips.
+sim explore mutants keywords: export SOLOVIP_TESTS = all
+
 .PHONY: sim
 sim: ## play SEEDS (10000) random stories of faults on clusters under virtual time, and as many on pairs with a bucket
 	$(GO) test -count=1 -timeout 0 -v -run "^TestSimStories$$" ./lab/sim -seeds $(SEEDS)
@@ -171,7 +181,7 @@ demo: build ## build, then show in under a minute what solovip does where keepal
 
 .PHONY: keywords
 keywords: ## show the effect of each keyword of VRRP beside keepalived, and that other tests fail without their keyword; minutes, as root
-	CI=true $(GO) test -count=1 -v -run '^TestKeywordsAsKeepalived$$' ./lab/stories -globals
+	CI=true $(GO) test -count=1 -v -run '^TestKeywordsAsKeepalived$$' -parallel 8 ./lab/stories -globals
 	CI=true $(GO) test -count=1 -v -run '^TestNamedTests$$' -parallel 3 -timeout 60m ./lab/stories -globals
 
 # Wants a machine with nothing else to do. REPEAT=100 makes the figures better.
@@ -205,7 +215,8 @@ site: ## all PAIRS (1000) of a site renew at one witness: renewals a second, how
 	SOLOVIP_SITE_PAIRS=$(PAIRS) SOLOVIP_SITE_ADVERT=$(ADVERT) SOLOVIP_SITE_MEMBERS=$(MEMBERS) $(GO) test -run '^$$' -bench '^BenchmarkSite$$' -benchtime 1x ./witness/etcd
 
 .PHONY: check
-check: lint api test ## what a change has to pass: lint, api and test
+check: deps lint api ## what a change has to pass: lint, api, all light tests, and the main job on real daemons
+	@$(TIERS) check $(TESTFLAGS)
 
 .PHONY: clean
 clean: ## remove what build made

@@ -18,6 +18,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab"
 	"github.com/solovip/solovip/lab/netns"
@@ -33,7 +35,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	os.Exit(m.Run())
+	os.Exit(cluster.Main(m))
 }
 
 func command(out io.Writer) *cli.App {
@@ -103,6 +105,7 @@ func TestListPrintsAScenario(t *testing.T) {
 // test.
 func withKeepalived(t *testing.T) string {
 	t.Helper()
+	load.Take(t, load.Scenario)
 	needs.OwnNamespaces(t)
 	if _, err := netns.KeepalivedPath(); err != nil {
 		if os.Getenv("CI") == "true" {

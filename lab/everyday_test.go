@@ -3,7 +3,6 @@ package lab_test
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/scenario"
 )
@@ -18,12 +18,12 @@ import (
 // Real daemons fill the table, and a safe mode that has two holders fails the command. To get one, the nodes run mode vrrp under
 // its name.
 func TestEverydayTable(t *testing.T) {
-	needs.Root(t)
 	withKeepalived(t)
-	dir := t.TempDir()
-	solovip, file := filepath.Join(dir, "solovip"), filepath.Join(dir, "unsafe.scenario")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", solovip, "../cmd/solovip").CombinedOutput(); err != nil {
-		t.Fatalf("build solovip: %v: %s", err, out)
+	needs.Root(t)
+	file := filepath.Join(t.TempDir(), "unsafe.scenario")
+	solovip, err := cluster.Binary()
+	if err != nil {
+		t.Fatal(err)
 	}
 	unsafe, _ := scenario.Find("everyday-adverts-dropped")
 	unsafe.Name, unsafe.Begin = "unsafe", scenario.VRRP
@@ -31,7 +31,7 @@ func TestEverydayTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	err := command(&out).Run([]string{
+	err = command(&out).Run([]string{
 		"solovip", "lab", "run", "--everyday", "--binary", solovip, "--repeat", "1", "--window", "8s", "--system", "keepalived,lease",
 		"everyday-calm", "everyday-slow-witness-power", file, // a fault may come before the first reading of the status
 	})

@@ -22,6 +22,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -180,6 +181,7 @@ func inLab(t *testing.T, body func(t *testing.T, l *lab)) {
 		body(t, &lab{hosts: make(map[string]*labHost)})
 		return
 	}
+	load.Take(t, load.Cluster)
 	for _, tool := range []string{"ip", "nft"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			noLab(t, err)

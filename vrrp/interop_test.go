@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/rawip"
 )
@@ -43,11 +43,6 @@ type interopVariant struct {
 	oldSum bool // old_unicast_checksum
 }
 
-func TestMain(m *testing.M) {
-	await.Together(6)
-	m.Run()
-}
-
 // TestKeepalived runs a machine against a real keepalived, in real time. Each is on one end of a cable, the
 // machine in a minimal shell.
 func TestKeepalived(t *testing.T) {
@@ -64,10 +59,12 @@ func TestKeepalived(t *testing.T) {
 	} {
 		t.Run(v.name+"/keepalived is better", func(t *testing.T) {
 			t.Parallel()
+			load.Take(t, load.Cluster)
 			keepalivedIsBetter(t, v)
 		})
 		t.Run(v.name+"/we are better", func(t *testing.T) {
 			t.Parallel()
+			load.Take(t, load.Cluster)
 			weAreBetter(t, v)
 		})
 	}

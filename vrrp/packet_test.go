@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 var (
@@ -112,6 +114,7 @@ func TestKeepalivedPackets(t *testing.T) {
 
 // TestTshark: tshark parses our packets as intended and finds the checksums correct.
 func TestTshark(t *testing.T) {
+	load.Take(t, load.Cluster)
 	tshark, err := exec.LookPath("tshark")
 	if err != nil {
 		if os.Getenv("CI") == "true" {

@@ -20,8 +20,14 @@ jobs:
     needs: version
     uses: ./.github/workflows/test.yml
 
+  test-all:
+    needs: version
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: make test-all
+
   release:
-    needs: [version, test]
+    needs: [version, test, test-all]
     permissions:
       contents: write
     runs-on: ubuntu-latest

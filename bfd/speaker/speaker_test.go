@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/bfd"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // fast is the configuration of a test session, which loses a silent neighbour after 500 ms.
@@ -80,6 +81,7 @@ func await(t *testing.T, told <-chan State, up bool) (State, time.Time) {
 // TestTwoEnds: two sides come up over real sockets of both families. When one side ends the session it says so,
 // and the other one need not wait for the detection time.
 func TestTwoEnds(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	inNetwork(t, "address add 2001:db8::1/128 dev lo nodad", "address add 2001:db8::2/128 dev lo nodad")
 	for _, ends := range [][2]string{{"127.0.0.1", "127.0.0.2"}, {"2001:db8::1", "2001:db8::2"}} {
 		a, b := netip.MustParseAddr(ends[0]), netip.MustParseAddr(ends[1])
@@ -100,6 +102,7 @@ func TestTwoEnds(t *testing.T) {
 
 // TestEndUnderTraffic: a session ends at once, whatever is arriving.
 func TestEndUnderTraffic(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	inNetwork(t)
 	a, b := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")
 	busy := bfd.Config{MinTx: 50 * time.Microsecond, MinRx: 50 * time.Microsecond, IdleTx: time.Second, Multiplier: 255}
@@ -116,6 +119,7 @@ func TestEndUnderTraffic(t *testing.T) {
 // TestTooFar: packets that have passed more hops than max_hops allows are dropped (RFC 5881 section 5), and the
 // status says so.
 func TestTooFar(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	inNetwork(t)
 	a, b := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")
 	s := New(slog.New(slog.DiscardHandler))
@@ -137,6 +141,7 @@ func TestTooFar(t *testing.T) {
 // TestKeepalived: a session with keepalived comes up on both sides. When keepalived falls silent, without a
 // goodbye, that is noticed within the detection time.
 func TestKeepalived(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	program, err := exec.LookPath("keepalived")
 	if err != nil {
 		without(t, "keepalived is not installed")

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/bfd"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // TestSessionGoesOn: the neighbour's session stays up while ours gets another name and other timers, and then another process.
 func TestSessionGoesOn(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	inNetwork(t)
 	a, b := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")
 	slow := fast

@@ -20,6 +20,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs"
@@ -190,6 +191,7 @@ func (s *stage) answer(i int, heard []byte) (answers [][]byte) {
 // TestVMKeepalivedFindsTheSame: servers receive the same from us as from keepalived, and the outcomes are the
 // same, unless a trial says otherwise.
 func TestVMKeepalivedFindsTheSame(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)

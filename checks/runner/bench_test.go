@@ -20,6 +20,7 @@ import (
 
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs"
 )
@@ -265,6 +266,7 @@ func BenchmarkTCPChecks(b *testing.B) {
 // needs a virtual machine, because keepalived runs no checks without IPVS. That is slow, so there are fewer
 // servers than in the benchmark.
 func TestVMAsManyAsKeepalived(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		const servers, services = 400, 4
 		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs/settings"
@@ -196,6 +197,7 @@ func (s *stage) answer(conn net.Conn) {
 
 // TestVMServersSeeNoDifference: servers receive exactly the same from solovip as from keepalived, at the same times.
 func TestVMServersSeeNoDifference(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		for _, command := range []string{
 			"ip link set lo up", "ip route add local 10.6.0.0/24 dev lo", "ip route add local fd00:6::/64 dev lo",

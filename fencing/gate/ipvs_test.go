@@ -12,6 +12,7 @@ import (
 	"github.com/vishvananda/netns"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -154,6 +155,7 @@ func (f *flow) in(d time.Duration) int64 {
 // TestVMSilencesIPVS: a balancer whose permission has expired forwards nothing to its real servers and
 // nothing back, even on existing connections. These connections continue when it holds the VIPs again.
 func TestVMSilencesIPVS(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &balancer, func(t *testing.T) {
 		if out, err := exec.Command("sh", "-ec", balancerSetup).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -58,6 +59,7 @@ var (
 // newLink moves the calling goroutine to a thread of its own, permanently.
 func newLink(tb testing.TB) *link {
 	tb.Helper()
+	load.Take(tb, load.Exclusive)
 	needs.Namespaces(tb)
 	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
 	must := func(err error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vmtest"
 )
 
@@ -116,10 +117,14 @@ func TestWatchHurriesWhenArmed(t *testing.T) {
 func TestSubtleDamage(t *testing.T) { subtleDamage(t) }
 
 // Another kernel lists rules and elements in its own way.
-func TestVMSubtleDamage(t *testing.T) { vmtest.Test(t, &balancer, subtleDamage) }
+func TestVMSubtleDamage(t *testing.T) {
+	load.Take(t, load.Emulator)
+	vmtest.Test(t, &balancer, subtleDamage)
+}
 
 func subtleDamage(t *testing.T) {
 	t.Helper()
+	load.Take(t, load.Exclusive)
 	cable.New(t)
 	g := open(t)
 	local := netip.MustParseAddr("fe80::100%eth0")

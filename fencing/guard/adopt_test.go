@@ -26,7 +26,6 @@ func TestMain(m *testing.M) {
 		if err := filterCalls(os.Getenv(kernelEnv)); err != nil {
 			panic(err)
 		}
-		await.Together(4)
 		os.Exit(m.Run())
 	}
 	cfg := Config{Name: "web", RunDir: dir, StopTimeout: 500 * time.Millisecond}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -91,10 +92,15 @@ func withOlderCalls(t *testing.T, flags ...string) {
 
 func TestWithOlderCalls(t *testing.T) { withOlderCalls(t, followers) }
 
-func TestAllWithOlderCalls(t *testing.T) { withOlderCalls(t, commandTests(t)) }
+func TestAllWithOlderCalls(t *testing.T) {
+	load.Take(t, load.Scenario)
+	withOlderCalls(t, commandTests(t))
+}
 
 // Linux 5.10 has no cgroup.kill. RHEL 8 also has the system calls of 4.18, and control groups only of version 1.
 func TestOnTheOldestKernel(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
+	load.Take(t, load.Emulator)
 	const lacking = "-test.skip=Nginx|^TestPIDFileDoesNotAnswer$" // the machine has neither nginx nor FUSE
 	oldest := vm.Machine{Oldest: true, Fast: true, Env: []string{"CI=true"}, Programs: []string{"setsid", "ss", "/bin/true", "/bin/false"}, Modules: []string{"tcp_diag"}}
 	t.Run("as it is", func(t *testing.T) { vmtest.Again(t, oldest, commandTests(t), lacking) })

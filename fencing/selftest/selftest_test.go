@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // TestMain lets this binary take over the roles that a test starts it for.
@@ -27,6 +29,7 @@ func TestMain(m *testing.M) {
 
 // The gate passes the test on this kernel.
 func TestSelftest(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
 	var out bytes.Buffer

@@ -12,6 +12,7 @@ import (
 
 	"github.com/solovip/solovip/fencing/watchdog"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -47,6 +48,7 @@ func open(t *testing.T) *watchdog.Device {
 }
 
 func TestVMDevice(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &hardware, func(t *testing.T) {
 		d := open(t)
 		if d.Identity() != "i6300ESB timer" || d.NoWayOut() || d.Pretimeout() != 0 {
@@ -79,6 +81,7 @@ func TestVMDevice(t *testing.T) {
 // TestVMDisarmed: a watchdog that was stopped does not reset the machine. Neither does one that was left
 // running, if another process opens it in time.
 func TestVMDisarmed(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &hardware, func(t *testing.T) {
 		left := open(t)
 		if _, err := left.SetTimeout(3 * time.Second); err != nil {
@@ -100,6 +103,7 @@ func TestVMDisarmed(t *testing.T) {
 
 // TestVMNoWayOut: a driver that does not allow its watchdog to be stopped is recognised before the watchdog is used.
 func TestVMNoWayOut(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &stubborn, func(t *testing.T) {
 		d, err := watchdog.Open("/dev/watchdog0")
 		if err != nil {
@@ -114,6 +118,7 @@ func TestVMNoWayOut(t *testing.T) {
 
 // TestVMPretimeout: a pretimeout that somebody has set is reported, and kept unless the timeout becomes shorter.
 func TestVMPretimeout(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &stubborn, func(t *testing.T) {
 		raw, err := os.OpenFile("/dev/watchdog0", os.O_WRONLY, 0)
 		if err != nil {

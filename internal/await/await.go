@@ -2,10 +2,7 @@ package await
 
 import (
 	"bytes"
-	"flag"
 	"log/slog"
-	"runtime"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -25,19 +22,6 @@ func That(tb testing.TB, what string, is func() bool) {
 		case <-look.C:
 		case <-late:
 			tb.Fatalf("waited %v in vain: %s", Patience, what)
-		}
-	}
-}
-
-// Together lets n parallel tests run at once, also on fewer processors. It is for tests that mostly wait for timers. The flag
-// -parallel takes precedence. Call it from TestMain.
-func Together(n int) {
-	flag.Parse()
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
-	if !given && runtime.GOMAXPROCS(0) < n {
-		if err := flag.Set("test.parallel", strconv.Itoa(n)); err != nil {
-			panic(err) // there is no such flag
 		}
 	}
 }

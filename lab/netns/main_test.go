@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/internal/runlogs"
 	"github.com/solovip/solovip/lab/netns"
@@ -29,8 +30,7 @@ func TestMain(m *testing.M) {
 	}
 	// With the race detector a program sleeps for a second before it exits. The guarded service would seem not to stop.
 	os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0")
-	await.Together(3) // with six on two processors, programs took seconds to start
-	os.Exit(m.Run())
+	os.Exit(cluster.Main(m))
 }
 
 func needKeepalived(t *testing.T) {
@@ -57,9 +57,6 @@ func needNginx(t *testing.T) {
 // crowd lets these tests take turns.
 var crowd turns.Turns
 
-// raced is true in `make race`. The daemons then need several times the CPU, and two cores carry one cluster.
-var raced = slices.Contains(strings.Fields(os.Getenv("GOFLAGS")), "-race")
-
 // slack is added to each limit of time that a scenario sets. `make accept` judges the limits themselves, on an idle
 // machine. It is less than a backup waits, so a handover that has become a failover still fails.
 const slack = 2 * time.Second
@@ -81,6 +78,7 @@ func withSlack(e verify.Expect) verify.Expect {
 // the run has no result, and is played alone, unless it saw two holders.
 func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip string) verify.Verdict {
 	t.Helper()
+	load.Take(t, load.Scenario)
 	needs.OwnNamespaces(t)
 	binary := solovip // the solovip binary has the lab's commands, too
 	if binary == "" {
@@ -96,7 +94,7 @@ func play(t *testing.T, s scenario.Scenario, system scenario.System, solovip str
 		job := netns.Job{Scenario: s, System: system, Solovip: solovip, Lab: binary}
 		var result netns.Result
 		var err error
-		alone := i > 1 || (raced && solovip != "")
+		alone := i > 1
 		crowd.Take(alone, func() { result, err = netns.Run(ctx, job, func(verify.Mark) {}) })
 		if err != nil {
 			t.Fatal(err)

@@ -2,12 +2,12 @@ package netns_test
 
 import (
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/scenario"
 )
 
@@ -43,7 +43,7 @@ func TestSolovip(t *testing.T) { playRuns(t, among(commonRuns)) }
 // among chooses the runs of a list. In `make race` it chooses only those that are also racedRuns.
 func among(runs []string) func(run string) bool {
 	return func(run string) bool {
-		affordable := !raced || slices.Contains(racedRuns, run)
+		affordable := !load.Raced() || slices.Contains(racedRuns, run)
 		return affordable && slices.Contains(runs, run)
 	}
 }
@@ -54,6 +54,7 @@ func TestSolovipMore(t *testing.T) {
 }
 
 func TestSolovipVariants(t *testing.T) {
+	load.SearchOnly(t, load.Scenario)
 	playRuns(t, func(run string) bool { return slices.Contains(variantRuns, run) })
 }
 
@@ -62,14 +63,11 @@ func TestSolovipVariants(t *testing.T) {
 // `make accept` plays all of them in the modes lease and quorum, and `make compare` in all modes.
 func playRuns(t *testing.T, chosen func(run string) bool) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("takes more than a minute")
-	}
+	load.Heavy(t, load.Scenario)
 	t.Parallel()
-	solovip := filepath.Join(t.TempDir(), "solovip")
-	build := exec.CommandContext(t.Context(), "go", "build", "-tags", "urfave_cli_no_docs", "-o", solovip, "github.com/solovip/solovip/cmd/solovip")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build solovip: %v\n%s", err, out)
+	solovip, err := cluster.Binary()
+	if err != nil {
+		t.Fatal(err)
 	}
 	runs := map[scenario.System][]string{
 		scenario.Quorum: {"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover", "address-twice"},

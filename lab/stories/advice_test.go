@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // advised waits until a status gives one remedy and no other, and matches the expression. It returns the submatches.
@@ -133,6 +134,7 @@ func TestCauseOfManyInstances(t *testing.T) {
 // TestCauseOnPackagedHosts follows the advice on a host that has not joined yet, and then for a witness with a new address.
 func TestCauseOnPackagedHosts(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.BootedHosts)
 	s := &site{t: t, b: newBench(t, "10.97.0"), hosts: map[string]*systemd{}}
 	s.client = s.b.machine("c1", 200)
 	for name, addr := range siteAddrs {

@@ -2,24 +2,22 @@ package stories_test
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestWitnessOnARM: the witness from the package for 32-bit ARM votes. Without its vote n2 could not take over.
 func TestWitnessOnARM(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Scenario)
 	needs.Programs(t, "qemu-arm")
 	b := newBench(t, "10.94.0")
 	dist := filepath.Join(b.dir, "dist")
-	if out, err := exec.CommandContext(t.Context(), "nice", "make", "-C", "../..", "package", "ARCHES=arm7", "DIST="+dist, "PACKAGE_VERSION=1.0.0").CombinedOutput(); err != nil {
-		t.Fatalf("make package: %v: %s", err, out)
-	}
-	b.run("dpkg-deb", "-x", filepath.Join(dist, "solovip_1.0.0_armhf.deb"), dist)
+	b.run("dpkg-deb", "-x", packageForARM(t), dist)
 	n1, n2, w1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13)
 	key := b.meshKey()
 	conf := func(m *machine, priority int) string {

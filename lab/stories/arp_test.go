@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -217,13 +218,10 @@ type standing struct {
 // status returns the status of the machine's daemon; false: the daemon has no claim yet.
 func (m *machine) status() (standing, bool) {
 	m.b.t.Helper()
-	bin, err := binary()
-	if err != nil {
-		m.b.t.Fatal(err)
-	}
 	var s standing
-	out, _ := exec.Command(bin, "status", "--json", "--run-dir", filepath.Join(m.dir, "run")).Output() // the exit code is the verdict
-	if json.Unmarshal(out, &s) != nil {
+	snapshot, answers := cluster.StatusAt(filepath.Join(m.dir, "run"))
+	out, err := json.Marshal(snapshot)
+	if !answers || err != nil || json.Unmarshal(out, &s) != nil {
 		return s, false // it does not listen yet
 	}
 	return s, len(s.Claims) > 0

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/vishvananda/netns"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -40,6 +41,7 @@ func balancingMachine() vm.Machine {
 // balanced runs a test in one of the machines. The machine has the binary under test.
 func balanced(t *testing.T, machine *vmtest.Shared, story func(t *testing.T)) {
 	t.Helper()
+	load.Take(t, load.Emulator)
 	if os.Getenv(binaryEnv) == "" {
 		bin, err := binary()
 		if err != nil {

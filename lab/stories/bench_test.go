@@ -1,7 +1,6 @@
 package stories_test
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -54,8 +53,8 @@ type machine struct {
 // newBench creates a bench. It skips the test where that is impossible.
 func newBench(tb testing.TB, net string) *bench {
 	tb.Helper()
-	needs.Programs(tb, "ip", "/usr/sbin/nginx")
 	lan := cluster.NewNetwork(tb, net)
+	needs.Programs(tb, "ip", "/usr/sbin/nginx")
 	return &bench{t: tb, dir: lan.Dir, net: net, lan: lan}
 }
 
@@ -201,17 +200,11 @@ func (m *machine) tail() string {
 
 // has reports whether the machine has an address. If label is not empty, the address must have that label.
 func (m *machine) has(addr, label string) bool {
-	out, err := exec.Command("ip", "-n", m.b.ns(m.name), "-o", "addr", "show", "dev", "eth0").Output()
+	has, err := cluster.HasAddress("/run/netns/"+m.b.ns(m.name), addr, label)
 	if err != nil {
 		m.b.t.Errorf("addresses of %s: %v", m.name, err)
-		return false
 	}
-	for line := range bytes.Lines(out) {
-		if bytes.Contains(line, []byte(" "+addr+"/")) && bytes.Contains(line, []byte(label)) {
-			return true
-		}
-	}
-	return false
+	return has
 }
 
 // get fetches a page from inside the machine.
@@ -258,19 +251,8 @@ func looks(here, inMachine time.Duration) time.Duration {
 func (b *bench) await(limit time.Duration, what string, holds func() bool, ms ...*machine) time.Duration {
 	b.t.Helper()
 	begin := time.Now()
-	every := 25 * time.Millisecond // most looks start a program, which takes the processors from other tests
-	if _, measures := b.t.(*testing.B); measures {
-		every = 5 * time.Millisecond
-	}
-	tick := time.NewTicker(looks(every, 400*time.Millisecond))
-	defer tick.Stop()
-	for range tick.C {
-		if holds() {
-			return time.Since(begin)
-		}
-		if time.Since(begin) > limit {
-			break
-		}
+	if b.happens(limit, 400*time.Millisecond, holds) {
+		return time.Since(begin)
 	}
 	for _, m := range ms {
 		b.t.Logf("log of %s:\n%s", m.name, m.tail())
@@ -282,14 +264,27 @@ func (b *bench) await(limit time.Duration, what string, holds func() bool, ms ..
 // never fails if the condition holds at any time during the window.
 func (b *bench) never(window time.Duration, what string, holds func() bool, ms ...*machine) {
 	b.t.Helper()
-	tick := time.NewTicker(looks(20*time.Millisecond, 200*time.Millisecond))
-	defer tick.Stop()
-	for end := time.Now().Add(window); time.Now().Before(end); <-tick.C {
+	begin := time.Now()
+	if b.happens(window, 200*time.Millisecond, holds) {
+		for _, m := range ms {
+			b.t.Logf("log of %s:\n%s", m.name, m.tail())
+		}
+		b.t.Fatalf("%s, within the first %v", what, time.Since(begin))
+	}
+}
+
+// happens is cluster.Happens. But a benchmark looks at a fixed pace, and so does a story in a virtual machine.
+func (b *bench) happens(within, inMachine time.Duration, holds func() bool) bool {
+	_, measures := b.t.(*testing.B)
+	if !measures && os.Getenv(binaryEnv) == "" {
+		return cluster.Happens(within, holds)
+	}
+	look := time.Tick(looks(5*time.Millisecond, inMachine))
+	for end := time.Now().Add(within); time.Now().Before(end); {
+		<-look
 		if holds() {
-			for _, m := range ms {
-				b.t.Logf("log of %s:\n%s", m.name, m.tail())
-			}
-			b.t.Fatalf("%s, within the first %v", what, window-time.Until(end))
+			return true
 		}
 	}
+	return false
 }

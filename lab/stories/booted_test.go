@@ -10,6 +10,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // bootedSite is a site in mode lease whose nodes n1 and n2 and whose witness w1 are hosts with systemd. Each can lose power, and boot
@@ -25,6 +26,7 @@ var siteNodes = []string{"n1", "n2"}
 // bootSite boots the three hosts in a network, which is given by its first three octets. They have neither files nor the package.
 func bootSite(tb testing.TB, network, vip string) *bootedSite {
 	tb.Helper()
+	load.Take(tb, load.BootedHosts)
 	s := &bootedSite{
 		mixedSite: &mixedSite{t: tb, b: newBench(tb, network), mode: arbiter.ModeLease, hosts: map[string]siteHost{}},
 		disks:     map[string]string{},

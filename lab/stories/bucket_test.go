@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/tinystore"
 )
 
@@ -144,6 +145,7 @@ func TestBucketThatLiesHasNoVote(t *testing.T) {
 // TestPairJoinsByABucket moves a pair from keepalived to solovip, without a third host.
 func TestPairJoinsByABucket(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.BootedHosts)
 	b := newBench(t, "10.97.0")
 	store, client := b.objectStore(tinystore.Conduct{Lie: tinystore.SwapsDeleted}), b.machine("c1", 200)
 	lb01, lb02 := b.host(t, "lb01", "10.97.0.11", disk(t)), b.host(t, "lb02", "10.97.0.12", disk(t))

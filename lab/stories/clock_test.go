@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -18,6 +19,7 @@ import (
 // the clock has jumped.
 func TestClockStep(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Scenario)
 	bin, err := binary()
 	if err != nil {
 		t.Fatal(err)

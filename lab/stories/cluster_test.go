@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // clusterConf is the keepalived.conf of a balancer whose web server runs all the time.
@@ -110,6 +111,7 @@ func (o *outage) most(tb testing.TB, what string, limit time.Duration) {
 // commands later they are a cluster in mode lease. It lives through upgrades of both packages, renewed certificates, a changed mesh key, the loss of the
 // holder, a reboot, a new machine, a new witness and the removal of the package, and never has two holders.
 func TestFromKeepalivedToCluster(t *testing.T) { // not beside other stories: it measures outages
+	load.Take(t, load.Exclusive)
 	eachManager(t, fromKeepalivedToCluster)
 }
 
@@ -251,6 +253,7 @@ func fromKeepalivedToCluster(t *testing.T, m manager) { //nolint:thelper // the 
 // a third balancer. All of it with the .rpm, on Debian, whose rpm knows none of the packages here.
 func TestClusterGrows(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.BootedHosts)
 	b := newBench(t, "10.97.0")
 	lb01, lb02, lb03, w1 := b.host(t, "lb01", "10.97.0.11", disk(t)), b.host(t, "lb02", "10.97.0.12", disk(t)), b.host(t, "lb03", "10.97.0.14", disk(t)), b.host(t, "w1", "10.97.0.13", disk(t))
 	install := []string{"rpm", "--force-debian", "--nodeps", "-U"}

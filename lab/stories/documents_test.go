@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -185,6 +186,7 @@ type trio struct {
 
 func newTrio(t *testing.T, docs *documents) trio {
 	t.Helper()
+	load.Take(t, load.BootedHosts)
 	b := newBench(t, "10.0.0")
 	host := func(name, addr string) operator {
 		h := b.host(t, name, addr, disk(t))

@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/browser"
 	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/status"
 )
 
@@ -152,6 +153,7 @@ func (f toldFault) play(t *testing.T, c *cluster.Cluster) status.Event {
 
 func TestHistoryNamesCauseAndOutage(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Exclusive)
 	for name, fault := range toldFaults() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -164,6 +166,7 @@ func TestHistoryNamesCauseAndOutage(t *testing.T) {
 
 func TestHistoryNamesACrash(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Exclusive)
 	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
 	c.Start()
 	c.N1.KillSupervisor()
@@ -174,6 +177,7 @@ func TestHistoryNamesACrash(t *testing.T) {
 // The VIP does not move, so the holders alone would leave the bar unbroken.
 func TestHistoryOnThePage(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Scenario)
 	b := browser.Start(t)
 	fault := toldFaults()["everywhere"]
 	c := webCluster(t, fault.config)

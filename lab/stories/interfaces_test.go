@@ -11,12 +11,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // TestAnInterfaceForEachInstance is a router with an instance and a route on each of 200 networks. All instances move to the
 // preferred node, which is then reloaded and upgraded. No worker hangs, and the holder keeps each claim with its token. The test
 // needs both processors, so it runs alone.
 func TestAnInterfaceForEachInstance(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	const networks = 200
 	net := newBench(t, "10.96.0")
 	n1, n2 := net.machine("n1", 11), net.machine("n2", 12)

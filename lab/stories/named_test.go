@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // named matches DIRECTORY TEST, which stands for the effect of a keyword in effects.txt.
@@ -69,7 +71,8 @@ func TestNamedTests(t *testing.T) {
 			t.Parallel()
 			cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-run=^"+name+"$", "./"+dir)
 			cmd.Dir = root
-			cmd.Env = append(os.Environ(), "GOFLAGS=-overlay="+overlay+" -ldflags=-X=github.com/solovip/solovip/config.forgotten="+keyword)
+			cmd.Env = append(os.Environ(), load.ModeEnv+"="+string(load.Search),
+				"GOFLAGS=-overlay="+overlay+" -ldflags=-X=github.com/solovip/solovip/config.forgotten="+keyword)
 			if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "--- FAIL: "+name) {
 				t.Errorf("%s does not fail without %s: %v\n%s", name, keyword, err, out)
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/deadfs"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // worker returns the process ID of the worker that uses the run directory.
@@ -277,6 +278,7 @@ func TestCleanUpDamaged(t *testing.T) {
 // refuses it and continues to hold. The complete program then takes over.
 func TestDamagedProgram(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Exclusive)
 	b := newBench(t, "192.168.60")
 	m := b.machine("n1", 11)
 	m.write("serve", serve, 0o644)
@@ -321,6 +323,7 @@ func TestDamagedProgram(t *testing.T) {
 // The service that runs is stopped as it was started, and the other one is started.
 func TestTakeOverWithAnotherService(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Exclusive)
 	m, conf := aloneWith(t, patientConf)
 	m.awaitStarted()
 	former := m.number("pid")
@@ -366,6 +369,7 @@ func TestReloadChangesAHealthCheck(t *testing.T) {
 // so it has to wait for the end of the pause.
 func TestPauseOutlastsAnUpgrade(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Exclusive)
 	m, _ := aloneWith(t, patientConf)
 	m.awaitStarted()
 	m.must("guard", "pause", "VI_1")

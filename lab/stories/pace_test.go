@@ -14,12 +14,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestTimingFollows: with `timing auto` real nodes get faster than the timing with which they start. When the witness stands still
 // they slow down again, and the holder keeps its address. It runs alone: on a busy machine the timing is meant to stay slow.
 func TestTimingFollows(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	lan := newBench(t, "10.97.0")
 	// All three hosts share a disk here. If it stalled for half a second, neither lease nor promise could be stored.
 	lan.run("mount", "-t", "tmpfs", "tmpfs", lan.dir)

@@ -2,7 +2,6 @@ package stories_test
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // installScript starts a host with an interface of its own.
@@ -52,26 +53,20 @@ const packageConf = `vrrp_instance VI_1 {
 }
 `
 
-// sharedEnv names a directory that all test processes of one `make test` share, and that is removed after it.
-const sharedEnv = "SOLOVIP_TEST_SHARED"
-
 // packages builds the versions 1.0.0 and 1.1.0 of the package, once for all tests, and returns their texts by file name.
 var packages = sync.OnceValues(func() (map[string][]byte, error) {
-	dir, err := os.MkdirTemp(os.Getenv(sharedEnv), "solovip-packages-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
 	all := map[string][]byte{}
 	for _, version := range []string{"1.0.0", "1.1.0"} {
-		dist := filepath.Join(cmp.Or(os.Getenv(sharedEnv), dir), "package-"+version)
+		dist, err := load.Built("package-"+version, func(dist string) error {
+			_, err := makePackage(dist, version)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
 		made, err := readPackage(dist, version)
 		if err != nil {
-			fresh := filepath.Join(dir, version)
-			if made, err = makePackage(fresh, version); err != nil {
-				return nil, err
-			}
-			_ = os.Rename(fresh, dist) // it fails if another process was faster
+			return nil, err
 		}
 		maps.Copy(all, made)
 	}
@@ -105,6 +100,7 @@ func readPackage(dist, version string) (all map[string][]byte, err error) {
 // TestPackageIsReproducible: at another time and in another directory the same commit gives the same bytes.
 func TestPackageIsReproducible(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Build)
 	first, err := packages()
 	if err != nil {
 		t.Fatal(err)
@@ -150,6 +146,7 @@ func (m manager) installs(version string) []string {
 // withPackages returns a new directory with them.
 func withPackages(tb testing.TB) string {
 	tb.Helper()
+	load.Take(tb, load.Cluster)
 	all, err := packages()
 	if err != nil {
 		tb.Fatal(err)
@@ -173,10 +170,7 @@ func testPackage(t *testing.T, m manager) {
 	t.Helper()
 	s := boot(t, installScript, withPackages(t))
 	must := s.must
-	holds := func() bool {
-		out, _ := s.in("ip", "-o", "addr", "show", "eth0")
-		return strings.Contains(out, "192.168.61.30")
-	}
+	holds := func() bool { return s.has("192.168.61.30") }
 
 	if out := must(m.installs("1.0.0")...); !strings.Contains(out, "/etc/solovip/solovip.conf says what to do next") {
 		t.Errorf("the installation says\n%s", out)
@@ -228,12 +222,13 @@ func watchAddress(holds func() bool) (lost func() bool) {
 	stop, away := make(chan struct{}), make(chan bool)
 	go func() {
 		missed := false
+		look := time.Tick(5 * time.Millisecond)
 		for {
 			select {
 			case <-stop:
 				away <- missed
 				return
-			default:
+			case <-look:
 				missed = missed || !holds()
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/browser"
 	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -44,6 +45,7 @@ new MutationObserver(() => {
 
 // TestPageShowsAFailover watches a pulled cable in a browser, on the status page of the node that takes over.
 func TestPageShowsAFailover(t *testing.T) {
+	load.Take(t, load.Scenario)
 	needs.OwnNamespaces(t)
 	bin, err := binary()
 	if err != nil {

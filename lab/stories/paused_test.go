@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
@@ -368,6 +369,7 @@ func putChecksum(b []byte, at int) {
 // TestPausedHolder pauses the holder until another node has taken over. When it goes on, it still believes that it holds
 // the address. It has to find out and fall silent, and the other node goes on.
 func TestPausedHolder(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	d := newDuel(t)
 	d.start("solovip")
 	both, silent := d.pause(false)

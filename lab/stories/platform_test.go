@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // replaceKeepalived installs solovip in the place of Debian's keepalived.
@@ -110,6 +112,7 @@ func (h platformHost) sideBySide() {
 // TestPlatformPair replaces Debian's package under a running pair, node by node. Then the pair gets a witness, and its file does not change.
 func TestPlatformPair(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.BootedHosts)
 	b := newBench(t, "10.97.0")
 	boot := func(name, addr string) platformHost { return platformHost{b.host(t, name, addr, disk(t))} }
 	lb01, lb02, w1 := boot("lb01", "10.97.0.11"), boot("lb02", "10.97.0.12"), boot("w1", "10.97.0.13")

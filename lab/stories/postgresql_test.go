@@ -2,7 +2,6 @@ package stories_test
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -178,28 +177,38 @@ func (s *databaseSite) freeze() {
 }
 
 // TestPostgreSQL guards Debian's PostgreSQL on two hosts with systemd. Two servers never run at once, and none is killed while its
-// node has permission. `make test-more` plays only the first two steps.
+// node has permission.
 func TestPostgreSQL(t *testing.T) {
 	t.Parallel()
 	s := newDatabaseSite(t)
-	steps := []struct {
-		name string
-		play func()
-	}{
+	s.play([]databaseStep{
 		{"a handover with a slow stop", s.handOver},
 		{"a killed server", s.killServer},
+	})
+}
+
+// TestPostgreSQLThroughFaults does the same with faults of whole hosts.
+func TestPostgreSQLThroughFaults(t *testing.T) {
+	t.Parallel()
+	s := newDatabaseSite(t)
+	s.play([]databaseStep{
 		{"a unit that starts at boot", s.enableAtBoot},
 		{"a reboot with a slow stop", s.reboot},
 		{"a slow recovery", s.recoverSlowly},
 		{"a power failure", s.losePower},
 		{"a partition", s.partition},
 		{"a frozen daemon", s.freeze},
-	}
-	if os.Getenv("SOLOVIP_TEST_ALL") == "" {
-		steps = steps[:2]
-	}
+	})
+}
+
+type databaseStep struct {
+	name string
+	play func()
+}
+
+func (s *databaseSite) play(steps []databaseStep) {
 	for _, step := range steps {
-		t.Logf("%s: %s", clock(time.Now()), step.name)
+		s.t.Logf("%s: %s", clock(time.Now()), step.name)
 		step.play()
 		s.awaitReady()
 	}

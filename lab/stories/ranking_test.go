@@ -9,6 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -150,7 +151,7 @@ func TestVIPRestsWhileMixed(t *testing.T) {
 		"adverts": mixedPair.advertsAreDropped,
 	}
 	for name, story := range stories {
-		for _, older := range variants("n1", "n2") {
+		for _, older := range load.Variants("n1", "n2") {
 			t.Run(name+"-older-"+older, func(t *testing.T) {
 				t.Parallel()
 				story(startMixedPair(t, older))

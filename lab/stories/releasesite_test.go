@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/status"
 )
@@ -44,6 +45,7 @@ type program struct {
 
 func underTest(tb testing.TB) program {
 	tb.Helper()
+	load.Heavy(tb, load.Cluster)
 	path, err := binary()
 	if err != nil {
 		tb.Fatal(err)
@@ -53,6 +55,7 @@ func underTest(tb testing.TB) program {
 
 func released(tb testing.TB, r release.Release) program {
 	tb.Helper()
+	load.Heavy(tb, load.Cluster)
 	path, err := r.Binary(tb.Context())
 	if errors.Is(err, release.ErrNoHistory) {
 		tb.Skipf("needs the git history, to build release %s", r.Number)

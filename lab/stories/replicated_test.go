@@ -1,7 +1,6 @@
 package stories_test
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -43,15 +42,21 @@ func (s *replicatedSite) replaceProgram() {
 }
 
 // TestReplicatedPostgreSQL runs the sample through faults. Two servers are never writable, no confirmed row is lost, and the other node
-// becomes a spare again by itself. `make test-more` plays only the first two steps.
+// becomes a spare again by itself.
 func TestReplicatedPostgreSQL(t *testing.T) {
 	t.Parallel()
 	s := newReplicatedSite(t)
-	steps := []func(){func() { s.handOver() }, func() { s.losePower() }, s.loseStandby, s.partition, s.freeze, s.killServer, s.replaceProgram}
-	if os.Getenv("SOLOVIP_TEST_ALL") == "" {
-		steps = steps[:2]
-	}
-	for _, step := range steps {
+	s.handOver()
+	s.awaitReady()
+	s.losePower()
+	s.awaitReady()
+}
+
+// TestReplicatedPostgreSQLThroughFaults does the same with the rarer faults.
+func TestReplicatedPostgreSQLThroughFaults(t *testing.T) {
+	t.Parallel()
+	s := newReplicatedSite(t)
+	for _, step := range []func(){s.loseStandby, s.partition, s.freeze, s.killServer, s.replaceProgram} {
 		step()
 		s.awaitReady()
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // routedClaim returns an instance with each kind of route and rule. Every one of them has the text 198.51. or 2001:db8:.
@@ -84,7 +85,7 @@ func stopped(pid int) bool {
 func TestRoutesEndOnAStoppedHolder(t *testing.T) {
 	t.Parallel()
 	modes := map[string]arbiter.Mode{"lease": arbiter.ModeLease, "quorum": arbiter.ModeQuorum, "vrrp": arbiter.ModeVRRP}
-	for _, mode := range variants("lease", "quorum", "vrrp") {
+	for _, mode := range load.Variants("lease", "quorum", "vrrp") {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			n1, n2 := routedSite(t, modes[mode])

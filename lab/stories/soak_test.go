@@ -4,11 +4,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // TestSoak plays the first scenario of a soak on real daemons, with the command that operators use.
 func TestSoak(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Scenario)
 	bin, err := binary()
 	if err != nil {
 		t.Fatal(err)

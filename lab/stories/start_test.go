@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 const startConf = `
@@ -69,6 +71,7 @@ func TestExcludedOfBothFamilies(t *testing.T) {
 
 // TestSelftest runs the command that shows an operator that the gate works on this kernel.
 func TestSelftest(t *testing.T) {
+	load.Take(t, load.Exclusive)
 	bin, err := binary()
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/status"
 )
@@ -132,6 +133,7 @@ var siteAddrs = map[string]string{"lb01": "10.97.0.11", "lb02": "10.97.0.12", "w
 // newSite makes a cluster as deploy/README.md says, with metrics.
 func newSite(t *testing.T) *site {
 	t.Helper()
+	load.Take(t, load.BootedHosts)
 	b := newBench(t, "10.97.0")
 	s := &site{t, b, b.machine("c1", 200), map[string]*systemd{}, map[string]string{}}
 	for name := range siteAddrs {

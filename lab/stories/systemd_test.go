@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -64,6 +66,7 @@ func bootSystemd(t *testing.T) *systemd {
 // bootSystemdWith is bootSystemd with another configuration.
 func bootSystemdWith(t *testing.T, conf string) *systemd {
 	t.Helper()
+	load.Take(t, load.Cluster)
 	dir := t.TempDir()
 	bin, err := binary()
 	if err != nil {
@@ -90,6 +93,7 @@ func bootSystemdWith(t *testing.T, conf string) *systemd {
 // boot starts a systemd by a script, in namespaces of its own. If that is impossible here, the test is skipped.
 func boot(tb testing.TB, script, arg string) *systemd {
 	tb.Helper()
+	load.Take(tb, load.Cluster)
 	needs.Systemd(tb)
 	b := &bench{t: tb, dir: tb.TempDir()}
 	group := controlGroup(tb)
@@ -158,6 +162,12 @@ func controlGroup(tb testing.TB) *os.File {
 	}
 	tb.Skip("no control groups of version 2 are mounted")
 	return nil
+}
+
+// has reports whether eth0 has the address. A host that is off has none.
+func (s *systemd) has(addr string) bool {
+	has, err := cluster.HasAddress(fmt.Sprintf("/proc/%d/ns/net", s.pid), addr, "")
+	return err == nil && has
 }
 
 // in runs a command in systemd's namespaces.

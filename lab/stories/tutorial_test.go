@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -32,6 +33,7 @@ type newcomer struct {
 // TestTutorial runs the tutorial as it is printed, on hosts with systemd, and then recipes on the cluster that it has made.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.BootedHosts)
 	needs.Programs(t, "script", "curl", "nginx")
 	n := newcomer{bench: newBench(t, "10.0.0"), hosts: map[string]operator{}}
 	for name, addr := range map[string]string{"lb01": "10.0.0.11", "lb02": "10.0.0.12", "w1": "10.0.0.13"} {

@@ -3,32 +3,23 @@ package stories_test
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/status"
 )
 
-// variants returns all of them in `make test-all`, and else the first one.
-func variants(all ...string) []string {
-	if os.Getenv("SOLOVIP_TEST_ALL") == "" {
-		return all[:1]
-	}
-	return all
-}
-
-// eachOrder runs a story for each order in which three hosts can be upgraded.
+// eachOrder runs a story for one order in which three hosts can be upgraded, and in a search for each.
 func eachOrder(t *testing.T, story func(t *testing.T, mode arbiter.Mode, order []string)) {
 	t.Helper()
 	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
-		for _, order := range variants("w1-n2-n1", "w1-n1-n2", "n2-w1-n1", "n2-n1-w1", "n1-w1-n2", "n1-n2-w1") {
+		for _, order := range load.Variants("w1-n2-n1", "w1-n1-n2", "n2-w1-n1", "n2-n1-w1", "n1-w1-n2", "n1-n2-w1") {
 			t.Run(order, func(t *testing.T) {
 				t.Parallel()
 				story(t, mode, strings.Split(order, "-"))
@@ -118,7 +109,7 @@ func TestFaultsWhileMixed(t *testing.T) {
 	t.Parallel()
 	old, next := newestRelease(t), underTest(t)
 	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
-		for _, upgraded := range variants("w1-n2", "n2", "n1", "w1-n1") {
+		for _, upgraded := range load.Variants("w1-n2", "n2", "n1", "w1-n1") {
 			t.Run(upgraded, func(t *testing.T) {
 				t.Parallel()
 				s := plainSite(t, mode, siteFiles(t, mode, "", "clear_after 1", ""))
@@ -163,39 +154,7 @@ func (h packageHost) solovip(args ...string) (string, error) {
 	return h.in(append([]string{"solovip"}, args...)...)
 }
 
-func (h packageHost) holds() bool {
-	out, _ := h.in("ip", "-o", "addr", "show", "eth0") // without an answer it is not seen to hold
-	return strings.Contains(out, " "+h.vip+"/")
-}
-
-// releasePackage holds the text of the newest release's .deb, which is built once.
-var releasePackage struct {
-	sync.Once
-	text []byte
-	err  error
-}
-
-// packageOf builds the package of the newest release by that release's own Makefile.
-func packageOf(t *testing.T, p program) []byte {
-	t.Helper()
-	releasePackage.Do(func() {
-		source, err := p.release.Source(t.Context())
-		if releasePackage.err = err; err != nil {
-			return
-		}
-		dir := filepath.Join(t.TempDir(), "source")
-		out, err := exec.Command("sh", "-c", `cp -r "$0" "$1" && MAKEFLAGS= make -C "$1" package ARCHES=amd64 PACKAGE_VERSION=1.0.0 SOURCE_DATE_EPOCH=1`, source, dir).CombinedOutput()
-		if err != nil {
-			releasePackage.err = fmt.Errorf("make package: %w: %s", err, out)
-			return
-		}
-		releasePackage.text, releasePackage.err = os.ReadFile(filepath.Join(dir, "dist", "solovip_1.0.0_amd64.deb"))
-	})
-	if releasePackage.err != nil {
-		t.Fatal(releasePackage.err)
-	}
-	return releasePackage.text
-}
+func (h packageHost) holds() bool { return h.has(h.vip) }
 
 // TestUpgradeByPackage does what TestUpgradeByRestart does with dpkg and systemd. The claim never moves, and its guarded services,
 // a unit and a command, are never restarted.
@@ -205,6 +164,7 @@ func TestUpgradeByPackage(t *testing.T) {
 	deb := packageOf(t, old)
 	const guards = "guard web {\n protects VI_1\n systemd nginx.service\n}\nguard job {\n protects VI_1\n start \"/bin/sleep 9999\"\n stop \"/usr/bin/pkill -x sleep\"\n}\n"
 	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
+		load.Take(t, load.BootedHosts)
 		s := &mixedSite{t: t, b: newBench(t, siteNet), mode: mode, hosts: map[string]siteHost{}}
 		for name, files := range siteFiles(t, mode, "", "", guards) {
 			dir := disk(t)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/status"
 )
 
@@ -14,6 +15,7 @@ import (
 // A live upgrade of the holder keeps its VIPs in both directions, also one with preferred_lft, which 0.4.0 ignores.
 func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 	t.Parallel()
+	load.Take(t, load.Exclusive)
 	old := releaseNumbered(t, "0.4.0")
 	next := underTest(t)
 	eachMode(t, func(t *testing.T, mode arbiter.Mode) {

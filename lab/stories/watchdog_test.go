@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -128,6 +129,7 @@ func dogMachine(t *testing.T, story string) vm.Machine {
 // tell runs a test in its virtual machine.
 func tell(t *testing.T, story string) vm.Result {
 	t.Helper()
+	load.Take(t, load.Emulator)
 	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Minute) // the emulator gets only the time that other tests leave
 	defer cancel()
 	r, err := dogMachine(t, story).Run(ctx)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -19,6 +20,7 @@ func run(t *testing.T, m vm.Machine) vm.Result {
 }
 
 func TestEnds(t *testing.T) {
+	load.Take(t, load.Emulator)
 	const frozen = `printf frozen\\n; exec 3>/dev/watchdog; printf . >&3; sleep 60`
 	tests := []struct {
 		name    string

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -16,6 +17,7 @@ var inside = vmtest.Shared{Name: "network", Machine: vm.Machine{
 }}
 
 func TestVMHasModulesAndPrograms(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &inside, func(t *testing.T) {
 		if os.Getuid() != 0 {
 			t.Error("not root")
@@ -44,6 +46,7 @@ func TestVMHasModulesAndPrograms(t *testing.T) {
 
 // TestVMSharesTheBoot checks that the second test of a package finds what the first one has left.
 func TestVMSharesTheBoot(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &inside, func(t *testing.T) {
 		if _, err := os.Stat("/run/netns/a"); err != nil {
 			t.Error(err)

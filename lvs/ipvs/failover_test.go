@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs"
 )
@@ -16,6 +17,7 @@ import (
 // becomes MASTER, existing connections and persistence continue with the same servers. Without the sync
 // daemon, connections are cut.
 func TestVMFailover(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		// Each test uses its own service, which has no connections yet.
 		t.Run("NAT", func(t *testing.T) { failover(t, "10.0.0.40:80", lvs.NAT, true) })

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	moby "github.com/moby/ipvs"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs"
@@ -36,6 +37,7 @@ var bare = vmtest.Shared{Name: "bare", Machine: vm.Machine{Modules: []string{"du
 
 // TestVMNotLoaded: if the kernel does not support IPVS, the error contains the remedy, and each attempt checks again.
 func TestVMNotLoaded(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &bare, func(t *testing.T) {
 		for range 2 {
 			c, err := Open(t.Context(), Config{})
@@ -48,6 +50,7 @@ func TestVMNotLoaded(t *testing.T) {
 
 // TestVMDeadline: a request that hangs is ended by its timeout, and the next request works.
 func TestVMDeadline(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		c := open(t)
 		err := c.by(50*time.Millisecond, func(h *moby.Handle) error {
@@ -115,6 +118,7 @@ func bring(t *testing.T, c *Conn, wanted lvs.Table) []lvs.Step {
 // TestVMEverything writes services and destinations with all possible settings to the kernel, and reads them
 // back, both with this package and with ipvsadm.
 func TestVMEverything(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		c := open(t)
 		wanted := make(lvs.Table)
@@ -201,6 +205,7 @@ func randomTable(r *rand.Rand) lvs.Table {
 
 // TestVMRandomTables: the steps turn any table in the kernel into any other one.
 func TestVMRandomTables(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		c := open(t)
 		seed := uint64(time.Now().UnixNano())
@@ -217,6 +222,7 @@ func TestVMRandomTables(t *testing.T) {
 
 // TestVMLocal: the kernel reports a local address with another forwarding method. That must not cause repeated edits.
 func TestVMLocal(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		run(t, "ip link set lo up")
 		c := open(t)
@@ -230,6 +236,7 @@ func TestVMLocal(t *testing.T) {
 
 // TestVMErrors: an error names the step that has failed, and other steps are still carried out.
 func TestVMErrors(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		c := open(t)
 		bad := lvs.AddressKey(lvs.TCP, netip.MustParseAddrPort("10.0.0.1:80"))
@@ -254,6 +261,7 @@ func TestVMErrors(t *testing.T) {
 
 // TestVMManySteps: among many steps, too, a destination that the kernel refuses is reported, and ends the steps of its service only.
 func TestVMManySteps(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		c := open(t)
 		bad, good := tcp("10.0.0.1:80"), tcp("10.0.0.2:80")
@@ -277,6 +285,7 @@ func TestVMManySteps(t *testing.T) {
 
 // TestVMDaemonsAndTimeouts starts and stops sync daemons, and sets timeouts.
 func TestVMDaemonsAndTimeouts(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		run(t, "ip link add d0 type dummy")
 		run(t, "ip link set d0 up multicast on")
@@ -319,6 +328,7 @@ func TestVMDaemonsAndTimeouts(t *testing.T) {
 // TestVMBalancer runs a balancer with a real kernel: a server fails, the sorry server takes over, somebody
 // clears the table, and after the shutdown nothing of ours is left.
 func TestVMBalancer(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		c := open(t)
 		addr := netip.MustParseAddrPort

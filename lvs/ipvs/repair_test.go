@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs"
 )
@@ -28,6 +29,7 @@ var byAddress = cmpopts.SortSlices(func(a, b lvs.Destination) int { return a.Add
 // TestVMRepair: changes that others make to our services are corrected, once and
 // permanently. Services of others are not touched.
 func TestVMRepair(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.NAT)
 		v := pair(lvs.Forwarding{}, lvs.Service{Scheduler: "wrr", Persistence: time.Minute, Engine: "sip"}, lvs.AddressKey(lvs.UDP, netip.MustParseAddrPort("10.0.0.1:5060")))
@@ -85,6 +87,7 @@ func TestVMRepair(t *testing.T) {
 // TestVMFlush: lvs_flush removes existing services at startup, and each choice of lvs_flush_on_stop removes
 // what it says on shutdown.
 func TestVMFlush(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.NAT)
 		web := []lvs.VirtualServer{pair(lvs.Forwarding{}, lvs.Service{Scheduler: "rr"}, tcp("10.0.0.1:80"))}

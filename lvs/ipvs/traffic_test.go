@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vmtest"
 	"github.com/solovip/solovip/lvs"
 )
@@ -48,6 +49,7 @@ func expect(t *testing.T, what string, want, got map[string]int) {
 // IPv6. Existing connections continue when their server is drained, or when a reload changes the service. New
 // connections go to the right server.
 func TestVMTraffic(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		for _, tt := range []struct {
 			service string
@@ -111,6 +113,7 @@ func traffic(t *testing.T, service string, method lvs.Method) {
 // TestVMReloads: a busy connection is not disturbed by a series of reloads, whatever they change, even for
 // its own server as long as that stays in the table.
 func TestVMReloads(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.NAT)
 		base := pair(lvs.Forwarding{}, lvs.Service{Scheduler: "rr"}, tcp(reloaded))
@@ -177,6 +180,7 @@ func TestVMReloads(t *testing.T) {
 // TestVMPersistence: connections from one client, or with a granularity from one network, go to the same
 // server. Those from another network go to the other one.
 func TestVMPersistence(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.DR)
 		service := lvs.Service{Scheduler: "rr", Persistence: time.Minute, Granularity: 0xff}
@@ -209,6 +213,7 @@ func TestVMPersistence(t *testing.T) {
 
 // TestVMThresholds: a server gets no more connections than its upper threshold.
 func TestVMThresholds(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.NAT)
 		v := pair(lvs.Forwarding{}, lvs.Service{Scheduler: "rr"}, tcp("10.0.0.20:80"))
@@ -221,6 +226,7 @@ func TestVMThresholds(t *testing.T) {
 // TestVMSorryServer: while all servers are down, clients see the fallback page of the director itself. When a
 // server is up again, they see that server's page.
 func TestVMSorryServer(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.DR)
 		err := at("d1", func() error {
@@ -251,6 +257,7 @@ func TestVMSorryServer(t *testing.T) {
 // TestVMMarks: services with a firewall mark get the packets that an nftables rule marks, for several ports
 // and addresses and both address families. The services of a group share its servers.
 func TestVMMarks(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.DR)
 		v := pair(lvs.Forwarding{Method: lvs.DR}, lvs.Service{Scheduler: "rr"}, lvs.ServiceKey{FWMark: 7})
@@ -278,6 +285,7 @@ func TestVMMarks(t *testing.T) {
 // TestVMOnePacket: with ops, the datagrams of one socket are balanced individually and leave no connection
 // behind. Without it, all of them go to one server.
 func TestVMOnePacket(t *testing.T) {
+	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		stage(t, lvs.DR)
 		const service = "10.0.0.1:53"

@@ -12,11 +12,13 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/witness/etcd"
 )
 
 // TestEtcd35 repeats the tests that run the distribution's etcd with the one that lab/outside.sh builds.
 func TestEtcd35(t *testing.T) {
+	load.Take(t, load.Scenario)
 	cache, _ := os.UserCacheDir()
 	dir := filepath.Join(cache, "solovip", "etcd-3.5")
 	version, err := exec.CommandContext(t.Context(), filepath.Join(dir, "etcd"), "--version").Output()

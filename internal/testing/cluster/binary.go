@@ -10,26 +10,18 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // BinaryEnv names the environment variable with the path of solovip where it cannot be built, as in a virtual machine.
 const BinaryEnv = "SOLOVIP_BINARY"
 
-//nolint:gochecknoglobals // all tests of a process share one build
-var (
-	buildOnce = sync.OnceValues(build)
-	buildDir  string // empty: nothing was built
-)
+var buildOnce = sync.OnceValues(build) //nolint:gochecknoglobals // all tests of a process share one build
 
-// Main runs the tests of a package, eight at a time, and then removes the solovip that they have built. It returns the exit code.
+// Main runs the tests of a package, and then removes what they have built. It returns the exit code.
 func Main(m *testing.M) int {
-	await.Together(8)
-	code := m.Run()
-	if buildDir != "" {
-		_ = os.RemoveAll(buildDir) // a temporary directory
-	}
-	return code
+	defer load.RemoveBuilt()
+	return m.Run()
 }
 
 // Binary returns the path of the solovip under test. The first call builds it.
@@ -48,19 +40,20 @@ func build() (string, error) {
 	if path := os.Getenv(BinaryEnv); path != "" {
 		return path, nil
 	}
-	dir, err := os.MkdirTemp("", "solovip-stories-")
-	if err != nil {
-		return "", err
+	name, cgo := "program", "0" // as it is shipped
+	if load.Raced() {
+		name, cgo = "raced-program", "1"
 	}
-	buildDir = dir
-	path := filepath.Join(dir, "solovip")
-	cmd := command("go", "build", "-tags", "urfave_cli_no_docs", "-o", path+".built", "github.com/solovip/solovip/cmd/solovip")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is shipped
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build solovip: %w: %s", err, out)
-	}
-	return path, install(path+".built", path)
+	dir, err := load.Built(name, func(dir string) error {
+		path := filepath.Join(dir, "solovip")
+		cmd := command("go", "build", "-tags", "urfave_cli_no_docs", "-o", path+".built", "github.com/solovip/solovip/cmd/solovip")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED="+cgo)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("build solovip: %w: %s", err, out)
+		}
+		return install(path+".built", path)
+	})
+	return filepath.Join(dir, "solovip"), err
 }
 
 // install writes a program as dpkg does, 32 KiB at a time. Linux keeps the linker's own file in pieces of megabytes, and

@@ -10,6 +10,7 @@
 // For another shape, or for keepalived, make a [Network] and add each [Host] with a configuration of its own.
 //
 // A story need not ask for any of this:
+//   - It is a heavy test, and waits for its share of the CPU: see package load.
 //   - It is skipped, with the reason, where it may not make namespaces. It needs root and iproute2.
 //   - In a [Cluster] it fails if two hosts ever answer for the VIP.
 //   - If it fails, it prints the end of each host's log.
@@ -18,6 +19,6 @@
 // A story waits with [Network.Await], and shows with [Network.Never] that something stays as it is. The package's TestMain
 // calls [Main].
 //
-// The hosts share the file system, and have no systemd. A story judges no times: for that, write a benchmark or a scenario.
+// The hosts share the file system, and have no systemd. A story that bounds a time first takes load.Exclusive.
 // No program imports the package. Start reading at TestServiceFollowsTheVIP in lab/stories.
 package cluster

@@ -34,7 +34,7 @@ func (h *Host) ForbidTwoHolders(tb testing.TB, addr string) {
 
 // enter moves the calling goroutine into the host's network for good.
 func (h *Host) enter() error {
-	ns, err := os.Open("/run/netns/" + h.network.Namespace(h.Name))
+	ns, err := os.Open(h.NamespacePath())
 	if err != nil {
 		return err
 	}

@@ -45,12 +45,6 @@ func (h *Host) Shell(script string) string {
 	return h.network.run(h.inside("sh", "-ec", `cd "$0"; `+script, h.Dir)...)
 }
 
-// Has reports whether eth0 has the address.
-func (h *Host) Has(addr string) bool {
-	h.tb.Helper()
-	return strings.Contains(h.network.ip(h.Name, "-o", "addr", "show", "dev", "eth0"), " "+addr+"/")
-}
-
 // PowerOff cuts the host off for good and kills its processes, so that nobody hears a last word. It has no address afterwards.
 func (h *Host) PowerOff() {
 	h.tb.Helper()

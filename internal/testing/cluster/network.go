@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -34,6 +35,7 @@ type Network struct {
 // NewNetwork makes a switch for a /24, which is given by its first three octets. It skips the test where that is impossible.
 func NewNetwork(tb testing.TB, prefix string) *Network {
 	tb.Helper()
+	load.Take(tb, load.Cluster)
 	needs.Namespaces(tb)
 	needs.Programs(tb, "ip")
 	n := &Network{Dir: tb.TempDir(), tb: tb, prefix: prefix, tag: fmt.Sprintf("sv%d-%d-", os.Getpid(), networks.Add(1))}

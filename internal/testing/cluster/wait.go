@@ -5,14 +5,16 @@ import "time"
 const (
 	// patience is how long a cluster may take for anything, also on a busy machine.
 	patience = 30 * time.Second
-	// lookEvery is no shorter because most looks start a program, which takes the processors from the daemons.
+	// lookEvery is the shortest time between two looks.
 	lookEvery = 25 * time.Millisecond
+	// longestRest bounds the pause after a slow look.
+	longestRest = 200 * time.Millisecond
 )
 
 // Await waits until the condition holds. After 30 s it ends the test.
 func (n *Network) Await(what string, holds func() bool) {
 	n.tb.Helper()
-	if !happens(patience, holds) {
+	if !Happens(patience, holds) {
 		n.tb.Fatalf("waited %v in vain: %s", patience, what)
 	}
 }
@@ -21,20 +23,24 @@ func (n *Network) Await(what string, holds func() bool) {
 func (n *Network) Never(window time.Duration, what string, holds func() bool) {
 	n.tb.Helper()
 	begin := time.Now()
-	if happens(window, holds) {
+	if Happens(window, holds) {
 		n.tb.Fatalf("%s, after %v", what, time.Since(begin))
 	}
 }
 
-// happens polls, because other processes give no event to wait for.
-func happens(within time.Duration, holds func() bool) bool {
+// Happens reports whether the condition holds at some look within the time. It polls, because other processes give no event to
+// wait for. A look that starts a program takes the CPU from the daemons, so the pause after a look grows with the look's own time.
+func Happens(within time.Duration, holds func() bool) bool {
 	end := time.Now().Add(within)
-	look := time.Tick(lookEvery)
-	for !holds() {
+	for {
+		begin := time.Now()
+		if holds() {
+			return true
+		}
 		if time.Now().After(end) {
 			return false
 		}
-		<-look
+		rest := min(max(8*time.Since(begin), lookEvery), longestRest)
+		<-time.After(min(rest, time.Until(end)))
 	}
-	return true
 }

@@ -18,6 +18,7 @@
 // The commit of a release should have its number, without "~dev", in cmd/solovip/version.go. Check it out, append
 // its line to RELEASES, and run as root:
 //
+//	export SOLOVIP_TESTS=all
 //	SOLOVIP_RECORD=1 go test -count=1 -run '^TestOffers' ./...
 //	go test -count=1 -run TestStateOfReleases ./lab/stories -freeze
 //

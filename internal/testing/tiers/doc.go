@@ -1,19 +1,18 @@
-// Command tiers runs the tests of one of make's targets:
+// Command tiers runs the tests of one of make's targets, in the root of the repository:
 //
-//	go run ./internal/testing/tiers quick|test|more|all|race [FLAGS OF go test]
-//	go run ./internal/testing/tiers list quick|test|more|all|race
+//	go run ./internal/testing/tiers [-only REGEXP] [-budget TIME] TARGET [FLAGS OF A TEST PROGRAM]
 //
-// The table in tiers.txt says for each test in which targets it runs, and beside what. A test outside the target is not
-// selected, so it does not count as skipped. No result comes from Go's cache, which does not know of the programs that
-// tests build and start. The command works in the root of the repository.
+// A run has four stages:
+//  1. It compiles each package's tests, and runs the light ones. Each heavy test skips, and tells its class: see package load.
+//  2. The tests that build programs and packages run.
+//  3. The heavy tests run, as many at a time as package load admits. Those with a clock of their own get a lower priority.
+//  4. The tests that bound a time run, one at a time.
 //
-// It prints a line for each package, then what the failed tests have said, then what was left out and why, and last a
+// tiers.txt has the exceptions to which target runs a test. No result comes from Go's cache, which does not know of the
+// programs that tests build and start.
+//
+// It prints a line for each job, the longest tests, what the failed tests have said, what was left out and why, and last a
 // line of counts. With -v it also prints all that the tests say. With CI=true a skipped test fails the run.
 //
-// With list it runs nothing, and prints a line for each package of the target: its folder, and the names of its tests.
-//
-// SOLOVIP_TEST_SHARED names a directory that lasts for one run, in which a test can keep what it has built for the tests
-// of a later process.
-//
-// Start reading at tiers.txt.
+// Start reading at target.go.
 package main

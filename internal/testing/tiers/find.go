@@ -18,7 +18,7 @@ var runnable = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 
 // module is what the source says about the packages, by their folders.
 type module struct {
-	tests      map[string][]string
+	tests      []test
 	concurrent map[string]bool // the package starts goroutines, or takes locks, outside its tests
 }
 
@@ -36,7 +36,7 @@ func readModule(ctx context.Context, root string) (module, error) {
 	if err != nil {
 		return module{}, fmt.Errorf("list the packages: %w", err)
 	}
-	m := module{tests: map[string][]string{}, concurrent: map[string]bool{}}
+	m := module{concurrent: map[string]bool{}}
 	for file := range strings.Lines(string(files)) {
 		file = strings.TrimSuffix(file, "\n")
 		source, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
@@ -48,7 +48,9 @@ func readModule(ctx context.Context, root string) (module, error) {
 			return module{}, err
 		}
 		if strings.HasSuffix(file, "_test.go") {
-			m.tests[pkg] = append(m.tests[pkg], testsIn(source)...)
+			for _, name := range testsIn(source) {
+				m.tests = append(m.tests, test{pkg: pkg, name: name})
+			}
 		} else if isConcurrent(source) {
 			m.concurrent[pkg] = true
 		}

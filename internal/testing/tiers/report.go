@@ -22,15 +22,30 @@ const headOfFailure = 3000
 // report prints the progress of a run, and its end. It is safe for concurrent use.
 type report struct {
 	begin   time.Time
-	jobs    int
+	longest int // how many tests' times it prints
 	verbose bool
 
 	mu              sync.Mutex // guards what follows
 	out             io.Writer
-	running         []string // packages
+	running         []string // jobs
+	jobs            int      // known so far
+	times           []timing
 	done, passed    int
 	failed, skipped []remark
 	spoke           bool // since the last reminder
+}
+
+// timing is how long a test function has run.
+type timing struct {
+	test string
+	took time.Duration
+}
+
+// expect adds to the number of jobs.
+func (r *report) expect(jobs int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.jobs += jobs
 }
 
 // line prints a line after the time since the start. The caller has the lock.
@@ -70,18 +85,21 @@ func (r *report) remind(period time.Duration) (stop func()) {
 func (r *report) started(j job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.running = append(r.running, j.pkg)
+	r.running = append(r.running, j.String())
 }
 
 func (r *report) ended(o outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := slices.Index(r.running, o.job.pkg)
+	i := slices.Index(r.running, o.job.String())
 	r.running = slices.Delete(r.running, i, i+1)
 	r.done++
 	r.passed += o.passed
 	r.failed = append(r.failed, o.failed...)
 	r.skipped = append(r.skipped, o.skipped...)
+	for name, elapsed := range o.elapsed {
+		r.times = append(r.times, timing{test: o.job.String() + " " + name, took: cmp.Or(o.held[name], elapsed)})
+	}
 	if r.verbose {
 		fmt.Fprint(r.out, o.said)
 	}
@@ -89,10 +107,11 @@ func (r *report) ended(o outcome) {
 	switch {
 	case len(o.failed) > 0:
 		verdict = "FAIL"
-	case o.passed == 0:
+	case o.passed == 0 && len(o.skipped) > 0:
 		verdict = "skip"
 	}
-	r.line(fmt.Sprintf("[%3d/%d] %-4s %-22s %4d passed in %3.0f s (CPU %.0f s)", r.done, r.jobs, verdict, o.job.pkg, o.passed, o.took.Seconds(), o.cpu.Seconds()))
+	r.line(fmt.Sprintf("[%3d/%d] %-4s %-30s %4d passed in %3.0f s (CPU %.0f s)",
+		r.done, r.jobs, verdict, o.job.kind, o.passed, o.took.Seconds(), o.cpu.Seconds()))
 }
 
 // fails prints the start of a failure, while its package may run on.
@@ -100,6 +119,14 @@ func (r *report) fails(f remark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintf(r.out, "      FAIL %s\n%s\n", f.test, strings.TrimRight(f.text[:min(len(f.text), headOfFailure)], "\n"))
+}
+
+// addFailure counts and prints a failure that no test has reported.
+func (r *report) addFailure(f remark) {
+	r.fails(f)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failed = append(r.failed, f)
 }
 
 // addRaces counts each file that the race detector has written as a failure.
@@ -116,10 +143,15 @@ func (r *report) addRaces(pattern string) {
 	}
 }
 
-// finish prints the failures, what was left out, and the counts. It reports whether the run has passed.
+// finish prints the longest tests, the failures, what was left out, and the counts. It reports whether the run has passed.
 func (r *report) finish(skipsFail bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	slices.SortFunc(r.times, func(a, b timing) int { return cmp.Compare(b.took, a.took) })
+	fmt.Fprintln(r.out, "\nThe longest tests, with the times of their subtests added up:")
+	for _, t := range r.times[:min(r.longest, len(r.times))] {
+		fmt.Fprintf(r.out, "%6.0f s  %s\n", t.took.Seconds(), t.test)
+	}
 	for _, f := range r.failed {
 		fmt.Fprintf(r.out, "\n--- FAIL: %s\n%s", f.test, f.text[max(0, len(f.text)-tailOfFailure):])
 	}

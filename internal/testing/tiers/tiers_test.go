@@ -1,78 +1,66 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
-// planned returns the jobs of a target for two small packages, as text.
-func planned(table, which string) ([]string, error) {
-	rules, err := parseTable(table)
+func TestTargets(t *testing.T) {
+	rules, err := parseTable(`# a comment
+quick  pure*
+main   lab TestMainJob # another one
+late   lab TestVM*
+race   lab TestMainJob
+raced  lab TestStory
+search lab TestStory
+`)
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	want, err := parseTarget([]string{which})
-	if err != nil {
-		return nil, err
-	}
-	jobs, err := plan(rules, module{
-		tests:      map[string][]string{"a": {"TestNew"}, "b": {"TestGap", "TestLong", "TestVMOne", "TestVMTwo", "FuzzParse", "TestNew"}},
-		concurrent: map[string]bool{"b": true},
-	}, want)
-	var lines []string
-	for _, j := range jobs {
-		lines = append(lines, fmt.Sprint(j))
-	}
-	return lines, err
-}
-
-func TestPlan(t *testing.T) {
-	const table = `# a comment
-test  alone    b TestGap
-test  computes b TestVMOne # another one
-all   computes b TestVM*
-quick waits    b Fuzz*
-more  crowds   b TestLong
-`
-	for which, want := range map[string][]string{
-		"more":  {"{b crowds [TestLong]}", "{a waits [TestNew]}", "{b waits [TestNew]}"},
-		"race":  {"{b alone [TestGap]}", "{b waits [FuzzParse TestNew]}"},
-		"quick": {"{b waits [FuzzParse]}"},
-		"test":  {"{b alone [TestGap]}", "{b computes [TestVMOne]}", "{b waits [FuzzParse]}"},
-		"all":   {"{b alone [TestGap]}", "{b computes [TestVMOne TestVMTwo]}", "{b waits [FuzzParse TestNew]}", "{b crowds [TestLong]}", "{a waits [TestNew]}"},
+	tests := []test{{"pure", "TestNew"}, {"mesh", "TestNew"}, {"lab", "TestMainJob"}, {"lab", "TestVMOne"}, {"lab", "TestStory"}}
+	// A sign for each test, without the race detector and with it. It runs never (-), if it is light (l), or always (A).
+	for which, want := range map[target]string{
+		targetQuick:  "l---- ----- ",
+		targetTest:   "l-A-- ----- ",
+		targetCheck:  "llAll ----- ",
+		targetMore:   "AAAlA ----- ",
+		targetAll:    "AAAAA ----A ",
+		targetRace:   "----- -lA-A ",
+		targetSearch: "----A ----- ",
 	} {
-		got, err := planned(table, which)
-		if diff := cmp.Diff(want, got); err != nil || diff != "" {
-			t.Errorf("target %s: %v\n%s", which, err, diff)
+		chosen := selection{target: which, rules: rules, source: module{concurrent: map[string]bool{"mesh": true}}}
+		var got strings.Builder
+		for _, raced := range []bool{false, true} {
+			for _, test := range tests {
+				got.WriteByte("-lA"[chosen.of(test, raced)])
+			}
+			got.WriteByte(' ')
+		}
+		if got.String() != want {
+			t.Errorf("%s: got %q, want %q", which, &got, want)
 		}
 	}
 }
 
-func TestMoreKeepsItsTiersApart(t *testing.T) {
-	got, err := planned("more crowds b TestLong\nraced crowds b TestGap\nall waits a *\nall waits b *", "more")
-	if diff := cmp.Diff([]string{"{b crowds [TestLong]}", "{b crowds [TestGap]}"}, got); err != nil || diff != "" {
-		t.Errorf("%v\n%s", err, diff)
-	}
-}
-
 func TestMistakesInTheTable(t *testing.T) {
-	for table, want := range map[string]string{
-		"all waits b TestGap TestGone":       "tiers.txt:1: b has no test TestGone",
-		"all waits gone *":                   "tiers.txt:1: gone has no test *",
-		"all waits b *\nall alone b TestGap": "tiers.txt:2: b has no test TestGap",
-		"all waits b Test[":                  "b has no test Test[",
-		"all waits b":                        "write a tier, a lane, a package and its tests",
-		"never waits b *":                    `"never" is no tier`,
-		"all sleeps b *":                     `"sleeps" is no lane`,
+	for text, want := range map[string]string{
+		"late b TestGap TestGone": "tiers.txt:1: b has no test TestGone",
+		"\nquick b gone":          "tiers.txt:2: gone has no test *",
+		"late b Test[":            "b has no test Test[",
+		"late b":                  "write a tag, a package and its tests",
+		"never b *":               `"never" is no tag`,
 	} {
-		if _, err := planned(table, "quick"); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %s", table, err, want)
+		rules, err := parseTable(text)
+		if err == nil {
+			err = rules.check([]test{{"b", "TestGap"}})
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
 		}
 	}
 }
@@ -120,22 +108,44 @@ import ("os"; "os/exec"; "testing")
 func TestChild(t *testing.T) { if exec.Command("/bin/sh", "../child.sh").Run() != nil { t.Error("the child says no") } }
 func TestDies(t *testing.T) { t.Log("last words"); os.Exit(3) }
 `})
-	const table = "all alone a TestDies"
-	wantRun(t, table, "more", true, "[  1/1] ok   a ", "1 passed, 0 failed, 0 skipped")
+	const table = "main a TestChild"
+	wantRun(t, table, "test", true, "[  1/1] ok   a ", "1 passed, 0 failed, 0 skipped")
 	wantRun(t, table, "all", false, "last words", "1 passed, 1 failed, 0 skipped")
 	write(t, "child.sh", "exit 1")
-	wantRun(t, table, "more", false, "      FAIL a TestChild\n    a_test.go:3: the child says no\n",
+	wantRun(t, table, "test", false, "      FAIL a TestChild\n    a_test.go:3: the child says no\n",
 		"--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
 }
 
-func TestList(t *testing.T) {
-	const tests = "package p\nfunc TestOne() {}\nfunc TestTwo() {}\nfunc TestLong() {}\n"
-	smallModule(t, map[string]string{"a/a_test.go": tests, "b/b_test.go": tests})
-	var out strings.Builder
-	ok, err := run(t.Context(), "quick alone a TestOne\nquick waits a TestTwo", []string{"list", "quick"}, &out)
-	if !ok || out.String() != "a TestOne TestTwo\n" {
-		t.Errorf("ok %t: %v\n%s", ok, err, out.String())
+func TestStages(t *testing.T) {
+	files := map[string]string{"a/a_test.go": `package a_test
+import ("os"; "testing"; "small/load")
+func ran(word string) { was, _ := os.ReadFile("../ran"); os.WriteFile("../ran", append(was, word+" "...), 0o644) }
+func TestTimed(t *testing.T) { load.Take(t, load.Exclusive); ran("timed") }
+func TestStory(t *testing.T) { t.Run("part", func(t *testing.T) { load.Take(t, load.Cluster); ran("story") }) }
+func TestBuild(t *testing.T) { load.Take(t, load.Build); ran("build") }
+func TestLong(t *testing.T) { load.SearchOnly(t, load.Computation); ran("long") }
+func TestLight(t *testing.T) { ran("light") }
+`, "go.mod": "module small\ngo 1.25\n"}
+	for _, name := range []string{"load/load.go", "load/machine.go", "load/search.go"} {
+		text, err := os.ReadFile("../" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = string(text)
 	}
+	smallModule(t, files)
+	const table = "search a TestLong"
+	wantRun(t, table, "all", true, " s  a (daemons) TestStory\n", "5 passed, 0 failed, 0 skipped")
+	wantRun(t, table, "search", true, "1 passed, 0 failed, 0 skipped")
+	wantRun(t, "", "check", false, "FAIL: a TestLong\nno target runs this test", "1 passed, 1 failed, 0 skipped")
+	if ran, err := os.ReadFile("ran"); string(ran) != "light build story timed long light " {
+		t.Errorf("the tests ran in the order %q: %v", ran, err)
+	}
+}
+
+func TestAPackageThatDoesNotCompileFails(t *testing.T) {
+	smallModule(t, map[string]string{"a/a_test.go": "package a\nimport \"testing\"\nfunc TestOne(t *testing.T) { missing() }\n"})
+	wantRun(t, "", "check", false, "undefined: missing", "0 passed, 1 failed, 0 skipped")
 }
 
 func TestSkipsAreNamedAndFailInCI(t *testing.T) {
@@ -152,6 +162,7 @@ func TestRelays(t *testing.T) { t.Log("--- SKIP: TestInside (0.00s)") }
 
 // The race is in a program that a test builds and starts, and whose end the test ignores.
 func TestRaceInADaemon(t *testing.T) {
+	load.Take(t, load.Build) // it compiles Go's library once more
 	if _, err := exec.LookPath("gcc"); err != nil {
 		t.Skip("the race detector needs gcc")
 	}

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"errors"
+	"slices"
+)
+
+// target is what one run selects.
+type target string
+
+const (
+	targetQuick  target = "quick"
+	targetTest   target = "test"
+	targetCheck  target = "check"
+	targetMore   target = "more"
+	targetAll    target = "all"
+	targetRace   target = "race"
+	targetSearch target = "search"
+)
+
+func parseTarget(word string) (target, error) {
+	known := []target{targetQuick, targetTest, targetCheck, targetMore, targetAll, targetRace, targetSearch}
+	if !slices.Contains(known, target(word)) {
+		return "", errors.New("name a target: quick, test, check, more, all, race or search")
+	}
+	return target(word), nil
+}
+
+// choice says whether a test runs. Only the test itself knows whether it is heavy.
+type choice int
+
+const (
+	never choice = iota
+	ifLight
+	always
+)
+
+func choose(evenIfHeavy, onlyIfLight bool) choice {
+	switch {
+	case evenIfHeavy:
+		return always
+	case onlyIfLight:
+		return ifLight
+	}
+	return never
+}
+
+// selection is the tests of a target.
+type selection struct {
+	target target
+	rules  table
+	source module
+}
+
+// of says whether a test runs, with or without the race detector.
+func (s selection) of(t test, raced bool) choice {
+	is := func(wanted tag) bool { return s.rules.has(t, wanted) }
+	if raced && s.target != targetRace {
+		return choose(s.target == targetAll && is(tagRaced), false)
+	}
+	switch s.target {
+	case targetQuick:
+		return choose(false, is(tagQuick))
+	case targetTest:
+		return choose(is(tagMain), is(tagQuick))
+	case targetCheck:
+		return choose(is(tagMain), true)
+	case targetMore:
+		return choose(!is(tagLate), true)
+	case targetAll:
+		return always
+	case targetSearch:
+		return choose(is(tagSearch), false)
+	case targetRace:
+		if raced {
+			return choose(is(tagRace) || is(tagRaced), s.source.concurrent[t.pkg])
+		}
+	}
+	return never
+}
+
+// lightJobs returns the jobs of the first stage.
+func (s selection) lightJobs() (jobs []job) {
+	for _, raced := range []bool{false, true} {
+		for _, t := range s.source.tests {
+			if s.of(t, raced) != never {
+				jobs = withTest(jobs, kind{pkg: t.pkg, raced: raced}, t.name)
+			}
+		}
+	}
+	return jobs
+}
+
+// heavyJobs returns the jobs for the tests that have skipped in a job of the first stage, and those tests that no target runs.
+func (s selection) heavyJobs(light outcome) (jobs []job, orphans []test) {
+	for _, name := range light.job.tests {
+		t := test{pkg: light.job.pkg, name: name}
+		heavy, hasSkipped := light.heavy[name]
+		switch {
+		case heavy.searchOnly && !s.rules.has(t, tagSearch):
+			orphans = append(orphans, t)
+		case heavy.searchOnly && s.target != targetSearch:
+		case hasSkipped && s.of(t, light.job.raced) == always:
+			k := light.job.kind
+			k.stage = stageOf(heavy.class)
+			jobs = withTest(jobs, k, name)
+		}
+	}
+	return jobs, orphans
+}

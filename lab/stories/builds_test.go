@@ -1,0 +1,78 @@
+package stories_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/internal/testing/release"
+)
+
+// The runner ends these tests before the first story, which then finds its programs built.
+
+func TestProgramBuilds(t *testing.T) {
+	t.Parallel()
+	load.Take(t, load.Build)
+	underTest(t)
+}
+
+func TestReleasesBuild(t *testing.T) {
+	t.Parallel()
+	load.Take(t, load.Build)
+	all, err := release.All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range all {
+		released(t, r)
+	}
+	packageOf(t, newestRelease(t))
+}
+
+func TestPackageForARMBuilds(t *testing.T) {
+	t.Parallel()
+	load.Take(t, load.Build)
+	packageForARM(t)
+}
+
+// packageForARM returns the path of the .deb for 32-bit ARM.
+func packageForARM(t *testing.T) string {
+	t.Helper()
+	dist := builtBy(t, "package-arm7", `make -C ../.. package ARCHES=arm7 DIST="$0" PACKAGE_VERSION=1.0.0`)
+	return filepath.Join(dist, "solovip_1.0.0_armhf.deb")
+}
+
+// packageOf builds the package of a release by that release's own Makefile.
+func packageOf(t *testing.T, p program) []byte {
+	t.Helper()
+	source, err := p.release.Source(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const script = `cp -r "$1/." "$0" && MAKEFLAGS= make -C "$0" package ARCHES=amd64 PACKAGE_VERSION=1.0.0 SOURCE_DATE_EPOCH=1`
+	dir := builtBy(t, "release-"+p.release.Number, script, source)
+	text, err := os.ReadFile(filepath.Join(dir, "dist", "solovip_1.0.0_amd64.deb"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+// builtBy returns a directory that a script has filled, once for all tests. The script gets it as $0.
+func builtBy(t *testing.T, name, script string, args ...string) string {
+	t.Helper()
+	dir, err := load.Built(name, func(dir string) error {
+		out, err := exec.CommandContext(t.Context(), "sh", append([]string{"-c", script, dir}, args...)...).CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("build %s: %w: %s", name, err, out)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
