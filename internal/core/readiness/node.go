@@ -115,6 +115,10 @@ func (n Node) Has(code Code) bool {
 // Worst returns the finding that decides the level; zero: there is none.
 func (n Node) Worst() Finding { return n.first(func(Row) bool { return true }) }
 
+// Outage returns the worst finding that shows that clients get nothing from the node as the holder; zero: nothing shows that.
+// An outage alone is no reason for a move: a restart may end it, or no other node may do better.
+func (n Node) Outage() Finding { return n.first(func(r Row) bool { return r.Outage }) }
+
 // Lowered reports whether a tracker lowers the node's priority.
 func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }
 

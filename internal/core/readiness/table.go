@@ -61,6 +61,7 @@ const (
 type Row struct {
 	Level    Level
 	OnHolder OnHolder
+	Outage   bool   // clients get nothing from a holder that has it
 	Lowers   bool   // it lowers the priority
 	Refuses  bool   // `solovip handover` does not move a claim to such a node
 	Text     string // {1} is the first subject, and so on
@@ -70,17 +71,17 @@ type Row struct {
 //
 //nolint:gochecknoglobals // a table
 var Table = map[Code]Row{
-	DeadLink: {Level: Broken, Refuses: true, Text: "{2} does not answer on {1}, but answers {3}"},
+	DeadLink: {Level: Broken, Outage: true, Refuses: true, Text: "{2} does not answer on {1}, but answers {3}"},
 	DeafLink: {
-		Level: Broken, Refuses: true,
+		Level: Broken, Outage: true, Refuses: true,
 		Text: "{2} has stopped answering on {1}, and the peer {3} became unreachable at the same time",
 	},
 
 	UnitMasked:    {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "its guarded unit {1} is masked"},
 	UnitNotLoaded: {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "systemd cannot load its guarded unit {1}"},
-	ServiceFails:  {Level: Broken, OnHolder: Stays, Text: "a guarded service is down"},
+	ServiceFails:  {Level: Broken, OnHolder: Stays, Outage: true, Text: "a guarded service is down"},
 
-	HealthFails:    {Level: Broken, Refuses: true, Text: "{2} of guard {1} fails ({3})"},
+	HealthFails:    {Level: Broken, Outage: true, Refuses: true, Text: "{2} of guard {1} fails ({3})"},
 	HealthRecovers: {Level: Broken, OnHolder: Stays, Text: "{2} of guard {1} has only just begun to answer again"},
 	HealthPending:  {Level: Broken, OnHolder: Harmless, Text: "{2} of guard {1} has not answered yet"},
 	HealthDoubted:  {Level: Doubtful, OnHolder: Stays, Text: "{2} of guard {1} has just failed ({3})"},
@@ -99,7 +100,7 @@ var Table = map[Code]Row{
 
 	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its check of the {1} has stopped running"},
 	VoterLate:      {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
-	CheckFails:     {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
+	CheckFails:     {Level: Weak, OnHolder: Stays, Outage: true, Lowers: true, Text: "{1} {2}"},
 	TrackerLowers:  {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 	BonusMissing:   {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 }
