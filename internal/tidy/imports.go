@@ -148,7 +148,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// Tools for tests and the lab.
 	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness " + // settings, releases, stores
-		"control health internal/authority internal/await status"}, // clusters of real daemons
+		"control health internal/authority internal/await internal/tidy status"}, // clusters of real daemons
 	{"internal/deadfs", "internal/testing/"},
 
 	// The parts of the daemons. None knows the loop.

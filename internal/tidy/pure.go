@@ -19,6 +19,9 @@ var pure = []string{ //nolint:gochecknoglobals // a table
 	"internal/shellword", "internal/succession", "lab/scenario", "lab/verify", "lvs", "mesh/fresh", "node", "permission", "status", "vrrp", "witness",
 }
 
+// Pure returns the folders of the pure packages.
+func Pure() []string { return slices.Clone(pure) }
+
 // pureStaysPure finds goroutines and channels in pure packages, except in their tests.
 func pureStaysPure(t *Tree) (found []Finding) {
 	for _, s := range t.Go {

@@ -5,12 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/solovip/solovip/internal/tidy"
 )
 
 // goPackage is what `go list` says of a package.
@@ -21,9 +22,6 @@ type goPackage struct {
 	GoFiles    []string
 	Deps       []string
 }
-
-// plan has the names of tests, by the folder of their package.
-type plan map[string][]string
 
 func goTool(ctx context.Context, args ...string) ([]byte, error) {
 	var said bytes.Buffer
@@ -60,29 +58,13 @@ func listPackages(ctx context.Context, args ...string) ([]goPackage, error) {
 	return all, nil
 }
 
-// quickPlan returns the tests of `make quick` in some folders; none: in all.
-func quickPlan(ctx context.Context, folders []string) (plan, error) {
-	out, err := goTool(ctx, "run", "./internal/testing/tiers", "list", "quick")
-	if err != nil {
-		return nil, err
+// usualFolders returns where tests are looked for: in the packages themselves, the pure ones, and those that drive these without a host.
+func usualFolders(packages []goPackage) []string {
+	folders := append(tidy.Pure(), "config/...", "internal/executor/...", "lab/sim", "lvs/settings", "node/settings", "status/...")
+	for _, p := range packages {
+		folders = append(folders, p.Dir)
 	}
-	all := plan{}
-	for line := range strings.Lines(string(out)) {
-		folder, names, _ := strings.Cut(line, " ")
-		all[folder] = strings.Fields(names)
-	}
-	if len(folders) == 0 {
-		return all, nil
-	}
-	chosen := plan{}
-	for _, folder := range folders {
-		folder = filepath.Clean(folder)
-		if all[folder] == nil {
-			return nil, fmt.Errorf("-tests: %s has no quick tests: see internal/testing/tiers/tiers.txt", folder)
-		}
-		chosen[folder] = all[folder]
-	}
-	return chosen, nil
+	return folders
 }
 
 // links reports whether p is a test binary that contains one of the packages.
@@ -96,11 +78,14 @@ func (p goPackage) links(packages []goPackage) bool {
 	})
 }
 
-// buildTests builds those of the planned tests that contain one of the packages. The binaries lie beside the overlay.
-func buildTests(ctx context.Context, planned plan, packages []goPackage, overlay string) ([]*test, error) {
+// buildTests builds those tests of the folders that contain one of the packages. The binaries lie beside the overlay.
+func buildTests(ctx context.Context, folders []string, packages []goPackage, overlay string) ([]*test, error) {
+	if len(folders) == 0 {
+		folders = usualFolders(packages)
+	}
 	args := []string{"-test"}
-	for _, folder := range slices.Sorted(maps.Keys(planned)) {
-		args = append(args, "./"+folder)
+	for _, folder := range folders {
+		args = append(args, "./"+filepath.Clean(folder))
 	}
 	listed, err := listPackages(ctx, args...)
 	if err != nil {
@@ -115,7 +100,13 @@ func buildTests(ctx context.Context, planned plan, packages []goPackage, overlay
 		if _, err := goTool(ctx, "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./"+p.Dir); err != nil {
 			return nil, err
 		}
-		for _, name := range planned[p.Dir] {
+		list := exec.CommandContext(ctx, binary, "-test.list=^(Test|Fuzz|Example)")
+		list.Dir = p.Dir
+		names, err := list.Output()
+		if err != nil {
+			return nil, fmt.Errorf("list the tests of %s: %w", p.Dir, err)
+		}
+		for name := range strings.FieldsSeq(string(names)) {
 			tests = append(tests, &test{folder: p.Dir, name: name, binary: binary})
 		}
 	}

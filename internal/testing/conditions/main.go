@@ -22,6 +22,7 @@ import (
 // options say which conditions are taken out.
 type options struct {
 	packages []string
+	folders  []string // of the tests; none: the usual ones
 	match    *regexp.Regexp
 	sample   int // 0: all
 	seed     uint64
@@ -47,8 +48,8 @@ func command() error {
 	flag.IntVar(&o.sample, "sample", 20, "how many conditions to draw; 0: all")
 	flag.Uint64Var(&o.seed, "seed", 1, "the same seed draws the same conditions from the same source")
 	flag.TextVar(o.match, "match", regexp.MustCompile(""), "draw only conditions whose 'FILE:LINE: TEXT' matches this `regexp`")
-	flag.BoolVar(&o.verbose, "v", false, "also list the conditions that a test notices")
-	folders := flag.String("tests", "", "run only the quick tests of these `folders`, separated by commas")
+	flag.BoolVar(&o.verbose, "v", false, "also list the conditions that an assertion notices")
+	folders := flag.String("tests", "", "run only the light tests of these `folders`, separated by commas")
 	flag.Parse()
 	o.packages = flag.Args()
 	if len(o.packages) == 0 || o.sample < 0 {
@@ -56,15 +57,12 @@ func command() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	planned, err := quickPlan(ctx, strings.FieldsFunc(*folders, func(r rune) bool { return r == ',' }))
-	if err != nil {
-		return err
-	}
-	return run(ctx, o, planned, os.Stdout)
+	o.folders = strings.FieldsFunc(*folders, func(r rune) bool { return r == ',' })
+	return run(ctx, o, os.Stdout)
 }
 
-// run takes the conditions out, and prints what the planned tests miss.
-func run(ctx context.Context, o options, planned plan, out io.Writer) error {
+// run takes the conditions out, and prints what the tests miss.
+func run(ctx context.Context, o options, out io.Writer) error {
 	packages, err := listPackages(ctx, o.packages...)
 	if err != nil {
 		return err
@@ -94,7 +92,7 @@ func run(ctx context.Context, o options, planned plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	tests, err := buildTests(ctx, planned, packages, overlay)
+	tests, err := buildTests(ctx, o.folders, packages, overlay)
 	if err != nil {
 		return err
 	}
@@ -102,20 +100,21 @@ func run(ctx context.Context, o options, planned plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	return report(out, all, outcomes, o.verbose)
+}
 
-	noticed := 0
-	for i, result := range outcomes {
-		if result.noticedBy == nil {
-			fmt.Fprintf(out, "%v  [NOT NOTICED; tests that reach it: %d]\n", all[drawn[i]], result.ran)
-			continue
-		}
-		noticed++
-		if o.verbose {
-			fmt.Fprintf(out, "%v  [noticed by %v]\n", all[drawn[i]], result.noticedBy)
+// report lists the conditions that no assertion notices, or all of them, and counts them by their endings.
+func report(out io.Writer, all []condition, outcomes []outcome, verbose bool) error {
+	count := map[ending]int{}
+	for _, result := range outcomes {
+		count[result.ending]++
+		if verbose || result.ending != failed {
+			fmt.Fprintf(out, "%v  [%v]\n", all[result.number], result)
 		}
 	}
-	fmt.Fprintf(out, "the tests notice %d of %d\n", noticed, len(drawn))
-	if noticed < len(drawn) {
+	fmt.Fprintf(out, "the tests notice %d of %d: %d by an assertion, %d by a panic, %d by a timeout\n",
+		len(outcomes)-count[passed], len(outcomes), count[failed], count[panicked], count[timedOut])
+	if count[passed] > 0 {
 		return errUnnoticed
 	}
 	return nil

@@ -17,6 +17,7 @@ type test struct {
 
 	took      time.Duration // with all conditions in place
 	dependsOn map[int]bool  // the conditions that have had an effect then
+	limit     time.Duration // a run that takes longer hangs
 }
 
 // A test hangs if it takes hangFactor times as long as with all conditions, and hangMargin more. A busy machine must not look like that.
@@ -30,7 +31,7 @@ func (t *test) String() string { return t.folder + "." + t.name }
 func (t *test) command(ctx context.Context, variable, value string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, t.binary, "-test.run=^"+t.name+"$", "-test.failfast")
 	cmd.Dir = t.folder
-	cmd.Env = append(os.Environ(), variable+"="+value)
+	cmd.Env = append(os.Environ(), variable+"="+value, "SOLOVIP_TESTS=") // the heavy tests skip
 	return cmd
 }
 
@@ -45,6 +46,7 @@ func (t *test) survey(ctx context.Context) error {
 		return fmt.Errorf("%v fails with all conditions in place, so mend it first: %w\n%s", t, err, out)
 	}
 	t.took = time.Since(began)
+	t.limit = hangFactor*t.took + hangMargin
 	numbers, err := os.ReadFile(record)
 	if err != nil {
 		return err
@@ -60,37 +62,76 @@ func (t *test) survey(ctx context.Context) error {
 	return nil
 }
 
-// runWithout runs the test without a condition, and reports whether it has failed or hung.
-func (t *test) runWithout(ctx context.Context, number int) (failed bool, err error) {
-	limited, cancel := context.WithTimeout(ctx, hangFactor*t.took+hangMargin)
+// ending is how a run of a test has ended.
+type ending uint8
+
+const (
+	passed   ending = iota
+	failed          // by an assertion
+	panicked        // or crashed in another way
+	timedOut
+)
+
+// exitFailed is the exit code of a test binary after a failed assertion. After a panic it is 2.
+const exitFailed = 1
+
+// runWithout runs the test without a condition.
+func (t *test) runWithout(ctx context.Context, number int) (ending, error) {
+	limited, cancel := context.WithTimeout(ctx, t.limit)
 	defer cancel()
-	err = t.command(limited, outVariable, strconv.Itoa(number)).Run()
-	if _, exited := errors.AsType[*exec.ExitError](err); exited {
-		return true, ctx.Err()
+	err := t.command(limited, outVariable, strconv.Itoa(number)).Run()
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	switch {
+	case !exited:
+		return passed, err
+	case exit.ExitCode() == exitFailed:
+		return failed, ctx.Err()
+	case limited.Err() != nil:
+		return timedOut, ctx.Err()
 	}
-	return false, err
+	return panicked, nil
 }
 
 // outcome is what the tests make of one missing condition.
 type outcome struct {
-	noticedBy *test // nil: none
+	number    int // of the condition
+	ending    ending
+	noticedBy *test // nil: all have passed
 	ran       int   // how many tests have run
 }
 
-// takeOut runs the tests that depend on a condition without it, up to the first one that fails.
+func (o outcome) String() string {
+	switch o.ending {
+	case failed:
+		return fmt.Sprintf("noticed by %v", o.noticedBy)
+	case panicked:
+		return fmt.Sprintf("PANIC in %v", o.noticedBy)
+	case timedOut:
+		return fmt.Sprintf("TIMEOUT in %v", o.noticedBy)
+	default:
+		return fmt.Sprintf("NOT NOTICED; tests that reach it: %d", o.ran)
+	}
+}
+
+// takeOut runs the tests that depend on a condition without it, until an assertion fails. A timeout ends that too, because each
+// further one would take as long.
 func takeOut(ctx context.Context, tests []*test, number int) (outcome, error) {
-	var o outcome
+	o := outcome{number: number}
 	for _, t := range tests {
 		if !t.dependsOn[number] {
 			continue
 		}
 		o.ran++
-		failed, err := t.runWithout(ctx, number)
+		end, err := t.runWithout(ctx, number)
 		if err != nil {
 			return o, fmt.Errorf("run %v: %w", t, err)
 		}
-		if failed {
-			o.noticedBy = t
+		if end == passed {
+			continue
+		}
+		o.ending = end
+		o.noticedBy = t
+		if end != panicked {
 			break
 		}
 	}
