@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/compute"
 )
 
 const goldenFile = "testdata/decide.golden"
@@ -150,6 +151,7 @@ type table struct {
 // TestDecideTable runs Decide over its whole input space, checks the rules in every row, and compares the result with
 // testdata/decide.golden.
 func TestDecideTable(t *testing.T) {
+	compute.Take(t)
 	tb := &table{t: t, columns: space(), whys: map[string]string{}}
 	tb.in = Input{Now: tableNow, Token: ours.Token, Priority: ours.Priority, Address: ours.Address}
 	lines := tb.rowsFrom(0)

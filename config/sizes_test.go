@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/solovip/solovip/internal/testing/compute"
 )
 
 // withFiles returns options that read these files.
@@ -51,6 +53,7 @@ func largeTable(check string) []string {
 }
 
 func TestLargeTableLoads(t *testing.T) {
+	compute.Take(t)
 	spread := map[string]string{"x.conf": "include d/*.conf\n", "check.inc": ordinaryCheck}
 	for i, text := range largeTable("include ../check.inc\n") {
 		spread[fmt.Sprintf("d/%d.conf", i)] = text
@@ -93,6 +96,7 @@ func expectRefusal(t *testing.T, files map[string]string, want string) {
 }
 
 func TestLargeInputIsRefused(t *testing.T) {
+	compute.Take(t)
 	const often = "~SEQ(i,1,2000000000) "
 	files := map[string]string{"empty": "", "comment": "#" + strings.Repeat("a", 1<<20)}
 	for i := range 200 {

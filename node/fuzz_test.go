@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,13 +10,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
-)
-
-var (
-	chaosSeeds = flag.Int("seeds", 400, "how many random stories to play")
-	firstSeed  = flag.Uint64("seed", 1, "the first seed")
 )
 
 // FuzzNode turns bytes into events for a node: adverts, reports, requests and answers of peers, a witness that is
@@ -36,9 +31,10 @@ func FuzzNode(f *testing.F) {
 
 // TestChaos does the same with bytes from seeds.
 func TestChaos(t *testing.T) {
+	compute.Take(t)
 	held := 0
-	for i := range *chaosSeeds {
-		seed := *firstSeed + uint64(i)
+	seeds := compute.Seeds(t, 400)
+	for _, seed := range seeds {
 		wrong, took := playChaos(randomBytes(seed, 1500))
 		if wrong != "" {
 			t.Fatalf("seed %d: %s\nreplay: go test ./node -run TestChaos -seeds 1 -seed %d", seed, wrong, seed)
@@ -47,8 +43,8 @@ func TestChaos(t *testing.T) {
 			held++
 		}
 	}
-	t.Logf("a claim was held in %d of %d", held, *chaosSeeds)
-	if *chaosSeeds >= 100 && held < *chaosSeeds/4 { // about a third hold, more or less by the seeds
+	t.Logf("a claim was held in %d of %d", held, len(seeds))
+	if len(seeds) >= 80 && held < len(seeds)/4 { // about a third hold, more or less by the seeds
 		t.Error("hardly anything was ever held: this proves nothing")
 	}
 }

@@ -9,11 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // TestModelOfThePartingVote has spin search the model of rule S35. It has no error, and one as soon as any condition is dropped.
 func TestModelOfThePartingVote(t *testing.T) {
+	compute.Take(t)
 	needs.Programs(t, "spin", "gcc")
 	model, err := os.ReadFile("../docs/internals/parting-vote.pml")
 	if err != nil {

@@ -2,7 +2,6 @@ package permission
 
 import (
 	"container/heap"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -10,12 +9,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/witness"
-)
-
-var (
-	seeds = flag.Int("seeds", 1000, "how many random stories to play")
-	first = flag.Uint64("seed", 1, "the first seed")
 )
 
 var tableNow = time.Unix(1000, 0).UTC()
@@ -255,9 +250,10 @@ func TestBallot(t *testing.T) {
 // lost, repeated and reordered, links are cut, nodes hang and restart, and clocks run up to 1 % apart. Each run
 // of a node has its own timing, as while a setting is changed node by node. Two nodes must never serve at once.
 func TestPromisesExclude(t *testing.T) {
+	compute.Take(t)
 	held := map[bool]time.Duration{}
-	for i := range *seeds {
-		seed := *first + uint64(i)
+	seeds := compute.Seeds(t, 1000)
+	for _, seed := range seeds {
 		s := newStory(seed, 2+int(seed%4), seed/4%2 == 0, 0)
 		s.run(30 * time.Second)
 		held[s.majority] += s.held
@@ -266,8 +262,10 @@ func TestPromisesExclude(t *testing.T) {
 				seed, len(s.nodes), s.majority, s.problem, seed, strings.Join(s.trace[max(0, len(s.trace)-60):], "\n"))
 		}
 	}
-	t.Logf("%d stories; held for %v with all others, %v with a majority", *seeds, held[false].Round(time.Second), held[true].Round(time.Second))
-	if length := time.Duration(*seeds) * 30 * time.Second; *seeds >= 100 && (held[false] < length/50 || held[true] < length/50) {
+	t.Logf("%d stories; held for %v with all others, %v with a majority",
+		len(seeds), held[false].Round(time.Second), held[true].Round(time.Second))
+	length := time.Duration(len(seeds)) * 30 * time.Second
+	if len(seeds) >= 100 && min(held[false], held[true]) < length/50 {
 		t.Error("hardly anybody ever served: the stories prove nothing")
 	}
 }

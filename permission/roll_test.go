@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 )
 
 // cluster returns a list of members with these names. Names that begin with w are witnesses.
@@ -129,9 +130,10 @@ func TestFirstListsDiffer(t *testing.T) {
 // while members restart and operators want different things at once. No epoch may ever have two lists, and the
 // changes must get done.
 func TestAccord(t *testing.T) {
+	compute.Take(t)
 	epochs := 0
-	for i := range *seeds {
-		seed := *first + uint64(i)
+	seeds := compute.Seeds(t, 1000)
+	for _, seed := range seeds {
 		w := &accordWorld{t: t, rand: rand.New(rand.NewPCG(seed, 3)), now: tableNow, lists: map[uint64]string{}}
 		for _, name := range []string{"n1", "n2", "n3", "n4", "w1"} {
 			w.members = append(w.members, &accordMember{name: name, file: cluster(arbiter.ModeQuorum, "n1", "n2", "w1")})
@@ -141,8 +143,8 @@ func TestAccord(t *testing.T) {
 		}
 		epochs += len(w.lists)
 	}
-	t.Logf("%d lists agreed on in %d stories", epochs, *seeds)
-	if *seeds >= 100 && epochs < *seeds {
+	t.Logf("%d lists agreed on in %d stories", epochs, len(seeds))
+	if len(seeds) >= 100 && epochs < len(seeds) {
 		t.Error("hardly anything was ever agreed on: the stories prove nothing")
 	}
 }

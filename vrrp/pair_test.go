@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/compute"
 )
 
 // A pair is two machines on a link, in virtual time. Each Want is answered with Grant at once.
@@ -257,6 +259,7 @@ var troubles = map[string]func(at time.Duration) []pairStep{
 // one trouble at a time. The judge checks its rules. At the end, when the trouble is over, exactly one node
 // must be MASTER: the better one if it may preempt.
 func TestPairExhaustive(t *testing.T) {
+	compute.Take(t)
 	const sec, ms = time.Second, time.Millisecond
 	priorities := []uint8{50, 100, 254, 255}
 	preempts := []string{"yes", "no", "delayed"}

@@ -3,7 +3,6 @@ package witness_test
 import (
 	"container/heap"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,12 +11,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/witness"
-)
-
-var (
-	seeds = flag.Int("seeds", 800, "how many random stories to play")
-	first = flag.Uint64("seed", 1, "the first seed")
 )
 
 // kind is what may happen to the store, besides being unreachable.
@@ -34,9 +29,11 @@ const (
 // arrive when nobody waits for them; watches lag; hosts hang and restart; clocks run up to 1 % apart; the store
 // is edited and replaced. Two hosts must never serve one claim at once, and tokens must grow.
 func TestLeasesExclude(t *testing.T) {
+	compute.Take(t)
 	held, length := time.Duration(0), 30*time.Second
-	for i := range *seeds {
-		w := newWorld(*first+uint64(i), witness.Fast())
+	seeds := compute.Seeds(t, 800)
+	for _, seed := range seeds {
+		w := newWorld(seed, witness.Fast())
 		w.run(length)
 		held += w.held
 		if w.problem != "" {
@@ -44,9 +41,9 @@ func TestLeasesExclude(t *testing.T) {
 				w.seed, w.kind, w.problem, w.seed, strings.Join(w.trace[max(0, len(w.trace)-80):], "\n"))
 		}
 	}
-	share := held.Seconds() / (length.Seconds() * float64(*seeds) * float64(len(claims)))
-	t.Logf("%d stories of %v; claims were held for %.0f %% of the time", *seeds, length, 100*share)
-	if *seeds >= 100 && share < 0.2 {
+	share := held.Seconds() / (length.Seconds() * float64(len(seeds)) * float64(len(claims)))
+	t.Logf("%d stories of %v; claims were held for %.0f %% of the time", len(seeds), length, 100*share)
+	if len(seeds) >= 100 && share < 0.2 {
 		t.Error("hardly anybody ever held a claim: the stories prove nothing")
 	}
 }

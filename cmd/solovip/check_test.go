@@ -12,19 +12,19 @@ import (
 	"testing/fstest"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/testing/compute"
 )
 
 // TestWhatLoadsStarts: if a configuration of supported keywords has no errors, the daemon's settings, its node and
 // its balancer accept it, however strange its values are. What cannot run is either reported at its line, or made
 // to run as in keepalived.
 func TestWhatLoadsStarts(t *testing.T) {
-	files := 3000
-	if testing.Short() {
-		files = 300
-	}
+	compute.Take(t)
+	seeds := compute.Seeds(t, 3000)
+	files := len(seeds)
 	g := newWriter(t)
 	passed := 0
-	for seed := range uint64(files) {
+	for _, seed := range seeds {
 		text := g.file(seed)
 		site, report := config.LoadSite("x.conf", config.Options{
 			FS: fstest.MapFS{"x.conf": {Data: []byte(text)}}, Dir: "/", Hostname: "here",
@@ -41,7 +41,7 @@ func TestWhatLoadsStarts(t *testing.T) {
 			t.Errorf("seed %d: it loads, and does not start: %v\n%s", seed, f, text)
 		}
 		if t.Failed() {
-			return
+			t.Fatalf("replay: go test ./cmd/solovip -run %s -seeds 1 -seed %d", t.Name(), seed)
 		}
 	}
 	if passed < files/10 {

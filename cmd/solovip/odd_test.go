@@ -29,7 +29,7 @@ var oddities = []string{
 // TestOddFilesAreRead: a file of a wrong structure causes no panic. If a node may start with what is left of it, then it can.
 func TestOddFilesAreRead(t *testing.T) {
 	s := newScribe(t, "/d")
-	from, to := seeds(t, 300)
+	from, to := seeds(t, 300, 300)
 	started := 0
 	for seed := from; seed <= to; seed++ {
 		text, other := s.write(seed), s.write(seed+1<<32)

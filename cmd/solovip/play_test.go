@@ -11,6 +11,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
@@ -19,9 +20,12 @@ import (
 // takes each claim or says why it does not, and releases all of them at the end. The test uses virtual time, so
 // hundreds of files take seconds.
 func TestCheckedFilesArePlayed(t *testing.T) {
+	if os.Getenv("SOLOVIP_SEEDS") == "" {
+		compute.Take(t)
+	}
 	dir := t.TempDir()
 	s, file := newScribe(t, dir), filepath.Join(dir, "x.conf")
-	from, to := seeds(t, 300)
+	from, to := seeds(t, 60, 300)
 	played := 0
 	for seed := from; seed <= to; seed++ {
 		text := s.write(seed)
@@ -36,7 +40,8 @@ func TestCheckedFilesArePlayed(t *testing.T) {
 			t.Fatalf("seed %d: %s\nreplay: SOLOVIP_SEEDS=%[1]d-%[1]d go test ./cmd/solovip -run %[3]s\n%[4]s", seed, wrong, t.Name(), text)
 		}
 	}
-	if t.Logf("%d of %d", played, to-from+1); to-from > 100 && played < int(to-from)/5 {
+	t.Logf("%d of %d", played, to-from+1)
+	if to-from > 50 && played < int(to-from)/5 {
 		t.Error("config check finds an error in nearly all: this proves little")
 	}
 }

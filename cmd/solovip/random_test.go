@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // keyword is a row in the parser's table.
@@ -254,9 +256,9 @@ type scribe struct {
 }
 
 // seeds returns the first and the last seed to try. SOLOVIP_SEEDS is their number, or a range like 40-60.
-func seeds(t *testing.T, usual uint64) (from, to uint64) {
+func seeds(t *testing.T, checked, searched int) (from, to uint64) {
 	t.Helper()
-	from, to = 1, usual
+	from = 1
 	if given := os.Getenv("SOLOVIP_SEEDS"); given != "" {
 		first, last, both := strings.Cut(given, "-")
 		var err error
@@ -267,8 +269,10 @@ func seeds(t *testing.T, usual uint64) (from, to uint64) {
 		if err != nil {
 			t.Fatal("SOLOVIP_SEEDS:", err)
 		}
+		return from, to
 	}
-	return from, to
+	from, count := load.Seeds(t, checked, searched)
+	return from, from + uint64(count) - 1
 }
 
 // newScribe reads the parser's table. It fails if a supported keyword has no values yet.

@@ -53,7 +53,7 @@ func TestCheckTellsWhetherItStarts(t *testing.T) {
 		}
 	}
 	s := newScribe(t, dir)
-	from, to := seeds(t, 40)
+	from, to := seeds(t, 40, 40)
 	for seed := from; seed <= to; seed++ {
 		file := filepath.Join(dir, fmt.Sprintf("seed-%d.conf", seed))
 		if err := os.WriteFile(file, []byte(s.write(seed)), 0o600); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/explore"
 	"github.com/solovip/solovip/lab/sim"
 )
@@ -29,6 +30,7 @@ func TestMain(m *testing.M) {
 
 // TestExplore plays all stories of two nodes and a witness.
 func TestExplore(t *testing.T) {
+	compute.Take(t)
 	for _, m := range []string{"lease", "quorum", "bucket"} {
 		if *mode != "" && *mode != m {
 			continue

@@ -7,14 +7,14 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 )
 
 // TestSimBucket plays the random stories on pairs with a bucket.
 func TestSimBucket(t *testing.T) {
-	defer func(was bool, many int) { *pairs, *seeds = was, many }(*pairs, *seeds)
-	*pairs, *seeds = true, *seeds*2/5
-	TestSimStories(t)
+	compute.Take(t)
+	bucketPairs.check(t, compute.Seeds(t, 200))
 }
 
 // pair returns two nodes with a bucket that is 50 ms away. The first one holds the claim.

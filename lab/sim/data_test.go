@@ -5,15 +5,24 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 )
 
 // TestSimDatabase plays random faults on clusters that guard a database. Beside the usual rules, no client reaches a host that is not
 // promoted, the primary that was there first is left alone, and no stale copy serves.
 func TestSimDatabase(t *testing.T) {
+	compute.Take(t)
+	playDatabases(t, compute.Seeds(t, 100))
+}
+
+func playDatabases(t *testing.T, seeds []uint64) {
+	t.Helper()
 	failed, changes := int64(0), 0
-	for i := uint64(0); i < uint64(*seeds)/5 && failed < *maxFailures; i++ {
-		seed := *first + i
+	for _, seed := range seeds {
+		if failed >= *maxFailures {
+			return
+		}
 		shape := sim.ShapeOf(seed)
 		if shape.Database, shape.Spare = true, 0; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
 			continue
@@ -28,10 +37,11 @@ func TestSimDatabase(t *testing.T) {
 		if changes += w.Served(); !w.Check.Fine() {
 			failed++
 			w = played(true)
-			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
+			t.Error(failure("TestSimDatabase", seed, w))
 		}
 	}
-	if t.Logf("the server has changed %d times", changes); changes < *seeds/5 {
+	t.Logf("the server has changed %d times", changes)
+	if len(seeds) > 1 && changes < len(seeds) {
 		t.Error("that is too seldom to show anything")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/status"
 )
@@ -26,13 +27,15 @@ var lastingTroubles = []func(w *sim.World, backup *sim.Host){
 // and that is who then holds it. A node that alone is cut off from the witness or bucket cannot know that others reach it.
 // It may say: nobody.
 func TestSimForecasts(t *testing.T) {
+	compute.Take(t)
 	outcomes := map[string]int{}
-	for i := range uint64(*seeds) / 5 {
-		outcomes[playForecast(t, *first+i)]++
+	seeds := compute.Seeds(t, 100)
+	for _, seed := range seeds {
+		outcomes[playForecast(t, seed)]++
 	}
-	t.Logf("seeds from %d: %v", *first, outcomes)
+	t.Logf("seeds from %d: %v", seeds[0], outcomes)
 	for _, outcome := range []string{"kept", "taken", "nobody"} {
-		if outcomes[outcome] == 0 && *seeds >= 500 {
+		if outcomes[outcome] == 0 && len(seeds) >= 20 {
 			t.Errorf("no story ended with: %s", outcome)
 		}
 	}
@@ -80,7 +83,8 @@ func playForecast(t *testing.T, seed uint64) string {
 	after := strings.Join(w.Holders(0), " ")
 	for node, forecast := range said {
 		if forecast.Holder != after {
-			t.Errorf("seed %d (%v): %s said that if %s is lost: %s. Now %q holds.\n%s", seed, shape, node, lost, forecast.Follows, after, w.Timeline(*lines/6))
+			t.Errorf("seed %d (%v): %s said that if %s is lost: %s. Now %q holds.\n%s\n%s",
+				seed, shape, node, lost, forecast.Follows, after, replay(t.Name(), seed), w.Timeline(*lines/6))
 		}
 	}
 	switch after {

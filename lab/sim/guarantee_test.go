@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/mesh/fresh"
 )
@@ -44,36 +45,57 @@ func lastingFaults() []lasting {
 // TestSimGuaranteeOfService plays each pair of lasting faults that leaves a healthy node with the third voter. Clients have to be
 // served from the time that docs/reference/limits.md states, while the faults go on.
 func TestSimGuaranteeOfService(t *testing.T) {
+	compute.Take(t)
 	lease, quorum, pair := sim.Plain(arbiter.ModeLease, 2), sim.Plain(arbiter.ModeQuorum, 2), sim.Plain(arbiter.ModeQuorum, 2)
 	pair.Voter, pair.Bucket = false, true
-	all, seed := lastingFaults(), *first
+	all := lastingFaults()
+	seed := compute.Seeds(t, 1)[0]
+	t.Log(replay(t.Name(), seed))
 	for _, shape := range []sim.Shape{lease, quorum, pair} {
 		var longest time.Duration
-		shape.ClearAfter = 30 * time.Second
 		for _, a := range all {
 			for _, b := range all {
 				if barred := slices.Concat(a.bars, b.bars); slices.Contains(barred, "n1") && slices.Contains(barred, "n2") {
 					continue
 				}
 				seed++
-				s := stage{sim.NewWorld(seed, shape), t}
-				s.Trace = true
-				s.Hosts[0].Start()
-				s.Hosts[1].Start()
-				s.Run(12*time.Second + time.Duration(s.Rand.Int64N(int64(time.Second))))
-				s.await(0, "n1")
-				a.cause(s)
-				s.Run(time.Duration(s.Rand.Int64N(int64(4 * time.Second))))
-				b.cause(s)
-				limit := guaranteed(shape, a.name+b.name)
-				down := s.lastUnserved(limit + 5*time.Second)
-				if longest = max(longest, down); down > limit || !s.Check.Fine() {
-					t.Errorf("seed %d, %v: %s, then %s: no service %v later; problems %v\n%s", seed, shape, a.name, b.name, down, s.Check.Problems, s.Timeline(*lines))
-				}
+				longest = max(longest, playLasting(t, seed, shape, a, b))
 			}
 		}
 		t.Logf("%v: served after %v at most", shape, longest)
 	}
+}
+
+// The holder receives nothing and still sends to its peer, although neither fault alone makes it deaf.
+func TestSimTwoCutsMakeTheHolderDeaf(t *testing.T) {
+	named := map[string]lasting{}
+	for _, fault := range lastingFaults() {
+		named[fault.name] = fault
+	}
+	down := playLasting(t, 920149, sim.Plain(arbiter.ModeLease, 2), named["n1 misses its peer"], named["n1 misses the witness"])
+	t.Logf("served after %v", down)
+}
+
+// playLasting causes two faults on a pair, and checks the guarantee. It returns how long after the second one the service was back.
+func playLasting(t *testing.T, seed uint64, shape sim.Shape, a, b lasting) time.Duration {
+	t.Helper()
+	shape.ClearAfter = 30 * time.Second
+	s := stage{sim.NewWorld(seed, shape), t}
+	s.Trace = true
+	s.Hosts[0].Start()
+	s.Hosts[1].Start()
+	s.Run(12*time.Second + time.Duration(s.Rand.Int64N(int64(time.Second))))
+	s.await(0, "n1")
+	a.cause(s)
+	s.Run(time.Duration(s.Rand.Int64N(int64(4 * time.Second))))
+	b.cause(s)
+	limit := guaranteed(shape, a.name+b.name)
+	down := s.lastUnserved(limit + 5*time.Second)
+	if down > limit || !s.Check.Fine() {
+		t.Errorf("seed %d, %v: %s, then %s: no service %v later; problems %v\n%s",
+			seed, shape, a.name, b.name, down, s.Check.Problems, s.Timeline(*lines))
+	}
+	return down
 }
 
 // The last write of a deaf holder may reach the bucket just before the backup's first one. docs/reference/limits.md adds up these terms.
@@ -86,10 +108,11 @@ const (
 
 // guaranteed is the time that docs/reference/limits.md states.
 func guaranteed(shape sim.Shape, faults string) time.Duration {
+	deafByTwoCuts := strings.Contains(faults, "n1 misses its peer") && strings.Contains(faults, "n1 misses the witness")
 	switch {
 	case shape.Bucket && strings.Contains(faults, "n1 is deaf"):
 		return afterALateWrite
-	case strings.Contains(faults, "deaf"): // its renewals arrive until it lets go, and only then does the wait begin
+	case strings.Contains(faults, "deaf") || deafByTwoCuts: // its renewals arrive until it lets go, and only then does the wait begin
 		return 8 * time.Second
 	case shape.Bucket:
 		return 6 * time.Second

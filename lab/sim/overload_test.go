@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 )
 
 // crowded returns a pair with many groups. Its hosts are off.
@@ -79,15 +80,17 @@ func TestSimOverloadLosesNothing(t *testing.T) {
 
 // TestSimManyGroups plays random faults on pairs with many groups, whose steps take time.
 func TestSimManyGroups(t *testing.T) {
+	compute.Take(t)
 	busy := effort{step: 10 * time.Microsecond, claim: 50 * time.Microsecond, action: 10 * time.Microsecond}
-	for seed := range uint64(6) {
+	for _, seed := range compute.Seeds(t, 6) {
 		w := crowded(seed, []arbiter.Mode{arbiter.ModeLease, arbiter.ModeQuorum}[seed%2], 20, busy)
 		w.Trace = true
 		story := Story{Length: 2 * time.Minute}
 		story.Tell(w)
 		w.Run(story.Length)
 		if !w.Check.Fine() {
-			t.Errorf("seed %d: %v\n%s", seed, w.Check.Problems, w.Timeline(40))
+			t.Errorf("seed %d: %v\nreplay: go test ./lab/sim -run TestSimManyGroups -seeds 1 -seed %d\n%s",
+				seed, w.Check.Problems, seed, w.Timeline(40))
 		}
 	}
 }

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/permission"
 )
 
 // TestSimPatchDays plays the random stories on pairs whose members are rebooted again and again.
 func TestSimPatchDays(t *testing.T) {
-	defer func(was bool, many int) { *patches, *seeds = was, many }(*patches, *seeds)
-	*patches, *seeds = true, *seeds/5
-	TestSimStories(t)
+	compute.Take(t)
+	patchDays.check(t, compute.Seeds(t, 100))
 }
 
 // eachThird runs a test on a calm pair with each kind of third voter. Those that give no notice have parting_vote always.

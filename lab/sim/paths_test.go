@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 )
 
 // TestSimTwoNetworks plays the random stories on clusters whose mesh has added paths.
 func TestSimTwoNetworks(t *testing.T) {
-	defer func(was bool, many int) { *paths, *seeds = was, many }(*paths, *seeds)
-	*paths, *seeds = true, *seeds/5
-	TestSimStories(t)
+	compute.Take(t)
+	twoNetworks.check(t, compute.Seeds(t, 100))
 }
 
 func TestSimManagementSwitchCostsNothing(t *testing.T) {

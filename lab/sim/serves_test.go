@@ -10,6 +10,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/testing/compute"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/status"
 )
@@ -280,9 +282,16 @@ func playRows(t *testing.T, a ailment, first, every int) {
 	}
 }
 
+// TestSimWhoServes plays the whole table in a search, or by hand. A check plays each seventh row, and other rows for each ailment.
 func TestSimWhoServes(t *testing.T) {
-	for name, a := range ailments {
-		t.Run(name, func(t *testing.T) { playRows(t, a, 0, 1) })
+	compute.Take(t)
+	every := 7
+	if load.Searching() || compute.ByHand() {
+		every = 1
+	}
+	t.Log(replay(t.Name(), 1))
+	for i, name := range slices.Sorted(maps.Keys(ailments)) {
+		t.Run(name, func(t *testing.T) { playRows(t, ailments[name], i, every) })
 	}
 	likeMasked := []readiness.Code{readiness.UnitNotLoaded, readiness.ServiceUnknown, readiness.RoleWarns, readiness.RehearsalFails}
 	for _, code := range likeMasked {
@@ -308,10 +317,10 @@ func TestSimANewKindOfTroubleIsOneRow(t *testing.T) {
 // TestSimServingStories turns random troubles on and off. After each change the answers are true, a node serves if one could, and the VIP
 // comes to rest.
 func TestSimServingStories(t *testing.T) {
+	compute.Take(t)
 	kinds := []string{"a negative weight", "a masked unit", "standby mode", "a dead port", "a missing route", "a health URL"}
-	for i := range uint64(*seeds) / 10 {
-		seed := *first + i
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+	for _, seed := range compute.Seeds(t, 50) {
+		passed := t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			network := clientNetwork{sim.Site{Router: true, MeshOnLink: seed&4 == 0, Fall: 1 + int(seed>>3&1)}, seed&16 == 0}
 			network.HealthURL = true
 			s := servingCluster(t, seed, weighted(permitting[seed&1], 2+int(seed>>1&1), -60), network)
@@ -335,5 +344,8 @@ func TestSimServingStories(t *testing.T) {
 				}
 			}
 		})
+		if !passed {
+			t.Log(replay(t.Name(), seed))
+		}
 	}
 }

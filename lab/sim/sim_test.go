@@ -4,21 +4,18 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"runtime/debug"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
 )
 
 var (
-	seeds   = flag.Int("seeds", 500, "how many random stories to play")
-	first   = flag.Uint64("seed", 1, "the first seed")
 	length  = flag.Duration("length", 5*time.Minute, "the length of a story, in simulated time")
 	lines   = flag.Int("lines", 120, "how many lines of a failing story to print")
 	find    = flag.String("find", "", "play only until a story breaks the rule of this name, whatever else happens")
@@ -40,15 +37,44 @@ func TestMain(m *testing.M) {
 // TestSimStories plays random faults on random clusters. There must never be two holders or two guarded services, and
 // there must be a holder again once the faults are over.
 func TestSimStories(t *testing.T) {
+	compute.Take(t)
+	kind := clusters
+	switch {
+	case *pairs:
+		kind = bucketPairs
+	case *patches:
+		kind = patchDays
+	case *paths:
+		kind = twoNetworks
+	}
+	kind.check(t, compute.Seeds(t, 500))
+}
+
+// storyKind is a kind of cluster on which random stories are played.
+type storyKind struct {
+	test    string // the one that replays a seed
+	shapeOf func(seed uint64) sim.Shape
+}
+
+var (
+	clusters    = storyKind{"TestSimStories", sim.ShapeOf}
+	bucketPairs = storyKind{"TestSimBucket", sim.PairOf}
+	patchDays   = storyKind{"TestSimPatchDays", sim.PatchDayOf}
+	twoNetworks = storyKind{"TestSimTwoNetworks", sim.TwoNetworksOf}
+)
+
+// check plays the seeds, and reports those that break a rule.
+func (k storyKind) check(t *testing.T, seeds []uint64) {
+	t.Helper()
 	if *find != "" {
-		findStory(t, *find)
+		k.findStory(t, seeds, *find)
 		return
 	}
 	begin := time.Now()
 	played, failed := int64(0), int64(0)
 	overlap, exposures := time.Duration(0), 0
 	excuses := sim.Excuses{}
-	stories(0, func(seed uint64, w *sim.World) bool {
+	k.stories(seeds, 0, func(seed uint64, w *sim.World) bool {
 		played++
 		excuses.Add(w)
 		overlap += w.Check.Overlap
@@ -58,7 +84,7 @@ func TestSimStories(t *testing.T) {
 		}
 		if !w.Check.Fine() {
 			failed++
-			t.Error(failure(seed))
+			t.Error(failure(k.test, seed, k.play(seed, 0, true)))
 		}
 		return failed < *maxFailures
 	})
@@ -67,21 +93,20 @@ func TestSimStories(t *testing.T) {
 	t.Log(excuses)
 }
 
-// TestSimSomeStories plays a twentieth of the random stories, for those who cannot wait for all.
+// TestSimSomeStories plays a few of the random stories, for those who cannot wait for all.
 func TestSimSomeStories(t *testing.T) {
-	defer func(many int) { *seeds = many }(*seeds)
-	*seeds /= 20
-	t.Run("clusters", TestSimStories)
-	t.Run("bucket", TestSimBucket)
-	t.Run("database", TestSimDatabase)
-	t.Run("patch days", TestSimPatchDays)
+	compute.Take(t)
+	t.Run("clusters", func(t *testing.T) { clusters.check(t, compute.Seeds(t, 25)) })
+	t.Run("bucket", func(t *testing.T) { bucketPairs.check(t, compute.Seeds(t, 10)) })
+	t.Run("database", func(t *testing.T) { playDatabases(t, compute.Seeds(t, 10)) })
+	t.Run("patch days", func(t *testing.T) { patchDays.check(t, compute.Seeds(t, 5)) })
 }
 
 // TestSimNamesDiffer plays stories in which the files have different names for the claims. An address still has at most
 // one holder.
 func TestSimNamesDiffer(t *testing.T) {
-	for i := range uint64(*seeds) / 2 {
-		seed := *first + i
+	compute.Take(t)
+	for _, seed := range compute.Seeds(t, 250) {
 		shape := sim.ShapeOf(seed)
 		if shape.Names = true; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
 			continue
@@ -89,7 +114,7 @@ func TestSimNamesDiffer(t *testing.T) {
 		w := sim.NewWorld(seed, shape)
 		w.Check.Only, w.Trace, w.Detail = sim.OneHolder, *detail > 0, *detail
 		if tell(w); !w.Check.Fine() {
-			t.Fatalf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
+			t.Fatal(failure(t.Name(), seed, w))
 		}
 	}
 }
@@ -97,27 +122,31 @@ func TestSimNamesDiffer(t *testing.T) {
 // TestSimGroupsAreRenamed plays stories in which reloads rename the sync groups again and again, while all else may fail. A holder has
 // its addresses under both names for a moment. An address still has at most one holder.
 func TestSimGroupsAreRenamed(t *testing.T) {
-	moved := playGroups(t, true, false)
-	if t.Logf("%d instances stayed master through a reload", moved); moved == 0 && *seeds >= 100 {
+	compute.Take(t)
+	seeds := compute.Seeds(t, 125)
+	moved := playGroups(t, seeds, true, false)
+	t.Logf("%d instances stayed master through a reload", moved)
+	if moved == 0 && len(seeds) >= 25 {
 		t.Error("the stories show nothing")
 	}
 }
 
 // TestSimGroupsChangeInBoth: reloads change both the names and the instances of groups.
 func TestSimGroupsChangeInBoth(t *testing.T) {
-	defer func(many int) { *seeds = many }(*seeds)
-	*seeds /= 5
-	playGroups(t, true, true)
+	compute.Take(t)
+	playGroups(t, compute.Seeds(t, 25), true, true)
 }
 
 // TestSimGroupsChangeTheirInstances: the files of the nodes differ in the instances of a group, and reloads change that.
-func TestSimGroupsChangeTheirInstances(t *testing.T) { playGroups(t, false, true) }
+func TestSimGroupsChangeTheirInstances(t *testing.T) {
+	compute.Take(t)
+	playGroups(t, compute.Seeds(t, 125), false, true)
+}
 
 // playGroups plays stories in which reloads change sync groups. It returns how many instances have moved to another claim.
-func playGroups(t *testing.T, renames, regroups bool) (moved int) {
+func playGroups(t *testing.T, seeds []uint64, renames, regroups bool) (moved int) {
 	t.Helper()
-	for i := range uint64(*seeds) / 4 {
-		seed := *first + i
+	for _, seed := range seeds {
 		shape := sim.ShapeOf(seed)
 		if shape.Renames, shape.Regroups = renames, regroups; shape.Mode != arbiter.ModeLease && shape.Mode != arbiter.ModeQuorum {
 			continue
@@ -128,7 +157,7 @@ func playGroups(t *testing.T, renames, regroups bool) (moved int) {
 		w := sim.NewWorld(seed, shape)
 		w.Check.Only, w.Trace, w.Detail = sim.OneHolder, *detail > 0, *detail
 		if tell(w); !w.Check.Fine() {
-			t.Errorf("seed %d (%v): %v\n%s", seed, shape, w.Check.Problems, w.Timeline(*lines))
+			t.Error(failure(t.Name(), seed, w))
 		}
 		moved += w.Moved
 	}
@@ -150,43 +179,43 @@ func TestSimMostSeedsHaveTheDefaultTiming(t *testing.T) {
 }
 
 // findStory plays stories until one breaks the rule, and fails if none does.
-func findStory(t *testing.T, name string) {
+func (k storyKind) findStory(t *testing.T, seeds []uint64, name string) {
 	t.Helper()
 	rule, ok := sim.RuleNamed(name)
 	if !ok {
 		t.Fatalf("no rule is called %q", name)
 	}
 	found, story := uint64(0), ""
-	stories(rule, func(seed uint64, w *sim.World) bool {
+	k.stories(seeds, rule, func(seed uint64, w *sim.World) bool {
 		if !w.Check.Fine() && (found == 0 || seed < found) {
 			found, story = seed, fmt.Sprintf("(%v): %v", w.Shape, w.Check.Problems)
 		}
 		return found == 0
 	})
 	if found == 0 {
-		t.Fatalf("%d stories, and none breaks the rule %v", *seeds, rule)
+		t.Fatalf("%d stories, and none breaks the rule %v", len(seeds), rule)
 	}
 	fmt.Printf("found: seed %d %s\n", found, story)
 }
 
-// stories plays seeds on all processors. Each story is judged by one rule, or by all if rule is 0. stories passes the
+// stories plays seeds on the test's cores. Each story is judged by one rule, or by all if rule is 0. stories passes the
 // results to done, one at a time, until done returns false. Stories that are running by then are completed.
-func stories(rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
+func (k storyKind) stories(seeds []uint64, rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
 	var work sync.WaitGroup
 	var next atomic.Int64
 	var mu sync.Mutex // held while done runs
-	for range runtime.GOMAXPROCS(0) {
+	for range compute.Cores() {
 		work.Go(func() {
 			for {
 				i := next.Add(1) - 1
-				if i >= int64(*seeds) {
+				if i >= int64(len(seeds)) {
 					return
 				}
-				seed := *first + uint64(i)
-				w := play(seed, rule, false)
+				seed := seeds[i]
+				w := k.play(seed, rule, false)
 				mu.Lock()
 				if !done(seed, w) {
-					next.Store(int64(*seeds))
+					next.Store(int64(len(seeds)))
 				}
 				mu.Unlock()
 			}
@@ -196,17 +225,8 @@ func stories(rule sim.Rule, done func(seed uint64, w *sim.World) bool) {
 }
 
 // play plays the story of a seed, judged by one rule, or by all if rule is 0.
-func play(seed uint64, rule sim.Rule, trace bool) *sim.World {
-	shape := sim.ShapeOf(seed)
-	switch {
-	case *pairs:
-		shape = sim.PairOf(seed)
-	case *patches:
-		shape = sim.PatchDayOf(seed)
-	case *paths:
-		shape = sim.TwoNetworksOf(seed)
-	}
-	w := sim.NewWorld(seed, shape)
+func (k storyKind) play(seed uint64, rule sim.Rule, trace bool) *sim.World {
+	w := sim.NewWorld(seed, k.shapeOf(seed))
 	w.Check.Only = rule
 	w.Trace, w.Detail = trace, *detail
 	if *digest {
@@ -228,12 +248,12 @@ func tell(w *sim.World) {
 	w.Run(span)
 }
 
-// failure plays a failing seed again, with a timeline.
-func failure(seed uint64) string {
-	w := play(seed, 0, true)
-	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d (%v): %v\n", seed, w.Shape, w.Check.Problems)
-	fmt.Fprintf(&b, "replay: go test ./lab/sim -run TestSimStories -seeds 1 -seed %d -length %v -bucket=%t -patches=%t -paths=%t\n", seed, *length, *pairs, *patches, *paths)
-	b.WriteString(w.Timeline(*lines))
-	return b.String()
+// failure describes the story of a seed that has broken a rule in a test.
+func failure(test string, seed uint64, w *sim.World) string {
+	return fmt.Sprintf("seed %d (%v): %v\n%s\n%s", seed, w.Shape, w.Check.Problems, replay(test, seed), w.Timeline(*lines))
+}
+
+// replay returns the line that tells how to play a seed of a test again.
+func replay(test string, seed uint64) string {
+	return fmt.Sprintf("replay: go test ./lab/sim -run '^%s$' -seeds 1 -seed %d -length %v", test, seed, *length)
 }

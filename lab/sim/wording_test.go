@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/planted"
 	"github.com/solovip/solovip/lab/sim"
 )
@@ -23,6 +24,7 @@ var corePackages = []string{"arbiter", "health", "internal/core/*", "internal/co
 //
 // It does not notice a comparison with a named constant, whose two sides change together, or with the empty string.
 func TestWordingDecidesNothing(t *testing.T) {
+	compute.Take(t)
 	if *digest { // the test has started itself, for the row "ailments"
 		printAilmentDigests(t)
 		return
