@@ -1,6 +1,7 @@
 package hostnet
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -94,6 +95,29 @@ func (h *Host) formerHosts() (own []holding.Address) {
 		return nil // the configuration alone decides, as after a boot
 	}
 	return own
+}
+
+// Added returns the addresses of an instance that are on this host and are not its own, for a run that has no run state to tell.
+// owner is as for holding.OfHost.
+func (h *Host) Added(configured []holding.Address, owner bool) (added []holding.Address, err error) {
+	former := h.formerHosts()
+	for _, want := range configured {
+		there, err := h.Kernel.Entries(want.Interface)
+		if err != nil && !errors.Is(err, vip.ErrInterface) {
+			return nil, err
+		}
+		for _, e := range there {
+			if e.Place() != want.Place() {
+				continue
+			}
+			noted := slices.Contains(former, holding.Address{Prefix: e.Prefix, Interface: e.Interface})
+			ofHost := e.Lifetime == 0 && (noted || holding.OfHost(e, want, owner, there))
+			if !ofHost {
+				added = append(added, e.Address)
+			}
+		}
+	}
+	return added, nil
 }
 
 // recordHosts stores the host's own addresses for the next run.

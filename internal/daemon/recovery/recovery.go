@@ -78,23 +78,19 @@ func (r *Recovery) open(ctx context.Context) error {
 }
 
 // Assume records all claims of the configuration in a damaged run state, because any of them may have been held.
-// Those of their addresses that have a lifetime were added by this program.
 func (r *Recovery) Assume() error {
 	if r.host.Run.Damage == nil {
 		return nil
 	}
 	for name, set := range r.claims.Settings().Claims {
 		c := runstate.Claim{Gated: r.claims.Settings().Gated(), Guards: set.GuardNames()}
-		for _, a := range set.Addresses {
-			there, err := r.host.Kernel.Entries(a.Interface)
-			if err != nil && !errors.Is(err, vip.ErrInterface) {
+		for _, instance := range set.Instances {
+			in := r.claims.Settings().Instances[instance]
+			added, err := r.host.Added(in.Addresses, in.Owner)
+			if err != nil {
 				return err
 			}
-			for _, e := range there {
-				if e.Place() == a.Place() && e.Lifetime != 0 {
-					c.Addresses = append(c.Addresses, e.Address)
-				}
-			}
+			c.Addresses = append(c.Addresses, added...)
 		}
 		r.host.Run.Data.Claims[name] = c
 	}
