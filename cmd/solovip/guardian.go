@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	sd "github.com/coreos/go-systemd/v22/daemon"
 	"github.com/prometheus/procfs"
 	"github.com/urfave/cli/v2"
 
@@ -44,13 +45,21 @@ func runNode(c *cli.Context, opt launch.Options) error {
 
 // cleanUp removes what a dead node has left behind.
 func cleanUp(c *cli.Context, opt launch.Options) error {
+	serviceOver := os.Getenv("SERVICE_RESULT") != "" // systemd sets it for ExecStopPost= commands
+	if serviceOver {
+		state := fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (2 * cleanUpLimit).Microseconds())
+		go func() { // the kill must not wait for a systemd that hangs
+			if _, err := sd.SdNotify(false, state); err != nil {
+				opt.Logger.Warn("systemd cannot be notified", "state", state, "err", err)
+			}
+		}()
+	}
 	if _, err := launch.EnterNetwork(opt); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(c.Context, cleanUpLimit)
 	defer cancel()
-	// systemd sets this variable for ExecStopPost= commands: the service is over.
-	return daemon.CleanUp(ctx, daemonOptions(opt), os.Getenv("SERVICE_RESULT") != "")
+	return daemon.CleanUp(ctx, daemonOptions(opt), serviceOver)
 }
 
 // runVRRPWorker runs the worker for VRRP and claims under its guardian.

@@ -5,5 +5,7 @@
 //
 //	n, err := processes.Pattern{Command: "nginx"}.Count()
 //
+// Ending tells a process that was killed and cannot end from one that lives.
+//
 // Start reading at [Pattern].
 package processes

@@ -159,13 +159,14 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 		"internal/bucket internal/bus internal/core/diagnose internal/core/healthcheck internal/core/readiness " +
 		"internal/core/timeline internal/core/wording internal/durable internal/executor/ internal/fifo internal/format " +
 		"internal/host/ internal/lanes internal/latest internal/linelog internal/mail internal/numberfile internal/ocf internal/own " +
-		"internal/repeats internal/script internal/shellword internal/source internal/wait lvs mesh node node/settings permission " +
-		"status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd"},
+		"internal/processes internal/repeats internal/script internal/shellword internal/source internal/wait lvs mesh node " +
+		"node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd"},
 
 	// The shell: it connects everything above.
-	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/smallpages"},
+	{"node/guardian", "internal/boottime internal/journal internal/outlet internal/processes internal/smallpages"},
 	{"lvs/daemon", "checks/probe checks/runner config config/virtual control internal/boottime internal/durable internal/fifo internal/format internal/lanes internal/latest internal/mail internal/own internal/repeats internal/script internal/wait lvs lvs/ipvs lvs/settings status vrrp/vip"},
-	{"node/launch", "config config/syntax control internal/outlet internal/own internal/smallpages internal/wait lvs/daemon node/guardian"},
+	{"node/launch", "config config/syntax control internal/daemon/ internal/outlet internal/own internal/smallpages " +
+		"internal/wait lvs/daemon node/guardian"},
 	// What commands do besides running a node.
 	{"internal/command/", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/metrics " +
 		"control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/adapter/ " +
@@ -175,8 +176,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 		"lvs/settings mesh node node/guardian node/launch node/settings permission status status/history vrrp/rawip vrrp/vip " +
 		"witness witness/etcd witness/server"},
 	{"node/daemon", "arbiter config control fencing/guard internal/boottime internal/command/ internal/core/timeline " +
-		"internal/daemon/ internal/executor/ internal/lanes internal/latest internal/own internal/shellword internal/wait node " +
-		"node/guardian node/settings status vrrp/vip witness witness/etcd"},
+		"internal/daemon/ internal/executor/ internal/lanes internal/latest internal/own internal/processes internal/shellword " +
+		"internal/wait node node/guardian node/settings status vrrp/vip witness witness/etcd"},
 
 	// The lab: it tests the binary from outside, so it knows nothing about its inside.
 	{"lab/verify", ""},

@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"syscall"
 	"time"
 
 	"github.com/solovip/solovip/control"
@@ -24,7 +22,6 @@ import (
 	"github.com/solovip/solovip/internal/daemon/rehearsal"
 	"github.com/solovip/solovip/internal/daemon/track"
 	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 )
 
@@ -138,26 +135,4 @@ func (d *daemon) close() {
 	d.cluster.Close()
 	d.host.CloseGate()
 	d.host.Close()
-}
-
-// CleanUp removes what a previous run of the daemon left, as the next start would, but starts nothing. If that run
-// is still alive, CleanUp returns an error; with kill, it kills that run first.
-func CleanUp(ctx context.Context, opt Options, kill bool) error {
-	if pid, err := control.Owner(opt.RunDir); err == nil && kill {
-		opt.Logger.Warn("killing what is left of the daemon", "process", pid)
-		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-			return fmt.Errorf("kill process %d: %w", pid, err)
-		}
-		for err == nil && wait.Pause(ctx, 10*time.Millisecond) {
-			_, err = control.Owner(opt.RunDir)
-		}
-	}
-	socket, err := control.Listen(opt.RunDir)
-	if err != nil {
-		return err
-	}
-	defer socket.Close()
-	d := newDaemon(ctx, opt)
-	defer d.host.Close()
-	return d.recovery.Finish(ctx, d.loader.Read)
 }

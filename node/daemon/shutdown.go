@@ -22,7 +22,7 @@ func (s *shutdown) begin() { s.look, s.end = time.Tick(time.Second), time.Now().
 func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	if services {
 		s.end = time.Now().Add(stopLimit)
-		notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", stopLimit.Microseconds()))
+		notify(moreTime(stopLimit))
 	}
 	if time.Now().After(s.end) {
 		return fmt.Errorf("the clean shutdown took more than %v: ending while VIPs are still held; the kernel removes them when their lifetimes end", stopLimit)
@@ -30,11 +30,17 @@ func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	return nil
 }
 
+// moreTime returns the state that asks systemd to wait for this long from now.
+func moreTime(d time.Duration) string { return fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", d.Microseconds()) }
+
 // lastWords is how long a stopping daemon waits for its STOP scripts.
 const lastWords = 10 * time.Second
 
 // finish lets the last scripts and messages complete after the node has stopped.
 func (d *daemon) finish() {
+	if script := d.claims.Settings().Config.Global.Shutdown; len(script.Args) > 0 {
+		d.opt.Notify(moreTime(stopLimit + script.Timeout))
+	}
 	d.host.Tidy()
 	d.watchdog.Close(d.node)
 	d.prober.Close()

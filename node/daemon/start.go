@@ -27,6 +27,8 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	if err := d.recovery.Begin(d.bg.Ctx); err != nil {
 		return err
 	}
+	endWatch := d.recovery.WatchLeft(d.bg.Ctx)
+	defer endWatch()
 	var restored node.Restored
 	var succeeds bool
 	first, err := d.loader.First(ctx)
@@ -53,6 +55,7 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 		return err
 	}
 	d.start(socket)
+	endWatch()
 	ended, result := make(chan struct{}), error(nil)
 	d.bg.Work.Go(func() error {
 		defer cancel() // when the loop ends, everything ends

@@ -41,6 +41,10 @@ const (
 // ended, nobody holds what the others have left in place.
 const leaveMax = 300 * time.Millisecond
 
+// timeToStop asks the service manager for a minute. The unit's own limit is short, because the service manager waits that long for a
+// worker that cannot end before it runs the clean-up.
+const timeToStop = "EXTEND_TIMEOUT_USEC=60000000"
+
 // TakeOver is the signal that asks a worker to end with Again. keepalived, systemd and the C library do not use 40.
 const TakeOver = syscall.Signal(40)
 
@@ -57,6 +61,10 @@ type Worker struct {
 	// anything else. It may rest, see [Link.Rest]. It is stopped after the others have ended. At a take-over it
 	// receives TakeOver after the others have left, and has leaveMax to end.
 	Beside bool
+	// Stuck is called once, in a goroutine of its own, for a process that was killed or has exited but cannot be reaped, as when one
+	// of its threads waits for a disk. Its successor has to wait for that. After [Link.Again] it is called only when the process has
+	// been silent for Config.Limit. It may be nil.
+	Stuck func(pid int)
 	// Later has no effect.
 	//
 	// Deprecated: all workers start at once.
@@ -148,7 +156,7 @@ func Run(cfg Config) (code int) {
 // pace returns how many ticks can be counted in one without missing a deadline.
 func (g *guardian) pace() int {
 	for _, w := range g.workers {
-		if w.wait > 0 || w.leaving > 0 {
+		if w.wait > 0 || w.leaving > 0 || w.awaitsEnd() {
 			return 1
 		}
 	}
@@ -208,6 +216,9 @@ func (g *guardian) hear(h heard) {
 		w.again = true
 	case wordRest:
 		w.rests = true
+	case "STOPPING=1": // its limit begins now, unless it has sent the signal itself
+		g.Notify(h.word)
+		g.Notify(timeToStop)
 	case "READY=1":
 		w.ready, w.ever = true, true
 		if !g.allReady() {
@@ -239,6 +250,7 @@ func (g *guardian) signal(s os.Signal) {
 		return
 	}
 	if !g.stopping {
+		g.Notify(timeToStop)
 		g.Logger.Info("signal: shutting down cleanly; a second one ends at once", "signal", s.String())
 		g.stop()
 		return
@@ -370,6 +382,7 @@ func (g *guardian) tick(n int) {
 		}
 		w.lived += n
 		w.missed += n
+		w.noticeStuck()
 		limit := ticks(g.Limit + w.extra)
 		if !w.up {
 			limit = ticks(startMax)

@@ -29,6 +29,7 @@ type worker struct {
 	ready   bool      // it has sent READY=1
 	stopped bool      // it was told to stop
 	killed  bool      // it was killed
+	fate    fate      // whether it is ending
 	final   bool      // it has said that it is ending for good
 	again   bool      // it has asked for the whole program to be executed again
 	rests   bool      // it has said that there is nothing to do
@@ -89,6 +90,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 	w.cmd = cmd
 	w.here, w.up, w.ready, w.stopped, w.killed, w.final, w.again, w.missed, w.lived = false, false, false, false, false, false, false, 0, 0
 	w.rests, w.changed, w.leaving = false, false, 0
+	w.fate = running
 	go func() {
 		buf := make([]byte, 4096)
 		for {

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/daemon/orphans"
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/smallpages"
 	"github.com/solovip/solovip/node/guardian"
@@ -40,7 +42,9 @@ func runGuardian(c *cli.Context, opt Options) error {
 	if c.Bool(snmpFlag) {
 		opt.Logger.Warn("there is no SNMP agent: use a metrics exporter, `solovip status --json` or a notify script")
 	}
-	workers := []guardian.Worker{worker(c, opt, vrrpWorker)}
+	holder := worker(c, opt, vrrpWorker)
+	holder.Stuck = func(pid int) { killOrphans(c.Context, opt, pid) }
+	workers := []guardian.Worker{holder}
 	if !c.Bool(onlyVRRPFlag) {
 		workers = append(workers, worker(c, opt, lvsWorker))
 	}
@@ -78,6 +82,13 @@ func runGuardian(c *cli.Context, opt Options) error {
 			return cli.Exit("", code) // the worker has logged the reason
 		}
 	}
+}
+
+// killOrphans kills the guarded services of a worker that cannot end. The guardian's process does that itself, because its code is
+// locked in memory, and the start of a program may wait for the same disk.
+func killOrphans(ctx context.Context, opt Options, worker int) {
+	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
+	orphans.Services{RunDir: opt.RunDir, Log: opt.Logger, File: opt.File, Options: by}.Kill(ctx, worker)
 }
 
 // EnterNetwork moves this process into the network namespace that the configuration names. For that the program may

@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/guarding"
 	"github.com/solovip/solovip/internal/daemon/hostnet"
+	"github.com/solovip/solovip/internal/daemon/orphans"
 	"github.com/solovip/solovip/internal/daemon/runstate"
 	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/executor/restart"
@@ -66,6 +67,9 @@ func (r *Recovery) Begin(ctx context.Context) error {
 // open opens the host. If the run state cannot be used, it stops all guarded services that a previous run may have started for a claim:
 // the kernel ends the addresses, but not the services. Assume handles the rest once the configuration is known.
 func (r *Recovery) open(ctx context.Context) error {
+	if err := orphans.Await(r.runDir); err != nil {
+		r.bg.Log.Warn("solovip cannot tell whether the guarded services of the previous run are still being killed", "err", err)
+	}
 	err := r.host.Open()
 	damaged := err == nil && r.host.Run.Damage != nil
 	if damaged {

@@ -1,0 +1,147 @@
+package orphans
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/processes"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// againAfter is the pause after a kill that could not be verified.
+const againAfter = time.Second
+
+// Services are the guarded services of a run directory.
+type Services struct {
+	RunDir string
+	Log    *slog.Logger
+
+	// The configuration is read only if a run file is damaged.
+	File    string
+	Options config.Options
+}
+
+// Kill kills the services that only a holder may run, and returns when that is verified, or the worker is gone, or ctx has ended.
+// It does nothing unless the worker with this process ID is ending, and no other one has the run directory.
+func (s Services) Kill(ctx context.Context, worker int) {
+	notice, err := announce(s.RunDir)
+	if err == nil { // else the kill matters more than the next worker's first start of a service
+		defer notice.Close()
+	}
+	if !s.orphanedBy(worker) {
+		return
+	}
+	guards := s.find()
+	var all sync.WaitGroup
+	for _, g := range guards {
+		all.Go(func() { s.insist(ctx, g, worker) })
+	}
+	if len(guards) > 0 {
+		if err := runstate.Disown(s.RunDir); err != nil {
+			s.Log.Error("the note of the live upgrade cannot be deleted: VIPs may be adopted without their services", "err", err)
+		}
+	}
+	all.Wait()
+}
+
+func (s Services) orphanedBy(worker int) bool {
+	owner, err := control.Owner(s.RunDir)
+	noOtherOwner := owner == worker || errors.Is(err, control.ErrUnreachable)
+	return noOtherOwner && processes.Ending(worker)
+}
+
+func (s Services) insist(ctx context.Context, g *guard.Guard, worker int) {
+	defer g.Close()
+	s.Log.Warn("a worker cannot end, perhaps because a disk hangs: killing its guarded service", "guard", g.Name(), "process", worker)
+	for {
+		err := g.Kill(ctx)
+		if err == nil {
+			return
+		}
+		s.Log.Warn("solovip cannot verify yet that a guarded service of the previous run has stopped", "err", err)
+		if !wait.Pause(ctx, againAfter) {
+			return
+		}
+		if !s.orphanedBy(worker) {
+			return
+		}
+	}
+}
+
+// find returns the guards that have to be killed.
+func (s Services) find() (doomed []*guard.Guard) {
+	var listed []string
+	for _, c := range runstate.Peek(s.RunDir).Claims {
+		listed = append(listed, c.Guards...)
+	}
+	found, err := guard.Adopt(s.RunDir, listed, guarding.SystemdUnits, s.Log)
+	if err != nil {
+		more, configErr := s.configured(found)
+		found = append(found, more...)
+		s.Log.Error("solovip's record of a guarded service cannot be used: going by the configuration", "err", errors.Join(err, configErr))
+	}
+	for _, g := range found {
+		runsEverywhere := g.Always() && !slices.Contains(listed, g.Name())
+		if runsEverywhere {
+			g.Close()
+			continue
+		}
+		doomed = append(doomed, g)
+	}
+	return doomed
+}
+
+// configured returns the configuration's guards with run_on master that are not among those found. It leaves out those with roles,
+// which may be standbys.
+func (s Services) configured(found []*guard.Guard) (more []*guard.Guard, err error) {
+	set, err := s.settings()
+	if err != nil {
+		return nil, err
+	}
+	var errs []error
+	for _, claim := range set.Claims {
+		for _, cfg := range claim.Guards {
+			known := slices.ContainsFunc(found, func(g *guard.Guard) bool { return g.Name() == cfg.Name })
+			if known || cfg.Stateful.HasRoles() {
+				continue
+			}
+			cfg.RunDir = s.RunDir
+			cfg.Logger = s.Log
+			cfg.Units = guarding.SystemdUnits
+			g, err := guard.New(cfg)
+			if err != nil {
+				errs = append(errs, err)
+				continue
+			}
+			more = append(more, g)
+		}
+	}
+	return more, errors.Join(errs...)
+}
+
+// settings reads the worker's copy of the configuration. The file itself may be on the disk that hangs.
+func (s Services) settings() (*settings.Settings, error) {
+	by := s.Options
+	by.FS = os.DirFS(control.ConfigCopy(s.RunDir))
+	cfg, _ := config.Load(s.File, by) // the worker has logged the findings
+	if err := cfg.Start(); err != nil {
+		return nil, err
+	}
+	host, err := vip.LocalAddresses()
+	if err != nil {
+		return nil, err
+	}
+	return settings.New(cfg, host)
+}

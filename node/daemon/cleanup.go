@@ -1,0 +1,84 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/daemon/orphans"
+	"github.com/solovip/solovip/internal/daemon/runstate"
+	"github.com/solovip/solovip/internal/processes"
+	"github.com/solovip/solovip/internal/wait"
+)
+
+// usualEnd is how long a killed worker takes to end if nothing hangs. Then its addresses are removed before its services are killed.
+const usualEnd = 100 * time.Millisecond
+
+// CleanUp removes what a previous run of the daemon left, as the next start would, but starts nothing. If that run
+// is still alive, CleanUp returns an error; with kill, it kills that run first. If the run was killed and cannot end, its guarded
+// services are killed all the same.
+func CleanUp(ctx context.Context, opt Options, kill bool) error {
+	if worker, err := control.Owner(opt.RunDir); err == nil {
+		if err := endWorker(ctx, opt, worker, kill); err != nil {
+			return err
+		}
+	}
+	socket, err := control.Listen(opt.RunDir)
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	d := newDaemon(ctx, opt)
+	defer d.host.Close()
+	return d.recovery.Finish(ctx, d.loader.Read)
+}
+
+// endWorker deals with the worker that has the run directory. Without kill it leaves a living daemon alone.
+func endWorker(ctx context.Context, opt Options, worker int, kill bool) error {
+	if kill {
+		opt.Logger.Warn("killing what is left of the daemon", "process", worker)
+		if err := syscall.Kill(worker, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
+			return fmt.Errorf("kill process %d: %w", worker, err)
+		}
+	} else if daemonLives(opt.RunDir, worker) {
+		return nil
+	}
+	soon, cancel := context.WithTimeout(ctx, usualEnd)
+	defer cancel()
+	awaitUnlock(soon, opt.RunDir, worker)
+	if !hasLock(opt.RunDir, worker) {
+		return nil
+	}
+	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
+	orphans.Services{RunDir: opt.RunDir, Log: opt.Logger, File: opt.File, Options: by}.Kill(ctx, worker)
+	if kill {
+		awaitUnlock(ctx, opt.RunDir, worker)
+	}
+	if hasLock(opt.RunDir, worker) {
+		return fmt.Errorf("process %d cannot end, perhaps because a disk hangs: its VIPs and routes cannot be removed yet", worker)
+	}
+	return nil
+}
+
+// daemonLives reports whether the worker runs, or ends for a live upgrade that can still succeed.
+func daemonLives(runDir string, worker int) bool {
+	return !processes.Ending(worker) || runstate.Peek(runDir).Adoptable(boottime.Now())
+}
+
+func hasLock(runDir string, worker int) bool {
+	owner, err := control.Owner(runDir)
+	return err == nil && owner == worker
+}
+
+func awaitUnlock(ctx context.Context, runDir string, worker int) {
+	for hasLock(runDir, worker) {
+		if !wait.Pause(ctx, 10*time.Millisecond) {
+			return
+		}
+	}
+}
