@@ -75,19 +75,13 @@ func (c *claim) lowered() bool {
 }
 
 // checkFindings returns a finding for each tracker that lowers the priority.
-func (c *claim) checkFindings() (all []readiness.Finding) {
-	for rule := range c.trackRules() {
-		if !c.n.tracked.Lowers(rule) {
+func (s claimView) checkFindings() (all []readiness.Finding) {
+	for rule := range s.trackRules() {
+		if !s.n.tracked.Lowers(rule) {
 			continue
 		}
-		code := readiness.TrackerLowers
-		if c.n.checks.DownByDesign(rule) {
-			code = readiness.BonusMissing
-		} else if rule.IsCheck() {
-			code = readiness.CheckFails
-		}
-		reading, _ := c.n.tracked.Read(rule)
-		all = append(all, readiness.Found(code, rule.String(), wording.TrackerState(reading)))
+		reading, _ := s.n.tracked.Read(rule)
+		all = append(all, readiness.Found(s.codeOfTracker(rule), rule.String(), wording.TrackerState(reading)))
 	}
 	return all
 }

@@ -65,10 +65,8 @@ func (s claimView) holdingToTry() healthcheck.Holding {
 		return healthcheck.Holding{}
 	}
 	condition, trouble := s.conditionOn(holder)
-	servicesUp := !s.hasGuards() || (condition == arbiter.Serving && trouble == "")
-	judged := s.judgePeer(holder)
-	ownChecksPass := judged.Level != readiness.Broken && !judged.Has(readiness.HealthDoubted)
-	if !servicesUp || !ownChecksPass {
+	started := !s.hasGuards() || (condition == arbiter.Serving && trouble == "")
+	if !started || !s.judgePeer(holder).ShouldAnswer() {
 		return healthcheck.Holding{}
 	}
 	said, _ := s.n.peers.by[holder].report.Claim(s.cfg.Name)

@@ -10,7 +10,6 @@ import (
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/timeline"
-	"github.com/solovip/solovip/internal/core/tracking"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/status"
 )
@@ -38,6 +37,7 @@ type ownService struct {
 	serves  bool
 	failure serviceFailure // zero: it serves, or its guarded services are starting
 	doubted time.Time      // since when a health URL has failed, but not often enough to count; zero: none has
+	answers time.Time      // the same for one that passes again
 }
 
 // serviceFailure is why a node does not serve.
@@ -46,39 +46,31 @@ type serviceFailure struct {
 	check string // the tracker that says so, if one does
 }
 
-// serviceFailure returns the first thing that shows that the claim's service is down on this node; zero: nothing does.
-func (s claimView) serviceFailure() serviceFailure {
-	_, dead := s.deadLink()
-	if dead.Code != "" {
-		return serviceFailure{why: dead.String()}
+// failureOf words an outage for the history, which has more room for the cause than a report.
+func (c *claim) failureOf(outage readiness.Finding) serviceFailure {
+	if outage.Code == readiness.ServiceFails {
+		return serviceFailure{why: cmp.Or(c.services.Held.Why(), c.services.Always.Why(), outage.String())}
 	}
-	if s.condition() == arbiter.Failing {
-		why := cmp.Or(s.services.Held.Why(), s.services.Always.Why(), readiness.Found(readiness.ServiceFails).String())
-		return serviceFailure{why: why}
-	}
-	for _, m := range s.ownChecks() {
-		if m.State == healthcheck.Down {
-			return serviceFailure{why: readiness.Found(readiness.HealthFails, m.Name, m.Endpoint.Shown, m.Failure.Detail).String()}
-		}
-	}
-	for rule := range s.trackRules() {
-		if !rule.IsCheck() {
-			continue
-		}
-		reading, counts := s.n.tracked.Read(rule)
-		_, fault := reading.Effect()
-		fails := reading.Lowers() || fault == tracking.IsDown || fault == tracking.IsUp
-		if counts && fails {
+	for rule := range c.trackRules() {
+		if outage.Code == readiness.CheckFails && rule.String() == outage.Subjects[0] {
+			reading, _ := c.n.tracked.Read(rule)
 			return serviceFailure{why: wording.TrackerValue(reading).String(), check: rule.String()}
 		}
 	}
-	return serviceFailure{}
+	return serviceFailure{why: outage.String()}
 }
 
 func (s claimView) ownService() ownService {
-	failure := s.serviceFailure()
+	outage := s.outage()
 	started := !s.hasGuards() || s.condition() == arbiter.Serving
-	return ownService{held: s.is(Held), serves: started && failure.why == "", failure: failure}
+	is := ownService{held: s.is(Held), serves: started && outage.Code == ""}
+	switch {
+	case outage.Code != readiness.HealthRecovers:
+		is.failure = s.failureOf(outage)
+	case started:
+		is.answers = cmp.Or(s.claim.recorded.answers, s.now)
+	}
+	return is
 }
 
 // enter keeps an entry for the next call of Entries.
@@ -136,7 +128,9 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 		h.enter(e)
 		c.recorded = ownService{}
 	case is.serves && !was.serves:
-		h.enter(entry(status.Serves, ""))
+		e := entry(status.Serves, "")
+		e.At = cmp.Or(was.answers, now)
+		h.enter(e)
 	case !is.serves:
 		c.recorded.failure = cmp.Or(was.failure, is.failure)
 	}

@@ -75,11 +75,12 @@ func (h Heard) HoldsFor(c arbiter.ClaimReport) int64 {
 const bothAfterMS = 3000
 
 // Meet returns what the reports of several members show together: what each one says is wrong with itself, claims that two
-// of them hold, and checks that are down where the claim is held.
+// of them hold, and holders that do not serve.
 func Meet(all []Heard) []health.Problem {
 	var met []health.Problem
 	holders := map[string][]string{} // claim -> nodes that hold it
 	failing := map[string][]string{} // check -> nodes on which it is down
+	var holdings []holding
 	nodes := 0
 	for _, h := range all {
 		if h.Mismatch != NoMismatch {
@@ -94,6 +95,7 @@ func Meet(all []Heard) []health.Problem {
 		for _, c := range h.Report.Claims {
 			if h.HoldsFor(c) >= bothAfterMS {
 				holders[c.Claim] = append(holders[c.Claim], h.Report.Node)
+				holdings = append(holdings, holding{c.Claim, readiness.JudgeClaim(readiness.Sender(&h.Report, true), c)})
 			}
 		}
 		if h.Report.Disk != "" {
@@ -111,21 +113,18 @@ func Meet(all []Heard) []health.Problem {
 		}
 	}
 	for i, p := range met {
-		if !trackerKindOf(p).checksService() || !slices.Contains(holders[p.Claim], p.Member) {
+		if !readiness.WatchesService(p) || !slices.Contains(holders[p.Claim], p.Member) {
 			continue
 		}
-		if len(failing[p.About]) == nodes {
-			met[i].Kind, met[i].Level = health.CheckFails, health.Down
-			met[i].Text = p.About + " is down here, where the VIP is held, and up on no other node"
-		} else if backup := healthyBackup(all, p.Claim); backup != "" && !slices.Contains(failing[p.About], backup) { // 0.2.0 does not report Lowered
-			met[i].Level = health.Degraded
-			if rank(all, p.Claim).Holder().Has(readiness.CheckFails) {
-				met[i].Level = health.Down
-			}
-			met[i].Text += ", while " + backup + " passes its checks"
-			met[i].Next += "; to move the VIP: solovip handover " + shellword.Quote(p.Claim)
+		ranking := rank(all, p.Claim)
+		check := failedCheck{problem: p, everywhere: len(failing[p.About]) == nodes}
+		backup := healthyBackup(ranking)
+		if !slices.Contains(failing[p.About], backup) { // 0.2.0 does not report Lowered
+			check.backup = backup
 		}
+		met[i] = check.on(ranking.Of(p.Member))
 	}
+	met = append(met, untoldOutages(holdings, met)...)
 	for _, claim := range slices.Sorted(maps.Keys(holders)) {
 		if names := holders[claim]; len(names) > 1 {
 			met = append(met, health.Problem{
@@ -147,8 +146,8 @@ func rank(all []Heard, claim string) readiness.Ranking {
 }
 
 // healthyBackup returns the best node that could take the claim, and has no finding; empty: there is none.
-func healthyBackup(all []Heard, claim string) string {
-	for _, n := range rank(all, claim).Nodes {
+func healthyBackup(r readiness.Ranking) string {
+	for _, n := range r.Nodes {
 		if n.Takes() && n.Level == readiness.Ready {
 			return n.Name
 		}

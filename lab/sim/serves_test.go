@@ -273,6 +273,7 @@ func playRows(t *testing.T, a ailment, first, every int) {
 			}
 			s.once(settleTime)
 			s.servedIfPossible()
+			s.tellsOutage(new(sim.History))
 			if row.deed == "failback" {
 				s.failBack(a)
 			} else {
@@ -292,6 +293,10 @@ func TestSimWhoServes(t *testing.T) {
 	t.Log(replay(t.Name(), 1))
 	for i, name := range slices.Sorted(maps.Keys(ailments)) {
 		t.Run(name, func(t *testing.T) { playRows(t, ailments[name], i, every) })
+		t.Run(name+" beside a backup in standby", func(t *testing.T) { playBesideStandby(t, ailments[name]) })
+	}
+	for _, weight := range []int{-5, 5} {
+		t.Run(fmt.Sprint("an advisory check of weight ", weight), func(t *testing.T) { playAdvisory(t, weight) })
 	}
 	likeMasked := []readiness.Code{readiness.UnitNotLoaded, readiness.ServiceUnknown, readiness.RoleWarns, readiness.RehearsalFails}
 	for _, code := range likeMasked {
@@ -309,7 +314,7 @@ func TestSimWhoServesInSomeRows(t *testing.T) {
 // A code that the product lacks needs one row. Every answer and every choice follows.
 func TestSimANewKindOfTroubleIsOneRow(t *testing.T) {
 	const code readiness.Code = "certificate-expired"
-	readiness.Table[code] = readiness.Row{Level: readiness.Broken, Text: "the certificate of {1} has expired"}
+	readiness.Table[code] = readiness.Row{Level: readiness.Broken, Outage: true, Text: "the certificate of {1} has expired"}
 	defer delete(readiness.Table, code)
 	playRows(t, finding(code), 0, 11)
 }
@@ -325,6 +330,7 @@ func TestSimServingStories(t *testing.T) {
 			network.HealthURL = true
 			s := servingCluster(t, seed, weighted(permitting[seed&1], 2+int(seed>>1&1), -60), network)
 			keepsPort := s.Hosts[s.Rand.IntN(len(s.Hosts))] // else a dead port looks like a router that is away
+			var history sim.History
 			for range 8 {
 				for range 1 + s.Rand.IntN(3) {
 					a, h := ailments[kinds[s.Rand.IntN(len(kinds))]], s.Hosts[s.Rand.IntN(len(s.Hosts))]
@@ -339,6 +345,7 @@ func TestSimServingStories(t *testing.T) {
 				s.once(35 * time.Second) // the longest pause between two starts
 				s.servedIfPossible()
 				s.readAnswers()
+				s.tellsOutage(&history)
 				if takers := s.moves(settleTime); len(takers) > 0 {
 					s.failf("nothing has changed, and the VIP goes to %v", takers)
 				}

@@ -21,6 +21,7 @@ import (
 type site struct {
 	Router       bool // there is a router to ask
 	MeshOnLink   bool // the nodes have a path of the mesh on that network
+	Advisory     bool // the tracked script is in advisory_checks, and says nothing about the service
 	NoPreempt    bool
 	PreemptDelay time.Duration
 	Fall         int  // of the tracked script

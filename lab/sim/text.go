@@ -79,7 +79,7 @@ func (s Shape) loaded(set Setting) Setting {
 // text returns the host's file.
 func (h *Host) text() string {
 	s := h.world.Shape
-	blocks := []string{s.clusterText(h.file), s.fencingText(), h.world.site.scriptText(), h.world.site.healthText()}
+	blocks := []string{s.clusterText(h.file, h.world.site), s.fencingText(), h.world.site.scriptText(), h.world.site.healthText()}
 	for claim := range s.Claims {
 		if !h.without[claim] {
 			blocks = append(blocks, h.claimText(claim), h.guardText(claim))
@@ -89,12 +89,15 @@ func (h *Host) text() string {
 }
 
 // clusterText returns the blocks that decide the mode.
-func (s Shape) clusterText(f file) string {
+func (s Shape) clusterText(f file, at *site) string {
 	if s.Mode == arbiter.ModeVRRP {
 		return ""
 	}
 	var b strings.Builder
 	b.WriteString("cluster sim {\n key_file /mesh.key\n")
+	if at != nil && at.Advisory {
+		b.WriteString(" advisory_checks " + scriptName + "\n")
+	}
 	for _, m := range f.members.List {
 		kind := "node"
 		if m.Witness {

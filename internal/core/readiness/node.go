@@ -119,6 +119,15 @@ func (n Node) Worst() Finding { return n.first(func(Row) bool { return true }) }
 // An outage alone is no reason for a move: a restart may end it, or no other node may do better.
 func (n Node) Outage() Finding { return n.first(func(r Row) bool { return r.Outage }) }
 
+// OutageAmong is Outage for findings that are in no report yet. It sorts them in place.
+func OutageAmong(findings []Finding) Finding {
+	slices.SortStableFunc(findings, worstFirst)
+	return Node{Findings: findings}.Outage()
+}
+
+// ShouldAnswer reports whether the holder knows of no outage, and suspects none. Only then is it news that its VIP does not answer.
+func (n Node) ShouldAnswer() bool { return n.Outage().Code == "" && !n.Has(HealthDoubted) }
+
 // Lowered reports whether a tracker lowers the node's priority.
 func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }
 

@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
@@ -20,13 +21,19 @@ func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Findi
 		all = append(all, Found(MissingPart, "an address, route or rule"))
 	}
 	if reported.Lowered {
-		all = append(all, olderCheck(r.Problems))
+		all = append(all, olderCheck(r.Problems, reported.Claim))
 	}
 	return all
 }
 
 // olderCheck finds the check that lowers the priority among the problems. One with a positive weight is there at the level OK.
-func olderCheck(problems []health.Problem) Finding {
+func olderCheck(problems []health.Problem, claim string) Finding {
+	for _, p := range problems {
+		ofClaim := p.Claim == claim || p.More > 0
+		if ofClaim && p.Level != health.OK && WatchesService(p) { // those releases have no advisory checks
+			return Found(CheckFails, p.About, strings.TrimPrefix(p.Text, p.About+" "))
+		}
+	}
 	i := slices.IndexFunc(problems, func(p health.Problem) bool { return p.Kind == health.Check })
 	switch {
 	case i < 0: // a report has only the worst problems
@@ -35,6 +42,25 @@ func olderCheck(problems []health.Problem) Finding {
 		return Found(BonusMissing, problems[i].Text)
 	}
 	return Found(TrackerLowers, problems[i].Text)
+}
+
+// WatchesService reports whether the problem is a tracked script or process that fails. Other trackers, such as an interface or a file,
+// may be down while clients are served. All releases send About in the form "KIND NAME".
+func WatchesService(p health.Problem) bool {
+	kind, _, _ := strings.Cut(p.About, " ")
+	return p.Kind == health.Check && (kind == "script" || kind == "process")
+}
+
+// OutageBy reports whether a script or process that fails on this holder is an outage. upNowhere says that it fails on all nodes.
+// A holder up to 0.5.0 does not look at that itself, and goes on reporting a check with a positive weight as BonusMissing.
+func (n Node) OutageBy(check string, upNowhere bool) bool {
+	for _, f := range n.Findings {
+		counts := f.Code.row().Outage || (f.Code == BonusMissing && upNowhere)
+		if counts && f.Subjects[0] == check {
+			return true
+		}
+	}
+	return n.Older && upNowhere
 }
 
 func saysWhatItLacks(r *arbiter.Report) bool { return r.Format > format.Unnumbered }

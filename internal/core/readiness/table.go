@@ -82,7 +82,7 @@ var Table = map[Code]Row{
 	ServiceFails:  {Level: Broken, OnHolder: Stays, Outage: true, Text: "a guarded service is down"},
 
 	HealthFails:    {Level: Broken, Outage: true, Refuses: true, Text: "{2} of guard {1} fails ({3})"},
-	HealthRecovers: {Level: Broken, OnHolder: Stays, Text: "{2} of guard {1} has only just begun to answer again"},
+	HealthRecovers: {Level: Broken, OnHolder: Stays, Outage: true, Text: "{2} of guard {1} has only just begun to answer again"},
 	HealthPending:  {Level: Broken, OnHolder: Harmless, Text: "{2} of guard {1} has not answered yet"},
 	HealthDoubted:  {Level: Doubtful, OnHolder: Stays, Text: "{2} of guard {1} has just failed ({3})"},
 
