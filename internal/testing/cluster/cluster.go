@@ -62,7 +62,7 @@ func (c *Cluster) AwaitHolder(holder *Host) {
 func (c *Cluster) AwaitReady() {
 	c.tb.Helper()
 	for _, node := range c.Nodes() {
-		ready := happens(patience, func() bool {
+		ready := Happens(patience, func() bool {
 			s, answers := node.Status()
 			failsOver := s.Failover != nil && s.Failover.Ready
 			return answers && s.Verdict == health.OK && failsOver
