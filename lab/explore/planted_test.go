@@ -73,7 +73,7 @@ type hunt struct {
 	command *exec.Cmd // explores with the bug
 }
 
-// finds reports whether a story breaks a rule with the bug, and none without it.
+// finds reports whether a story breaks a rule with the bug, and none without it. The empty story is the one without faults.
 func (h hunt) finds(story string) bool {
 	sound, err := os.Executable()
 	if err != nil {

@@ -81,7 +81,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimWhoServesInSomeRows"},
 	{"the successor is chosen by its priority alone", sim.Live, []Edit{
 		{"internal/core/readiness/rank.go", "return cmp.Compare(r.class(b), r.class(a))", "return 0"},
-	}, "TestSimWhoServes"},
+	}, "TestSimABrokenBackupIsPassedOver"},
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
 		{"node/checks.go", "rule.Fall < 2", "rule.Fall < 1"},
 	}, "TestSimWhenAPriorityMovesTheVIP"},

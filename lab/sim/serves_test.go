@@ -311,6 +311,16 @@ func TestSimWhoServesInSomeRows(t *testing.T) {
 	}
 }
 
+// The backup with the higher priority cannot serve, so the other one follows the holder.
+func TestSimABrokenBackupIsPassedOver(t *testing.T) {
+	masked := ailments["a masked unit"]
+	rows := servingRows(masked)
+	i := slices.IndexFunc(rows, func(row servingRow) bool {
+		return row.nodes == 3 && slices.Equal(row.ailing, []string{"n2"})
+	})
+	playRows(t, masked, i, len(rows))
+}
+
 // A code that the product lacks needs one row. Every answer and every choice follows.
 func TestSimANewKindOfTroubleIsOneRow(t *testing.T) {
 	const code readiness.Code = "certificate-expired"
