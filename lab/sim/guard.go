@@ -78,7 +78,7 @@ func (d *daemon) startGuards(a node.StartGuards) {
 	life := g.life
 	h.world.note("%s starts the guard of %s with token %d", h.Name, a.Claim, a.Token)
 	h.world.changed(claim)
-	d.after(h.world.upTo(guardStart), func() {
+	d.after(h.world.upTo(guardStart)+h.impaired.Activation, func() {
 		switch {
 		case g.life != life:
 		case claim == 0 && h.impaired.startFails():
@@ -87,6 +87,11 @@ func (d *daemon) startGuards(a node.StartGuards) {
 			d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errNotStarted})
 		case a.Before && h.trouble.promotionFails:
 			d.step(node.GuardsDone{Claim: a.Claim, On: true, Err: errNotPromoted, Before: true})
+		case claim == 0 && (h.impaired.Sick || h.impaired.WarmUp > 0):
+			g.ready = false
+			d.ailing[claim] = true
+			d.step(node.GuardsDone{Claim: a.Claim, Doubt: true, Err: errUnhealthy})
+			d.awaitHealth(life, h.world.Now)
 		default:
 			g.ready = true
 			d.step(node.GuardsDone{Claim: a.Claim, On: true})

@@ -24,8 +24,9 @@ type site struct {
 	Advisory     bool // the tracked script is in advisory_checks, and says nothing about the service
 	NoPreempt    bool
 	PreemptDelay time.Duration
-	Fall         int  // of the tracked script
-	HealthURL    bool // a guard without a service checks a URL on each node, and at the VIP
+	Fall         int    // of the tracked script
+	HealthURL    bool   // a guard without a service checks a URL on each node, and at the VIP
+	GuardLines   string // more lines for the guard of the service
 }
 
 // impairments are what keeps a host from serving, besides its tracked script.
@@ -37,6 +38,12 @@ type impairments struct {
 	Firewalled bool                    // its service answers only on the host itself
 	StartFails bool                    // its guarded service cannot be started, which no test shows beforehand
 	Found      map[readiness.Code]bool // whether a part of the daemon finds this
+
+	Refuses    bool          // nothing listens at its URL
+	Overloaded bool          // its URL times out while it has the clients, who are still served
+	Sick       bool          // its guarded service starts, but fails its health check
+	Activation time.Duration // how long that service's unit needs to become active
+	WarmUp     time.Duration // for how long its health check fails after that
 }
 
 var errNotStarted = errors.New("exit status 1")
@@ -71,6 +78,13 @@ func (s *site) scriptText() string {
 	return fmt.Sprintf("vrrp_script %s {\n script /bin/check\n fall %d\n}\n", scriptName, fall)
 }
 
+func (s *site) guardLines() string {
+	if s == nil {
+		return ""
+	}
+	return s.GuardLines
+}
+
 // healthText returns the guard with the health URL.
 func (s *site) healthText() string {
 	if s == nil || !s.HealthURL {
@@ -92,8 +106,13 @@ func (h *Host) ask(check healthcheck.Check) healthcheck.Failure {
 		}
 		server = h.world.Hosts[i]
 	}
-	if server.impaired.URLFails {
+	switch {
+	case server.impaired.Refuses:
+		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "connection refused"}
+	case server.impaired.URLFails:
 		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 503"}
+	case server.impaired.Overloaded && server.answers(0):
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no answer"}
 	}
 	return healthcheck.Failure{}
 }
@@ -119,7 +138,7 @@ func (i impairments) startFails() bool { return i.StartFails || i.finds(readines
 
 // losesClients reports whether clients get nothing even from a service that runs.
 func (i impairments) losesClients() bool {
-	return i.DeadPort || i.LacksRoute || i.URLFails || i.Firewalled || i.finds(readiness.HandsOver)
+	return i.DeadPort || i.LacksRoute || i.URLFails || i.Refuses || i.Sick || i.Firewalled || i.finds(readiness.HandsOver)
 }
 
 // testHost tells the node what the daemon's tests of its host find.

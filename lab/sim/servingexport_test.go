@@ -64,3 +64,13 @@ func (w *World) WitnessStatus() (status.Judgement, *status.Failover) {
 
 // FailUnconfirmed makes the runs of the tracked script fail, but not yet so often that its state changes.
 func (h *Host) FailUnconfirmed() { h.scriptDown = true }
+
+// SetSick makes the guarded service fail its health check, or cures it. The driver of a running service needs two runs to notice.
+func (h *Host) SetSick(sick bool) {
+	h.Impair(func(i *Impairments) { i.Sick = sick })
+	h.after(2*time.Second, func() {
+		if h.impaired.Sick && h.guards[0].ready {
+			h.guardDies(0)
+		}
+	})
+}

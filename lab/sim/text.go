@@ -186,7 +186,7 @@ func (h *Host) guardText(claim int) string {
 	}
 	text := ""
 	if !c.Alone {
-		text += block("service-"+c.Name, "", h.file.GuardLimit)
+		text += block("service-"+c.Name, h.world.site.guardLines(), h.file.GuardLimit)
 	}
 	if c.Always {
 		text += block("always-"+c.Name, " run_on always\n", h.file.GuardLimit)

@@ -1,0 +1,34 @@
+package sim
+
+import (
+	"errors"
+	"time"
+
+	"github.com/solovip/solovip/node"
+)
+
+const (
+	// startTimeout is how long a driver waits for the health of a service that it has started.
+	startTimeout = 90 * time.Second
+	// healthEvery is how often it asks meanwhile.
+	healthEvery = 250 * time.Millisecond
+)
+
+var errUnhealthy = errors.New("its health check answers with status 503")
+
+// awaitHealth ends a start of the first claim's service, which is up, when its health check passes or its time is over.
+func (d *daemon) awaitHealth(life int, upSince time.Duration) {
+	h := d.host
+	g := &h.guards[0]
+	upFor := h.world.Now - upSince
+	switch {
+	case g.life != life: // a stop has cancelled the start
+	case !h.impaired.Sick && upFor >= h.impaired.WarmUp:
+		g.ready = true
+		d.step(node.GuardsDone{Claim: h.claimName(0), On: true})
+	case upFor >= startTimeout:
+		d.step(node.GuardsDone{Claim: h.claimName(0), On: true, Err: errUnhealthy})
+	default:
+		d.after(healthEvery, func() { d.awaitHealth(life, upSince) })
+	}
+}
