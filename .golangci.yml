@@ -100,6 +100,7 @@ linters:
             - "${base-path}/internal/core/tokens/*.go"
             - "${base-path}/internal/core/trust/*.go"
             - "${base-path}/internal/core/backoff/*.go"
+            - "${base-path}/internal/core/damping/*.go"
             - "${base-path}/internal/core/quote/*.go"
             - "${base-path}/internal/core/contact/*.go"
             - "${base-path}/internal/core/readiness/*.go"
@@ -164,6 +165,7 @@ linters:
             - github.com/solovip/solovip/internal/core/tokens$
             - github.com/solovip/solovip/internal/core/trust$
             - github.com/solovip/solovip/internal/core/backoff$
+            - github.com/solovip/solovip/internal/core/damping$
             - github.com/solovip/solovip/internal/core/quote$
             - github.com/solovip/solovip/internal/core/contact$
             - github.com/solovip/solovip/internal/core/readiness$
@@ -191,7 +193,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # The bans on clocks, chance and logs are the core's.
-      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/contact|internal/core/diagnose|internal/core/grant|internal/core/membership|internal/core/stopvote|internal/core/tokens|internal/core/trust|internal/core/backoff|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/core/tracking|internal/core/watchdog|internal/core/wording|internal/core/healthcheck|internal/core/timeline|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
+      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/contact|internal/core/diagnose|internal/core/grant|internal/core/membership|internal/core/stopvote|internal/core/tokens|internal/core/trust|internal/core/backoff|internal/core/damping|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/core/tracking|internal/core/watchdog|internal/core/wording|internal/core/healthcheck|internal/core/timeline|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
         linters: [forbidigo]
       - path: _test\.go$
         linters: [funlen, gochecknoglobals, noctx]

@@ -146,12 +146,14 @@ type ClaimReport struct {
 	Lowered bool `json:"lowered,omitempty"`
 	// Findings has what would keep the node from serving the claim, one to a line: a code and its subjects, separated by tabs.
 	Findings Findings `json:"findings,omitempty"`
-	// Confirmed says that each tracker that lowers Priority has failed at least twice in a row.
+	// Confirmed says that each tracker that lowers Priority has failed at least twice in a row. Only release 0.5.0 sets and reads it.
 	Confirmed bool `json:"confirmed,omitempty"`
 	// NoPreempt says that the node does not ask a holder of lower priority for the claim.
 	NoPreempt bool `json:"nopreempt,omitempty"`
 	// LastResort says that Barred ends as soon as no other node has the claim or would take it.
 	LastResort bool `json:"last_resort,omitempty"`
+	// GoodStart is how long the guarded services take to become healthy on this node; 0: that is not known.
+	GoodStart time.Duration `json:"good_start,omitempty"`
 	// Always says that the claim has guarded services that run on every node. It is for people only.
 	Always bool `json:"always,omitempty"`
 	// Since is when the claim was taken, on the clock of Report.Clock; 0: it is not held. It is for people only.

@@ -26,7 +26,7 @@ const (
 type Surroundings struct {
 	Present  string        // why the cause still exists; empty: it is gone
 	Holder   string        // the known holder of the claim; empty: none
-	Unserved bool          // the holder's guarded services fail, and no other node would take the claim
+	Unserved bool          // the holder has failed, and no other node would relieve it
 	Ready    string        // another node that says that it would take the claim; empty: none
 	Patience time.Duration // how long the claim may stay without a holder before the ban ends
 }
@@ -57,7 +57,7 @@ func (b *Ban) Look(now time.Time, s Surroundings) (over string) {
 	case !now.Before(b.Until):
 		return "the cause is gone and clear_after is over"
 	case s.Unserved:
-		return "the cause is gone and the guarded services of " + s.Holder + " fail"
+		return "the cause is gone and " + s.Holder + " does not serve"
 	case s.Holder == "" && s.Ready == "":
 		return "the cause is gone and no other node is there to take the VIP"
 	case s.Holder == "" && now.Sub(b.vacant) >= s.Patience:

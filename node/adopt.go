@@ -62,7 +62,7 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 
 // HandedOver returns the claims that an operator has given to another node, so that this node does not preempt their holder.
 func (n *Node) HandedOver() []string {
-	return slices.DeleteFunc(n.claimNames(), func(name string) bool { return !n.claims[name].given.ordered })
+	return slices.DeleteFunc(n.claimNames(), func(name string) bool { return !n.claims[name].damping.HandedOver() })
 }
 
 // grants returns the leases of the claims that were kept.
@@ -91,7 +91,8 @@ func (c *claim) adopt(now time.Time, k Kept) {
 		h.adopted = e.At
 	}
 	c.enter(now, h)
-	c.token, c.given.ordered = k.Token, false // an earlier release may have taken it back, and left the note of the handover
+	c.token = k.Token
+	c.damping.SetHandedOver(false) // an earlier release may have taken it back, and left the note of the handover
 	c.permission.Adopt(k.Token, k.Promised, k.Lasts)
 	if c.cfg.Guarded {
 		c.services.Held.Adopt()

@@ -17,20 +17,19 @@ type agenda struct {
 	order []*claim             // all claims by name; nil: has to be rebuilt
 	named map[string]*instance // all instances by name; nil: has to be rebuilt
 
-	waiting  queue     // claims that are due at some time
-	wide     time.Time // when something is due that concerns no single claim
-	renewal  earliest  // no claim's turn.renewal is before that
-	around   surroundings
-	turn     []*claim  // claims that the present Step settles
-	spared   []*claim  // claims that were due and rest: they are only due again
-	all      bool      // the present Step settles all claims instead
-	round    bool      // the present Step settles all claims for which ordinary news may matter
-	settled  int       // how many claims the present Step has settled
-	swept    time.Time // when all claims were last settled
-	window   window    // of the handovers to this node
-	passesBy time.Time // until when a claim may be waiting for a Passed
-	owes     bool      // all claims are to be settled when the pause after that is over
-	standby  rest      // all claims rest, and none is held here: a round need not look at any
+	waiting queue     // claims that are due at some time
+	wide    time.Time // when something is due that concerns no single claim
+	renewal earliest  // no claim's turn.renewal is before that
+	around  surroundings
+	turn    []*claim  // claims that the present Step settles
+	spared  []*claim  // claims that were due and rest: they are only due again
+	all     bool      // the present Step settles all claims instead
+	round   bool      // the present Step settles all claims for which ordinary news may matter
+	settled int       // how many claims the present Step has settled
+	swept   time.Time // when all claims were last settled
+	window  window    // of the handovers to this node
+	owes    bool      // all claims are to be settled when the pause after that is over
+	standby rest      // all claims rest, and none is held here: a round need not look at any
 }
 
 // turn is a claim's place in the agenda.
@@ -254,11 +253,7 @@ const (
 // concern notes the claims that the event is about.
 func (a *agenda) concern(now time.Time, n *Node, ev Event) reach {
 	switch ev := ev.(type) {
-	case Tick, Rehearse, Rehearsed, CheckDone:
-	case Passed:
-		if ev.Began.Before(a.passesBy) {
-			return allNow
-		}
+	case Tick, Rehearse, Rehearsed, CheckDone, Passed:
 	case PeerReport:
 		return a.noteReport(now, n, ev.Report)
 	case WitnessSeen:

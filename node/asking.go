@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 )
@@ -101,15 +101,8 @@ func (c *claim) postponeFailback(now time.Time) {
 	c.again(now.Add(askEvery))
 }
 
-// failbackFrom returns from when on this node may ask a holder for the claim.
-func (c *claim) failbackFrom() time.Time { return later(c.backoff.Failback(), c.request.postponed) }
-
-// whyPostponed says why that time has not come.
-func (c *claim) whyPostponed(now time.Time) wording.Phrase {
-	if now.Before(c.request.postponed) {
-		return wording.WouldDependOnHolder(c.n.cfg.Name, c.verdict.Peer)
-	}
-	return wording.Verbatim(c.backoff.Last.Why)
+func (c *claim) whyPostponed() wording.Phrase {
+	return wording.WouldDependOnHolder(c.n.cfg.Name, c.verdict.Peer)
 }
 
 // askHandover asks the holder to let go in favour of this node. Before that this node shows that it can store a
@@ -124,7 +117,7 @@ func (c *claim) askHandover(now time.Time) {
 	case r.given: // and yet another node holds it: the others have refused it to this node
 		r.given = false
 		why := wording.ReleasedInVain
-		c.backoff.Fail(now, backoff.Failure{Cause: backoff.Permission, Why: why.String()})
+		c.damping.Fail(now, damping.Failure{Cause: damping.Permission, Why: why.String()})
 	case !due, r.slot.waits:
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)
@@ -164,7 +157,10 @@ func (c *claim) offerTo(f releaseReason) {
 		names = append(slices.Delete(names, i, i+1), to)
 	}
 	for _, name := range names {
-		c.n.question(arbiter.Request{ID: id, Kind: arbiter.RequestReleased, To: name, Claim: c.cfg.Name, Token: c.token, For: to, Ordered: c.given.ordered && to != "", Unsettled: f.unsettled})
+		c.n.question(arbiter.Request{
+			ID: id, Kind: arbiter.RequestReleased, To: name, Claim: c.cfg.Name, Token: c.token, For: to,
+			Ordered: c.damping.HandedOver() && to != "", Unsettled: f.unsettled,
+		})
 	}
 }
 
@@ -180,11 +176,16 @@ type offer struct {
 // offeredBy handles a peer's message that it has released the claim.
 func (c *claim) offeredBy(now time.Time, p *peer, r arbiter.Request) {
 	p.letGo(now, c.cfg.Name)
-	c.given.ordered = c.given.ordered || r.Ordered && r.For != c.n.cfg.Name
+	if r.Ordered && r.For != c.n.cfg.Name {
+		c.damping.SetHandedOver(true)
+	}
 	// A token below the highest known one is no offer: another node has held the claim since.
 	if r.Token != 0 && r.Token >= c.permission.Known() && (r.For == "" || r.For == c.n.cfg.Name) {
 		c.offer = offer{at: now, from: p.name, token: r.Token, toThis: r.For != "", unsettled: r.Unsettled}
 		c.request.given = c.offer.toThis && now.Sub(c.request.at) < BrokenFor
+		if c.offer.toThis {
+			c.damping.Chosen() // without the claim its failed holder may look able again, and this node would stay out for it
+		}
 	}
 	if r.For != "" && r.For != c.n.cfg.Name && r.For != r.From {
 		c.vacancy.from = now.Add(offerFor) // the successor goes first

@@ -15,7 +15,7 @@ import (
 // A check is a tracked script or process: it says whether the service works. This file turns checks into findings for the ranking.
 
 type (
-	// Passed says that a run of a tracked script has succeeded. Tracked tells only of changes.
+	// Passed says that a run of a tracked script has succeeded. It has no effect: Tracked tells of each change.
 	Passed struct {
 		Tracker Tracker
 		Began   time.Time
@@ -84,32 +84,6 @@ func (s claimView) checkFindings() (all []readiness.Finding) {
 		all = append(all, readiness.Found(s.codeOfTracker(rule), rule.String(), wording.TrackerState(reading)))
 	}
 	return all
-}
-
-// failureConfirmed reports whether trackers lower the priority, and each of them has failed at least twice in a row.
-func (c *claim) failureConfirmed() bool {
-	for rule := range c.trackRules() {
-		oneRunCounts := rule.Fall < 2 || rule.Reverse // a reversed one lowers when it rises, so fall says nothing
-		if oneRunCounts && c.n.tracked.Lowers(rule) {
-			return false
-		}
-	}
-	return c.lowered()
-}
-
-// checksPassedSince reports whether the claim has scripts with a weight, and each has passed a run that began after an instant.
-func (c *claim) checksPassedSince(at time.Time) bool {
-	passed := false
-	for rule := range c.trackRules() {
-		if rule.Kind != tracking.Script || rule.Weight == 0 {
-			continue
-		}
-		if !c.n.checks.PassedSince(rule.ID, at) {
-			return false
-		}
-		passed = true
-	}
-	return passed && !c.lowered()
 }
 
 // futileChecks says why this holder would keep the claim if all its checks failed; nil: the claim would move, or has no check.

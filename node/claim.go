@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/grant"
-	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
@@ -43,10 +42,8 @@ type claim struct {
 	rival rival
 	link  link
 
-	backoff   backoff.State // after failures to serve it here
-	yielded   yielded
-	lack      string // see Lacking
-	unfitness unfitness
+	yielded yielded
+	lack    string // see Lacking
 }
 
 // lifetime says until when this host answers for the claim even if the daemon dies, and for which addresses.
@@ -61,30 +58,17 @@ type lifetime struct {
 type moves struct {
 	request request
 	offer   offer
-	given   given
+	givenAt time.Time // when this node last let go of the claim in favour of another node
 	vacancy vacancy
 
 	preemption preemption
+	damping    damping.Record
 }
 
 // yielded is why this node leaves a claim to a member outside the cluster for a while.
 type yielded struct {
 	why   arbiter.Reason
 	until time.Time
-}
-
-// given says when this node last let go of the claim in favour of another node.
-type given struct {
-	at      time.Time // zero: never
-	ordered bool      // by an operator: this node does not preempt the new holder
-	best    uint8     // with ordered: the highest priority that the new holder has reported
-}
-
-// review ends an operator's order when a check of the new holder has begun to fail, and those of this node pass. The operator has chosen
-// that holder as it was then. Otherwise a check with a weight could not move the claim any more.
-func (g *given) review(holder readiness.Node, lowered bool) {
-	g.best = max(g.best, holder.Priority)
-	g.ordered = !holder.Lowered() || holder.Priority == g.best || lowered
 }
 
 func (n *Node) newClaim(cfg ClaimConfig) (*claim, error) {
@@ -203,7 +187,7 @@ func (c *claim) settle(now time.Time) {
 	c.remember(now, peers)
 	c.vacancy.watch(now, c, peers)
 	c.preemption.watch(now, c, peers)
-	c.unfitness.watch(known)
+	c.watchFindings(known)
 	in := known.complete(peers)
 	c.verdict, c.want = arbiter.Decide(in), in.Want
 	c.rival.hear(now, in)
@@ -231,14 +215,11 @@ func (c *claim) settle(now time.Time) {
 // remember draws conclusions from the peers' reports and answers: which station answers ARP for a known holder, and
 // whether a shot or an operator's handover still counts.
 func (c *claim) remember(now time.Time, peers []arbiter.Peer) {
-	if !c.given.ordered {
-		c.given.best = 0
-	}
 	for _, e := range peers {
 		p := c.n.peers.by[e.Name]
 		c.link.Heard(now, p.seen, e.Name, e.Holds)
-		if c.given.ordered && e.Holds == arbiter.Yes {
-			c.given.review(c.at(now).judgePeer(e.Name), c.lowered())
+		if c.damping.HandedOver() && e.Holds == arbiter.Yes {
+			c.damping.ReviewHandover(c.at(now).judgeSelf(), c.at(now).judgePeer(e.Name))
 		}
 		if c.n.cfg.Isolation == arbiter.IsolationFence {
 			p.shot = c.at(now).shot(e)
@@ -270,11 +251,11 @@ func (c *claim) drive(now time.Time, in vrrp.State, ev vrrp.Event) {
 // fails counts the failure of an action that is needed for taking or holding the claim. Otherwise a node that cannot serve would take it
 // again and again.
 func (c *claim) fails(now time.Time, what wording.Phrase, err error) {
-	failure := backoff.Failure{Cause: backoff.Take, Why: wording.Detailed(what.String(), err.Error()).String()}
+	failure := damping.Failure{Cause: damping.Take, Why: wording.Detailed(what.String(), err.Error()).String()}
 	if errors.Is(err, grant.ErrLate) {
-		failure.Cause = backoff.Permission
+		failure.Cause = damping.Permission
 	}
-	c.backoff.Fail(now, failure)
+	c.damping.Fail(now, failure)
 }
 
 // applyFaults passes the faults of the trackers to the VRRP machines. It is called only while the claim is not held:

@@ -6,7 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/succession"
@@ -74,6 +74,8 @@ type Restored struct {
 	Kept map[string]Kept
 	// HandedOver has the claims that the previous run was not to take back. See [Node.HandedOver].
 	HandedOver []string
+	// Trials is what the previous run has learnt of the guarded services. See [Node.Trials].
+	Trials map[string]damping.Trial
 	// Fenced has the fencings that were not cleared, one for each claim. Began is zero if the host was booted since.
 	Fenced []fencing.Record
 	// Holders has, for each claim, the last event about its holder that the previous runs have noted.
@@ -150,7 +152,7 @@ type InstanceConfig struct {
 // Limits that the daemon has to respect too.
 const (
 	// BrokenFor is how long this node leaves a claim to others after it has failed to take or hold it.
-	BrokenFor = backoff.AfterTake
+	BrokenFor = damping.AfterTake
 	// ShortestLifetime is the shortest lifetime of an address. The loop extends lifetimes once a second, and may be
 	// late because it is busy.
 	ShortestLifetime = 2 * time.Second

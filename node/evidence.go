@@ -205,7 +205,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		}
 	}
 	outranks := (byAdverts && want == arbiter.WantNone) || s.outranksByReports()
-	if outranks && s.restraint() == unrestrained {
+	if outranks && !s.lasts(s.restraint()) {
 		want = arbiter.WantPreempt
 	}
 	if want < arbiter.WantVacant && !backed(in) && s.hollow() {
@@ -263,7 +263,7 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	if s.offered(s.now) || lease.State == arbiter.LeaseMine {
 		return true // even if this node has just given the claim away: it has come back
 	}
-	if !s.given.at.IsZero() && s.now.Sub(s.given.at) < offerFor {
+	if !s.givenAt.IsZero() && s.now.Sub(s.givenAt) < offerFor {
 		return false // another node is about to take it
 	}
 	if lease.Holder == s.n.cfg.Name && lease.Token == s.permission.Known() && !s.offer.at.IsZero() && s.now.Sub(s.offer.at) < offerFor {

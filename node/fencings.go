@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
@@ -175,9 +175,9 @@ func (l *fencings) settle(now time.Time, c *claim) {
 	}
 	if at := c.at(now); s.Present == "" {
 		s.Holder, _ = at.holder()
-		s.Unserved = s.Holder != "" && at.others() == backoff.Failing
+		s.Unserved = s.Holder != "" && at.others() == readiness.Failing
 		unheard := c.hadHolder() && l.n.missesNodes(now) // its first report after the outage may be on its way
-		if at.others() != backoff.Nobody || unheard {
+		if at.others() != readiness.Nobody || unheard {
 			s.Ready = wording.AnotherNode.String()
 		}
 	}

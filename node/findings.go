@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/service"
 	"github.com/solovip/solovip/internal/shellword"
@@ -35,8 +35,6 @@ func (n *Node) applyFound(now time.Time, ev Event) {
 		n.targets = ev
 	case Neighbours:
 		n.neighbours = ev
-	case Passed:
-		n.checks.Passed(ev.Tracker.id(), ev.Began)
 	case CheckDone:
 		n.checkDone(now, ev)
 	case Rehearse:
@@ -82,7 +80,7 @@ func (s claimView) findings() []readiness.Finding {
 	if vip := s.missingVIP(); vip != "" {
 		all = append(all, readiness.Found(readiness.MissingVIP, vip))
 	}
-	if last := s.backoff.Last; last.Cause == backoff.Take && s.early(s.backoff.Until(backoff.Serving)) {
+	if last := s.damping.LastFailure(); last.Cause == damping.Take && s.early(s.damping.StaysOut(readiness.Serving)) {
 		all = append(all, readiness.Found(readiness.TakeFailed, last.Why))
 	}
 	return all
@@ -117,7 +115,7 @@ func (c *claim) blindFinding() readiness.Finding {
 // that without the claim.
 func (s claimView) unproven() bool {
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
-	return s.backoff.Unproven != "" && !s.is(Held) && !proven
+	return s.damping.Trial().Failed != "" && !s.is(Held) && !proven
 }
 
 // missingVIP returns an address that the holder has with the claim, and that no claim has here; empty: there is none. A holder reports its

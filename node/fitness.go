@@ -3,20 +3,21 @@ package node
 import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
 // staysOut says why this node leaves the claim alone after a failure; zero: it does not.
 func (s claimView) staysOut() arbiter.Reason {
 	// The wait is longest while another node serves. That is tested first, because it needs no ranking.
-	if !s.early(s.backoff.Until(backoff.Serving)) || !s.early(s.backoff.Until(s.others())) {
+	if !s.early(s.damping.StaysOut(readiness.Serving)) || !s.early(s.damping.StaysOut(s.others())) {
 		return arbiter.Reason{}
 	}
-	if last := s.backoff.Last; last.Cause != backoff.Service {
+	if last := s.damping.LastFailure(); last.Cause != damping.Service {
 		return arbiter.Because(arbiter.ReasonOther, last.Why)
 	}
-	return servicesFailed(arbiter.ReasonOther, s.backoff.Unproven)
+	return servicesFailed(arbiter.ReasonOther, s.damping.Trial().Failed)
 }
 
 func servicesFailed(code arbiter.ReasonCode, why string) arbiter.Reason {
@@ -32,12 +33,12 @@ func (s claimView) unfit() arbiter.Reason {
 	always := &s.services.Always
 	blind := s.isBlind() && !s.cfg.Stateful.Roles // a server with roles may only be in its recovery
 	switch {
-	case blind && s.others() != backoff.Nobody:
+	case blind && s.others() != readiness.Nobody:
 		return servicesFailed(arbiter.ReasonOther, s.services.Held.Blind())
 	case !s.failsAlways():
-	case !always.Up() && s.others() != backoff.Nobody:
+	case !always.Up() && s.others() != readiness.Nobody:
 		return servicesFailed(arbiter.ReasonOther, always.Why())
-	case always.Up() && s.early(always.SteadyAt()) && s.others() == backoff.Serving:
+	case always.Up() && s.early(always.SteadyAt()) && s.others() == readiness.Serving:
 		return servicesFailed(arbiter.ReasonRecovering, wording.FailedUntilSteady(always.Why()).String())
 	}
 	return arbiter.Reason{}
@@ -50,9 +51,9 @@ func (s claimView) failsAlways() bool {
 }
 
 // others returns the best that the other nodes offer. In plain VRRP that is not known, and one is assumed to serve.
-func (s claimView) others() backoff.Others {
+func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
-		return backoff.Serving
+		return readiness.Serving
 	}
 	return s.peerRanking().Offer(!s.is(Idle, Storing))
 }
@@ -68,13 +69,6 @@ func (s claimView) lastResort(barred arbiter.Reason) bool {
 	fenced := s.n.fencings.open[s.cfg.Name]
 	timed := fenced.record.Result == fencing.Done && !fenced.ban.Until.IsZero()
 	return timed && !s.services.succession.keepsOut() && !s.services.Paused(s.now)
-}
-
-// backsOff reports whether the guarded services have failed here lately.
-func (s claimView) backsOff() bool {
-	failed := s.backoff.Unproven != "" && s.early(s.backoff.Failback())
-	recovers := s.failsAlways() && !s.services.Always.Steady(s.now)
-	return s.n.cfg.Mode.Consults() && (failed || recovers)
 }
 
 // unstoppable says why a handover could not finish; empty: it could. The address would be off, and no other node could add it.

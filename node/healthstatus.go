@@ -106,6 +106,7 @@ func (s claimView) healthFacts() (all []diagnose.FailedHealth) {
 		}
 		all = append(all, diagnose.FailedHealth{
 			Check: check, Failure: m.Failure, HeldHere: s.is(Held), Holder: m.Of.Node,
+			StaysBusy:     s.staysBusy(),
 			AnswersOthers: slices.ContainsFunc(s.peersTries(), answers),
 		})
 	}

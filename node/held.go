@@ -5,6 +5,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 )
@@ -43,7 +44,7 @@ func (h *held) settle(now time.Time, c *claim) {
 		return
 	}
 	if to, why := (sight{c, now, &c.turn.wake}).relief(); to != "" {
-		c.unfitness.gaveWay = true
+		c.damping.GaveWay()
 		c.letGo(now, releaseReason{to: to, why: wording.PeerServesBetter(why, to)}, "")
 		return
 	}
@@ -113,7 +114,9 @@ func (h *held) bid(now time.Time, c *claim, r arbiter.Request) (why wording.Phra
 		return wording.NotANode(r.From)
 	}
 	ranking := c.at(now).ranking()
-	if taker := ranking.Of(r.From); !ranking.MayPreempt(taker, ranking.Of(c.n.cfg.Name)) {
+	taker := ranking.Of(r.From)
+	trialInPause := taker.Has(readiness.ServiceFailed) && c.services.Paused(now)
+	if trialInPause || !ranking.MayPreempt(taker, ranking.Of(c.n.cfg.Name)) {
 		return wording.Verbatim(quote.Reason(r.From, taker.Worst().String()))
 	}
 	if now.Sub(h.bidderAt) > 2*retryEvery || permission.ComesFirst(r, h.bidder.Priority, h.bidder.From) {

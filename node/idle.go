@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
@@ -63,7 +64,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 		c.permission.Obtain(now, wish)
 		c.early(now, c.permission.Turn())
 	case arbiter.Handover:
-		if c.early(now, c.failbackFrom()) {
+		if c.early(now, c.request.postponed) {
 			return
 		}
 		if c.n.outOfReach(now) == "" { // else the holder would let go in vain
@@ -96,7 +97,7 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 		c.prepare(now)
 		return
 	}
-	if c.early(now, c.backoff.Failback()) {
+	if c.early(now, c.damping.NextBid()) {
 		return
 	}
 	c.enter(now, &storing{})
@@ -127,15 +128,30 @@ func (i *idle) explain(now time.Time, c *claim) {
 		if i.news(now, "nobody") {
 			c.n.tell(Warning, c.cfg.Name, wording.NobodyCanPermit, wording.Both(c.n.outOfReach(now), c.at(now).situation().Needs().Text))
 		}
-	case c.verdict.Do == arbiter.Handover && (now.Before(c.failbackFrom()) || c.n.outOfReach(now) != ""):
+	case c.verdict.Do == arbiter.Handover && (now.Before(c.request.postponed) || c.n.outOfReach(now) != ""):
 		if i.news(now, "respect") {
-			why := cmp.Or(wording.Verbatim(c.n.outOfReach(now)), c.whyPostponed(now))
+			why := cmp.Or(wording.Verbatim(c.n.outOfReach(now)), c.whyPostponed())
 			c.n.tell(Info, c.cfg.Name, wording.FailbackWaits, why)
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, wording.AskingForHandover)
-	case c.verdict.Do == arbiter.Refuse && (key != "preempt" || !c.at(now).restraint().lasts()):
+	case c.verdict.Do == arbiter.Refuse && key == "preempt" && c.at(now).restraint().Reason != damping.None:
+		i.tellWait(now, c)
+	case c.verdict.Do == arbiter.Refuse:
 		i.tellOnce(now, c, key+" "+c.verdict.Peer, text)
+	}
+}
+
+// tellWait logs once that a failback waits after a failure. The other restraints have been logged with their causes.
+func (i *idle) tellWait(now time.Time, c *claim) {
+	wait := c.at(now).restraint()
+	why := c.at(now).whyRestrained()
+	afterFailure := !wait.Until.IsZero() || wait.Reason == damping.Unproven
+	if !afterFailure || why.IsZero() {
+		return
+	}
+	if i.news(now, "respect") {
+		c.n.tell(Info, c.cfg.Name, wording.FailbackWaits, why)
 	}
 }
 

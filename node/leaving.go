@@ -132,6 +132,6 @@ func (r *releasing) released(now time.Time, c *claim) {
 		c.drive(now, vrrp.StateMaster, vrrp.Yield{Why: r.why.String()})
 	}
 	if r.to != "" {
-		c.given.at = now
+		c.givenAt = now
 	}
 }

@@ -264,7 +264,11 @@ func (n *Node) start(now time.Time) {
 		n.tell(Warning, "", wording.Excluded, wording.Verbatim(why))
 	}
 	for _, c := range n.inOrder() {
-		c.since, c.given.ordered = now, slices.Contains(n.kept.HandedOver, c.cfg.Name)
+		c.since = now
+		c.damping.SetHandedOver(slices.Contains(n.kept.HandedOver, c.cfg.Name))
+		if c.hasGuards() {
+			c.damping.Restore(n.kept.Trials[c.cfg.Name])
+		}
 		n.emit(Begin{Claim: c.cfg.Name})
 	}
 	n.fencings.recall(now)

@@ -98,7 +98,7 @@ func (o order) handover(ev Handover) (text string, err error) {
 	if why := c.at(o.now).peerRanking().Of(to).Refusal(); why.Code != "" {
 		return "", wording.TakeoverWouldFail(to, why).Err()
 	}
-	c.given.ordered = true
+	c.damping.SetHandedOver(true)
 	c.letGo(o.now, releaseReason{to: to, why: wording.OperatorHandsOver, planned: true}, "")
 	if to == "" {
 		return wording.ReleasingToAny(ev.Claim).String(), nil
@@ -305,7 +305,7 @@ func (o order) fence(claim string) (text string, err error) {
 	why := wording.FencedByOperator
 	if c.is(Adding, Held) {
 		to := c.at(o.now).successor()
-		c.given.ordered = true
+		c.damping.SetHandedOver(true)
 		c.letGo(o.now, releaseReason{to: to, why: why}, fencing.Operator)
 		if to == "" {
 			return wording.FencingWithoutSuccessor(claim).String(), nil

@@ -49,8 +49,8 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return "", o.noClaim(ev.Name)
 	case !c.cfg.Guarded && !c.cfg.GuardedAlways:
 		return "", wording.NoGuards(c.cfg.Name).Err()
-	case ev.For == 0 && c.backoff.Unproven != "" && !c.is(Held) && c.services.PausedUntil.IsZero():
-		c.backoff.Forget()
+	case ev.For == 0 && c.damping.Trial().Failed != "" && !c.is(Held) && c.services.PausedUntil.IsZero():
+		c.damping.Resume()
 		if c.at(o.now).unfit().Code != "" {
 			return wording.TakesWhenSteady(c.cfg.Name).String(), nil
 		}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -14,10 +14,8 @@ import (
 
 // preemption follows the priority that the holder reports.
 type preemption struct {
-	holder   string    // empty: no other node says that it holds
-	priority uint8     // as it has last reported
-	since    time.Time // since when that is below this node's; zero: it is not
-	fell     bool      // the holder's priority fell at that time. Otherwise this node's rose, and the move is a failback
+	holder string    // empty: no other node says that it holds
+	since  time.Time // since when its priority is below this node's; zero: it is not
 }
 
 // watch notes what the holder reports.
@@ -30,14 +28,11 @@ func (p *preemption) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	}
 	holder := peers[i]
 	if holder.Name != p.holder || holder.Priority >= c.priority() {
-		*p = preemption{holder: holder.Name, priority: holder.Priority}
+		*p = preemption{holder: holder.Name}
 	}
 	if holder.Priority < c.priority() && p.since.IsZero() {
 		p.since = now
-		p.fell = holder.Priority < p.priority
-		c.n.agenda.passesBy = later(c.n.agenda.passesBy, now.Add(c.patience()))
 	}
-	p.priority = holder.Priority
 }
 
 // mayPreempt reports whether the instance's settings let it take over from a live master.
@@ -55,20 +50,17 @@ func (s claimView) outranksByReports() bool {
 		return false
 	}
 	return slices.ContainsFunc(s.instances, func(in *instance) bool {
-		delay := in.cfg.VRRP.PreemptDelay
-		if in.cfg.VRRP.InitialMaster {
-			delay = 0 // as in package vrrp
-		}
-		switch {
-		case !in.mayPreempt():
-			return false
-		case delay == 0 && s.failureIsConfirmed():
-			return true
-		case s.hearsAdverts(in): // VRRP says when
-			return false
-		}
-		return !s.early(since.Add(delay + in.machine.MasterDownInterval()))
+		// While adverts arrive, VRRP says when.
+		return in.mayPreempt() && !s.hearsAdverts(in) && !s.early(since.Add(in.preemptAfter()))
 	})
+}
+
+// preemptAfter returns how long VRRP leaves the claim to a master of lower priority.
+func (in *instance) preemptAfter() time.Duration {
+	if in.cfg.VRRP.InitialMaster {
+		return in.machine.MasterDownInterval() // as in package vrrp
+	}
+	return in.cfg.VRRP.PreemptDelay + in.machine.MasterDownInterval()
 }
 
 // hearsAdverts reports whether the holder's adverts arrive on time.
@@ -82,53 +74,30 @@ func (s claimView) awaitsResult(in *instance) bool {
 	return awaited
 }
 
-// failureIsConfirmed reports whether the wait of three adverts would only make an outage longer. That wait keeps one failed run from moving
-// the claim. It also gives a fault that all nodes share the time to show here.
-func (s claimView) failureIsConfirmed() bool {
-	if !s.preemption.fell || !s.checksPassedSince(s.preemption.since) {
-		return false
+// preemptAfter returns that time for the first instance that would preempt.
+func (c *claim) preemptAfter() (shortest time.Duration) {
+	for _, in := range c.instances {
+		isFirst := shortest == 0 || in.preemptAfter() < shortest
+		if in.mayPreempt() && isFirst {
+			shortest = in.preemptAfter()
+		}
 	}
-	ranking := s.ranking()
-	holder := ranking.Of(s.preemption.holder)
-	return holder.Confirmed && ranking.Successor().Name == s.n.cfg.Name
+	return shortest
 }
 
-// restraint is why a node of higher priority does not ask the holder for the claim.
-type restraint uint8
-
-const (
-	unrestrained restraint = iota
-	byOperator             // an operator has chosen the holder
-	byBackoff              // its services have failed lately. It only offers itself, and the holder decides
-	byFinding              // it would serve worse than the holder
-	byLink                 // nothing shows that clients reach it
-)
-
-// lasts reports whether the node leaves the claim to its holder for good, and does not merely wait.
-func (r restraint) lasts() bool { return r != unrestrained && r != byBackoff }
-
-func (s claimView) restraint() restraint {
-	switch {
-	case s.given.ordered:
-		return byOperator
-	case s.backsOff():
-		return byBackoff
-	case s.preemption.holder == "":
-		return unrestrained
+// restraint says why this node does not ask a holder of lower priority for the claim.
+func (s claimView) restraint() damping.Wait {
+	if !s.n.cfg.Mode.Consults() && !s.damping.HandedOver() {
+		return damping.Wait{}
 	}
 	ranking := s.ranking()
-	self := ranking.Of(s.n.cfg.Name)
-	holder := ranking.Of(s.preemption.holder)
-	holderFails := holder.Lowered() || holder.Level == readiness.Broken
-	switch {
-	case !ranking.MayPreempt(self, holder):
-		return byFinding
-	case holderFails:
-		return unrestrained
-	case s.unfitness.gaveWay: // some findings show only on a holder, so the claim would go back and forth
-		return byFinding
-	case s.unshownLink(holder.Name) != "":
-		return byLink
-	}
-	return unrestrained
+	holder := s.preemption.holder
+	return s.damping.Preempt(s.now, damping.Bid{
+		Ranking:   ranking,
+		Self:      ranking.Of(s.n.cfg.Name),
+		Holder:    ranking.Of(holder),
+		Delay:     s.preemptAfter(),
+		LinkShown: holder == "" || s.unshownLink(holder) == "",
+		Testable:  s.cfg.Guarded && s.startLimit() > 0,
+	})
 }

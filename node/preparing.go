@@ -17,7 +17,7 @@ func (*preparing) is() Phase { return Adding }
 
 // prepare begins to put the claim in place, now that its token is stored.
 func (c *claim) prepare(now time.Time) {
-	c.backoff.Taken()
+	c.damping.Chosen()
 	if !c.comesEarly() {
 		c.add(now)
 		return

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 )
@@ -38,37 +40,37 @@ func (s claimView) judgePeer(name string) readiness.Node {
 // successor returns the best other node that would take the claim; empty: there is none.
 func (s claimView) successor() string { return s.peerRanking().Successor().Name }
 
-// unfitGrace is how long a holder may be unfit before it hands over. A link that is down for a moment moves nothing.
-const unfitGrace = 5 * time.Second
-
-// unfitness follows the findings for which a holder offers its claim unasked.
-type unfitness struct {
-	since   time.Time // zero: there is none
-	gaveWay bool      // this node has handed the claim over since then
-}
-
-func (u *unfitness) watch(s claimView) {
-	switch unfit := (readiness.Node{Findings: s.findings()}).Unfit(); {
-	case unfit.Code == "":
-		*u = unfitness{}
-	case u.since.IsZero():
-		u.since = s.now
+// watchFindings tells the record of moves how this node and the holder stand.
+func (c *claim) watchFindings(s claimView) {
+	starting := c.cfg.GuardedAlways && !c.services.Always.Serves()
+	c.damping.WatchSelf(s.now, s.findings(), starting)
+	var checkTime time.Duration
+	for _, m := range c.ownChecks() {
+		checkTime = max(checkTime, m.Interval+m.Timeout)
+	}
+	if checkTime > 0 && c.n.cfg.Mode.Consults() {
+		c.damping.WatchHolders(s.now, s.ranking(), checkTime)
 	}
 }
+
+// reliefWait says why this holder keeps the claim for now, although it is unfit.
+func (s claimView) reliefWait() damping.Wait {
+	refuses := func(m *healthcheck.Monitor) bool {
+		return m.State == healthcheck.Down && m.Failure.Cause == healthcheck.Refused
+	}
+	holding := damping.Holding{Since: s.since, Refuses: slices.ContainsFunc(s.ownChecks(), refuses)}
+	if target, dead := s.deadLink(); dead.Code != "" {
+		holding.LinkDue = later(target.Answered, s.since).Add(s.patience())
+	}
+	return s.damping.Relieve(s.now, holding)
+}
+
+// lasts reports whether there is a wait, and notes its end as early does.
+func (s claimView) lasts(w damping.Wait) bool { return s.early(w.Until) || w.Reason != damping.None }
 
 // relief returns the better node to which this holder should offer the claim now, and why; empty: it keeps the claim.
 func (s claimView) relief() (to string, why readiness.Finding) {
-	if s.unfitness.since.IsZero() {
-		return "", why
-	}
-	due := later(s.unfitness.since, s.since).Add(unfitGrace)
-	if target, dead := s.deadLink(); dead.Code != "" {
-		due = later(target.Answered, s.since).Add(s.patience()) // as long as a backup waits for adverts
-	}
-	if s.healthIs(healthcheck.Down) {
-		due = s.now // health_fall was its grace
-	}
-	if s.early(due) || !s.mayHandOver() {
+	if !s.damping.Unfit() || s.lasts(s.reliefWait()) || !s.mayHandOver() {
 		return "", why
 	}
 	ranking := s.ranking()

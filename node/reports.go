@@ -212,7 +212,7 @@ func (s sight) report() arbiter.ClaimReport {
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
 		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
 		Lacks: s.lacks(), Lowered: s.lowered(),
-		Findings: readiness.Encode(s.findings()), Confirmed: s.failureConfirmed(),
+		Findings: readiness.Encode(s.findings()), GoodStart: s.damping.Trial().GoodStart,
 		NoPreempt: !s.mayPreempt(), LastResort: s.lastResort(why),
 	}
 	if s.is(Held) {

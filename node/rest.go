@@ -77,9 +77,9 @@ func calm(now time.Time, c *claim, in arbiter.Input) bool {
 		return heldByPeer(in)
 	case !c.asking.since.IsZero() && (!c.is(Held) || now.Sub(c.asking.since) <= askFor): // a holder never clears it
 		return false
-	case !c.unfitness.since.IsZero(), !c.preemption.since.IsZero() && c.mayPreempt(): // the findings of any node may move it
+	case c.damping.Unfit(), !c.preemption.since.IsZero() && c.mayPreempt(): // the findings of any node may move it
 		return false
-	case c.link.Disputed() || now.Sub(c.offer.at) < offerFor || now.Sub(c.given.at) < offerFor:
+	case c.link.Disputed() || now.Sub(c.offer.at) < offerFor || now.Sub(c.givenAt) < offerFor:
 		return false
 	}
 	switch p := c.phase.(type) {

@@ -27,7 +27,7 @@ func (s claimView) condition() arbiter.Condition {
 	switch {
 	case !s.is(Held) || !s.hasGuards():
 		return arbiter.NotServing
-	case always.Why() != "" && !always.Up(), s.services.Missed(), only.Why() != "" && !only.Serves():
+	case always.Why() != "" && !always.Up(), s.services.Missed(), only.Why() != "" && !only.Serves(), s.trialHasFailed():
 		return arbiter.Failing
 	case s.cfg.Guarded && !only.Serves():
 		return arbiter.NotServing

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/service"
 	"github.com/solovip/solovip/internal/core/wording"
@@ -71,6 +71,9 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 	outcome := s.Observe(now, s.rules(), m, o)
 	switch outcome {
 	case service.Started:
+		if took, cold := m.ColdStart(); cold && m == s.onTrial() {
+			c.damping.Started(took)
+		}
 		if o.Unseen != "" {
 			c.n.tell(Warning, c.cfg.Name, wording.StartedUnseen, wording.ServiceUnseen(o.Unseen))
 		} else if !always {
@@ -126,7 +129,7 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 func (s *services) failed(now time.Time, m *service.Machine, early bool) {
 	if early {
 		_, why := m.Failures()
-		s.c.backoff.Fail(now, backoff.Failure{Cause: backoff.EarlyGuard, Why: wording.EarlyGuardFailed(why).String()})
+		s.c.damping.Fail(now, damping.Failure{Cause: damping.EarlyGuard, Why: wording.EarlyGuardFailed(why).String()})
 	}
 	if s.shouldGiveUp(now, m, early) {
 		s.giveUp(now, m)
@@ -142,7 +145,7 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 	}
 	failures, _ := m.Failures()
 	usedUp := early || failures >= tries
-	return usedUp && s.c.at(now).others() == backoff.Serving
+	return usedUp && s.c.at(now).others() == readiness.Serving
 }
 
 // giveUp leaves the claim to a node that may run its services better. It bars this node from the claim, so that the settle that follows
@@ -150,8 +153,6 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, wording.GivingUp, wording.Verbatim(m.Why()))
 	next := s.c.at(now).peerRanking().Successor()
-	s.c.backoff.Fail(now, backoff.Failure{
-		Cause: backoff.Service, Why: m.Why(), Everywhere: next.Has(readiness.ServiceFailed), Alone: !s.c.n.cfg.Mode.Consults(),
-	})
+	s.c.damping.Fail(now, damping.Failure{Cause: damping.Service, Why: m.Why(), Next: next})
 	s.GiveUp()
 }

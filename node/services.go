@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/core/backoff"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/service"
 	"github.com/solovip/solovip/internal/core/wording"
 )
@@ -33,16 +33,16 @@ func (s *services) rules() service.Rules {
 
 // hasBackup reports whether the services should run here, and a healthy node would take the claim.
 func (s *services) hasBackup(now time.Time) bool {
-	return s.c.serves() && s.c.at(now).others() == backoff.Serving
+	return s.c.serves() && s.c.at(now).others() == readiness.Serving
 }
 
 // reconcile starts and stops the guarded services as the phase of the claim requires.
 func (s *services) reconcile(now time.Time) {
 	c := s.c
 	s.endPause(now)
-	proven := s.Of(!c.cfg.Guarded).Steady(now) && c.is(Held)
-	if proven && c.backoff.Until(backoff.Serving).Before(now) {
-		c.backoff.Forget()
+	proven := s.onTrial().Steady(now) && c.is(Held)
+	if proven && c.damping.StaysOut(readiness.Serving).Before(now) {
+		c.damping.Proven(now)
 	}
 	// Permission is for a name. Two nodes that did not hear each other may run one service under two names, and one has to stop.
 	runHere := c.is(Held) && s.Held.MayRun()
@@ -53,6 +53,7 @@ func (s *services) reconcile(now time.Time) {
 		s.giveUp(now, &s.Held)
 		c.again(now)
 	}
+	s.endTrial(now)
 	if c.cfg.Guarded {
 		s.endWait(now, false)
 		s.reconcileHeld(now)
@@ -81,9 +82,9 @@ func (s *services) quiet(now time.Time) bool {
 		return false
 	case !c.is(Held):
 		beingProven := !c.cfg.Guarded && c.at(now).unproven()
-		return !s.Held.MayRun() && !beingProven && !now.Before(c.backoff.Failback())
+		return !s.Held.MayRun() && !beingProven && !now.Before(c.damping.StaysOut(readiness.Serving))
 	}
-	return c.backoff == backoff.State{} && (!c.cfg.Guarded || well(&s.Held))
+	return !c.damping.HasFailed() && (!c.cfg.Guarded || well(&s.Held))
 }
 
 // awaitsRestart reports whether the holder's services have failed, and it has not given the claim up for that.
@@ -215,6 +216,7 @@ func (s *services) tune(now time.Time, next ClaimConfig) {
 	if len(next.GuardVersions) > len(cfg.GuardVersions) {
 		s.Held.Recheck(s.c.is(Held))
 		s.Always.Recheck(true)
+		s.c.damping.ForgetStarts()
 	}
 }
 

@@ -88,6 +88,8 @@ func (s claimView) serviceFacts() diagnose.Services {
 		return is(diagnose.ServicePausedDown, "", "")
 	case paused:
 		return is(diagnose.ServicePaused, "", "")
+	case down && s.comesUp() && only.Why() == "" && only.Doubt() != "":
+		return is(diagnose.ServiceStartsUnhealthy, called(s.cfg), only.Doubt())
 	case down && s.comesUp() && only.Why() == "":
 		return is(diagnose.ServiceStarting, called(s.cfg), "")
 	case s.servicesWait():
@@ -116,7 +118,7 @@ func (s claimView) serviceFacts() diagnose.Services {
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:
 		return is(diagnose.ServiceRecovering, "", wording.AgainWhenSteady.String())
 	case s.unproven():
-		return is(diagnose.ServiceFailedBefore, "", s.backoff.Unproven)
+		return is(diagnose.ServiceFailedBefore, "", s.damping.Trial().Failed)
 	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
 		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}

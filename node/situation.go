@@ -2,8 +2,10 @@ package node
 
 import (
 	"slices"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/vrrp"
@@ -29,13 +31,14 @@ func (s claimView) situation() wording.Claim {
 		Master:     s.heardMaster(),
 		CutOff:     s.cutOff(),
 		Restraint:  s.whyRestrained(),
-		HandedOver: s.given.ordered,
+		Timed:      !s.whyRestrained().IsZero() && !s.restraint().Until.IsZero(),
+		HandedOver: s.damping.HandedOver(),
 	}
 	if stores := s.n.keeper.States(s.now); len(stores) > 0 {
 		c.ThirdVoter = stores[0].Name
 	}
-	if s.now.Before(s.failbackFrom()) {
-		c.Postponed = &wording.Postponed{Why: s.whyPostponed(s.now)}
+	if s.now.Before(s.request.postponed) {
+		c.Postponed = &wording.Postponed{Why: s.whyPostponed()}
 	}
 	if fenced := s.n.fencings.open[s.cfg.Name]; fenced != nil {
 		c.Fenced = &wording.Fenced{WaitsFor: fenced.ban.Waits()}
@@ -76,14 +79,48 @@ func (s claimView) whyRestrained() wording.Phrase {
 	if !outranksHolder {
 		return wording.Phrase{}
 	}
-	switch s.restraint() {
-	case byOperator:
-		return wording.KeptByOperator(holder, shellword.Quote(s.cfg.Name))
-	case byFinding:
-		return wording.KeptForFinding(holder, s.judgeSelf().Worst())
-	case byLink:
+	wait := s.restraint()
+	if wait.Reason != damping.Ordered && !s.mayPreempt() {
+		return wording.Phrase{} // the end of the wait would change nothing
+	}
+	claim := shellword.Quote(s.cfg.Name)
+	left := timeLeft(s.now, wait)
+	moveHere := wording.HandoverTo(claim, shellword.Quote(s.n.cfg.Name))
+	switch wait.Reason {
+	case damping.Ordered:
+		return wording.KeptByOperator(holder, claim)
+	case damping.Worse:
+		if finding := s.judgeSelf().Worst(); finding.Code != "" {
+			return wording.KeptForFinding(holder, finding)
+		}
+		return wording.KeptForStart(holder)
+	case damping.NoLink:
 		return wording.KeptForLink(holder, s.unshownLink(holder))
-	case unrestrained, byBackoff:
+	case damping.Recovering:
+		return wording.KeptForNow(holder, left, wording.NotHealthyForLong, moveHere)
+	case damping.TakeFailed:
+		return wording.KeptForNow(holder, left, wording.TakeHasFailed(s.damping.LastFailure().Why), moveHere)
+	case damping.Overloaded:
+		return wording.KeptForNow(holder, left, wording.ProbablyOverloaded, moveHere)
+	case damping.Unproven:
+		if wait.Until.IsZero() {
+			return wording.KeptUntilResume(holder, claim)
+		}
+		return wording.KeptUntilTrial(holder, left, claim)
+	case damping.None, damping.Grace:
 	}
 	return wording.Phrase{}
+}
+
+// timeLeft returns how long a wait still lasts, in whole seconds.
+func timeLeft(now time.Time, w damping.Wait) time.Duration {
+	return max(w.Until.Sub(now).Round(time.Second), time.Second)
+}
+
+// staysBusy returns for how long this holder keeps the claim because its service is probably overloaded; 0: it does not.
+func (s claimView) staysBusy() time.Duration {
+	if !s.is(Held) || s.reliefWait().Reason != damping.Overloaded {
+		return 0
+	}
+	return timeLeft(s.now, s.reliefWait())
 }

@@ -79,7 +79,8 @@ func (*storing) abandon(now time.Time, c *claim, why wording.Phrase) {
 // add arms the gate and then adds the addresses.
 func (c *claim) add(now time.Time) {
 	c.enter(now, &adding{})
-	c.given.ordered, c.request.given = false, false
+	c.damping.SetHandedOver(false)
+	c.request.given = false
 	c.offer, c.vacancy = offer{}, vacancy{} // used up: they must not make this node take the claim back later
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})

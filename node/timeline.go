@@ -124,7 +124,7 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 			e.Failover = l.forced
 			e.AtLeast = !l.planned // what has failed may have failed earlier
 		}
-		e.InOrder = h.n.stopping || h.n.kept.Standby || c.given.ordered
+		e.InOrder = h.n.stopping || h.n.kept.Standby || c.damping.HandedOver()
 		h.enter(e)
 		c.recorded = ownService{}
 	case is.serves && !was.serves:

@@ -66,7 +66,7 @@ func (in InstanceConfig) trackers() tracking.Instance {
 	is := tracking.Instance{Priority: in.VRRP.Priority}
 	for _, t := range in.Tracks {
 		is.Rules = append(is.Rules, tracking.Rule{
-			ID: t.id(), Weight: t.Weight, Reverse: t.Reverse, Leader: t.Leader, Advisory: t.Advisory, Fall: t.Fall, FallTakes: t.FallTakes,
+			ID: t.id(), Weight: t.Weight, Reverse: t.Reverse, Leader: t.Leader, Advisory: t.Advisory, FallTakes: t.FallTakes,
 		})
 	}
 	return is

@@ -63,7 +63,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/backoff", ""},
 	{"internal/core/contact", ""},
 	{"internal/core/healthcheck", ""},
-	{"internal/core/readiness", "arbiter health internal/core/backoff internal/core/quote internal/format"},
+	{"internal/core/readiness", "arbiter health internal/core/quote internal/format"},
+	{"internal/core/damping", "internal/core/backoff internal/core/readiness"},
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"internal/core/service", "internal/core/backoff status"},
@@ -80,7 +81,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/watchdog", "witness"},
 	{"internal/core/wording", "arbiter internal/core/diagnose internal/core/quote internal/core/readiness internal/core/tracking " +
 		"internal/shellword status vrrp"},
-	{"node", "arbiter fencing health internal/bucket internal/core/backoff internal/core/diagnose internal/core/grant " +
+	{"node", "arbiter fencing health internal/bucket internal/core/damping internal/core/diagnose internal/core/grant " +
 		"internal/core/healthcheck internal/core/quote internal/core/readiness internal/core/service internal/core/timeline " +
 		"internal/core/tracking internal/core/watchdog internal/core/wording internal/format internal/shellword internal/succession " +
 		"permission status vrrp witness"},
@@ -143,7 +144,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The executor, which the daemon and the simulators share.
 	// With the decision at a restart, and the witness's voter.
-	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/grant internal/succession node node/settings " +
+	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/damping internal/core/grant " +
+		"internal/succession node node/settings " +
 		"permission vrrp vrrp/vip"},
 
 	// Tools for tests and the lab.
@@ -156,7 +158,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/daemon/", "arbiter bfd/speaker checks/probe config config/reading config/syntax config/upgrade config/virtual control " +
 		"control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger " +
 		"fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/adapter/ internal/boottime " +
-		"internal/bucket internal/bus internal/core/diagnose internal/core/healthcheck internal/core/readiness " +
+		"internal/bucket internal/bus internal/core/damping internal/core/diagnose internal/core/healthcheck internal/core/readiness " +
 		"internal/core/timeline internal/core/wording internal/durable internal/executor/ internal/fifo internal/format " +
 		"internal/host/ internal/lanes internal/latest internal/linelog internal/mail internal/numberfile internal/ocf internal/own " +
 		"internal/processes internal/repeats internal/script internal/shellword internal/source internal/wait lvs mesh node " +

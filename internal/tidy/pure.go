@@ -12,6 +12,7 @@ var pure = []string{ //nolint:gochecknoglobals // a table
 	"arbiter", "bfd", "checks", "control/text", "fencing", "health", "holding", "internal/bucket", "internal/core/quote",
 	"internal/core/contact",
 	"internal/core/diagnose", "internal/core/grant", "internal/core/membership", "internal/core/stopvote",
+	"internal/core/damping",
 	"internal/core/tokens", "internal/core/trust", "internal/core/backoff", "internal/core/readiness", "internal/core/service",
 	"internal/format", "internal/nearest", "internal/core/tracking", "internal/core/watchdog", "internal/core/wording",
 	"internal/core/healthcheck",

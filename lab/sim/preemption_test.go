@@ -47,18 +47,14 @@ func TestSimWhenAPriorityMovesTheVIP(t *testing.T) {
 			s.steady(debounce, "n1")
 			s.await(1500*time.Millisecond, "n2")
 		}},
-		"a confirmed failure does not wait, but the failback does": {confirms, func(s stage, n1, _ *sim.Host) {
+		"so do a confirmed failure and its failback": {confirms, func(s stage, n1, _ *sim.Host) {
 			n1.Script(false)
-			s.await(1400*time.Millisecond, "n2")
+			s.steady(debounce, "n1")
+			s.await(1500*time.Millisecond, "n2")
 			s.steady(5*time.Second, "n2")
 			n1.Script(true)
 			s.steady(debounce, "n2")
 			s.await(1500*time.Millisecond, "n1")
-		}},
-		"the successor's check has not passed since": {confirms, func(s stage, n1, n2 *sim.Host) {
-			n2.FailUnconfirmed()
-			n1.Script(false)
-			s.steady(debounce, "n1")
 		}},
 		"a failback from a holder whose check fails keeps its wait": {confirms, func(s stage, n1, n2 *sim.Host) {
 			n2.Script(false)
@@ -174,15 +170,15 @@ func TestSimAFailedStartCountsUntilItIsDisproved(t *testing.T) {
 		s.steady(20*time.Second, "n2")
 		s.readAnswers()
 		breaksService(n1, false)
-		if !nopreempt {
-			s.await(15*time.Second, "n1") // it blocks a failback only for the back-off
-			continue
-		}
 		s.steady(time.Minute, "n2")
 		if stop := statusOf(n2).Stop; stop.OK || !strings.Contains(stop.Why, "solovip guard resume VI_1") {
 			s.failf("ok-to-stop says %+v", stop)
 		}
 		n1.Resume()
+		if !nopreempt {
+			s.await(5*time.Second, "n1")
+			continue
+		}
 		s.once(time.Second)
 		s.doDeed(deeds["clean stop"])
 	}

@@ -52,7 +52,6 @@ var errNotStarted = errors.New("exit status 1")
 type hostTests struct {
 	told      []node.Event
 	linkWorks time.Time // when the router last answered
-	scriptRan time.Time
 }
 
 // silentAfter is how long the link test needs to call a target silent.
@@ -164,10 +163,6 @@ func (d *daemon) testHost() {
 		for _, result := range results {
 			d.step(result)
 		}
-	}
-	if !h.scriptDown && h.boot().Sub(d.tests.scriptRan) >= time.Second {
-		d.tests.scriptRan = h.boot()
-		d.step(node.Passed{Tracker: node.Tracker{Name: scriptName}, Began: h.boot()})
 	}
 }
 

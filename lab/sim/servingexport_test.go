@@ -62,9 +62,6 @@ func (w *World) WitnessStatus() (status.Judgement, *status.Failover) {
 	return diagnose.Survey(all)
 }
 
-// FailUnconfirmed makes the runs of the tracked script fail, but not yet so often that its state changes.
-func (h *Host) FailUnconfirmed() { h.scriptDown = true }
-
 // SetSick makes the guarded service fail its health check, or cures it. The driver of a running service needs two runs to notice.
 func (h *Host) SetSick(sick bool) {
 	h.Impair(func(i *Impairments) { i.Sick = sick })

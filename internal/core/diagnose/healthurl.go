@@ -3,6 +3,7 @@ package diagnose
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/healthcheck"
@@ -13,6 +14,8 @@ type FailedHealth struct {
 	Check    healthcheck.Check
 	Failure  healthcheck.Failure
 	HeldHere bool
+	// StaysBusy is for how long this holder keeps the VIP because the failure has followed it; 0: it does not.
+	StaysBusy time.Duration
 
 	Holder        string // of the VIP that was tried
 	AnswersOthers bool   // that VIP answers another backup
@@ -25,12 +28,15 @@ func (all *problems) addHealth(n *Node, claim string, f FailedHealth) {
 	if f.Check.TriesVIP() {
 		all.add(f.rowOfVIP(n.peer(f.Holder).isStrict(claim)), about, endpoint.Address.String(), f.Failure.Detail, port, n.Name)
 	} else {
-		all.add(f.rowOfService(), about, endpoint.Shown, f.Failure.Detail, port)
+		all.add(f.rowOfService(), about, endpoint.Shown, f.Failure.Detail, port, f.StaysBusy.String())
 	}
 }
 
 // rowOfService returns the row for this node's own service.
 func (f FailedHealth) rowOfService() Row {
+	if f.StaysBusy > 0 {
+		return healthFollowsVIP
+	}
 	row := healthFailsOnBackup
 	if f.HeldHere {
 		row = healthFailsOnHolder

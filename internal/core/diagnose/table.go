@@ -40,6 +40,11 @@ var (
 		health.CheckFails, health.Down,
 		"{1} of {about} fails on the holder ({2})", restartService,
 	}
+	healthFollowsVIP = Row{
+		health.CheckFails, health.Down,
+		"{1} of {about} fails wherever the VIP is ({2}). The service is probably overloaded",
+		"reduce the load, or raise health_timeout. The VIP stays for another {4}; to move it now: solovip handover {claim}",
+	}
 	healthFailsOnBackup = Row{
 		health.Check, health.Degraded,
 		"{1} of {about} fails ({2})", restartService,
@@ -117,6 +122,8 @@ var (
 		"{1} is not started, because {2}",
 		"bring the other nodes or the witness back; only if this node has the newest data: solovip guard clear {1}",
 	}
+	ServiceStartsUnhealthy = Row{health.Service, health.Down, "{1} is being started ({2})", "{3}"}
+
 	ServiceDoubted = Row{health.Service, health.Degraded, "{2}", "{3}"}
 	ServiceUnknown = Row{
 		health.Service, health.Degraded,

@@ -34,7 +34,6 @@ type Node struct {
 	Willing     bool // it is heard, and says that nothing bars it. It may still be between two states
 	Unreachable bool // it is not heard, and has not said that it stops
 	Preempts    bool // it asks a holder of lower priority for the claim, or does not say
-	Confirmed   bool // a check that lowers its priority has failed at least twice in a row
 	Older       bool // its release does not rank
 	Untold      bool // its release does not even say what it lacks
 }
@@ -69,7 +68,6 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 		LastResort: reported.LastResort,
 		Willing:    barred.Code == "",
 		Preempts:   !reported.NoPreempt,
-		Confirmed:  reported.Confirmed,
 		Older:      !m.Report.Ranks,
 	}
 	if n.Older {

@@ -3,8 +3,6 @@ package readiness
 import (
 	"cmp"
 	"slices"
-
-	"github.com/solovip/solovip/internal/core/backoff"
 )
 
 // Ranking has the nodes of a claim, the best first. Those that are barred come last.
@@ -111,7 +109,7 @@ func (r Ranking) MayPreempt(taker, holder Node) bool {
 	if taker.Level == Broken { // the move would interrupt the service, and could not improve it
 		return false
 	}
-	if taker.Level == Unproven { // it could never show that it is repaired. Its back-off limits the attempts
+	if taker.Level == Unproven { // it could never show that it is repaired. Package damping limits the attempts
 		return true
 	}
 	// A taker of a worse class would hand the claim straight back.
@@ -132,18 +130,32 @@ func (r Ranking) Relief(holder Node) Node {
 	return r.first(func(n Node) bool { return holder.Unfit().Code != "" && better(n) })
 }
 
+// Offer is the best that the other nodes offer.
+type Offer uint8
+
+// The offers, the worst first.
+const (
+	Nobody  Offer = iota // no other node has the claim or would take it
+	Failing              // one has it, and does not serve either
+	Serving              // one serves, or would
+)
+
 // Offer returns the best that the nodes offer to another one that has failed. holds says that this other node has the claim.
-func (r Ranking) Offer(holds bool) backoff.Others {
-	best := backoff.Nobody
+func (r Ranking) Offer(holds bool) Offer {
+	if r.Holder().Has(CheckFails) {
+		return Failing // only a higher priority relieves it, which a willing backup may lack
+	}
+	best := Nobody
 	for _, n := range r.Nodes {
 		// Two backups that have both failed must not stay out for each other.
 		failedToo := n.Level == Unproven && !holds
-		wouldServe := n.Willing && n.Level != Broken && !failedToo
+		needsRelief := n.Holds && (n.Outage().Code != "" || n.Unfit().Code != "")
+		wouldServe := n.Willing && n.Level != Broken && !failedToo && !needsRelief
 		switch {
 		case wouldServe:
-			return backoff.Serving
+			return Serving
 		case n.Holds:
-			best = backoff.Failing
+			best = Failing
 		}
 	}
 	return best

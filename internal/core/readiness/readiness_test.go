@@ -8,7 +8,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/backoff"
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
@@ -137,14 +136,14 @@ func TestWhatAnotherNodeOffers(t *testing.T) {
 		code          readiness.Code
 		holder        string
 		thisNodeHolds bool
-		want          backoff.Others
+		want          readiness.Offer
 	}{
-		{"", "", false, backoff.Serving},
-		{"", "n1", false, backoff.Serving},
-		{readiness.ServiceFails, "n1", false, backoff.Failing},
-		{readiness.UnitMasked, "", true, backoff.Nobody},
-		{readiness.ServiceFailed, "", true, backoff.Serving},
-		{readiness.ServiceFailed, "", false, backoff.Nobody},
+		{"", "", false, readiness.Serving},
+		{"", "n1", false, readiness.Serving},
+		{readiness.ServiceFails, "n1", false, readiness.Failing},
+		{readiness.UnitMasked, "", true, readiness.Nobody},
+		{readiness.ServiceFailed, "", true, readiness.Serving},
+		{readiness.ServiceFailed, "", false, readiness.Nobody},
 	} {
 		if got := rank(c.holder, reportOf(150, c.code)).Offer(c.thisNodeHolds); got != c.want {
 			t.Errorf("%+v: the offer is %d", c, got)

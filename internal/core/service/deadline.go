@@ -35,7 +35,7 @@ func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Obs
 // overdueStart is Overdue for services that are up, and fail their health check.
 func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation, at time.Time) {
 	configuredToWait := rules.Tries == 0 || rules.Timed
-	coldStart := !m.recovering && !rules.Roles // it would take as long on the backup
+	coldStart := !m.recovering && !rules.Roles // its limit depends on the other nodes: see CutShort
 	if configuredToWait || coldStart {
 		return nil, time.Time{}
 	}
@@ -52,6 +52,26 @@ func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation
 	}
 	why := fmt.Sprintf("%s, %v after its start", m.symptom.Why, budget)
 	return &Observation{Sign: overdue, Why: why, countsAs: countsAs}, time.Time{}
+}
+
+// ColdStart returns how long the start took that has just succeeded; false: it has repaired or adopted services that ran.
+func (m *Machine) ColdStart() (took time.Duration, cold bool) {
+	return m.startedAt.Sub(m.lastStep.coldSince), !m.lastStep.coldSince.IsZero()
+}
+
+// UnhealthySince returns since when a cold start has been up, but unhealthy; zero: none is. A unit that is still starting is not up.
+func (m *Machine) UnhealthySince() time.Time {
+	startsCold := m.state == Starting && !m.lastStep.coldSince.IsZero()
+	if !startsCold || m.symptom.Sign != Doubt {
+		return time.Time{}
+	}
+	return m.symptom.since
+}
+
+// CutShort returns the failure of such a start at its limit, for Observe. It uses up all tries, because clients wait meanwhile.
+func (m *Machine) CutShort(rules Rules, limit time.Duration) Observation {
+	why := fmt.Sprintf("%s, %v after its start", m.symptom.Why, limit)
+	return Observation{Sign: overdue, Why: why, countsAs: rules.Tries}
 }
 
 // overduePromotion is Overdue for a promotion. A start_timeout of another guard does not limit it, so Rules.Timed does not count.

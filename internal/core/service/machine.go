@@ -39,9 +39,10 @@ func (s symptom) hidesState() bool { return s.Sign == Blind || s.Sign == Mute }
 
 // stepEffect describes a start or a stop.
 type stepEffect struct {
-	partial      bool // it ends in Prepared
-	keepsRunning bool // the start is under way, and only adds a guard or adopts them
-	abandons     bool // the stop is for Abandoned
+	partial      bool      // it ends in Prepared
+	keepsRunning bool      // the start is under way, and only adds a guard or adopts them
+	abandons     bool      // the stop is for Abandoned
+	coldSince    time.Time // when the start began, unless it repairs or adopts services that ran
 }
 
 // State returns the state.

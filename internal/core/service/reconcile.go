@@ -53,7 +53,11 @@ func (m *Machine) startWhenDue(now time.Time, to Goal) (step Step, again time.Ti
 	case now.Before(m.retryAt):
 		return Step{}, m.retryAt
 	}
-	return m.start(to), time.Time{}
+	step = m.start(to)
+	if !m.recovering {
+		m.lastStep.coldSince = now
+	}
+	return step, time.Time{}
 }
 
 func (m *Machine) start(to Goal) Step {

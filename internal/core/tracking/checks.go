@@ -13,7 +13,6 @@ import (
 //	          passes here and on a peer            for commonAfter
 //	unknown <---------------------------> together ---------------> common, for good
 type Checks struct {
-	passed   map[ID]time.Time // when the last successful run began
 	together map[ID]time.Time // since when a bonus has passed here and on another node
 	bonuses  []Rule           // each tracker once
 	common   []string         // as ID.String returns them
@@ -21,7 +20,7 @@ type Checks struct {
 
 // NewChecks returns the memory of a node that has stored these common checks.
 func NewChecks(common []string) Checks {
-	return Checks{passed: map[ID]time.Time{}, together: map[ID]time.Time{}, common: common}
+	return Checks{together: map[ID]time.Time{}, common: common}
 }
 
 // maxBonuses limits the size of reports, which name each bonus that passes.
@@ -86,10 +85,3 @@ func (c *Checks) DownByDesign(r Rule) bool {
 	}
 	return r.Leader || r.Advisory || !c.isCommon(r)
 }
-
-// Passed notes a successful run of a script.
-func (c *Checks) Passed(id ID, began time.Time) { c.passed[id] = began }
-
-// PassedSince reports whether a script has passed a run that began at an instant or later. An earlier run says nothing about a fault
-// that came then.
-func (c *Checks) PassedSince(id ID, at time.Time) bool { return !c.passed[id].Before(at) }

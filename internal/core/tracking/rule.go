@@ -59,8 +59,7 @@ type Rule struct {
 	Leader bool
 	// Advisory says that its failure is not meant to move the VIP.
 	Advisory bool
-	// Fall is how many runs of a script have to fail in a row, and FallTakes how long those take.
-	Fall      int
+	// FallTakes is how long it takes until the failure of a script counts.
 	FallTakes time.Duration
 }
 

@@ -42,6 +42,7 @@ type Claim struct {
 	CutOff    *CutOff    // nil: somebody could give this node permission, or permission would not help
 
 	Restraint  Phrase // why this node leaves it to a holder of lower priority; zero: it does not
+	Timed      bool   // that ends by itself
 	HandedOver bool   // an operator has chosen that holder
 }
 
@@ -154,6 +155,8 @@ func (c Claim) endOfRefusal() arbiter.Reason {
 	switch {
 	case !c.AllBackup:
 		text = "the instances have to be BACKUP: " + c.State.String()
+	case c.Timed:
+		text = "the end of a wait: " + c.Restraint.String()
 	case !c.Restraint.IsZero() && !c.HandedOver: // after an operator's handover nothing is broken
 		text = "a repair: " + c.Restraint.String()
 	case c.Verdict.Peer != "":

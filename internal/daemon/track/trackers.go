@@ -31,7 +31,6 @@ type Trackers struct {
 	up       map[node.TrackerKind]map[string]bool // last states of scripts, processes and BFD sessions
 	bfd      *bfdspeaker.Speaker
 	files    numberfile.Files
-	weighted weightedScripts
 	failures lastFailures
 }
 
@@ -54,7 +53,6 @@ type runningTracker struct {
 // continues undisturbed. With keepFiles no file is overwritten: an operator may have taken this node out by it.
 func (tr *Trackers) Configure(keepFiles bool) {
 	trackers, user := tr.claims.Settings().Trackers, tr.claims.Settings().Config.Global.ScriptUser
-	tr.weighted.follow(tr.claims.Settings().Node)
 	wanted := map[node.Tracker]settings.Tracker{}
 	for _, t := range trackers {
 		s := &t.Script

@@ -13,7 +13,6 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -51,34 +50,5 @@ func TestScriptThatCannotRunHasNoResult(t *testing.T) {
 	}
 	if first := <-d.bg.Events; first != (node.Tracked{Tracker: tracker.Tracker, Value: node.Up(false)}) {
 		t.Errorf("the first result is %+v, want that of the first run: down", first)
-	}
-}
-
-func TestEachPassOfAWeightedScriptIsTold(t *testing.T) {
-	var log await.Log
-	ctx, cancel := context.WithCancel(t.Context())
-	d := New(background.New(ctx, log.Logger(), nil), nil, nil)
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	defer cancel()
-	tracker := settings.Tracker{Tracker: node.Tracker{Kind: node.Script, Name: "check"}}
-	tracker.Script = config.Script{Command: reading.Command{Args: []string{"/bin/true"}}, Interval: time.Millisecond, Timeout: time.Minute}
-	tracks := []node.Track{{Tracker: tracker.Tracker, Weight: 2}}
-	claims := []node.ClaimConfig{{Instances: []node.InstanceConfig{{Tracks: tracks}}}}
-	d.weighted.follow(node.Config{Mode: arbiter.ModeVRRP, Claims: claims})
-	if d.weighted.has(tracker.Tracker) {
-		t.Error("it is told without a cluster")
-	}
-	d.weighted.follow(node.Config{Mode: arbiter.ModeLease, Claims: claims})
-	last := boottime.Now()
-	watching.Go(func() { d.watchScript(ctx, tracker, hysteresis{rise: 1, fall: 1}, new(failedStarts)) })
-	await.That(t, "the first result and two passes", func() bool { return len(d.bg.Events) >= 3 })
-	<-d.bg.Events
-	for range 2 {
-		passed, _ := (<-d.bg.Events).(node.Passed)
-		if passed.Began.Before(last) || passed.Began.After(boottime.Now()) {
-			t.Fatalf("a run began at %v, and the one before it at %v", passed.Began, last)
-		}
-		last = passed.Began
 	}
 }

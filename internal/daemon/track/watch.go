@@ -114,9 +114,6 @@ func (tr *Trackers) watchScript(ctx context.Context, t settings.Tracker, state h
 			tr.bg.Log.LogAttrs(ctx, slog.LevelInfo, "track script", attrs...)
 			tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(up)})
 		}
-		if err == nil && tr.weighted.has(t.Tracker) {
-			tr.bg.Post(node.Passed{Tracker: t.Tracker, Began: began})
-		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
