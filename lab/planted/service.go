@@ -8,7 +8,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/targets.go", "case !n.answersBeyond(t, name):", "case false:"},
 	}, "TestSimAnythingLessMovesNothing"},
 	{"a node with a dead port preempts", sim.Live, []Edit{
-		{"node/preemption.go", `case s.unshownLink(holder.Name) != "":`, "case false:"},
+		{"internal/core/damping/damping.go", "case !b.LinkShown && !holderFails:", "case false && holderFails:"},
 	}, "TestSimHolderWithADeadPortHandsOver"},
 	{"an old result counts as a proof", sim.Live, []Edit{
 		{"node/rehearsal.go", "return now.Sub(r.at) > limit", "return now.Sub(r.at) > 100*limit"},
@@ -20,7 +20,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/vacancy.go", "v.from = now.Add(desertedAfter)", "v.from = now.Add(time.Hour)"},
 	}, "node.TestBackupAsksWhenNobodyHolds"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
-		{"internal/core/backoff/backoff.go", "if others >= Serving {", "if others >= Failing {"},
+		{"internal/core/damping/failures.go", "if others >= readiness.Serving {", "if others >= readiness.Failing {"},
 	}, "TestSimRepairedNodeDoesNotStayOut"},
 	{"a node's own late write ends its series", sim.Live, []Edit{
 		{"internal/bucket/pacer.go", "own >= 0 && o.Record.Node == p.Node", "own >= 0 && false"},
@@ -74,7 +74,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
 	{"a node that was merely late sits out", sim.Live, []Edit{
 		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
-		{"internal/core/backoff/backoff.go", "min(Pause(s.retries), AfterTake)", "AfterTake"},
+		{"internal/core/damping/failures.go", "min(backoff.Pause(f.retries), AfterTake)", "AfterTake"},
 	}, "TestSimLastNodeIsMerelyLate"},
 	{"priorities count only by adverts", sim.Live, []Edit{
 		{"node/evidence.go", " || s.outranksByReports()", ""},
@@ -83,7 +83,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"internal/core/readiness/rank.go", "return cmp.Compare(r.class(b), r.class(a))", "return 0"},
 	}, "TestSimABrokenBackupIsPassedOver"},
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
-		{"node/checks.go", "rule.Fall < 2", "rule.Fall < 1"},
+		{"node/preemption.go", "!s.early(since.Add(in.preemptAfter()))", "true"},
 	}, "TestSimWhenAPriorityMovesTheVIP"},
 	{"a node takes its own lease for a rival's", sim.Live, []Edit{
 		{"node/taking.go", "c.permission.Doubtful() && now.Before(", "false && now.Before("},

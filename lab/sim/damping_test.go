@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	testload "github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
 )
@@ -362,7 +362,7 @@ var peaks = map[string]moveRow{
 func playMoveRows(t *testing.T, rows map[string]moveRow) {
 	t.Helper()
 	for i, name := range slices.Sorted(maps.Keys(rows)) {
-		for _, mode := range testload.Variants(permitting[i%2], permitting[1-i%2]) {
+		for _, mode := range load.Variants(permitting[i%2], permitting[1-i%2]) {
 			t.Run(fmt.Sprint(name, " ", mode), func(t *testing.T) { rows[name].play(newMeter(t, 1, mode, rows[name].with)) })
 		}
 	}
@@ -374,7 +374,7 @@ func TestSimMovesAreTrials(t *testing.T) { playMoveRows(t, trials) }
 func TestSimMovesAtAPeak(t *testing.T)   { playMoveRows(t, peaks) }
 
 func TestSimMovesInLongFaults(t *testing.T) {
-	testload.Take(t, testload.Computation)
+	load.Take(t, load.Computation)
 	crashLoop := func(up time.Duration) moveRow {
 		return moveRow{byURL, func(m *meter) {
 			m.crashes(up, time.Hour)
@@ -393,7 +393,7 @@ func TestSimMovesInLongFaults(t *testing.T) {
 		"a peak on three nodes": {setUp{site: byURL.site, nodes: 3}, peak},
 		"a sick service": {byGuard, func(m *meter) {
 			m.n1.SetSick(true)
-			m.pass(slices.Max(testload.Variants(130*time.Minute, 24*time.Hour)))
+			m.pass(slices.Max(load.Variants(130*time.Minute, 24*time.Hour)))
 			m.atMost(3, 30*time.Second)
 			m.says(m.n1, "solovip guard resume VI_1")
 		}},
@@ -417,8 +417,8 @@ func TestSimMovesInLongFaults(t *testing.T) {
 
 // TestSimMovesInStories plays a random fault that lasts, recurs or follows the VIP, and then kills the holder's service.
 func TestSimMovesInStories(t *testing.T) {
-	testload.Take(t, testload.Computation)
-	first, count := testload.Seeds(t, 12, 24)
+	load.Take(t, load.Computation)
+	first, count := load.Seeds(t, 12, 24)
 	for i := range uint64(count) {
 		seed := first + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -426,7 +426,7 @@ func TestSimMovesInStories(t *testing.T) {
 			with := setUp{site: sim.Site{HealthURL: true, NoPreempt: seed%5 == 0}, guarded: kind == 0, nodes: 2 + int(seed>>1&1)}
 			m := newMeter(t, seed, permitting[seed&1], with)
 			upTo := func(most time.Duration) time.Duration { return time.Duration(1 + m.Rand.Int64N(int64(most))) }
-			length := upTo(slices.Max(testload.Variants(10*time.Minute, time.Hour)))
+			length := upTo(slices.Max(load.Variants(10*time.Minute, time.Hour)))
 			switch kind {
 			case 0:
 				m.n1.SetSick(true)
