@@ -151,9 +151,6 @@ packed: ## find packed code in new lines: over 140 columns, an effect in the fir
 api: ## check that programs which use the Go packages of a release still compile, and that each new exported name is listed
 	.ci/apidiff
 
-# These name heavy tests, which plain `go test` skips.
-sim explore mutants keywords: export SOLOVIP_TESTS = all
-
 .PHONY: sim
 sim: ## play SEEDS (10000) random stories of faults on clusters under virtual time, and as many on pairs with a bucket
 	$(GO) test -count=1 -timeout 0 -v -run "^TestSimStories$$" ./lab/sim -seeds $(SEEDS)
@@ -165,14 +162,14 @@ explore: ## play all stories of two nodes and a witness that have up to FAULTS (
 	$(GO) test -count=1 -timeout 0 -v -run "^TestExplore$$" ./lab/explore -faults $(FAULTS)
 
 .PHONY: mutants
-mutants: ## plant each bug that the simulation has to find, and tell at which seed it does
-	$(GO) test -count=1 -timeout 60m -v -run "^TestPlantedBugs$$" ./lab/sim ./lab/explore
+mutants: ## plant each bug that the simulation has to find, and record at which seed it does
+	$(GO) test -count=1 -timeout 60m -v -run "^TestPlantedBugs$$" ./lab/sim ./lab/explore -record
 
 PACKAGES ?= ./permission
 SAMPLE ?= 20
 SEED ?= 1
 .PHONY: conditions
-conditions: ## take SAMPLE (20) conditions out of PACKAGES (./permission), one at a time, drawn by SEED (1), and list those that no quick test notices
+conditions: ## take SAMPLE (20) conditions out of PACKAGES (./permission), one at a time, drawn by SEED (1), and list those that no light test notices
 	GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/conditions -sample $(SAMPLE) -seed $(SEED) $(PACKAGES)
 
 .PHONY: demo
@@ -180,6 +177,7 @@ demo: build ## build, then show in under a minute what solovip does where keepal
 	bin/solovip lab demo $(if $(PAGE),--page 127.0.0.1:9650)
 
 .PHONY: keywords
+keywords: export SOLOVIP_TESTS = all
 keywords: ## show the effect of each keyword of VRRP beside keepalived, and that other tests fail without their keyword; minutes, as root
 	CI=true $(GO) test -count=1 -v -run '^TestKeywordsAsKeepalived$$' -parallel 8 ./lab/stories -globals
 	CI=true $(GO) test -count=1 -v -run '^TestNamedTests$$' -parallel 3 -timeout 60m ./lab/stories -globals

@@ -147,7 +147,8 @@ func (i *idle) tellWait(now time.Time, c *claim) {
 	wait := c.at(now).restraint()
 	why := c.at(now).whyRestrained()
 	afterFailure := !wait.Until.IsZero() || wait.Reason == damping.Unproven
-	if !afterFailure || why.IsZero() {
+	barred := c.at(now).barred().Code != "" // the end of the wait would change nothing yet
+	if !afterFailure || barred || why.IsZero() {
 		return
 	}
 	if i.news(now, "respect") {

@@ -30,7 +30,7 @@ func (s claimView) mayLackBonus(rule tracking.Rule) bool {
 	case !rule.IsCheck():
 		return true
 	}
-	lostWhileHolding := s.n.checks.PassedSince(rule.ID, s.since)
+	lostWhileHolding := s.n.checks.ChangedSince(rule.ID, s.since)
 	return !lostWhileHolding && s.mayPassElsewhere(rule)
 }
 

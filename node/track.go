@@ -100,6 +100,9 @@ func (n *Node) applyTracked(now time.Time, ev Event) {
 			delete(n.tracked, Tracker{Interface, ev.Interface}.id())
 		}
 	case Tracked:
+		if before, known := n.tracked[ev.Tracker.id()]; known && before != ev.Value {
+			n.checks.Changed(ev.Tracker.id(), now)
+		}
 		n.tracked[ev.Tracker.id()] = ev.Value
 	default: // nothing about this host
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
@@ -374,7 +375,7 @@ func TestSimMovesAreTrials(t *testing.T) { playMoveRows(t, trials) }
 func TestSimMovesAtAPeak(t *testing.T)   { playMoveRows(t, peaks) }
 
 func TestSimMovesInLongFaults(t *testing.T) {
-	load.Take(t, load.Computation)
+	compute.Take(t)
 	crashLoop := func(up time.Duration) moveRow {
 		return moveRow{byURL, func(m *meter) {
 			m.crashes(up, time.Hour)
@@ -417,10 +418,8 @@ func TestSimMovesInLongFaults(t *testing.T) {
 
 // TestSimMovesInStories plays a random fault that lasts, recurs or follows the VIP, and then kills the holder's service.
 func TestSimMovesInStories(t *testing.T) {
-	load.Take(t, load.Computation)
-	first, count := load.Seeds(t, 12, 24)
-	for i := range uint64(count) {
-		seed := first + i
+	compute.Take(t)
+	for _, seed := range compute.Seeds(t, 30) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			kind := seed % 3
 			with := setUp{site: sim.Site{HealthURL: true, NoPreempt: seed%5 == 0}, guarded: kind == 0, nodes: 2 + int(seed>>1&1)}

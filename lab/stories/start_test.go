@@ -24,6 +24,7 @@ global_defs {
 // on a host that has just been booted.
 func TestStart(t *testing.T) {
 	t.Parallel()
+	load.Heavy(t, load.Cluster)
 	if _, err := binary(); err != nil { // building it takes longer than the delay
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // observe starts Observe of veth0 in the test's namespace and ends it with the test.
@@ -148,6 +149,7 @@ func TestObserveInterface(t *testing.T) {
 
 // The number of remembered stations is limited, and a lasting conflict is reported again.
 func TestSightings(t *testing.T) {
+	load.Take(t, load.Cluster)
 	seen, now := sightings{}, time.Unix(1000, 0)
 	station := func(i int) sighting {
 		s := sighting{addr: vip100, station: MAC{2}}

@@ -13,6 +13,7 @@ import (
 //	          passes here and on a peer            for commonAfter
 //	unknown <---------------------------> together ---------------> common, for good
 type Checks struct {
+	changed  map[ID]time.Time // when a result last differed from the one before
 	together map[ID]time.Time // since when a bonus has passed here and on another node
 	bonuses  []Rule           // each tracker once
 	common   []string         // as ID.String returns them
@@ -20,7 +21,7 @@ type Checks struct {
 
 // NewChecks returns the memory of a node that has stored these common checks.
 func NewChecks(common []string) Checks {
-	return Checks{together: map[ID]time.Time{}, common: common}
+	return Checks{changed: map[ID]time.Time{}, together: map[ID]time.Time{}, common: common}
 }
 
 // maxBonuses limits the size of reports, which name each bonus that passes.
@@ -85,3 +86,9 @@ func (c *Checks) DownByDesign(r Rule) bool {
 	}
 	return r.Leader || r.Advisory || !c.isCommon(r)
 }
+
+// Changed notes that the result of a tracker differs from the one before.
+func (c *Checks) Changed(id ID, now time.Time) { c.changed[id] = now }
+
+// ChangedSince reports whether that has happened at an instant or later.
+func (c *Checks) ChangedSince(id ID, at time.Time) bool { return !c.changed[id].Before(at) }

@@ -19,11 +19,12 @@ var (
 // searchFactor is how many seeds a round of a search plays for each one of a check.
 const searchFactor = 5
 
-// ByHand reports whether the command line has a flag that is not one of `go test` itself.
+// ByHand reports whether the command line has a flag that chooses stories, such as -seeds.
 func ByHand() bool {
 	given := false
 	flag.Visit(func(f *flag.Flag) {
-		given = given || !strings.HasPrefix(f.Name, "test.")
+		ofAnyTest := strings.HasPrefix(f.Name, "test.") || f.Name == "rewrite" || f.Name == "lines"
+		given = given || !ofAnyTest
 	})
 	return given
 }

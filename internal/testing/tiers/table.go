@@ -90,7 +90,8 @@ func (rules table) check(tests []test) error {
 	var stale []error
 	for _, r := range rules {
 		if !slices.ContainsFunc(tests, r.matches) {
-			stale = append(stale, fmt.Errorf("tiers.txt:%d: %s has no test %s: correct or remove the name", r.line, r.pattern.pkg, r.pattern.name))
+			err := fmt.Errorf("tiers.txt:%d: %s has no test %s: correct or remove the name", r.line, r.pattern.pkg, r.pattern.name)
+			stale = append(stale, err)
 		}
 	}
 	return errors.Join(stale...)
