@@ -1,0 +1,155 @@
+package damping_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/readiness"
+)
+
+var begin = time.Unix(1000, 0)
+
+func node(name string, holds bool, codes ...readiness.Code) readiness.Node {
+	var findings []readiness.Finding
+	for _, code := range codes {
+		findings = append(findings, readiness.Found(code))
+	}
+	said := arbiter.ClaimReport{State: "BACKUP", Holds: holds, Findings: readiness.Encode(findings)}
+	return readiness.JudgeClaim(readiness.Member{Name: name, Report: &arbiter.Report{Ranks: true}}, said)
+}
+
+// bid is that of a node with these findings, to a healthy holder.
+func bid(codes ...readiness.Code) damping.Bid {
+	self, holder := node("n1", false, codes...), node("n2", true)
+	return damping.Bid{
+		Ranking: readiness.Rank([]readiness.Node{self, holder}), Self: self, Holder: holder,
+		Delay: 3 * time.Second, LinkShown: true, Testable: true,
+	}
+}
+
+// fault happens to a record, and returns the end of the wait that follows.
+type fault func(r *damping.Record, now time.Time) time.Time
+
+func failsBeside(others readiness.Offer, failure damping.Failure) fault {
+	return func(r *damping.Record, now time.Time) time.Time {
+		r.Fail(now, failure)
+		return r.StaysOut(others)
+	}
+}
+
+func bidsAfter(cause damping.Cause) fault {
+	return func(r *damping.Record, now time.Time) time.Time {
+		r.Fail(now, damping.Failure{Cause: cause})
+		return r.Preempt(now, bid()).Until
+	}
+}
+
+func crashes(r *damping.Record, now time.Time) time.Time {
+	r.WatchSelf(now, []readiness.Finding{readiness.Found(readiness.HealthFails)}, false)
+	r.GaveWay()
+	r.WatchSelf(now, nil, false)
+	return r.Preempt(now, bid()).Until
+}
+
+// followsTheVIP moves the claim to the other node, and lets its check fail there.
+func followsTheVIP(formerFindings ...readiness.Code) fault {
+	holder, former := "n1", "n2"
+	return func(r *damping.Record, now time.Time) time.Time {
+		holder, former = former, holder
+		ranking := readiness.Rank([]readiness.Node{node(holder, true, readiness.HealthFails), node(former, false, formerFindings...)})
+		r.WatchHolders(now, ranking, 2*time.Second)
+		r.WatchHolders(now.Add(11*time.Second), ranking, 2*time.Second)
+		return r.Overload(now).Until
+	}
+}
+
+func isCut(r *damping.Record, now time.Time) time.Time {
+	limit := r.StartLimit(4 * time.Second)
+	r.Cut()
+	return now.Add(limit)
+}
+
+func TestWaits(t *testing.T) {
+	take := damping.Failure{Cause: damping.Take}
+	early := damping.Failure{Cause: damping.EarlyGuard}
+	service := damping.Failure{Cause: damping.Service, Why: "exit status 1"}
+	everywhere := damping.Failure{Cause: damping.Service, Why: "exit status 1", Next: node("n2", false, readiness.ServiceFailed)}
+	for name, c := range map[string]struct {
+		fault   fault
+		calm    time.Duration // between the end of a wait and the next fault
+		seconds []int
+	}{
+		"lateness keeps nobody out":      {failsBeside(readiness.Serving, damping.Failure{}), 0, []int{0, 0}},
+		"lateness delays a failback":     {bidsAfter(damping.Permission), 0, []int{10, 20}},
+		"a take, alone":                  {failsBeside(readiness.Nobody, take), 0, []int{1, 1, 1, 2, 4, 8, 10, 10}},
+		"a take, beside a serving node":  {failsBeside(readiness.Serving, take), 0, []int{10, 10}},
+		"a take, the failback":           {bidsAfter(damping.Take), 0, []int{10, 20, 40, 80, 160, 320, 600, 600}},
+		"calm forgets a take":            {bidsAfter(damping.Take), time.Hour, []int{10, 10}},
+		"an early guard":                 {failsBeside(readiness.Nobody, early), 0, []int{1, 1, 1, 2, 4}},
+		"services, alone":                {failsBeside(readiness.Nobody, everywhere), 0, []int{0, 0}},
+		"services that fail only here":   {failsBeside(readiness.Failing, service), 0, []int{2, 2, 2}},
+		"services that fail everywhere":  {failsBeside(readiness.Failing, everywhere), time.Hour, []int{30, 60, 120, 240, 300, 300}},
+		"services, beside a serving one": {failsBeside(readiness.Serving, service), 0, []int{30, 30}},
+		"a crash loop":                   {crashes, 9 * time.Minute, []int{3, 33, 63, 123, 243, 483, 603, 603}},
+		"calm forgets a crash":           {crashes, 11 * time.Minute, []int{3, 3, 3}},
+		"overload":                       {followsTheVIP(), time.Minute, []int{0, 0, 30, 60, 120, 240, 300, 300}},
+		"a failure without clients":      {followsTheVIP(readiness.HealthFails), time.Minute, []int{0, 0, 0, 0}},
+		"starts that are cut":            {isCut, 0, []int{12, 24, 48}},
+	} {
+		var r damping.Record
+		var got []int
+		now := begin
+		for range c.seconds {
+			waits := max(c.fault(&r, now).Sub(now), 0)
+			got = append(got, int(waits.Seconds()))
+			now = now.Add(waits + c.calm)
+		}
+		if !slices.Equal(got, c.seconds) {
+			t.Errorf("%s: waits of %v seconds, want %v", name, got, c.seconds)
+		}
+	}
+}
+
+func TestOneMoreTrial(t *testing.T) {
+	var r damping.Record
+	failure := damping.Failure{Cause: damping.Service, Why: "status 503"}
+	unproven := bid(readiness.ServiceFailed)
+	database := unproven
+	database.Testable = false
+	due := begin.Add(time.Hour)
+	want := func(what string, now time.Time, b damping.Bid, wait damping.Wait) {
+		t.Helper()
+		if got := r.Preempt(now, b); got != wait {
+			t.Errorf("%s: got %+v, want %+v", what, got, wait)
+		}
+	}
+	r.Fail(begin, failure)
+	want("after the failure", begin, unproven, damping.Wait{Reason: damping.Unproven, Until: due})
+	want("after an hour", due, unproven, damping.Wait{})
+	want("a database", due, database, damping.Wait{Reason: damping.Unproven})
+	r.Proven(due.Add(30 * time.Second))
+	r.Fail(due.Add(time.Minute), failure)
+	tomorrow := due.Add(24 * time.Hour)
+	want("it has lived for a minute", tomorrow, unproven, damping.Wait{Reason: damping.Unproven})
+	r.Resume()
+	r.Fail(tomorrow, failure)
+	want("after a repair", tomorrow.Add(time.Hour), unproven, damping.Wait{})
+}
+
+func TestASlowStartFades(t *testing.T) {
+	var r damping.Record
+	if got := r.StartLimit(-time.Second); got != 0 {
+		t.Errorf("without a good start the limit is %v", got)
+	}
+	r.Started(16 * time.Second)
+	for _, want := range []time.Duration{48 * time.Second, 24 * time.Second, 12 * time.Second, 10 * time.Second} {
+		if got := r.StartLimit(0); got != want {
+			t.Errorf("the limit is %v, want %v", got, want)
+		}
+		r.Cut()
+		r.Started(time.Millisecond)
+	}
+}
