@@ -196,6 +196,7 @@ func (c *claim) settle(now time.Time) {
 		c.link.giveWay(now)
 	}
 	c.services.reconcile(now)
+	c.storeTrial()
 	c.turn.by = in.By
 	c.turn.rest = rest{calm(now, c, in), c.n.agenda.around.number}
 	switch {

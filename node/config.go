@@ -74,7 +74,7 @@ type Restored struct {
 	Kept map[string]Kept
 	// HandedOver has the claims that the previous run was not to take back. See [Node.HandedOver].
 	HandedOver []string
-	// Trials is what the previous run has learnt of the guarded services. See [Node.Trials].
+	// Trials is what the previous run has learnt of the guarded services. See [StoreTrial].
 	Trials map[string]damping.Trial
 	// Fenced has the fencings that were not cleared, one for each claim. Began is zero if the host was booted since.
 	Fenced []fencing.Record

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/damping"
@@ -48,6 +50,15 @@ func (s claimView) unfit() arbiter.Reason {
 func (s claimView) failsAlways() bool {
 	failures, _ := s.services.Always.Failures()
 	return s.cfg.GuardTries > 0 && failures >= s.cfg.GuardTries
+}
+
+// alwaysSteadyAt returns when those services will have shown that they are repaired; zero: they need not.
+func (s claimView) alwaysSteadyAt() time.Time {
+	beingProven := !s.cfg.Guarded && s.unproven()
+	if beingProven || s.failsAlways() {
+		return s.services.Always.SteadyAt()
+	}
+	return time.Time{}
 }
 
 // others returns the best that the other nodes offer. In plain VRRP that is not known, and one is assumed to serve.

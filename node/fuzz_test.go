@@ -418,7 +418,7 @@ func (c *chaos) step(ev Event) string {
 			c.results = append(c.results, PeerPower{Peer: a.Peer})
 		case OpenWatchdog:
 			atOnce = append(atOnce, WatchdogDone{Timeout: a.Timeout})
-		case StoreChecks, RunCheck:
+		case StoreChecks, StoreTrial, RunCheck:
 		case Begin, End, Moved, StoreRuns, Rejoin, HurryGuards, SendAdvert, ArmGate, ShutGate, Announce, Notify, Publish, Reply, Respond, StoreStandby, StoreWitness, PetWatchdog, Tell, WriteFencing, Stopped:
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/tracking"
@@ -47,6 +48,8 @@ type Node struct {
 	history    history
 
 	out []Action // of the present Step
+
+	trials map[string]damping.Trial // by claim, as they are stored
 }
 
 // New returns a node that has seen no event yet. It holds nothing except what a previous run has left in place.
@@ -255,6 +258,8 @@ func (n *Node) applyResult(now time.Time, ev Event) {
 
 func (n *Node) start(now time.Time) {
 	n.started = now
+	n.trials = map[string]damping.Trial{}
+	maps.Copy(n.trials, n.kept.Trials)
 	n.history.recall(now, n.kept.Holders)
 	n.reports.layOut()
 	n.configureHealth(now)

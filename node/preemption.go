@@ -99,5 +99,6 @@ func (s claimView) restraint() damping.Wait {
 		Delay:     s.preemptAfter(),
 		LinkShown: holder == "" || s.unshownLink(holder) == "",
 		Testable:  s.cfg.Guarded && s.startLimit() > 0,
+		SteadyAt:  s.alwaysSteadyAt(),
 	})
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -43,22 +42,27 @@ func (s claimView) successor() string { return s.peerRanking().Successor().Name 
 // watchFindings tells the record of moves how this node and the holder stand.
 func (c *claim) watchFindings(s claimView) {
 	starting := c.cfg.GuardedAlways && !c.services.Always.Serves()
-	c.damping.WatchSelf(s.now, s.findings(), starting)
+	findings := s.findings()
+	c.damping.WatchSelf(s.now, findings, starting)
+	var holder readiness.Node
+	if c.preemption.holder != "" {
+		holder = s.judgePeer(c.preemption.holder)
+	}
+	c.damping.WatchHolder(s.now, readiness.Node{Findings: findings}, holder)
 	var checkTime time.Duration
+	refuses := false
 	for _, m := range c.ownChecks() {
 		checkTime = max(checkTime, m.Interval+m.Timeout)
+		refuses = refuses || (m.State == healthcheck.Down && m.Failure.Cause == healthcheck.Refused)
 	}
 	if checkTime > 0 && c.n.cfg.Mode.Consults() {
-		c.damping.WatchHolders(s.now, s.ranking(), checkTime)
+		c.damping.WatchLoad(s.now, s.ranking(), checkTime, refuses)
 	}
 }
 
 // reliefWait says why this holder keeps the claim for now, although it is unfit.
 func (s claimView) reliefWait() damping.Wait {
-	refuses := func(m *healthcheck.Monitor) bool {
-		return m.State == healthcheck.Down && m.Failure.Cause == healthcheck.Refused
-	}
-	holding := damping.Holding{Since: s.since, Refuses: slices.ContainsFunc(s.ownChecks(), refuses)}
+	holding := damping.Holding{Since: s.since}
 	if target, dead := s.deadLink(); dead.Code != "" {
 		holding.LinkDue = later(target.Answered, s.since).Add(s.patience())
 	}

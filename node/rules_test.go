@@ -167,7 +167,7 @@ func (r *rules) action(now time.Time, a Action) string {
 				return "stopped while something of " + name + " may be on"
 			}
 		}
-	case StoreChecks, RunCheck:
+	case StoreChecks, StoreTrial, RunCheck:
 	case Begin, End, Moved, StoreMembers, UseMembers, SendAdvert, StoreToken, StoreLeft, StoreStandby, StoreWitness, Announce, Notify, AskReference, ProbeAddresses, ShootPeer, AskPower, Respond, OpenWatchdog, Tell:
 	}
 	return ""

@@ -53,13 +53,20 @@ func (s *services) endTrial(now time.Time) {
 	c.again(now)
 }
 
-// Trials returns what the guarded services of each claim have shown here, for the program that adopts this one's claims.
-func (n *Node) Trials() map[string]damping.Trial {
-	all := map[string]damping.Trial{}
-	for name, c := range n.claims {
-		if c.hasGuards() {
-			all[name] = c.damping.Trial()
-		}
+// StoreTrial keeps what the guarded services of a claim have shown, until the host is booted. Nobody waits for it.
+type StoreTrial struct {
+	Claim string
+	Trial damping.Trial
+}
+
+func (StoreTrial) action() {}
+
+// storeTrial has each change stored. Otherwise an upgrade or a crash of solovip would bring the claim back to a sick service.
+func (c *claim) storeTrial() {
+	trial := c.damping.Trial()
+	if trial == c.n.trials[c.cfg.Name] || !c.n.cfg.Mode.Consults() {
+		return
 	}
-	return all
+	c.n.trials[c.cfg.Name] = trial
+	c.n.emit(StoreTrial{Claim: c.cfg.Name, Trial: trial})
 }

@@ -243,7 +243,7 @@ func (w *world) do(a Action) Event {
 		if w.node.Clear() {
 			w.petted = time.Time{} // it is stopped
 		}
-	case StoreChecks, RunCheck:
+	case StoreChecks, StoreTrial, RunCheck:
 	case Begin, End, Moved, StoreRuns, Rejoin, UseMembers, SendAdvert, ArmGate, ShutGate, Announce, Notify, Publish, Reply, Respond, StoreStandby, StoreWitness, Tell, WriteFencing:
 	}
 	return nil
@@ -510,6 +510,8 @@ func (w *world) describe(a Action) string {
 		return "" // every story would begin with it
 	case RunCheck:
 		return "check " + targetOf(a.Run.Check)
+	case StoreTrial:
+		return ""
 	case StoreChecks:
 		return fmt.Sprint("store checks: ", a.Common)
 	case StoreStandby:

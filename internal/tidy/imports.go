@@ -144,8 +144,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The executor, which the daemon and the simulators share.
 	// With the decision at a restart, and the witness's voter.
-	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/damping internal/core/grant " +
-		"internal/succession node node/settings " +
+	{"internal/executor/", "arbiter bfd/speaker holding holding/placer internal/core/grant internal/succession node node/settings " +
 		"permission vrrp vrrp/vip"},
 
 	// Tools for tests and the lab.
@@ -192,6 +191,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// The exception is the simulator, which drives the core under virtual time.
 	// With the daemon's own executor and placer.
 	{"lab/sim", "arbiter config fencing health holding holding/placer internal/bucket internal/core/diagnose internal/core/grant " +
+		"internal/core/damping internal/core/timeline " +
 		"internal/core/healthcheck internal/core/readiness internal/executor/ internal/format internal/testing/ mesh/fresh node " +
 		"node/settings permission status vrrp vrrp/vip witness"},
 	// As the simulator.

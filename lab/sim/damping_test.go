@@ -211,6 +211,24 @@ var rescues = map[string]moveRow{
 		m.n2.Script(false)
 		m.servesAfter(8*time.Second, m.n1)
 	}},
+	"a failed service, and one failed run of a script": {byGuard, func(m *meter) {
+		m.sickensN1()
+		m.n2.Script(false)
+		m.pass(time.Second)
+		m.n2.Script(true)
+		m.steady(10*time.Second, "n2")
+	}},
+	"a failed service, and a missing route": {byGuard, func(m *meter) {
+		m.sickensN1()
+		m.n1.SetSick(false)
+		m.n2.Impair(func(i *sim.Impairments) { i.LacksRoute = true })
+		m.servesAfter(8*time.Second, m.n1)
+	}},
+	"a ready node goes before a failed one": {setUp{guarded: true, nodes: 3}, func(m *meter) {
+		m.sickensN1()
+		m.n2.Script(false)
+		m.servesAfter(8*time.Second, m.Hosts[2])
+	}},
 	"rescues in vain slow down": {byGuard, func(m *meter) {
 		m.sickensN1()
 		m.n2.Script(false)
@@ -262,15 +280,21 @@ var failbacks = map[string]moveRow{
 		m.crashes(8*time.Second, time.Minute)
 		m.atMost(1, 3*time.Second)
 	}},
-	"a sick service waits for the operator, also after an upgrade": {byGuard, func(m *meter) {
+	"a sick service waits for the operator, also after a crash of solovip": {byGuard, func(m *meter) {
 		m.sickensN1()
 		m.steady(time.Minute, "n2")
-		m.n1.Replace(100 * time.Millisecond)
+		m.n1.Kill()
+		m.n1.Start()
 		m.steady(30*time.Second, "n2")
 		m.says(m.n1, "n2 keeps the VIP for another 58m", "solovip guard resume VI_1")
 		m.n1.SetSick(false)
 		m.n1.Resume()
 		m.servesAfter(8*time.Second, m.n1)
+	}},
+	"a holder that is always lowered": {setUp{site: sim.Site{HealthURL: true, Advisory: true}}, func(m *meter) {
+		m.n2.Script(false)
+		m.crashes(8*time.Second, time.Minute)
+		m.atMost(3, time.Minute)
 	}},
 	"a script that fails twice moves nothing": {byScript, func(m *meter) {
 		m.n1.Script(false)

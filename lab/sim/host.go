@@ -9,6 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
+	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
 )
@@ -61,7 +62,8 @@ type Host struct {
 	security []security // by claim
 
 	impaired    impairments
-	foundedAnew bool // see excuseFounder
+	trials      map[string]damping.Trial // in its run directory
+	foundedAnew bool                     // see excuseFounder
 }
 
 // disk is what survives a power cut.
@@ -126,7 +128,7 @@ func newHost(w *World, i int) *Host {
 	claims := len(w.Shape.Claims)
 	h := &Host{
 		Name: fmt.Sprintf("n%d", i+1), world: w, number: i, able: notAble,
-		addr: hostAddr(i), clock: clock{ppm: w.rate()},
+		addr: hostAddr(i), clock: clock{ppm: w.rate()}, trials: map[string]damping.Trial{},
 		kernel: make([]kernel, claims), guards: make([]guard, claims), disk: newDisk(claims),
 		run: restart.Found{Listed: map[string]restart.Claim{}}, revision: make([]int, claims), without: make([]bool, claims), security: make([]security, claims),
 	}
@@ -153,6 +155,7 @@ func (h *Host) Start() {
 		h.world.note("%s is powered on", h.Name)
 		h.on = true
 		h.boots++
+		clear(h.trials)
 		h.clock.start, h.clock.first = h.world.Now, h.world.between(5*time.Second, 500*time.Second)
 		h.clock.slept, h.clock.since = 0, 0
 	}

@@ -27,7 +27,7 @@ func (h *Host) Replace(takes time.Duration) {
 	}
 	h.lives++
 	h.world.look()
-	h.run.Left = &restart.Left{HandedOver: d.node.HandedOver(), Trials: d.node.Trials()}
+	h.run.Left = &restart.Left{HandedOver: d.node.HandedOver()}
 	h.run.Left.Hand(h.boot(), d.exec.Claims.Settings(), kept, h.run.Listed)
 	life := h.lives
 	h.after(takes, func() { h.beginAgain(life) })

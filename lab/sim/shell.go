@@ -38,6 +38,8 @@ func (d *daemon) Do(a node.Action) node.Event {
 		d.persist(a)
 	case node.StoreToken, node.StoreLeft, node.StoreStandby, node.StoreChecks, node.StoreMembers, node.StoreRuns:
 		d.persist(a)
+	case node.StoreTrial:
+		d.host.trials[a.Claim] = a.Trial
 	case node.AskPower:
 		d.askPower(a.Peer)
 	case node.AskWitness:

@@ -112,6 +112,7 @@ func (h *Host) launch(read file, set *settings.Settings, found restart.Found) {
 	before := h.disk.Start(uint64(wallStart+w.Now+h.trouble.skew) + uint64(w.runs)) // no two machines start at the same nanosecond
 	found.Stored = h.disk.Restored(before)
 	found.Stored.Fenced = h.openFencings()
+	found.Stored.Trials = maps.Clone(h.trials)
 	kept := restart.Decide(found).Restored
 	h.run = restart.Found{Listed: maps.Clone(found.Listed)}
 	maps.DeleteFunc(h.run.Listed, func(name string, _ restart.Claim) bool { _, stays := kept.Kept[name]; return !stays })

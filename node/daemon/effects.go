@@ -39,6 +39,8 @@ func (d effects) Do(a node.Action) node.Event {
 		d.records.Keep(a)
 	case node.StoreRuns:
 		d.records.Keep(a)
+	case node.StoreTrial:
+		d.storeTrial(a)
 	case node.WriteFencing:
 		d.records.WriteFencing(a)
 	case node.ShootPeer:
@@ -92,4 +94,10 @@ func (d *daemon) tell(t node.Tell) {
 		log = d.bg.Limited
 	}
 	log.LogAttrs(context.Background(), level, t.Text, attrs...) //nolint:sloglint // the text is the node's
+}
+
+func (d effects) storeTrial(a node.StoreTrial) {
+	if err := d.host.Run.StoreTrial(a.Claim, a.Trial); err != nil {
+		d.bg.Log.Warn("the trial of a guarded service cannot be recorded: a restart forgets it", "claim", a.Claim, "err", err)
+	}
 }

@@ -82,7 +82,6 @@ func (d *daemon) leave(next *settings.Settings, unfit error) error {
 		return err
 	}
 	left := d.trackers.Leave()
-	left.Trials = d.node.Trials()
 	left.HandedOver, left.Sequences = d.node.HandedOver(), d.sockets.Sequences()
 	if err := d.recovery.Leave(now, kept, left); err != nil {
 		return err

@@ -16,6 +16,7 @@ type Record struct {
 	fitness  fitness
 	overload overload
 	handover handover
+	distress distress
 }
 
 // Reason is why a claim does not move.
@@ -56,35 +57,44 @@ type Bid struct {
 	LinkShown    bool          // something shows that clients reach this node
 	// Testable says that a failback is a cheap test of the guarded services: see StartLimit.
 	Testable bool
+	// SteadyAt is when the services that run on every node will have run for long enough since their failure; zero: they had none.
+	SteadyAt time.Time
 }
 
 // Preempt says why this node does not ask the holder for the claim.
 func (r *Record) Preempt(now time.Time, b Bid) Wait {
-	unproven := b.Self.Has(readiness.ServiceFailed)
 	switch {
 	case r.handover.stands:
 		return Wait{Reason: Ordered}
 	case !b.Ranking.MayPreempt(b.Self, b.Holder):
 		return Wait{Reason: Worse}
-	case failsAlone(b.Holder, b.Self):
-		// A rescue. Only a failed take delays it, or the holder would let go in vain all the time.
-		return waitUntil(now, r.failures.lastTake.Add(AfterTake), TakeFailed)
+	}
+	wait := r.failback(now, b)
+	rescue := r.rescueAt(b)
+	if wait.Reason == None || rescue.IsZero() {
+		return wait
+	}
+	if wait.Until.IsZero() || rescue.Before(wait.Until) {
+		return waitUntil(now, rescue, wait.Reason)
+	}
+	return wait
+}
+
+// failback is Preempt for a holder that serves. Clients can only lose by that move, so it needs proof.
+func (r *Record) failback(now time.Time, b Bid) Wait {
+	unproven := b.Self.Has(readiness.ServiceFailed)
+	holderFails := b.Holder.Lowered() || b.Holder.Level == readiness.Broken
+	switch {
+	case now.Before(b.SteadyAt):
+		return Wait{Reason: Recovering, Until: latest(b.SteadyAt, r.fitness.provenAt(b.Delay))}
 	case unproven && (r.trial.Spent || !b.Testable):
 		return Wait{Reason: Unproven}
 	case unproven && now.Before(r.trial.Due):
 		return Wait{Reason: Unproven, Until: r.trial.Due}
 	case now.Before(r.failures.nextBid):
 		return Wait{Reason: TakeFailed, Until: r.failures.nextBid}
-	case b.Holder.Has(readiness.CheckFails), loweredAlone(b.Holder, b.Self):
+	case b.Holder.Lowered() && !r.fitness.gaveWay:
 		return Wait{} // weights move a claim as in keepalived
-	}
-	return r.failback(now, b)
-}
-
-// failback is Preempt for a move that only the configured priorities want. Clients can only lose by it.
-func (r *Record) failback(now time.Time, b Bid) Wait {
-	holderFails := b.Holder.Lowered() || b.Holder.Level == readiness.Broken
-	switch {
 	case r.fitness.ailing, b.Self.Has(readiness.HealthDoubted):
 		return Wait{Reason: Worse}
 	case !b.LinkShown && !holderFails:
@@ -95,13 +105,6 @@ func (r *Record) failback(now time.Time, b Bid) Wait {
 	return waitUntil(now, r.fitness.provenAt(b.Delay), Recovering)
 }
 
-// failsAlone reports whether a weighted check fails on the holder, and none on the other node. Such a holder waits to be asked.
-func failsAlone(holder, other readiness.Node) bool {
-	return holder.Has(readiness.CheckFails) && !other.Has(readiness.CheckFails)
-}
-
-func loweredAlone(holder, other readiness.Node) bool { return holder.Lowered() && !other.Lowered() }
-
 // unfitGrace is how long a holder may be unfit before it hands over. A link that is down for a moment moves nothing.
 const unfitGrace = 5 * time.Second
 
@@ -110,15 +113,13 @@ type Holding struct {
 	Since time.Time
 	// LinkDue is when its dead link has lasted as long as a backup waits for adverts; zero: its link is not dead.
 	LinkDue time.Time
-	Refuses bool // its service refuses the connections of a health check, so it is dead and not busy
 }
 
 // Relieve says why a holder that is Unfit does not hand the claim to a better node.
 func (r *Record) Relieve(now time.Time, h Holding) Wait {
 	stays := r.Overload(now)
-	mayBeBusy := stays.Reason != None && !h.Refuses
 	switch {
-	case r.fitness.healthFails && !mayBeBusy:
+	case r.fitness.healthFails && stays.Reason == None:
 		return Wait{} // health_fall was its grace
 	case !h.LinkDue.IsZero():
 		return waitUntil(now, h.LinkDue, Grace)

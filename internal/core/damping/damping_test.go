@@ -60,8 +60,8 @@ func followsTheVIP(formerFindings ...readiness.Code) fault {
 	return func(r *damping.Record, now time.Time) time.Time {
 		holder, former = former, holder
 		ranking := readiness.Rank([]readiness.Node{node(holder, true, readiness.HealthFails), node(former, false, formerFindings...)})
-		r.WatchHolders(now, ranking, 2*time.Second)
-		r.WatchHolders(now.Add(11*time.Second), ranking, 2*time.Second)
+		r.WatchLoad(now, ranking, 2*time.Second, false)
+		r.WatchLoad(now.Add(11*time.Second), ranking, 2*time.Second, false)
 		return r.Overload(now).Until
 	}
 }

@@ -44,15 +44,16 @@ const (
 type failures struct {
 	last Failure
 
-	retries    int
-	bidLength  time.Duration
-	turnLength time.Duration
+	retries      int
+	bidLength    time.Duration
+	turnLength   time.Duration
+	rescueLength time.Duration
 
-	retry    time.Time // no take before then
-	turn     time.Time // none before then while another node has the claim, even if it fails too
-	stayOut  time.Time // none before then while another node serves, or would
-	lastTake time.Time // when a take has last failed
-	nextBid  time.Time // no failback before then
+	retry      time.Time // no take before then
+	turn       time.Time // none before then while another node has the claim, even if it fails too
+	stayOut    time.Time // none before then while another node serves, or would
+	nextRescue time.Time // it does not even ask a failed holder before then, which would let go in vain all the time
+	nextBid    time.Time // no failback before then
 }
 
 // Fail counts a failure.
@@ -75,8 +76,10 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 	case EarlyGuard:
 		f.delayRetry(now)
 	case Service:
-		rescuedInVain := !proven && failure.Next.Has(readiness.CheckFails)
-		f.delayTurn(now, rescuedInVain || failure.Next.Has(readiness.ServiceFailed))
+		if !proven {
+			f.delayRescue(now)
+		}
+		f.delayTurn(now, failure.Next.Has(readiness.ServiceFailed))
 		f.stayOut = now.Add(afterService)
 		r.trial.fail(now, failure.Why)
 		r.GaveWay()
@@ -86,8 +89,14 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 // delayBid keeps a preferred node that cannot take the claim from interrupting the service again and again.
 func (f *failures) delayBid(now time.Time) {
 	f.bidLength = backoff.Double(f.bidLength, AfterTake, bidAtMost)
-	f.lastTake = now
+	f.nextRescue = latest(f.nextRescue, now.Add(AfterTake))
 	f.nextBid = now.Add(f.bidLength)
+}
+
+// delayRescue is for services that have failed once more. A holder whose weighted check fails may still serve some clients.
+func (f *failures) delayRescue(now time.Time) {
+	f.rescueLength = min(max(4*f.rescueLength, afterService), trialAfter)
+	f.nextRescue = now.Add(f.rescueLength)
 }
 
 func (f *failures) delayRetry(now time.Time) {

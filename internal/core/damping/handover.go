@@ -22,7 +22,8 @@ func (r *Record) HandedOver() bool { return r.handover.stands }
 // between the nodes as they were then.
 func (r *Record) ReviewHandover(self, holder readiness.Node) {
 	lead := int(self.Priority) - int(holder.Priority)
-	better := loweredAlone(holder, self) || failsAlone(holder, self)
+	loweredAlone := holder.Lowered() && !self.Lowered()
+	better := loweredAlone || failsAlone(holder, self)
 	if better && lead > r.handover.lead {
 		r.handover.stands = false
 	}

@@ -21,7 +21,7 @@ const (
 type overload struct {
 	holder  string    // the last one that was known
 	arrived time.Time // when it got the claim
-	fled    string    // the node that the claim left for its failed check; empty: the move had another reason, or has helped
+	fled    string    // the node that the claim left for its failed check; empty: the move had another reason, or is judged
 	failed  bool      // the holder's check has failed since it arrived, or since the last calm
 	calmAt  time.Time // when the holder will have passed for long enough; zero: it does not pass
 
@@ -30,10 +30,14 @@ type overload struct {
 	until  time.Time
 }
 
-// WatchHolders takes the ranking of a claim that has health checks, whenever it changes. A change of the load shows in those checks
-// within checkTime.
-func (r *Record) WatchHolders(now time.Time, ranking readiness.Ranking, checkTime time.Duration) {
+// WatchLoad takes the ranking of a claim that has health checks, whenever it changes. A change of the load shows in those checks
+// within checkTime. refuses says that this node's service refuses connections.
+func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime time.Duration, refuses bool) {
 	o := &r.overload
+	if refuses { // it is dead, and not busy
+		*o = overload{holder: ranking.Holder().Name}
+		return
+	}
 	settled := loadFollows + checkTime
 	// The former holder has had no clients for a while, so they were not the cause.
 	failsWhenIdle := ranking.Of(o.fled).Has(readiness.HealthFails) && now.Sub(o.arrived) > settled
@@ -41,17 +45,18 @@ func (r *Record) WatchHolders(now time.Time, ranking readiness.Ranking, checkTim
 		*o = overload{holder: o.holder}
 	}
 	// The former holder comes first: its failure and the move may be news at the same time.
-	o.judge(now, ranking.Of(o.holder), settled)
+	o.judge(now, ranking, settled)
 	next := ranking.Holder()
 	if next.Name != "" && !ranking.Of(o.holder).Holds {
 		o.moveTo(now, next.Name)
-		o.judge(now, next, settled)
+		o.judge(now, ranking, settled)
 	}
 }
 
 func (o *overload) isCalm(now time.Time) bool { return !o.calmAt.IsZero() && !now.Before(o.calmAt) }
 
-func (o *overload) judge(now time.Time, holder readiness.Node, settled time.Duration) {
+func (o *overload) judge(now time.Time, ranking readiness.Ranking, settled time.Duration) {
+	holder := ranking.Of(o.holder)
 	down := holder.Has(readiness.HealthFails) || holder.Has(readiness.HealthRecovers)
 	switch {
 	case down, holder.Has(readiness.HealthDoubted):
@@ -59,13 +64,13 @@ func (o *overload) judge(now time.Time, holder readiness.Node, settled time.Dura
 	case o.calmAt.IsZero():
 		o.calmAt = now.Add(settled)
 	}
-	if !down || o.failed {
+	o.failed = o.failed || down
+	formerRecovered := o.fled != "" && !ranking.Of(o.fled).Has(readiness.HealthFails)
+	if !o.failed || !formerRecovered {
 		return
 	}
-	o.failed = true
-	if o.fled != "" {
-		o.futile++
-	}
+	o.fled = ""
+	o.futile++
 	if o.futile >= futileMoves {
 		o.stay = backoff.Double(o.stay, stayAtLeast, stayAtMost)
 		o.until = now.Add(o.stay)

@@ -13,7 +13,7 @@ const (
 	mostCuts     = 10
 )
 
-// Trial is what the guarded services have shown on this node. Only holding the claim can test them. A live upgrade passes it on.
+// Trial is what the guarded services have shown on this node. Only holding the claim can test them. It lasts until a reboot.
 type Trial struct {
 	Failed string    `json:"failed,omitempty"` // why they have failed; empty: they have run well since
 	Due    time.Time `json:"due,omitzero"`     // of the one failback that tries them again
@@ -27,7 +27,7 @@ type Trial struct {
 // Trial returns that part of the record.
 func (r *Record) Trial() Trial { return r.trial }
 
-// Restore takes it over from the former program.
+// Restore takes it over from the former run.
 func (r *Record) Restore(t Trial) { r.trial = t }
 
 func (t *Trial) fail(now time.Time, why string) {

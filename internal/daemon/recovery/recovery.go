@@ -113,6 +113,7 @@ func (r *Recovery) CleanUpAll(ctx context.Context) error {
 // Restored adds to what the disk says the claims that the node adopts, and those that it releases.
 func (r *Recovery) Restored(stored node.Restored) node.Restored {
 	r.found.Stored = stored
+	r.found.Stored.Trials = r.host.Run.Trials()
 	return r.decide().Restored
 }
 

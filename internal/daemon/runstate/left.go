@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/bfd/speaker"
-	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
@@ -22,7 +21,6 @@ type handedOver struct {
 	Claims    []string                 `json:"claims"`
 	Sequences map[string]vrrp.Sequence `json:"sequences,omitempty"`
 	Sessions  []speaker.Kept           `json:"bfd,omitempty"`
-	Trials    map[string]damping.Trial `json:"trials,omitempty"`
 }
 
 func (r *State) handedOverFile() string {
@@ -31,8 +29,7 @@ func (r *State) handedOverFile() string {
 
 // Leave records that a successor may adopt what is held, and with which tokens.
 func (r *State) Leave(now time.Time, s *settings.Settings, kept map[string]node.Kept, left *Left) error {
-	given := handedOver{left.HandedOver, left.Sequences, left.Sessions, left.Trials}
-	if err := durable.ReplaceJSON(r.handedOverFile(), given, 0o600); err != nil && len(left.HandedOver) > 0 {
+	if err := durable.ReplaceJSON(r.handedOverFile(), handedOver{left.HandedOver, left.Sequences, left.Sessions}, 0o600); err != nil && len(left.HandedOver) > 0 {
 		return err
 	}
 	left.Hand(now, s, kept, r.Data.Claims)
@@ -55,6 +52,5 @@ func (r *State) Take() (*Left, error) {
 		return nil, nil
 	}
 	r.Data.Left, left.HandedOver, left.Sequences, left.Sessions = nil, given.Claims, given.Sequences, given.Sessions
-	left.Trials = given.Trials
 	return left, r.Write()
 }

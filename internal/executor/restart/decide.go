@@ -50,7 +50,6 @@ func Decide(f Found) Plan {
 	p.Restored.Kept, p.Restored.Former = map[string]node.Kept{}, map[string]node.Former{}
 	if f.Left != nil {
 		p.Restored.HandedOver = f.Left.HandedOver
-		p.Restored.Trials = f.Left.Trials
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Listed)) {
 		c := f.Listed[name]

@@ -5,7 +5,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/bfd/speaker"
-	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/vrrp"
@@ -33,8 +32,6 @@ type Left struct {
 	Files     map[string]int       `json:"files,omitempty"`     // by path: the last number of each tracked file
 	// HandedOver is as in node.Restored. It has a file of its own, because release 0.2.0 refuses further fields.
 	HandedOver []string `json:"-"`
-	// Trials is as in node.Restored, and is in the same file.
-	Trials map[string]damping.Trial `json:"-"`
 	// Sequences are those of each instance's last signed advert. They are in the same file.
 	Sequences map[string]vrrp.Sequence `json:"-"`
 	// Sessions are the BFD sessions that are up. They are there, too.
