@@ -61,6 +61,7 @@ type moves struct {
 	givenAt time.Time // when this node last let go of the claim in favour of another node
 	vacancy vacancy
 
+	retakenAt  time.Time // when this node last had permission, but needed a higher token
 	preemption preemption
 	damping    damping.Record
 }

@@ -266,7 +266,8 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	if !s.givenAt.IsZero() && s.now.Sub(s.givenAt) < offerFor {
 		return false // another node is about to take it
 	}
-	if lease.Holder == s.n.cfg.Name && lease.Token == s.permission.Known() && !s.offer.at.IsZero() && s.now.Sub(s.offer.at) < offerFor {
+	chosenAt := later(s.offer.at, s.retakenAt) // the witness may show a handover before the offer arrives
+	if lease.Holder == s.n.cfg.Name && lease.Token == s.permission.Known() && !chosenAt.IsZero() && s.now.Sub(chosenAt) < offerFor {
 		return true // the only token above the offer's is of this node's own take, which it could not use
 	}
 	if hearing(s.now, s.instances) != nil && s.keepalived() {

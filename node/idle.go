@@ -84,6 +84,7 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 	if c.n.cfg.Mode.Consults() {
 		token, ready := c.permission.Take(now, wish)
 		if !ready {
+			c.retakenAt = now
 			return
 		}
 		c.token = token

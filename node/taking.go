@@ -81,6 +81,7 @@ func (c *claim) add(now time.Time) {
 	c.enter(now, &adding{})
 	c.damping.SetHandedOver(false)
 	c.request.given = false
+	c.retakenAt = time.Time{}
 	c.offer, c.vacancy = offer{}, vacancy{} // used up: they must not make this node take the claim back later
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})

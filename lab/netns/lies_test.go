@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/planted"
 	"github.com/solovip/solovip/lab/scenario"
@@ -13,6 +14,7 @@ import (
 
 // TestPlantedLies plays a power failure on a solovip that does all as it should, but tells its operator something else.
 func TestPlantedLies(t *testing.T) {
+	load.Take(t, load.Scenario)
 	liar, err := planted.Bug{Edits: []planted.Edit{
 		{File: "status/judge.go", Old: "s.Verdict, s.Why = health.Worst(s.Problems), well", Planted: "s.Verdict, s.Why = health.OK, well"},
 		{File: "node/history.go", Old: "e.Lost, e.Unsure, e.InOrder = !t.let, ", Planted: "e.Lost, e.InOrder, _ = !t.let, true || "},
