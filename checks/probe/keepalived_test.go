@@ -191,6 +191,7 @@ func (s *stage) answer(i int, heard []byte) (answers [][]byte) {
 // TestVMKeepalivedFindsTheSame: servers receive the same from us as from keepalived, and the outcomes are the
 // same, unless a trial says otherwise.
 func TestVMKeepalivedFindsTheSame(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {

@@ -266,6 +266,7 @@ func BenchmarkTCPChecks(b *testing.B) {
 // needs a virtual machine, because keepalived runs no checks without IPVS. That is slow, so there are fewer
 // servers than in the benchmark.
 func TestVMAsManyAsKeepalived(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		const servers, services = 400, 4

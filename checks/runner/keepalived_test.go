@@ -197,6 +197,7 @@ func (s *stage) answer(conn net.Conn) {
 
 // TestVMServersSeeNoDifference: servers receive exactly the same from solovip as from keepalived, at the same times.
 func TestVMServersSeeNoDifference(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	load.Take(t, load.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		for _, command := range []string{

@@ -93,7 +93,7 @@ func withOlderCalls(t *testing.T, flags ...string) {
 func TestWithOlderCalls(t *testing.T) { withOlderCalls(t, followers) }
 
 func TestAllWithOlderCalls(t *testing.T) {
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	withOlderCalls(t, commandTests(t))
 }
 

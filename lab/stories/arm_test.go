@@ -13,7 +13,7 @@ import (
 // TestWitnessOnARM: the witness from the package for 32-bit ARM votes. Without its vote n2 could not take over.
 func TestWitnessOnARM(t *testing.T) {
 	t.Parallel()
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	needs.Programs(t, "qemu-arm")
 	b := newBench(t, "10.94.0")
 	dist := filepath.Join(b.dir, "dist")

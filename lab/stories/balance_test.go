@@ -294,6 +294,7 @@ virtual_server fwmark 7 {
 // same table, line by line. At the end the same scripts were called in the same way, and the notify FIFOs have the same
 // lines.
 func TestVMTablesAsKeepalived(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	balanced(t, &balancers, func(t *testing.T) {
 		b := newBench(t, "10.2.0")
 		s := newFarm(b.machine("s", 10))

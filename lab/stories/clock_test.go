@@ -19,7 +19,7 @@ import (
 // the clock has jumped.
 func TestClockStep(t *testing.T) {
 	t.Parallel()
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	bin, err := binary()
 	if err != nil {
 		t.Fatal(err)

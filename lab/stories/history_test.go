@@ -177,7 +177,7 @@ func TestHistoryNamesACrash(t *testing.T) {
 // The VIP does not move, so the holders alone would leave the bar unbroken.
 func TestHistoryOnThePage(t *testing.T) {
 	t.Parallel()
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	b := browser.Start(t)
 	fault := toldFaults()["everywhere"]
 	c := webCluster(t, fault.config)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )
@@ -297,6 +298,7 @@ func staged(t *testing.T) (w *watcher, m, servers *machine) {
 // TestVMKeywordsOfServers takes each piece with and without its keyword. With it, solovip has the same table, asks the
 // same of servers at the same times, and runs the same scripts as keepalived. Without it, that differs.
 func TestVMKeywordsOfServers(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	balanced(t, &keywordsOfServers, func(t *testing.T) {
 		w, m, servers := staged(t)
 		theirs := w.play(m, servers, (*machine).checker, true)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 // facts has, for each keyword of servedGlobally, what it changes.
@@ -71,6 +73,7 @@ func (w *watcher) live(m *machine, start starter, pid string, with bool) facts {
 // TestVMKeywordsOfAllServers takes the keywords for all virtual servers together, and then none of them. Each changes
 // something of its own, which is the same as in keepalived.
 func TestVMKeywordsOfAllServers(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	balanced(t, &keywordsOfServers, func(t *testing.T) {
 		w, m, _ := staged(t)
 		pair := certificate(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/solovip/solovip/internal/postbox"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 const mailConf = `
@@ -189,6 +190,7 @@ virtual_server fwmark 7 {
 // TestVMMailOfServersAsKeepalived checks that mails about real servers and quorum have the same subjects as
 // keepalived's.
 func TestVMMailOfServersAsKeepalived(t *testing.T) {
+	load.SearchOnly(t, load.Emulator)
 	balanced(t, &balancers, func(t *testing.T) {
 		for _, global := range []string{"", "smtp_alert", "smtp_alert_checker"} {
 			b := newBench(t, "10.2.0")

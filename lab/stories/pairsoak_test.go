@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 var (
@@ -128,6 +129,7 @@ func (s *pairSoak) follows(name string) bool {
 //	go test ./lab/stories -run PostgreSQLSoak -v -timeout 0 -pair-soak 30m -pair-seed 7
 func TestPostgreSQLSoak(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	t.Log("seed", *pairSoakSeed)
 	s := &pairSoak{replicatedSite: newReplicatedSite(t), random: rand.New(rand.NewPCG(*pairSoakSeed, 0)), off: map[string]bool{}}
 	s.handOver()

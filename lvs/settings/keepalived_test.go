@@ -38,6 +38,7 @@ var machine = vmtest.Shared{Name: "keepalived", Machine: vm.Machine{
 // TestVMKeepalivedAgrees: with each file in testdata, the kernel's table is the same under
 // keepalived and solovip, line by line.
 func TestVMKeepalivedAgrees(t *testing.T) {
+	testload.SearchOnly(t, testload.Emulator)
 	testload.Take(t, testload.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		files, err := filepath.Glob("testdata/vm-*.conf")
@@ -54,6 +55,7 @@ func TestVMKeepalivedAgrees(t *testing.T) {
 // TestVMKeepalivedAgreesInTime: the same after each of several steps: servers fail and recover, the
 // configuration is reloaded, and others have services. Checks connect to servers in this process.
 func TestVMKeepalivedAgreesInTime(t *testing.T) {
+	testload.SearchOnly(t, testload.Emulator)
 	testload.Take(t, testload.Emulator)
 	vmtest.Test(t, &machine, func(t *testing.T) {
 		const foreign = "ipvsadm -A -t 10.0.9.9:80 -s rr && ipvsadm -a -t 10.0.9.9:80 -r 10.9.0.9:80 -m"

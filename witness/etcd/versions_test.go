@@ -18,7 +18,7 @@ import (
 
 // TestEtcd35 repeats the tests that run the distribution's etcd with the one that lab/outside.sh builds.
 func TestEtcd35(t *testing.T) {
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	cache, _ := os.UserCacheDir()
 	dir := filepath.Join(cache, "solovip", "etcd-3.5")
 	version, err := exec.CommandContext(t.Context(), filepath.Join(dir, "etcd"), "--version").Output()

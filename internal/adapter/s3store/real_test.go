@@ -81,7 +81,7 @@ func local(t *testing.T) string {
 
 func TestRealSeaweedFSIsHonest(t *testing.T) {
 	t.Parallel()
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	at := port.Hold(t, "127.0.0.1")
 	args := []string{
 		"server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-dir=.", "-master.telemetry=false", "-master.volumeSizeLimitMB=16", "-master.raftHashicorp",
@@ -121,7 +121,7 @@ func lies(t *testing.T, s *s3store.Store, want string) {
 
 func TestRealMinIOSwapsADeletedObject(t *testing.T) {
 	t.Parallel()
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	at := local(t)
 	serve(t, program(t, "minio", "server", "--address", at, "data"))
 	lies(t, created(t, at), "a deleted object")
@@ -129,7 +129,7 @@ func TestRealMinIOSwapsADeletedObject(t *testing.T) {
 
 func TestRealGarageIgnoresConditions(t *testing.T) {
 	t.Parallel()
-	load.Take(t, load.Scenario)
+	load.Take(t, load.BootedHosts)
 	at, rpc, dir := local(t), local(t), t.TempDir()
 	conf := write(t, "garage.toml", fmt.Sprintf("metadata_dir = %q\ndata_dir = %q\nreplication_factor = 1\nrpc_bind_addr = %[3]q\nrpc_public_addr = %[3]q\nrpc_secret = %q\n"+
 		"[s3_api]\ns3_region = \"us-east-1\"\napi_bind_addr = %q\n", dir+"/meta", dir+"/data", rpc, secret, at))

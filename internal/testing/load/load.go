@@ -44,9 +44,9 @@ const (
 	Build Class = "build"
 	// Cluster is a few daemons that mostly wait for their timers.
 	Cluster Class = "cluster"
-	// BootedHosts is a cluster of hosts with systemd.
+	// BootedHosts is a cluster of hosts with systemd, or a test that is as busy.
 	BootedHosts Class = "booted-hosts"
-	// Scenario is a cluster under the lab's observer, or one that is as busy.
+	// Scenario is a cluster under the lab's observer. The lab raises its priority, so the runner starts no other cluster beside it.
 	Scenario Class = "scenario"
 	// Computation fills a core under a clock of its own.
 	Computation Class = "computation"

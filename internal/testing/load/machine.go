@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -35,10 +36,13 @@ func thisMachine() machine {
 	return m
 }
 
+// Only one test of a process waits for each pool, so that the packages take turns.
+var daemonsQueue, coresQueue sync.Mutex //nolint:gochecknoglobals // all tests of a process share them
+
 func newMachine(dir string, cores int) machine {
 	return machine{
-		daemons: pool{dir: filepath.Join(dir, "daemons"), size: cores * ClustersPerCore},
-		cores:   pool{dir: filepath.Join(dir, "cores"), size: cores},
+		daemons: pool{dir: filepath.Join(dir, "daemons"), size: cores * ClustersPerCore, queue: &daemonsQueue},
+		cores:   pool{dir: filepath.Join(dir, "cores"), size: cores, queue: &coresQueue},
 	}
 }
 
@@ -54,10 +58,10 @@ func (m machine) need(class Class) (daemons, cores int) {
 	case BootedHosts:
 		daemons = 2
 	case Scenario:
-		daemons = 3
+		daemons = 4
 	}
 	if m.raced {
-		daemons *= 4 // the race detector takes about that much more CPU
+		daemons *= 3 // the race detector takes about that much more CPU
 	}
 	return min(daemons, m.daemons.size), 0
 }
@@ -79,8 +83,9 @@ func (m machine) reserve(class Class) (release func(), err error) {
 
 // pool is a directory with a file for each place. The kernel frees the places of a process that dies.
 type pool struct {
-	dir  string
-	size int
+	dir   string
+	size  int
+	queue *sync.Mutex
 }
 
 // take waits for n places. Only one test collects places at a time. So two never wait for each other's, and small ones do not
@@ -92,6 +97,8 @@ func (p pool) take(n int) (places []*os.File, err error) {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return nil, err
 	}
+	p.queue.Lock()
+	defer p.queue.Unlock()
 	turn, err := p.lock("queue", syscall.LOCK_EX)
 	if err != nil {
 		return nil, err

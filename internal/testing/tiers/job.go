@@ -16,13 +16,14 @@ import (
 	"github.com/solovip/solovip/internal/testing/load"
 )
 
-// stage says when a job runs. Daemons, emulators and computations run at the same time.
+// stage says when a job runs. Emulators and computations run beside the daemons and the scenarios.
 type stage string
 
 const (
 	stageLight        stage = ""
 	stageBuilds       stage = "builds"
 	stageDaemons      stage = "daemons"
+	stageScenarios    stage = "scenarios"
 	stageEmulators    stage = "emulators"
 	stageComputations stage = "computations"
 	stageExclusive    stage = "alone"
@@ -38,7 +39,9 @@ func stageOf(class load.Class) stage {
 		return stageComputations
 	case load.Exclusive:
 		return stageExclusive
-	case load.Cluster, load.BootedHosts, load.Scenario:
+	case load.Scenario:
+		return stageScenarios
+	case load.Cluster, load.BootedHosts:
 	}
 	return stageDaemons
 }
@@ -141,7 +144,7 @@ func (w workshop) arguments(j job) []string {
 	switch j.stage {
 	case stageEmulators, stageComputations:
 		args = slices.Concat([]string{"nice"}, args, []string{"-test.timeout=2h"})
-	case stageDaemons:
+	case stageDaemons, stageScenarios:
 		args = append(args, "-test.timeout=40m", fmt.Sprint("-test.parallel=", cores*load.ClustersPerCore))
 	case stageLight, stageBuilds, stageExclusive:
 		args = append(args, "-test.timeout=40m", fmt.Sprint("-test.parallel=", 2*cores))

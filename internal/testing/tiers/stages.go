@@ -23,7 +23,11 @@ func (r runner) runStages(ctx context.Context, budget time.Duration) {
 	}
 	r.report.expect(len(heavy))
 	r.runTogether(ctx, in(stageBuilds))
-	r.runTogether(ctx, in(stageDaemons, stageEmulators, stageComputations))
+	var beside sync.WaitGroup
+	beside.Go(func() { r.runTogether(ctx, in(stageEmulators, stageComputations)) })
+	r.runTogether(ctx, in(stageDaemons))
+	r.runTogether(ctx, in(stageScenarios))
+	beside.Wait()
 	for _, j := range in(stageExclusive) {
 		r.runJob(ctx, j)
 	}
