@@ -126,7 +126,7 @@ func (s *pairSoak) follows(name string) bool {
 
 // TestPostgreSQLSoak plays rounds of up to three faults under a writing client. No confirmed row is lost, and two servers are never primaries.
 //
-//	go test ./lab/stories -run PostgreSQLSoak -v -timeout 0 -pair-soak 30m -pair-seed 7
+//	SOLOVIP_TESTS=search go test ./lab/stories -run PostgreSQLSoak -v -timeout 0 -pair-soak 30m -pair-seed 7
 func TestPostgreSQLSoak(t *testing.T) {
 	t.Parallel()
 	load.SearchOnly(t, load.BootedHosts)

@@ -40,8 +40,9 @@ var (
 	KeptForFinding = with2[string, readiness.Finding]("kept-for-finding", "%s keeps the VIP, because on this node %v")
 	KeptForLink    = with2[string, string]("kept-for-link",
 		"%s keeps the VIP, because nothing shows that clients reach this node on %s")
-	KeptForStart   = with1[string]("kept-for-start", "%s keeps the VIP, because the guarded services are not up yet on this node")
-	KeptForNow     = with4[string, time.Duration, Phrase, Phrase]("kept-for-now", "%s keeps the VIP for another %v, because %s. `%s` ends the wait")
+	KeptForStart = with1[string]("kept-for-start", "%s keeps the VIP, because the guarded services are not up yet on this node")
+	KeptForNow   = with4[string, time.Duration, Phrase, Phrase]("kept-for-now",
+		"%s keeps the VIP for another %v, because %s. `%s` ends the wait")
 	KeptUntilTrial = with3[string, time.Duration, string]("kept-until-trial",
 		"%s keeps the VIP for another %v, because the guarded services have failed on this node. Then they get one more trial. "+
 			"After a repair, `solovip guard resume %s` on this node ends the wait")

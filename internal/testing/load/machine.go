@@ -15,7 +15,7 @@ import (
 )
 
 // ClustersPerCore is how many tests of the class Cluster one core carries.
-const ClustersPerCore = 6
+const ClustersPerCore = 5
 
 // retryEvery is how often the first test of a queue looks for a free place. Linux cannot wait for any one of several locks.
 const retryEvery = 20 * time.Millisecond
@@ -58,7 +58,7 @@ func (m machine) need(class Class) (daemons, cores int) {
 	case BootedHosts:
 		daemons = 2
 	case Scenario:
-		daemons = 4
+		daemons = 3
 	}
 	if m.raced {
 		daemons *= 3 // the race detector takes about that much more CPU

@@ -5,8 +5,8 @@
 // A run has four stages:
 //  1. It compiles each package's tests, and runs the light ones. Each heavy test skips, and tells its class: see package load.
 //  2. The tests that build programs and packages run.
-//  3. The heavy tests run, as many at a time as package load admits: first the stories, then the lab's scenarios. Those with a
-//     clock of their own run beside both, at a lower priority.
+//  3. The heavy tests run, as many at a time as package load admits: the stories, the lab's scenarios, the raced stories. Those with a
+//     clock of their own run beside them, at a lower priority.
 //  4. The tests that bound a time run, one at a time.
 //
 // tiers.txt has the exceptions to which target runs a test. No result comes from Go's cache, which does not know of the

@@ -24,12 +24,13 @@ const (
 	stageBuilds       stage = "builds"
 	stageDaemons      stage = "daemons"
 	stageScenarios    stage = "scenarios"
+	stageRaced        stage = "slow daemons" // those under the race detector would miss their deadlines in a crowd
 	stageEmulators    stage = "emulators"
 	stageComputations stage = "computations"
 	stageExclusive    stage = "alone"
 )
 
-func stageOf(class load.Class) stage {
+func stageOf(class load.Class, raced bool) stage {
 	switch class {
 	case load.Build:
 		return stageBuilds
@@ -42,6 +43,9 @@ func stageOf(class load.Class) stage {
 	case load.Scenario:
 		return stageScenarios
 	case load.Cluster, load.BootedHosts:
+	}
+	if raced {
+		return stageRaced
 	}
 	return stageDaemons
 }
@@ -144,7 +148,7 @@ func (w workshop) arguments(j job) []string {
 	switch j.stage {
 	case stageEmulators, stageComputations:
 		args = slices.Concat([]string{"nice"}, args, []string{"-test.timeout=2h"})
-	case stageDaemons, stageScenarios:
+	case stageDaemons, stageScenarios, stageRaced:
 		args = append(args, "-test.timeout=40m", fmt.Sprint("-test.parallel=", cores*load.ClustersPerCore))
 	case stageLight, stageBuilds, stageExclusive:
 		args = append(args, "-test.timeout=40m", fmt.Sprint("-test.parallel=", 2*cores))

@@ -27,6 +27,7 @@ func (r runner) runStages(ctx context.Context, budget time.Duration) {
 	beside.Go(func() { r.runTogether(ctx, in(stageEmulators, stageComputations)) })
 	r.runTogether(ctx, in(stageDaemons))
 	r.runTogether(ctx, in(stageScenarios))
+	r.runTogether(ctx, in(stageRaced))
 	beside.Wait()
 	for _, j := range in(stageExclusive) {
 		r.runJob(ctx, j)

@@ -102,7 +102,7 @@ func (s selection) heavyJobs(light outcome) (jobs []job, orphans []test) {
 		case heavy.searchOnly && s.target != targetSearch:
 		case hasSkipped && s.of(t, light.job.raced) == always:
 			k := light.job.kind
-			k.stage = stageOf(heavy.class)
+			k.stage = stageOf(heavy.class, k.raced)
 			jobs = withTest(jobs, k, name)
 		}
 	}
