@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/scenario"
 )
@@ -18,6 +19,7 @@ import (
 // Real daemons fill the table, and a safe mode that has two holders fails the command. To get one, the nodes run mode vrrp under
 // its name.
 func TestEverydayTable(t *testing.T) {
+	load.SearchOnly(t, load.Scenario)
 	withKeepalived(t)
 	needs.Root(t)
 	file := filepath.Join(t.TempDir(), "unsafe.scenario")

@@ -52,7 +52,11 @@ func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	}
 	c.LettingGo = f.giver
 	for _, candidate := range next.Nodes {
-		c.Next = append(c.Next, candidateOf(candidate))
+		shown := candidateOf(candidate)
+		if candidate.Name == n.cfg.Name {
+			shown.Waits = f.whyRestrained().String()
+		}
+		c.Next = append(c.Next, shown)
 	}
 	nodes := append([]string{n.cfg.Name}, n.peers.nodes...)
 	slices.Sort(nodes)

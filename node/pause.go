@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/tracking"
 	"github.com/solovip/solovip/internal/core/wording"
 )
@@ -56,7 +57,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		}
 		return wording.FailureForgotten(c.cfg.Name).String(), nil
 	case ev.For == 0 && c.services.PausedUntil.IsZero():
-		return "", wording.NotPaused(c.cfg.Name).Err()
+		return "", c.at(o.now).nothingToResume().Err()
 	case ev.For == 0:
 		c.services.PausedUntil = o.now
 		return wording.Resumed(c.cfg.Name).String(), nil
@@ -80,6 +81,16 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 		return wording.PausedOnBackup(c.cfg.Name, ev.For).String(), nil
 	}
 	return wording.PausedOnHolder(c.cfg.Name, ev.For).String(), nil
+}
+
+// nothingToResume names the node that the operator has probably meant.
+func (s claimView) nothingToResume() wording.Phrase {
+	for _, peer := range s.judgePeers() {
+		if peer.Has(readiness.ServiceFailed) {
+			return wording.ResumeElsewhere(s.cfg.Name, peer.Name)
+		}
+	}
+	return wording.NotPaused(s.cfg.Name)
 }
 
 // endPause ends the pause when it is over, or when the claim leaves this node: its services must not stay behind then.

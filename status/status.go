@@ -278,6 +278,8 @@ type Candidate struct {
 	BlockedCode arbiter.ReasonCode `json:"blocked_code,omitempty"`
 	// Finding is the worst thing that may keep it from serving once it has the claim; empty: none is known.
 	Finding string `json:"finding,omitempty"`
+	// Waits says why it leaves the claim to a holder of lower priority. Each node knows that only of itself.
+	Waits string `json:"waits,omitempty"`
 }
 
 // Refusal says why the node would not take over from a holder that is lost now; empty: it would.

@@ -53,6 +53,9 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 			takes = true
 			p.line("", fmt.Sprintf("%s is next in line, with priority %d.", n.Name, n.Priority))
 		}
+		if n.Waits != "" {
+			p.line("", status.Named(n.Waits, n.Name)+".")
+		}
 	}
 	if !takes && len(c.Next) > 0 {
 		p.line("", "So nobody is next in line.")

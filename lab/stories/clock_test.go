@@ -19,6 +19,7 @@ import (
 // the clock has jumped.
 func TestClockStep(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	load.Take(t, load.BootedHosts)
 	bin, err := binary()
 	if err != nil {

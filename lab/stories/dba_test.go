@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/release"
 )
 
@@ -49,6 +50,7 @@ func (s *replicatedSite) blockReplication() (mend func()) {
 // TestPostgreSQLCountsOnItsStandbyAlone: whatever would let a commit be confirmed without the standby puts the standby out.
 func TestPostgreSQLCountsOnItsStandbyAlone(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newReplicatedSite(t)
 	s.handOver() // now the standby has been started by the sample, after being a primary
 	s.awaitReady()
@@ -89,6 +91,7 @@ func TestPostgreSQLCountsOnItsStandbyAlone(t *testing.T) {
 // TestPostgreSQLIsReconfigured: limits go down and up, and the data move to another directory.
 func TestPostgreSQLIsReconfigured(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newReplicatedSite(t)
 	limit := func(value string) {
 		for _, name := range siteNodes {
@@ -129,6 +132,7 @@ pg_conftool 15 main set data_directory /var/lib/postgresql/moved; solovip guard 
 // TestPostgreSQLIsLeftAlone: trouble that a restart or a rewind would not end is named, and changes nothing.
 func TestPostgreSQLIsLeftAlone(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newReplicatedSite(t)
 	before := s.query("n1", startedAt) + s.query("n2", startedAt)
 	s.query("n2", "select pg_wal_replay_pause()")
@@ -203,6 +207,7 @@ mount -o loop /var/disk /var/lib/postgresql/15; systemctl start `+serverUnit)
 // TestPostgreSQLSetUp: it asks first, refuses foreign data, shows no password, and can be repeated.
 func TestPostgreSQLSetUp(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newJoinedSite(t)
 	commands := commandsOf(t, pairPage, "Setting it up", len(siteNodes))
 	refuses := func(name, script, why string) {

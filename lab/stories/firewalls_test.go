@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -37,6 +38,7 @@ func TestPackageBehindFirewalls(t *testing.T) {
 
 func TestEachFirewallInEachRole(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	for _, programs := range []map[string]string{
 		{"w1": "firewall-cmd", "n1": "ufw", "n2": "nft"},
 		{"w1": "ufw", "n1": "nft", "n2": "firewall-cmd"},

@@ -16,9 +16,10 @@ const longerThanAFailback = 7 * time.Second
 
 // staysOut waits until status and explain give a reason, and shows that the node does not take the VIP.
 func staysOut(c *cluster.Cluster, node *cluster.Host, reason string) {
-	for _, command := range []string{"status", "explain"} {
+	for _, command := range []string{"status", "explain VI_1"} {
 		c.Await(command+" says: "+reason, func() bool {
-			return strings.Contains(strings.Join(strings.Fields(node.Solovip(command).Text), " "), reason)
+			said := node.Solovip(strings.Fields(command)...).Text
+			return strings.Contains(strings.Join(strings.Fields(said), " "), reason)
 		})
 	}
 	c.Never(longerThanAFailback, node.Name+" takes the VIP back", func() bool { return node.Has(cluster.VIP) })
@@ -78,6 +79,9 @@ func TestSickServiceFailsItsTrial(t *testing.T) {
 	staysOut(c, c.N1, "one more trial")
 
 	configure(c.N1, checkedNginx.well)
+	if said := c.N2.Solovip("guard", "resume", "VI_1"); said.Code == 0 || !strings.Contains(said.Text, "have failed on n1") {
+		t.Errorf("on the wrong node the command says %+v", said)
+	}
 	c.N1.Must("guard", "resume", "VI_1")
 	serves(c.N1)
 }

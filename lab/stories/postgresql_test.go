@@ -192,6 +192,7 @@ func TestPostgreSQLThroughFaults(t *testing.T) {
 	t.Parallel()
 	s := newDatabaseSite(t)
 	s.play([]databaseStep{
+		{"a handover with a slow stop", s.handOver},
 		{"a unit that starts at boot", s.enableAtBoot},
 		{"a reboot with a slow stop", s.reboot},
 		{"a slow recovery", s.recoverSlowly},

@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/status"
@@ -266,6 +267,11 @@ func (s *mixedSite) must(name string, args ...string) string {
 
 // snapshot returns a node's status; zero: it does not answer.
 func (s *mixedSite) snapshot(name string) (snap status.Snapshot) {
+	if h, booted := s.hosts[name].(packageHost); booted {
+		if bySocket, answers := cluster.StatusAt(fmt.Sprintf("/proc/%d/root/run/solovip", h.pid)); answers {
+			return bySocket
+		}
+	}
 	out, _ := s.hosts[name].solovip("status", "--json") // the exit code is the verdict
 	_ = json.Unmarshal([]byte(out), &snap)
 	return snap

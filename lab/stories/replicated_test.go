@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 func (s *replicatedSite) loseStandby() {
@@ -56,6 +58,8 @@ func TestReplicatedPostgreSQL(t *testing.T) {
 func TestReplicatedPostgreSQLThroughFaults(t *testing.T) {
 	t.Parallel()
 	s := newReplicatedSite(t)
+	s.handOver()
+	s.awaitReady()
 	for _, step := range []func(){s.loseStandby, s.partition, s.freeze, s.killServer, s.replaceProgram} {
 		step()
 		s.awaitReady()
@@ -109,6 +113,7 @@ func TestPostgreSQLAfterABlackout(t *testing.T) {
 // seem to follow. It has to stay out with its own rows until it gets a new copy.
 func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newReplicatedSite(t)
 	s.fails("a power failure", "n2", func() { s.pullPlug("n1") })
 	s.query("n2", "create table only_here as select 'kept' as word")
@@ -140,6 +145,7 @@ func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
 // so pg_rewind could erase them.
 func TestPostgreSQLAfterAStaleStandbyWasCleared(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newReplicatedSite(t)
 	s.fails("a power failure of the standby", "n1", func() { s.pullPlug("n2") })
 	s.query("n1", "create table only_here as select 'kept' as word")

@@ -43,7 +43,8 @@ var (
 	healthFollowsVIP = Row{
 		health.CheckFails, health.Down,
 		"{1} of {about} fails wherever the VIP is ({2}). The service is probably overloaded",
-		"reduce the load, or raise health_timeout. The VIP stays for another {4}; to move it now: solovip handover {claim}",
+		"reduce the load, or raise health_timeout if the check times out. " +
+			"The VIP stays for another {4}; to move it now: solovip handover {claim}",
 	}
 	healthFailsOnBackup = Row{
 		health.Check, health.Degraded,
