@@ -64,7 +64,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/contact", ""},
 	{"internal/core/healthcheck", ""},
 	{"internal/core/readiness", "arbiter health internal/core/quote internal/format"},
-	{"internal/core/damping", "internal/core/backoff internal/core/readiness"},
+	{"internal/core/damping", "arbiter internal/core/backoff internal/core/readiness"},
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"internal/core/service", "internal/core/backoff status"},

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -93,6 +94,7 @@ func (s *birdSite) awaitServer(name string) {
 // node whose BIRD has ended, and after a power failure.
 func TestBIRD(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newBirdSite(t)
 	s.awaitReady()
 	s.await("the router has a route", func() bool { return s.routed() != "" })

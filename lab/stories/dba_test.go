@@ -188,6 +188,7 @@ func TestPostgreSQLIsLeftAlone(t *testing.T) {
 // TestPostgreSQLCannotCommit: the primary's file system is frozen. It gives up the VIP, and the standby serves when its stop is verified.
 func TestPostgreSQLCannotCommit(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newJoinedSite(t)
 	s.sh("n1", "systemctl stop "+serverUnit+`; truncate -s 200M /var/disk; mkfs.ext4 -q -d /var/lib/postgresql/15 /var/disk
 mount -o loop /var/disk /var/lib/postgresql/15; systemctl start `+serverUnit)

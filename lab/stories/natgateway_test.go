@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -155,6 +156,7 @@ func (s *natSite) survive(what string, all []net.Conn, move func()) {
 // its copy of them, a handover and a stop. Without conntrackd they do not.
 func TestNATGateway(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	const many = 500
 	s := newNATSite(t)
 	s.awaitHolder("n1")

@@ -151,9 +151,20 @@ func withPackages(tb testing.TB) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	shared, err := load.Built("packages", func(dir string) error {
+		for name, text := range all {
+			if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		tb.Fatal(err)
+	}
 	dir := tb.TempDir()
-	for name, text := range all {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
+	for name := range all {
+		if err := os.Symlink(filepath.Join(shared, name), filepath.Join(dir, name)); err != nil {
 			tb.Fatal(err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -178,6 +179,7 @@ func (s *patroniSite) switchOverWhileFrozen() {
 // TestPatroni runs the sample through the faults of a leader. The address is never on two nodes, and ends up on the leader each time.
 func TestPatroni(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newPatroniSite(t, patroniHurried)
 	defer s.logUnits("patroni")
 	s.awaitReady() // although the replica is in FAULT

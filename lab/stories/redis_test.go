@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -171,6 +172,7 @@ func (s *redisSite) partition(what, master string, cut func(name string) (mend f
 // chosen, and does not return to a former master.
 func TestRedis(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newRedisSite(t)
 	defer s.logRedis()
 	s.lockReplicaOut()

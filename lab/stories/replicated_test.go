@@ -102,6 +102,7 @@ func (s *replicatedSite) blackout(off, on string) {
 // TestPostgreSQLAfterABlackout has each order of switching off, and each order of switching on. Both kinds of stale nodes boot first.
 func TestPostgreSQLAfterABlackout(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s := newReplicatedSite(t)
 	for _, order := range [][2]string{{"psw", "pws"}, {"spw", "swp"}, {"pws", "psw"}, {"swp", "spw"}, {"wps", "wsp"}, {"wsp", "wps"}} {
 		s.blackout(order[0], order[1])

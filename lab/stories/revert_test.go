@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 const (
@@ -60,6 +61,7 @@ func TestPackageGoesBackToKeepalived(t *testing.T) {
 // keepalived on the node with the higher priority would take the VIP beside the member that holds it. So that node waits.
 func TestHolderGoesBackToKeepalivedFirst(t *testing.T) {
 	t.Parallel()
+	load.SearchOnly(t, load.BootedHosts)
 	s, client := joinedSite(t)
 	begin := func() {
 		s.shell("n1", "systemd-run --collect --unit back -p KillMode=mixed -p StandardOutput=truncate:/srv/said "+goBack)

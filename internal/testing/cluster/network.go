@@ -74,9 +74,9 @@ func (n *Network) addNamespace(host string) {
 	})
 }
 
-func (n *Network) ip(host string, args ...string) string {
+func (n *Network) ip(host string, args ...string) {
 	n.tb.Helper()
-	return n.run(append([]string{"ip", "-n", n.Namespace(host)}, args...)...)
+	n.run(append([]string{"ip", "-n", n.Namespace(host)}, args...)...)
 }
 
 // run runs a program that has to succeed, and returns its standard output.

@@ -108,9 +108,9 @@ func (o outcome) String() string {
 		return fmt.Sprintf("PANIC in %v", o.noticedBy)
 	case timedOut:
 		return fmt.Sprintf("TIMEOUT in %v", o.noticedBy)
-	default:
-		return fmt.Sprintf("NOT NOTICED; tests that reach it: %d", o.ran)
+	case passed:
 	}
+	return fmt.Sprintf("NOT NOTICED; tests that reach it: %d", o.ran)
 }
 
 // takeOut runs the tests that depend on a condition without it, until an assertion fails. A timeout ends that too, because each
