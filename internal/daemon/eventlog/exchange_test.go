@@ -16,6 +16,7 @@ import (
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/core/timeline"
 	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/mesh"
 	"github.com/solovip/solovip/status"
 )
@@ -127,6 +128,7 @@ func TestAThousandMovesReachEverybody(t *testing.T) {
 }
 
 func TestAFullHistoryComesInPieces(t *testing.T) {
+	load.Take(t, load.BootedHosts) // it parses 15 MiB of JSON, which takes too long under the race detector
 	s := newSite(t)
 	before := New("a", t.TempDir(), quiet())
 	const written = 12_000
