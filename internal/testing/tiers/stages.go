@@ -30,7 +30,7 @@ func (r runner) runStages(ctx context.Context, budget time.Duration) {
 	r.runTogether(ctx, in(stageRaced))
 	beside.Wait()
 	for _, j := range in(stageExclusive) {
-		r.runJob(ctx, j)
+		r.runOneByOne(ctx, j)
 	}
 	round := in(stageComputations)
 	for len(round) > 0 && time.Since(r.report.begin) < budget {
@@ -92,6 +92,15 @@ func (r runner) runTogether(ctx context.Context, jobs []job) {
 		running.Go(func() { r.runJob(ctx, j) })
 	}
 	running.Wait()
+}
+
+// runOneByOne gives each test a process. In a shared one, the tests that wait for the machine would take all places of -parallel
+// from the subtests of the one that has it.
+func (r runner) runOneByOne(ctx context.Context, j job) {
+	r.report.expect(len(j.tests) - 1)
+	for _, name := range j.tests {
+		r.runJob(ctx, job{kind: j.kind, tests: []string{name}})
+	}
 }
 
 func (r runner) runJob(ctx context.Context, j job) outcome {
