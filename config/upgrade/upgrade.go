@@ -180,12 +180,9 @@ func (w *writer) guards() {
 			w.line("    # A proxy does no harm beside the one of a node that has failed, so it starts at once. Take this line out if it writes to shared storage.")
 			w.line("    may_overlap")
 		}
-		byOthers := len(w.replaces)
 		w.replaced(name, claim)
-		w.suggestHealth(w.replaces[byOthers:])
 		w.line("}")
 	}
-	w.suggestChecks(taken)
 	w.leftOver()
 }
 
