@@ -29,6 +29,7 @@ func isHealthURL(n *syntax.Node) bool {
 // readHealthLine reads one.
 func readHealthLine(r *reading.Reader, n *syntax.Node) *healthLine {
 	line := &healthLine{url: n.Args()[0]}
+	warnOfCutURL(r, line.url, n.Args()[1:])
 	endpoint, wrong := parseHealthURL(line.url.Text)
 	if wrong != nil {
 		r.Fail(line.url, wrong.remedy, "the URL of health %s", wrong.text)
@@ -38,6 +39,7 @@ func readHealthLine(r *reading.Reader, n *syntax.Node) *healthLine {
 	for rest := n.Args()[1:]; len(rest) > 0; {
 		rest = line.readOption(r, rest[0], rest[1:])
 	}
+	line.warnOfLockout(r)
 	return line
 }
 

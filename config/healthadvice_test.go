@@ -1,0 +1,45 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestWarningsAboutAHealthLine(t *testing.T) {
+	for lines, remedy := range map[string]string{
+		"health http://127.0.0.1/#/login try_vip # why":       `health "http://127.0.0.1/#/login" try_vip`,
+		"health\thttp://[::1]/a!b.action\tstatus_code 200":    `health "http://[::1]/a!b.action" status_code 200`,
+		"health http://127.0.0.1/ping! try_vip":               `health "http://127.0.0.1/ping!" try_vip`,
+		"health http://127.0.0.1/#!/a\nprotects V\nsystemd x": `health "http://127.0.0.1/#!/a"`,
+		"$U=http://127.0.0.1/a!b\nhealth $U try_vip":          `health "http://127.0.0.1/a!b" try_vip`,
+		"$U=http://127.0.0.1\nhealth ${U}/a!b":                `health "http://127.0.0.1/a!b"`,
+		"$H=127.0.0.1\n@^other health http://${H}/a!b":        `health "http://127.0.0.1/a!b"`,
+		"health http://me:hunter2@127.0.0.1/?a=b!hunter2":     `*"`,
+		"health http://me:a#hunter2@127.0.0.1/":               `*@127.0.0.1/"`,
+		`health http://127.0.0.1/a\!b`:                        `"a!b"`,
+		"health tcp://127.0.0.1:3306 try_vip":                 "health tcp://127.0.0.1:3306",
+		"health TCP://localhost:3306 try_vip 10.0.0.3":        "health tcp://localhost:3306",
+
+		"health http://127.0.0.1/ #try_vip":     "",
+		"health http://127.0.0.1/\t! a#b":       "",
+		"health http://127.0.0.1/ try_vip#why":  "",
+		`health "http://127.0.0.1/a!b#c"#why`:   "",
+		"health tcp://127.0.0.1:3306":           "",
+		"health tcp://127.0.0.1:5432 try_vip":   "",
+		"health http://127.0.0.1:3306/ try_vip": "",
+	} {
+		opt := testOptions()
+		opt.FS = oneFile(withGuard(lines))
+		_, report := Load("x.conf", opt)
+		lastLine := 2 + strings.Count(lines, "\n")
+		got := slices.DeleteFunc(report.Warnings(), func(f Finding) bool { return f.Pos.Line == 1 || f.Pos.Line > lastLine })
+		right := len(got) == 0
+		if remedy != "" {
+			right = len(got) == 1 && strings.HasSuffix(got[0].Remedy, remedy) && !got[0].Mistake && !strings.Contains(got[0].String(), "hunter2")
+		}
+		if !right {
+			t.Errorf("%q: got %v, want the remedy %q", lines, got, remedy)
+		}
+	}
+}
