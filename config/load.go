@@ -191,7 +191,9 @@ func (l *loader) dropRepeated(nodes []*syntax.Node) []*syntax.Node {
 	}
 	seen, told, at := make(map[block]bool), make(map[string]bool), make(map[Pos]int)
 	for _, n := range nodes {
-		at[n.Pos()]++
+		if n.Block {
+			at[n.Pos()]++
+		}
 	}
 	return slices.DeleteFunc(nodes, func(n *syntax.Node) bool {
 		if at[n.Pos()] == 1 || !n.Block {
@@ -283,6 +285,9 @@ type loader struct {
 func (l *loader) read(nodes []*syntax.Node) {
 	l.places = make(map[Pos]int)
 	for i, n := range nodes {
+		if !n.Block {
+			continue
+		}
 		for _, w := range n.Words {
 			l.places[w.Pos] = i
 		}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -104,7 +105,7 @@ func TestLargeInputIsRefused(t *testing.T) {
 	}
 	for _, c := range []struct{ text, want string }{
 		{often + "@nobody a", "2097152 lines"},
-		{strings.Repeat("a\n", 1<<20), "1048576 statements"},
+		{strings.Repeat("alpha\n", 1<<20), "1048576 statements"},
 		{strings.Repeat(strings.Repeat("a ", 64)+"\n", 1<<15), "2097152 words"},
 		{often + "include comment", "256 MiB"},
 		{"~SEQ(i,1,1000) a " + strings.Repeat("${i}-", 99), "256 MiB"},
@@ -115,6 +116,39 @@ func TestLargeInputIsRefused(t *testing.T) {
 	} {
 		files["x.conf"] = openServer + c.text
 		expectRefusal(t, files, c.want)
+	}
+}
+
+func TestAMillionUnknownKeywordsAreRefusedCheaply(t *testing.T) {
+	compute.Take(t)
+	const (
+		million   = 1_000_000
+		mostBytes = 256 << 20 // with all garbage
+	)
+	same := strings.Repeat("unknown 1\n", million)
+	for name, text := range map[string]string{
+		"the same":            same,
+		"different":           numbered(million, "k%[1]d\n"),
+		"in an open block":    openServer + same,
+		"in an unknown block": "zzz {\n" + same + "}\n",
+		"included in blocks":  strings.Repeat("global_defs {\ninclude part\n}\n", 1000),
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		expectRefusal(t, map[string]string{"x.conf": text, "part": same[:len(same)/1000]}, "unknown keywords")
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; used > mostBytes {
+			t.Errorf("%s: %d MiB were allocated", name, used>>20)
+		}
+	}
+}
+
+func TestWhatFollowsManyUnknownKeywordsIsRead(t *testing.T) {
+	text := strings.Repeat("unknown\n", 150_000) + "include rest\n"
+	cfg, report := Load("x.conf", withFiles(map[string]string{"x.conf": text, "rest": openServer + "}\n"}))
+	loaded := !report.HasErrors() && len(cfg.Virtual.Servers) == 1
+	if !loaded {
+		t.Errorf("%d virtual servers, and the errors %v", len(cfg.Virtual.Servers), report.Errors())
 	}
 }
 

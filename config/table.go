@@ -105,15 +105,19 @@ func harmless(keyword string) bool {
 		keyword != "interface" && keyword != "virtual_router_id" && !slices.ContainsFunc(in, func(section string) bool { return slices.Contains(ours, section) })
 }
 
+// nowhere is the level of a keyword that none of the open blocks knows.
+const nowhere = -1
+
 // level tells the parser to which of the open blocks a statement belongs, so that a missing } is reported at
 // the right place. A statement belongs to an outer block if only that one knows the keyword, or if it opens a
 // block inside a list of entries.
 func level(path []string, keyword string, block bool) int {
-	chain := []string{"root"} // the section inside each block of path
+	const usualDepth = 8                                   // up to which nothing is allocated
+	chain := append(make([]string, 0, usualDepth), "root") // the section inside each block of path
 	for _, k := range path {
 		r, ok := find(chain[len(chain)-1], k)
 		if !ok || !r.block() {
-			return len(path)
+			return nowhere
 		}
 		chain = append(chain, r.inside)
 	}
@@ -130,15 +134,19 @@ func level(path []string, keyword string, block bool) int {
 			return i
 		}
 	}
-	if !block {
+	isEntry := entries && !block && isAddress(keyword)
+	if isEntry {
 		return len(path)
+	}
+	if !block {
+		return nowhere
 	}
 	for i, section := range slices.Backward(chain) { // the keyword of a block may be misspelled
 		if meantBlock(section, keyword) {
 			return i
 		}
 	}
-	return len(path)
+	return nowhere
 }
 
 // needsBlock tells the parser whether a statement needs a block.

@@ -33,6 +33,7 @@ const spanBytes = 64
 type work struct {
 	lines      int
 	statements int
+	unknown    int // statements; only a survey counts them
 	words      int
 	bytes      int // of each line, at each step of its expansion
 	lookups    int // how often a file was looked for or opened
@@ -56,6 +57,8 @@ func (l *lexer) excess() string {
 		return fmt.Sprintf("%d lines after expansion", l.opt.MaxLines)
 	case l.work.statements > maxStatements:
 		return fmt.Sprintf("%d statements", maxStatements)
+	case l.work.unknown > maxUnknown:
+		return fmt.Sprintf("%d unknown keywords", maxUnknown)
 	case l.work.words > maxWords:
 		return fmt.Sprintf("%d words", maxWords)
 	case l.work.bytes > maxExpandedBytes:

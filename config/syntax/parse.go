@@ -28,8 +28,9 @@ type Options struct {
 	MaxLines int
 	// Level says to which of the open blocks a statement belongs. path contains their keywords, the outermost
 	// first. The result is the number of blocks around the statement; if it is less than len(path), a } is
-	// missing before the statement. Level is only called if the braces do not match. By default a statement
-	// belongs to the innermost block.
+	// missing before the statement. A negative result means that no open block knows the keyword. Level is only called
+	// if the braces do not match, and to count the unknown keywords of a large file: then path may be empty. By default a
+	// statement belongs to the innermost block.
 	Level func(path []string, keyword string, block bool) int
 	// Block reports whether a statement with that keyword needs a block. If there are more } than {, the { of such a
 	// statement is missing. path is as in Level. By default none does.
@@ -167,12 +168,10 @@ func (n *Node) Pos() Pos {
 // everything that could be read. It is empty if a limit has ended the reading.
 func Parse(name string, opt Options) (*Tree, *Report) {
 	opt = opt.filled()
-	level, files := opt.Level, make(map[string][]string)
-	opt.Level = nil
-	p := parseOnce(name, opt, files, 0)
-	if p.uneven && level != nil {
-		opt.Level = level
-		p = parseOnce(name, opt, files, p.surplus)
+	files := make(map[string][]string)
+	p := parseOnce(name, opt, files, nil)
+	if p.uneven && opt.Level != nil {
+		p = parseOnce(name, opt, files, p)
 		p.uneven = true
 	}
 	p.tree.Uneven, p.tree.Missing = p.uneven, p.absent
@@ -180,12 +179,12 @@ func Parse(name string, opt Options) (*Tree, *Report) {
 }
 
 // parseOnce does the work of Parse. files caches the content of files between two runs,
-// because a pipe can only be read once. unopened is how many { are missing.
-func parseOnce(name string, opt Options, files map[string][]string, unopened int) *parser {
-	p := &parser{
-		unopened: unopened,
-		lexer:    newLexer(opt, files),
-		tree:     &Tree{},
+// because a pipe can only be read once. first is the run that has found wrong braces; nil: this is the first.
+func parseOnce(name string, opt Options, files map[string][]string, first *parser) *parser {
+	p := &parser{lexer: newLexer(opt, files), tree: &Tree{}}
+	if first != nil {
+		p.purpose = mending
+		p.unopened = first.surplus
 	}
 	full := name
 	if !filepath.IsAbs(full) {
@@ -207,14 +206,7 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 			return p
 		}
 	}
-	for {
-		p.inside = len(p.blocks) > 0
-		it, ok := p.next()
-		if !ok {
-			break
-		}
-		p.line(it)
-	}
+	p.readAll()
 	if p.refusal != nil {
 		p.discard()
 		return p
@@ -229,6 +221,38 @@ func parseOnce(name string, opt Options, files map[string][]string, unopened int
 	return p
 }
 
+// readAll reads the main file, which is open, to its end or to a limit.
+func (p *parser) readAll() {
+	main := *p.stack[0]
+	maySurvey := p.opt.Level != nil && p.purpose == building
+	for p.readLine() {
+		surveyIsDue := maySurvey && p.work.statements >= surveyAfter
+		if surveyIsDue {
+			maySurvey = false
+			p.survey(main)
+		}
+	}
+}
+
+// readLine processes the next line. It returns false if there is none.
+func (p *parser) readLine() bool {
+	p.inside = len(p.blocks) > 0
+	it, ok := p.next()
+	if ok {
+		p.line(it)
+	}
+	return ok
+}
+
+// purpose is what a run of the parser is for.
+type purpose int
+
+const (
+	building  purpose = iota // takes the braces as they are written
+	mending                  // finds where braces are missing
+	surveying                // only counts
+)
+
 // parser builds the tree from the lines.
 type parser struct {
 	lexer
@@ -240,6 +264,7 @@ type parser struct {
 	cuts   []cut   // the statements without a block before which a } is missing
 	uneven bool    // the numbers of { and } differ
 
+	purpose  purpose
 	surplus  int // number of } without an open block
 	unopened int // number of { that are still to be found missing
 
@@ -339,6 +364,10 @@ func (p *parser) undefined(t text, i, end int) {
 func (p *parser) statement(t text, block bool) {
 	p.scratch = splitWords(p.scratch[:0], t)
 	p.work.words += len(p.scratch)
+	if p.purpose == surveying {
+		p.tally(p.scratch)
+		return
+	}
 	n := &p.nodes.take(1)[0]
 	n.line, n.Words = t, p.words.take(len(p.scratch))
 	copy(n.Words, p.scratch)
@@ -356,7 +385,7 @@ func (p *parser) add(n *Node, block bool) {
 	if p.unopened > 0 {
 		p.openUnopened()
 	}
-	if p.opt.Level != nil && len(p.blocks) > 0 {
+	if p.purpose == mending && len(p.blocks) > 0 {
 		if level := p.opt.Level(p.path(), n.Keyword(), block); level >= 0 && level < len(p.blocks) {
 			p.missing(n, level, block)
 		}
