@@ -66,5 +66,6 @@ func (line *healthLine) warnOfLockout(r *reading.Reader) {
 		return
 	}
 	const harm = "MariaDB and MySQL block a host after max_connect_errors such connections, and then refuse its replication, too"
-	r.Advise(*line.tryVIP, "remove try_vip: health "+line.endpoint.Shown, "try_vip connects to port %d without a login: %s", mysqlPort, harm)
+	remedy := "remove try_vip: health " + line.endpoint.Shown
+	r.Advise(*line.tryVIP, remedy, "try_vip connects to port %d without a login: %s", mysqlPort, harm)
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -36,9 +37,10 @@ func TestWarningsAboutAHealthLine(t *testing.T) {
 		got := slices.DeleteFunc(report.Warnings(), func(f Finding) bool { return f.Pos.Line == 1 || f.Pos.Line > lastLine })
 		right := len(got) == 0
 		if remedy != "" {
-			right = len(got) == 1 && strings.HasSuffix(got[0].Remedy, remedy) && !got[0].Mistake && !strings.Contains(got[0].String(), "hunter2")
+			right = len(got) == 1 && strings.HasSuffix(got[0].Remedy, remedy) && !got[0].Mistake
 		}
-		if !right {
+		showsPassword := strings.Contains(fmt.Sprint(got), "hunter2")
+		if !right || showsPassword {
 			t.Errorf("%q: got %v, want the remedy %q", lines, got, remedy)
 		}
 	}
