@@ -2,7 +2,7 @@ package arbiter
 
 import "net/netip"
 
-// TriedVIP is what a backup has found when it asked a VIP as a client would. It is for people only.
+// TriedVIP is what a backup has found when it asked a VIP as a client would. No permission depends on it.
 type TriedVIP struct {
 	Claim   string         `json:"claim"`
 	Guard   string         `json:"guard"`

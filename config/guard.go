@@ -121,7 +121,7 @@ func (l *loader) readGuard(block *syntax.Node) {
 	}
 }
 
-// readHealth reads the health line of a guard. It returns nil for a command.
+// readHealth reads the health line of a guard. It returns nil for the command of a guarded service.
 func (l *loader) readHealth(g *Guard, n *syntax.Node, withoutService bool) *healthLine {
 	switch {
 	case isHealthURL(n):
@@ -129,8 +129,7 @@ func (l *loader) readHealth(g *Guard, n *syntax.Node, withoutService bool) *heal
 		g.HealthURL = line.endpoint
 		return line
 	case withoutService:
-		const remedy = "write a URL such as http://127.0.0.1/; for a command add systemd UNIT, or use a vrrp_script"
-		l.Fail(n.Args()[0], remedy, "guard %s has no service, so its health has to be a URL", quote(g.Name))
+		return l.readHealthCommand(n)
 	default:
 		g.Health = l.guardCommand(n)
 	}

@@ -12,13 +12,13 @@ import (
 	"github.com/solovip/solovip/internal/core/healthcheck"
 )
 
-// A guard with a health URL and no service only checks: it starts and stops nothing, and runs on every node. So it is not among
+// A guard with a health line and no service only checks: it starts and stops nothing, and runs on every node. So it is not among
 // Config.Guards. This file turns such guards, and each try_vip, into Config.HealthChecks.
 
 // maxTriedVIPs limits the size of reports, which have the result for each VIP.
 const maxTriedVIPs = 32
 
-// urlGuard is a guard whose health is a URL.
+// urlGuard is a guard whose health is a URL, or that only checks.
 type urlGuard struct {
 	Guard
 	*healthLine
@@ -60,7 +60,9 @@ func (all urlGuards) finish(r *reading.Reader, cfg *Config) {
 		if g.endpoint == (healthcheck.Endpoint{}) {
 			continue
 		}
-		cfg.HealthHosts[g.endpoint.Address.Addr()] = g.url.Pos
+		if g.endpoint.Address.IsValid() {
+			cfg.HealthHosts[g.endpoint.Address.Addr()] = g.url.Pos
+		}
 		protected := claims.protectedBy(g.Protects)
 		g.checkPlace(r, cfg, protected)
 		if g.onlyChecks {
@@ -109,6 +111,9 @@ func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimIns
 	add := func(claim string, vip netip.Addr) {
 		check := g.check()
 		check.Claim = claim
+		in := protected.instanceOf(claim, vip)
+		check.Instance = in.Name
+		check.NoAccept = in.NoAccept
 		check.Endpoint.Address = netip.AddrPortFrom(vip, g.endpoint.Address.Port())
 		checks = append(checks, check)
 	}
@@ -200,4 +205,12 @@ func (all claimInstances) claimOf(vip netip.Addr) string {
 		}
 	}
 	return ""
+}
+
+// instanceOf returns the instance that has one of the vips of a claim.
+func (all claimInstances) instanceOf(claim string, vip netip.Addr) *Instance {
+	i := slices.IndexFunc(all[claim], func(in *Instance) bool {
+		return slices.Contains(claimInstances{claim: {in}}.vips(claim), vip)
+	})
+	return all[claim][i]
 }

@@ -45,8 +45,9 @@ func TestWhatAHealthLineAsks(t *testing.T) {
 
 func TestMistakesInAHealthLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"127.0.0.1:80":                                  "has to be a URL",
-		"u:hunter2@127.0.0.1/":                          "has to be a URL",
+		"127.0.0.1:80":                                  "has no protocol",
+		"u:hunter2@127.0.0.1/":                          "has no protocol",
+		"/bin/true try_vip":                             "only for a URL",
 		"http:/127.0.0.1/":                              "not valid",
 		"htp://127.0.0.1/":                              "unknown protocol",
 		"http://www.example.com/":                       "address of a host",

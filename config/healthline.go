@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -102,3 +103,26 @@ func (line *healthLine) readStatus(r *reading.Reader, w syntax.Word) {
 	line.endpoint.FirstStatus = first
 	line.endpoint.LastStatus = last
 }
+
+// readHealthCommand reads the health line of a guard without a service, if that is a command.
+func (l *loader) readHealthCommand(n *syntax.Node) *healthLine {
+	first := n.Args()[0]
+	line := &healthLine{url: first}
+	last := n.Args()[len(n.Args())-1]
+	switch {
+	case urlWithoutScheme().MatchString(first.Text):
+		l.Fail(first, urlExamples, "the URL of health has no protocol")
+	case slices.Contains(healthOptions, last.Text):
+		l.Fail(last, "remove it, or write a second guard with a URL", "%s is only for a URL", last.Text)
+	default:
+		if command := l.guardCommand(n); len(command.Args) > 0 {
+			line.endpoint = healthcheck.Command(command.Args)
+		}
+	}
+	return line
+}
+
+// urlWithoutScheme matches what is meant as a URL, and would be run as a command.
+//
+//nolint:gochecknoglobals // a table
+var urlWithoutScheme = syntax.Pattern(`^([^/ ]*@)?(localhost|[0-9.]{7,}|\[[0-9a-fA-F:]+\]|https?|tcp|dns)($|[:/])`)

@@ -63,7 +63,7 @@ func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 		return withRequest(e, u), nil
 	case healthcheck.DNS:
 		return withQuestion(e, u)
-	case healthcheck.TCP:
+	case healthcheck.TCP, healthcheck.Exec:
 	}
 	if u.User != nil || u.RequestURI() != "/" {
 		return e, &urlMistake{"has more than an address and a port, but tcp only connects", "remove the rest, or write http://"}
@@ -97,8 +97,8 @@ func healthAddress(u *url.URL) (netip.AddrPort, *urlMistake) {
 // withRequest adds what HTTP needs. A redirect passes, as in HAProxy and Kubernetes: many servers answer each plain request with one.
 func withRequest(e healthcheck.Endpoint, u *url.URL) healthcheck.Endpoint {
 	e.Request = u.RequestURI()
-	e.FirstStatus = 200
-	e.LastStatus = 399
+	e.FirstStatus = healthcheck.DefaultFirstStatus
+	e.LastStatus = healthcheck.DefaultLastStatus
 	if strings.EqualFold(u.Hostname(), "localhost") {
 		e.Host = u.Host
 	}

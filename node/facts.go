@@ -113,6 +113,9 @@ func (v view) renews(p *peer) bool {
 
 func (s claimView) claimFacts() diagnose.Claim {
 	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts(), Health: s.healthFacts()}
+	if !s.hasGuards() && s.unproven() {
+		c.Services = diagnose.Services{Problem: diagnose.VIPFailedBefore, Detail: s.damping.Trial().Failed}
+	}
 	if len(c.Conflicts) > 0 {
 		c.Rival = outsider(s)
 	}
@@ -161,12 +164,13 @@ func (s claimView) failingChecks(in *instance) (checks []diagnose.Check) {
 
 func (s claimView) holdingFacts() diagnose.Holding {
 	h := diagnose.Holding{
-		Name:         s.cfg.Name,
-		Guarded:      s.hasGuards(),
-		OtherName:    s.elsewhereNamed().String(),
-		Forced:       s.is(Held) && s.n.keeper.Needed() && s.permission.Vouched(s.now),
-		AdvertsOnly:  s.is(Idle) && s.keepalived() && !s.early(s.hollowFrom()),
-		FutileChecks: s.futileChecks(),
+		Name:          s.cfg.Name,
+		Guarded:       s.hasGuards(),
+		OtherName:     s.elsewhereNamed().String(),
+		Forced:        s.is(Held) && s.n.keeper.Needed() && s.permission.Vouched(s.now),
+		AdvertsOnly:   s.is(Idle) && s.keepalived() && !s.early(s.hollowFrom()),
+		FutileChecks:  s.futileChecks(),
+		MissingChecks: s.missingChecks(),
 	}
 	h.Holder, _ = s.holder()
 	if m := hearing(s.now, s.instances); m != nil && h.Holder == m.MasterAddr().String() {

@@ -70,6 +70,15 @@ func (h hostFindings) of(claim string) (all []readiness.Finding) {
 
 // findings returns what would keep this node from serving the claim.
 func (s claimView) findings() []readiness.Finding {
+	all := s.localFindings()
+	for _, m := range s.failedVIPs() {
+		all = append(all, vipFinding(m))
+	}
+	return all
+}
+
+// localFindings returns those that need no request to a VIP.
+func (s claimView) localFindings() []readiness.Finding {
 	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings(), s.healthFindings())
 	if _, dead := s.deadLink(); dead.Code != "" {
 		all = append(all, dead)
@@ -99,7 +108,11 @@ func (s claimView) serviceFindings() (all []readiness.Finding) {
 		all = append(all, readiness.Found(readiness.RoleWarns, guard))
 	}
 	if s.unproven() {
-		all = append(all, readiness.Found(readiness.ServiceFailed, shellword.Quote(s.cfg.Name)))
+		code := readiness.VIPFailed
+		if s.hasGuards() {
+			code = readiness.ServiceFailed
+		}
+		all = append(all, readiness.Found(code, shellword.Quote(s.cfg.Name)))
 	}
 	return all
 }
@@ -111,10 +124,13 @@ func (c *claim) blindFinding() readiness.Finding {
 	return readiness.Found(readiness.ServiceUnknown, called(c.cfg), c.services.Held.Blind())
 }
 
-// unproven reports whether the guarded services have failed here, and have not run well since. Those that run on every node can show
-// that without the claim.
+// unproven reports whether the guarded services or the VIPs have failed here, and have not done well since. Services that run on every
+// node can show that without the claim.
 func (s claimView) unproven() bool {
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
+	if !s.hasGuards() {
+		proven = !s.triesVIPs() // a reload has removed what has failed
+	}
 	return s.damping.Trial().Failed != "" && !s.is(Held) && !proven
 }
 

@@ -54,7 +54,7 @@ func (s claimView) failsAlways() bool {
 
 // alwaysSteadyAt returns when those services will have shown that they are repaired; zero: they need not.
 func (s claimView) alwaysSteadyAt() time.Time {
-	beingProven := !s.cfg.Guarded && s.unproven()
+	beingProven := !s.cfg.Guarded && s.cfg.GuardedAlways && s.unproven()
 	if beingProven || s.failsAlways() {
 		return s.services.Always.SteadyAt()
 	}
@@ -66,7 +66,14 @@ func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
 		return readiness.Serving
 	}
-	return s.peerRanking().Offer(!s.is(Idle, Storing))
+	holds := !s.is(Idle, Storing)
+	peers := s.judgePeers()
+	for i, peer := range peers {
+		if !peer.Holds {
+			peers[i] = peer.Beside(s.checkResults())
+		}
+	}
+	return readiness.Rank(peers).Offer(holds)
 }
 
 // lastResort reports whether what bars this node ends as soon as no other node has the claim or would take it.

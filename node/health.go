@@ -4,22 +4,21 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A guard's health URL is checked on every node, and its state is a finding for the ranking. With try_vip a backup also asks the VIP.
-// That result goes only into the status: see healthstatus.go.
+// The health check of a guard without a service runs on every node, and its state is a finding for the ranking. tryvip.go has try_vip.
 
 type (
 	// RunCheck makes one request of a health URL. CheckDone follows within the check's timeout.
 	RunCheck struct{ Run healthcheck.Run }
 	// CheckDone is its result.
 	CheckDone struct {
-		Run     uint64
-		Failure healthcheck.Failure
+		Run      uint64
+		Failure  healthcheck.Failure
+		Redirect string // as in healthcheck.Result
 	}
 )
 
@@ -33,7 +32,15 @@ func (n *Node) configureHealth(now time.Time) {
 		checks = append(checks, c.cfg.Checks...)
 	}
 	n.health.Configure(now, checks)
+	size := 0
+	for _, check := range checks {
+		size += len(check.Name) + len("+ ")
+	}
+	n.reports.namesChecks = size <= maxCheckNames
 }
+
+// maxCheckNames is how many bytes of a report the names of checks may take. With more, nodes are compared as a whole.
+const maxCheckNames = 64 << 10
 
 // runChecks starts the checks that are due.
 func (n *Node) runChecks(now time.Time) {
@@ -46,44 +53,22 @@ func (n *Node) runChecks(now time.Time) {
 	}
 }
 
-// followHolders tells the checks of VIPs whom they are about.
-func (n *Node) followHolders(now time.Time) {
-	for _, m := range n.health.Monitors() {
-		if c := n.claims[m.Claim]; c != nil {
-			m.Follow(c.at(now).holdingToTry())
-		}
-	}
-}
-
-// holdingToTry returns the holding of another node whose VIPs should answer this one; zero: there is none. What the holder knows to be
-// wrong, it reports itself.
-func (s claimView) holdingToTry() healthcheck.Holding {
-	holder := s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds && r.Since != 0 }) // during a move no node has a Since
-	_, ownPort := s.deadLink()
-	couldReach := s.is(Idle) && !s.linkIsDown() && ownPort.Code == ""
-	if holder == "" || !couldReach {
-		return healthcheck.Holding{}
-	}
-	condition, trouble := s.conditionOn(holder)
-	started := !s.hasGuards() || (condition == arbiter.Serving && trouble == "")
-	if !started || !s.judgePeer(holder).ShouldAnswer() {
-		return healthcheck.Holding{}
-	}
-	said, _ := s.n.peers.by[holder].report.Claim(s.cfg.Name)
-	return healthcheck.Holding{Node: holder, Since: said.Since}
-}
-
-// linkIsDown reports whether an interface that the claim needs is down or missing here.
-func (c *claim) linkIsDown() bool {
-	return slices.ContainsFunc(c.instances, func(in *instance) bool {
-		return in.fault.Code == arbiter.ReasonLinkDown || in.fault.Code == arbiter.ReasonInterface
-	})
-}
-
 // checkDone handles the result of a run.
 func (n *Node) checkDone(now time.Time, ev CheckDone) {
 	n.followHolders(now)
+	m := n.health.Awaiting(ev.Run)
+	var tried *claim
+	if m != nil {
+		m.Redirect = ev.Redirect
+		tried = n.claims[m.Claim]
+	}
+	if tried != nil && !m.Of.Own {
+		ev.Failure = tried.at(now).judgeTry(m, ev.Failure)
+	}
 	before, after := n.health.Finish(now, ev.Run, ev.Failure)
+	if tried != nil {
+		tried.tryDone(now, m, before.State)
+	}
 	if before.State == after.State && before.Failure == after.Failure {
 		return
 	}
@@ -112,15 +97,37 @@ func (c *claim) ownChecks() (all []*healthcheck.Monitor) {
 
 // healthFindings returns a finding for each of them that is not Passing.
 func (c *claim) healthFindings() (all []readiness.Finding) {
+	for _, m := range c.ownChecks() {
+		if m.State != healthcheck.Passing {
+			all = append(all, healthFinding(m))
+		}
+	}
+	return all
+}
+
+func healthFinding(m *healthcheck.Monitor) readiness.Finding {
 	codes := [...]readiness.Code{
 		healthcheck.Pending:    readiness.HealthPending,
 		healthcheck.Doubted:    readiness.HealthDoubted,
 		healthcheck.Down:       readiness.HealthFails,
 		healthcheck.Recovering: readiness.HealthRecovers,
 	}
+	return readiness.Found(codes[m.State], m.Name, m.Endpoint.Shown, m.Failure.Detail)
+}
+
+// checkResults returns their states for the report.
+func (c *claim) checkResults() (all readiness.Results) {
+	if !c.n.reports.namesChecks {
+		return ""
+	}
 	for _, m := range c.ownChecks() {
-		if m.State != healthcheck.Passing {
-			all = append(all, readiness.Found(codes[m.State], m.Name, m.Endpoint.Shown, m.Failure.Detail))
+		switch m.State {
+		case healthcheck.Passing:
+			all = all.With(m.Name, readiness.Passes)
+		case healthcheck.Down:
+			all = all.With(m.Name, readiness.Down)
+		case healthcheck.Pending, healthcheck.Doubted, healthcheck.Recovering:
+			all = all.With(m.Name, readiness.Unsettled)
 		}
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/status"
 )
@@ -24,6 +25,8 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 	switch {
 	case m.State == healthcheck.Passing:
 		return arbiter.Answers, ""
+	case m.Of.Own && m.Contradicted():
+		return arbiter.NotChecked, wording.OwnRequestMisleads.String()
 	case m.State.Failed():
 		return arbiter.Fails, m.Failure.Detail
 	case m.At.IsZero():
@@ -34,19 +37,10 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 	return arbiter.Unsteady, m.Failure.Detail
 }
 
-// currentTry returns the monitor of a VIP if it has a result about the present holding; otherwise nil.
-func (s claimView) currentTry(check healthcheck.Check) *healthcheck.Monitor {
-	m := s.n.health.Of(check)
-	if m.At.IsZero() || m.Of != s.holdingToTry() {
-		return nil
-	}
-	return m
-}
-
 // triedVIPs returns what this node has found at the VIPs of others, for its report.
 func (n *Node) triedVIPs(now time.Time) (all []arbiter.TriedVIP) {
 	for _, m := range n.health.Monitors() {
-		if c := n.claims[m.Claim]; c != nil && c.at(now).currentTry(m.Check) != nil {
+		if c := n.claims[m.Claim]; c != nil && !m.Of.Own && c.at(now).currentTry(m.Check) != nil {
 			result, why := resultOf(m)
 			all = append(all, arbiter.TriedVIP{
 				Claim: m.Claim, Guard: m.Name, Address: m.Endpoint.Address, Result: result, Why: why, At: m.At.UnixMilli(),
@@ -72,43 +66,73 @@ func (s claimView) peersTries() (all []status.Check) {
 	return all
 }
 
-// shownChecks returns this node's results for the status, and then those of the other backups.
+// shownChecks returns this node's results for the status, then those of the other backups, and last the holder's at its own VIPs.
 func (s claimView) shownChecks() (all []status.Check) {
 	byPeers := s.peersTries()
+	var ofOwnVIPs []status.Check
 	for _, check := range s.cfg.Checks {
-		shown := status.Check{Guard: check.Name, VIP: check.TriesVIP(), Target: targetOf(check), AgeMS: -1}
-		switch m := s.n.health.Of(check); {
-		case !check.TriesVIP() || s.currentTry(check) != nil:
-			shown.From = s.n.cfg.Name
-			shown.Result, shown.Why = resultOf(m)
-			shown.AgeMS = status.Age(s.now, m.At)
-		case slices.ContainsFunc(byPeers, func(c status.Check) bool { return c.Target == shown.Target }):
+		m := s.n.health.Of(check)
+		current := !check.TriesVIP() || s.currentTry(check) != nil
+		if current && !m.Of.Own {
+			all = append(all, s.shownCheck(m))
 			continue
-		default:
-			shown.Result = arbiter.NotChecked
-			shown.Why = wording.NoBackupAsks.String()
 		}
-		all = append(all, shown)
+		if current {
+			ofOwnVIPs = append(ofOwnVIPs, s.shownCheck(m))
+		}
+		if !slices.ContainsFunc(byPeers, func(c status.Check) bool { return c.Target == targetOf(check) }) {
+			all = append(all, status.Check{
+				Guard: check.Name, VIP: true, Target: targetOf(check), AgeMS: -1,
+				Result: arbiter.NotChecked, Why: wording.NoBackupAsks.String(),
+			})
+		}
 	}
-	return append(all, byPeers...)
+	return slices.Concat(all, byPeers, ofOwnVIPs)
+}
+
+func (s claimView) shownCheck(m *healthcheck.Monitor) status.Check {
+	shown := status.Check{Guard: m.Name, VIP: m.TriesVIP(), Target: targetOf(m.Check), From: s.n.cfg.Name, AgeMS: status.Age(s.now, m.At)}
+	shown.Result, shown.Why = resultOf(m)
+	toldAlready := m.TriesVIP() && slices.ContainsFunc(s.ownChecks(), func(own *healthcheck.Monitor) bool {
+		return own.Name == m.Name && own.Redirect != ""
+	})
+	if shown.Result == arbiter.Answers && !toldAlready {
+		shown.Why = m.Redirect
+	}
+	return shown
 }
 
 // healthFacts returns the checks of the claim that have failed.
 func (s claimView) healthFacts() (all []diagnose.FailedHealth) {
 	for _, check := range s.cfg.Checks {
 		m := s.n.health.Of(check)
-		outdated := check.TriesVIP() && m.State.Failed() && s.currentTry(check) == nil
-		if !m.State.Failed() || outdated {
+		if !m.State.Failed() {
 			continue
 		}
-		answers := func(c status.Check) bool {
-			return c.Guard == check.Name && c.Target == targetOf(check) && c.Result == arbiter.Answers
+		backups := s.backupsOn(check)
+		outdated := check.TriesVIP() && s.currentTry(check) == nil
+		leftToBackups := m.Of.Own && (m.Contradicted() || backups.Failed)
+		if outdated || leftToBackups {
+			continue
 		}
 		all = append(all, diagnose.FailedHealth{
 			Check: check, Failure: m.Failure, HeldHere: s.is(Held), Holder: m.Of.Node,
-			StaysBusy:     s.staysBusy(),
-			AnswersOthers: slices.ContainsFunc(s.peersTries(), answers),
+			StaysBusy:     s.staysBusy(check.Name),
+			AnswersOthers: !backups.Answered.IsZero(),
+			HolderLacksIt: slices.Contains(s.missingChecks(), diagnose.MissingCheck{Guard: check.Name, Node: m.Of.Node}),
 		})
+	}
+	return all
+}
+
+// missingChecks returns the checks of this node that another one lacks.
+func (s claimView) missingChecks() (all []diagnose.MissingCheck) {
+	for _, m := range s.ownChecks() {
+		for _, peer := range s.judgePeers() {
+			if peer.NamesChecks && peer.Checks.Of(m.Name) == readiness.Absent {
+				all = append(all, diagnose.MissingCheck{Guard: m.Name, Node: peer.Name})
+			}
+		}
 	}
 	return all
 }

@@ -35,6 +35,7 @@ func (c *claim) letGo(now time.Time, f releaseReason, cause fencing.Cause) {
 		level = Info
 	}
 	c.n.tell(level, c.cfg.Name, wording.LettingGo, f.why)
+	c.endVIPTrial(now)
 	c.permission.Spend(c.token)
 	giveBack(c)
 	f.forced = !c.permission.Permitted(now)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/tracking"
 	"github.com/solovip/solovip/internal/core/wording"
 )
@@ -48,7 +47,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Name)
-	case !c.cfg.Guarded && !c.cfg.GuardedAlways:
+	case !c.hasGuards() && (ev.For != 0 || !c.triesVIPs()):
 		return "", wording.NoGuards(c.cfg.Name).Err()
 	case ev.For == 0 && c.damping.Trial().Failed != "" && !c.is(Held) && c.services.PausedUntil.IsZero():
 		c.damping.Resume()
@@ -86,7 +85,7 @@ func (o order) pause(ev PauseGuards) (text string, err error) {
 // nothingToResume names the node that the operator has probably meant.
 func (s claimView) nothingToResume() wording.Phrase {
 	for _, peer := range s.judgePeers() {
-		if peer.Has(readiness.ServiceFailed) {
+		if peer.FailedTrial() {
 			return wording.ResumeElsewhere(s.cfg.Name, peer.Name)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -98,7 +99,15 @@ func (s claimView) restraint() damping.Wait {
 		Holder:    ranking.Of(holder),
 		Delay:     s.preemptAfter(),
 		LinkShown: holder == "" || s.unshownLink(holder) == "",
-		Testable:  s.cfg.Guarded && s.startLimit() > 0,
+		Testable:  s.testable(ranking.Of(holder)),
 		SteadyAt:  s.alwaysSteadyAt(),
 	})
+}
+
+// testable reports whether the claim would soon return to the holder if a failback failed.
+func (s claimView) testable(holder readiness.Node) bool {
+	if s.hasGuards() {
+		return s.cfg.Guarded && s.startLimit() > 0
+	}
+	return holder.VIPs != ""
 }

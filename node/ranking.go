@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -20,6 +21,7 @@ func (s claimView) peerRanking() readiness.Ranking { return readiness.Rank(s.jud
 func (s claimView) judgeSelf() readiness.Node {
 	last := &s.n.reports.last
 	own := arbiter.Report{Ranks: true, Findings: last.Findings, Blocked: last.Blocked, BlockedCode: last.BlockedCode}
+	own.NamesChecks = s.n.reports.namesChecks
 	return readiness.JudgeClaim(readiness.Member{Name: s.n.cfg.Name, Report: &own}, s.report())
 }
 
@@ -50,19 +52,29 @@ func (c *claim) watchFindings(s claimView) {
 	}
 	c.damping.WatchHolder(s.now, readiness.Node{Findings: findings}, holder)
 	var checkTime time.Duration
-	refuses := false
+	dead := false
 	for _, m := range c.ownChecks() {
 		checkTime = max(checkTime, m.Interval+m.Timeout)
-		refuses = refuses || (m.State == healthcheck.Down && m.Failure.Cause == healthcheck.Refused)
+		dead = dead || s.isDeadHere(m)
 	}
 	if checkTime > 0 && c.n.cfg.Mode.Consults() {
-		c.damping.WatchLoad(s.now, s.ranking(), checkTime, refuses)
+		c.damping.WatchLoad(s.now, s.ranking(), checkTime, dead)
 	}
 }
 
+// isDeadHere reports whether a check fails in a way that no load explains, and is not down on all other nodes, too.
+func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
+	if m.State != healthcheck.Down || m.Failure.Cause != healthcheck.Refused {
+		return false
+	}
+	return slices.ContainsFunc(s.judgePeers(), func(n readiness.Node) bool {
+		return (n.Holds || n.Willing) && n.Checks.Of(m.Name) != readiness.Down
+	})
+}
+
 // reliefWait says why this holder keeps the claim for now, although it is unfit.
-func (s claimView) reliefWait() damping.Wait {
-	holding := damping.Holding{Since: s.since}
+func (s claimView) reliefWait(better readiness.Node) damping.Wait {
+	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil}
 	if target, dead := s.deadLink(); dead.Code != "" {
 		holding.LinkDue = later(target.Answered, s.since).Add(s.patience())
 	}
@@ -74,12 +86,32 @@ func (s claimView) lasts(w damping.Wait) bool { return s.early(w.Until) || w.Rea
 
 // relief returns the better node to which this holder should offer the claim now, and why; empty: it keeps the claim.
 func (s claimView) relief() (to string, why readiness.Finding) {
-	if !s.damping.Unfit() || s.lasts(s.reliefWait()) || !s.mayHandOver() {
-		return "", why
+	if !s.damping.Unfit() {
+		return s.vipRelief()
 	}
 	ranking := s.ranking()
 	self := ranking.Of(s.n.cfg.Name)
-	return ranking.Relief(self).Name, self.Unfit()
+	better := ranking.Relief(self)
+	if s.lasts(s.reliefWait(better)) || !s.mayHandOver() {
+		return "", why
+	}
+	if better.Name == "" {
+		return s.vipRelief()
+	}
+	if m := s.failsAlone(better); m != nil {
+		return better.Name, healthFinding(m)
+	}
+	return better.Name, self.Beside(better.Checks).Unfit()
+}
+
+// failsAlone returns a check that is down here, and not on another node; nil: there is none.
+func (c *claim) failsAlone(other readiness.Node) *healthcheck.Monitor {
+	for _, m := range c.ownChecks() {
+		if m.State == healthcheck.Down && other.Checks.Of(m.Name) != readiness.Down {
+			return m
+		}
+	}
+	return nil
 }
 
 // mayHandOver reports whether the holder may move the claim on its own, and the successor would get it.

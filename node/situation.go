@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/vrrp"
@@ -117,10 +118,12 @@ func timeLeft(now time.Time, w damping.Wait) time.Duration {
 	return max(w.Until.Sub(now).Round(time.Second), time.Second)
 }
 
-// staysBusy returns for how long this holder keeps the claim because its service is probably overloaded; 0: it does not.
-func (s claimView) staysBusy() time.Duration {
-	if !s.is(Held) || s.reliefWait().Reason != damping.Overloaded {
+// staysBusy returns for how long this holder keeps the claim because what a guard checks is probably overloaded; 0: it does not.
+func (s claimView) staysBusy(guard string) time.Duration {
+	next := s.peerRanking().Successor()
+	wait := s.reliefWait(next)
+	if !s.is(Held) || wait.Reason != damping.Overloaded || next.Checks.Of(guard) == readiness.Down {
 		return 0
 	}
-	return timeLeft(s.now, s.reliefWait())
+	return timeLeft(s.now, wait)
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 )
@@ -9,11 +10,11 @@ import (
 // Check is the result of a guard's health URL: at this node's own service, or at a VIP.
 type Check struct {
 	Guard  string              `json:"guard"`
-	VIP    bool                `json:"vip"`            // a backup has tried the VIP
+	VIP    bool                `json:"vip"`            // the VIP was tried, by a backup or by its holder
 	Target string              `json:"target"`         // the VIP and its port, or else the URL without user, password and query
 	From   string              `json:"from,omitempty"` // the node that has asked; empty: no backup does
 	Result arbiter.CheckResult `json:"result"`
-	Why    string              `json:"why,omitempty"` // the error, or why it was not checked
+	Why    string              `json:"why,omitempty"` // the error, why it was not checked, or that the answer is only a redirect
 	AgeMS  int64               `json:"age_ms"`        // -1: there is no result
 }
 
@@ -22,7 +23,7 @@ func (c Check) String() string {
 	asked := fmt.Sprintf("(asked from %s, %d s ago)", c.From, c.AgeMS/1000)
 	switch c.Result {
 	case arbiter.Answers:
-		return fmt.Sprintf("answers at %s %s", c.Target, asked)
+		return strings.TrimSuffix(fmt.Sprintf("answers at %s %s: %s", c.Target, asked, c.Why), ": ")
 	case arbiter.Unsteady:
 		return fmt.Sprintf("has just failed at %s: %s %s", c.Target, c.Why, asked)
 	case arbiter.Fails:

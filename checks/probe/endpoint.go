@@ -5,36 +5,98 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
+	"net/netip"
+	"os/exec"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/script"
 )
 
 // Ask makes one request of a guard's health URL. It returns no later than ctx ends, which counts as a failure.
 func Ask(ctx context.Context, e healthcheck.Endpoint) healthcheck.Failure {
+	return ask(ctx, virtual.Checker{Target: e.Address}, e).Failure
+}
+
+// Health runs a guard's health check once, within its timeout.
+func Health(ctx context.Context, run healthcheck.Run) healthcheck.Result {
+	ctx, cancel := context.WithTimeout(ctx, run.Check.Timeout)
+	defer cancel()
+	e := run.Check.Endpoint
 	c := virtual.Checker{Target: e.Address}
+	if run.OnHolder {
+		// The source would be the VIP. Servers that count connections without a login, or allow only some hosts, exempt loopback.
+		c.Bind = netip.AddrPortFrom(loopbackFor(e.Address.Addr()), 0)
+	}
+	return ask(ctx, c, e)
+}
+
+func loopbackFor(addr netip.Addr) netip.Addr {
+	if addr.Is6() {
+		return netip.IPv6Loopback()
+	}
+	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+}
+
+func ask(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) (r healthcheck.Result) {
 	switch e.Protocol {
 	case healthcheck.TCP:
-		return failureOf(dialAndTalk(ctx, c, "tcp", "TCP", func(net.Conn) error { return nil }), e)
+		r.Failure = failureOf(dialAndTalk(ctx, c, "tcp", "TCP", func(net.Conn) error { return nil }), e)
 	case healthcheck.DNS:
 		question := dns.Question{Name: dns.Fqdn(e.Name), Qtype: dns.StringToType[e.RecordType], Qclass: dns.ClassINET}
-		return failureOf(dialAndTalk(ctx, c, "udp", "DNS", func(conn net.Conn) error { return dnsTalk(conn, question) }), e)
-	case healthcheck.HTTP, healthcheck.HTTPS:
+		r.Failure = failureOf(dialAndTalk(ctx, c, "udp", "DNS", func(conn net.Conn) error { return dnsTalk(conn, question) }), e)
+	case healthcheck.Exec:
+		r.Failure = runHealthCommand(ctx, e)
+	default:
+		return askHTTP(ctx, c, e)
 	}
+	return r
+}
+
+func askHTTP(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) (r healthcheck.Result) {
 	check := virtual.HTTPCheck{Version: virtual.HTTP11}
 	if e.Protocol == healthcheck.HTTPS {
 		check.TLS = &virtual.TLS{SNI: true} // no certificate is made out to 127.0.0.1, so none is verified
 	}
-	page, err := fetch(ctx, c, check, virtual.URL{Path: e.Request, Host: e.Host, Authorization: e.Authorization}, parts{})
+	page, err := fetch(ctx, c, check, virtual.URL{Path: e.Request, Host: e.Host, Authorization: e.Authorization}, parts{header: true})
 	accepted := e.FirstStatus <= page.Status && page.Status <= e.LastStatus
-	if err == nil && !accepted {
-		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status " + strconv.Itoa(page.Status)}
+	_, refusesTLS := errors.AsType[alertError](err)
+	status := "status " + strconv.Itoa(page.Status)
+	switch {
+	case refusesTLS && !e.HasVirtualHost():
+		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: "the server refuses TLS, and probably wants virtualhost NAME"}
+	case err != nil:
+		r.Failure = failureOf(err, e)
+	case accepted:
+		r.Redirect = redirectOf(page, e)
+	case page.Status == http.StatusMisdirectedRequest && !e.HasVirtualHost():
+		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: status + ", so the server wants virtualhost NAME"}
+	default:
+		r.Failure = healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: status}
 	}
-	return failureOf(err, e)
+	return r
+}
+
+// runHealthCommand passes on nothing of the command's words or output.
+func runHealthCommand(ctx context.Context, e healthcheck.Endpoint) healthcheck.Failure {
+	const longestTimeout = time.Hour // ctx has the real one
+	err := script.Script{Args: healthcheck.ArgsOf(e), Bound: true}.Run(ctx, longestTimeout)
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	switch {
+	case ctx.Err() != nil:
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: errTimeout.Error()}
+	case err == nil:
+		return healthcheck.Failure{}
+	case exited:
+		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: exit.Error()}
+	}
+	return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "it cannot be started"}
 }
 
 // failureOf classifies an error. It passes on none of its text, which may quote the request or the answer.

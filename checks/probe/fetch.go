@@ -78,7 +78,7 @@ func fetchOnce(ctx context.Context, c virtual.Checker, check virtual.HTTPCheck, 
 		below := &ending{Conn: conn}
 		var secured *tls.Conn
 		if secured, err = secure(ctx, below, c, check, u); err != nil {
-			return Page{}, fmt.Errorf("TLS with %s: %w", c.Target, withRemedy(bare(err), check.TLS.Verify))
+			return Page{}, handshakeError(c.Target, err, check.TLS.Verify)
 		}
 		if check.Version == virtual.HTTP2 {
 			page, err = exchange2(ctx, secured, c.Target, u, n)

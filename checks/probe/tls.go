@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"time"
@@ -155,4 +156,19 @@ func isKey(der []byte) bool {
 	_, pkcs8 := x509.ParsePKCS8PrivateKey(der)
 	_, sec1 := x509.ParseECPrivateKey(der)
 	return pkcs1 == nil || pkcs8 == nil || sec1 == nil
+}
+
+// alertError is a handshake that the server has refused.
+type alertError struct{ error }
+
+func (e alertError) Unwrap() error { return e.error }
+
+// handshakeError words an error of secure.
+func handshakeError(target netip.AddrPort, err error, verifies bool) error {
+	worded := fmt.Errorf("TLS with %s: %w", target, withRemedy(bare(err), verifies))
+	op, ofNetwork := errors.AsType[*net.OpError](err)
+	if ofNetwork && op.Op == "remote error" { // package tls has no other mark for an alert
+		return alertError{worded}
+	}
+	return worded
 }

@@ -16,7 +16,9 @@ func (s scrape) checks(claims []status.Claim) {
 			up := c.Result == arbiter.Answers || c.Result == arbiter.Unsteady
 			checked := up || c.Result == arbiter.Fails
 			labels := status.Check{Guard: c.Guard, Target: c.Target, From: c.From}
-			if !checked || written[labels] {
+			// The holder's pass must not hide a backup's failure from a query for the best sample.
+			holdersPass := c.VIP && up && c.From == claim.Holder
+			if !checked || written[labels] || holdersPass {
 				continue
 			}
 			written[labels] = true

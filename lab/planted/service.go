@@ -80,7 +80,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/evidence.go", " || s.outranksByReports()", ""},
 	}, "TestSimWhoServesInSomeRows"},
 	{"the successor is chosen by its priority alone", sim.Live, []Edit{
-		{"internal/core/readiness/rank.go", "return cmp.Compare(r.class(b), r.class(a))", "return 0"},
+		{"internal/core/readiness/rank.go", "return cmp.Or(cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage()))", "return 0"},
 	}, "TestSimABrokenBackupIsPassedOver"},
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
 		{"node/preemption.go", "!s.early(since.Add(in.preemptAfter()))", "true"},
@@ -95,7 +95,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"internal/core/healthcheck/monitor.go", "m.State = Recovering", "m.State = Down"},
 	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
 	{"a backup goes on trying a VIP that is moving", sim.Live, []Edit{
-		{"node/health.go", "|| !couldReach {\n\t\treturn healthcheck.Holding{}", "|| !couldReach {\nreturn healthcheck.Holding{Since: 1}"},
+		{"node/tryvip.go", "|| !couldReach {\n\t\treturn healthcheck.Holding{}", "|| !couldReach {\nreturn healthcheck.Holding{Since: 1}"},
 	}, "TestSimAMoveIsNoFailureOfTheVIP"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},

@@ -26,6 +26,7 @@ type site struct {
 	PreemptDelay time.Duration
 	Fall         int    // of the tracked script
 	HealthURL    bool   // a guard without a service checks a URL on each node, and at the VIP
+	SecondURL    bool   // so does a second guard
 	GuardLines   string // more lines for the guard of the service
 }
 
@@ -39,11 +40,14 @@ type impairments struct {
 	StartFails bool                    // its guarded service cannot be started, which no test shows beforehand
 	Found      map[readiness.Code]bool // whether a part of the daemon finds this
 
-	Refuses    bool          // nothing listens at its URL
-	Overloaded bool          // its URL times out while it has the clients, who are still served
-	Sick       bool          // its guarded service starts, but fails its health check
-	Activation time.Duration // how long that service's unit needs to become active
-	WarmUp     time.Duration // for how long its health check fails after that
+	SecondFails   bool          // nothing listens at the second URL
+	Deaf          bool          // its service does not listen on the VIP
+	RefusesItself bool          // the VIP answers everybody but this host
+	Refuses       bool          // nothing listens at its URL
+	Overloaded    bool          // its URL times out while it has the clients, who are still served
+	Sick          bool          // its guarded service starts, but fails its health check
+	Activation    time.Duration // how long that service's unit needs to become active
+	WarmUp        time.Duration // for how long its health check fails after that
 }
 
 var errNotStarted = errors.New("exit status 1")
@@ -89,13 +93,18 @@ func (s *site) healthText() string {
 	if s == nil || !s.HealthURL {
 		return ""
 	}
-	return "guard web {\n health http://127.0.0.1/ try_vip\n}\n"
+	const web = "guard web {\n health http://127.0.0.1/ try_vip\n}\n"
+	if s.SecondURL {
+		return "guard api {\n health http://127.0.0.1:8080/\n}\n" + web
+	}
+	return web
 }
 
 // ask returns the result of a request of this host.
-func (h *Host) ask(check healthcheck.Check) healthcheck.Failure {
+func (h *Host) ask(run healthcheck.Run) healthcheck.Failure {
+	check := run.Check
 	server := h
-	if check.TriesVIP() {
+	if check.TriesVIP() && !run.OnHolder {
 		reached := func(o *Host) bool {
 			return o.answers(0) && !o.impaired.Firewalled && h.world.portsWork(h.number, o.number, VRRP)
 		}
@@ -106,7 +115,10 @@ func (h *Host) ask(check healthcheck.Check) healthcheck.Failure {
 		server = h.world.Hosts[i]
 	}
 	switch {
-	case server.impaired.Refuses:
+	case check.Name == "api" && server.impaired.SecondFails:
+		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "connection refused"}
+	case check.Name == "api":
+	case server.impaired.Refuses, server.impaired.Deaf && check.TriesVIP(), server.impaired.RefusesItself && run.OnHolder:
 		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "connection refused"}
 	case server.impaired.URLFails:
 		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 503"}
@@ -137,7 +149,8 @@ func (i impairments) startFails() bool { return i.StartFails || i.finds(readines
 
 // losesClients reports whether clients get nothing even from a service that runs.
 func (i impairments) losesClients() bool {
-	return i.DeadPort || i.LacksRoute || i.URLFails || i.Refuses || i.Sick || i.Firewalled || i.finds(readiness.HandsOver)
+	serviceFails := i.URLFails || i.Refuses || i.Sick || i.SecondFails || i.Deaf
+	return serviceFails || i.DeadPort || i.LacksRoute || i.Firewalled || i.finds(readiness.HandsOver)
 }
 
 // testHost tells the node what the daemon's tests of its host find.

@@ -29,7 +29,7 @@ const (
 	Worse                    // this node has a finding, and would serve no better
 	NoLink                   // nothing shows that clients reach this node
 	Recovering               // this node has not been healthy for long enough
-	Unproven                 // its guarded services failed when it last had the claim
+	Unproven                 // its guarded services or its VIPs failed when it last had the claim
 	TakeFailed               // it has failed to take the claim
 	Grace                    // the holder's trouble may be over in a moment
 	Overloaded               // the failure of a health check follows the claim
@@ -82,7 +82,7 @@ func (r *Record) Preempt(now time.Time, b Bid) Wait {
 
 // failback is Preempt for a holder that serves. Clients can only lose by that move, so it needs proof.
 func (r *Record) failback(now time.Time, b Bid) Wait {
-	unproven := b.Self.Has(readiness.ServiceFailed)
+	unproven := b.Self.FailedTrial()
 	holderFails := b.Holder.Lowered() || b.Holder.Level == readiness.Broken
 	switch {
 	case now.Before(b.SteadyAt):
@@ -113,13 +113,15 @@ type Holding struct {
 	Since time.Time
 	// LinkDue is when its dead link has lasted as long as a backup waits for adverts; zero: its link is not dead.
 	LinkDue time.Time
+	// Shared says that its failed health checks are down on the better node, too.
+	Shared bool
 }
 
 // Relieve says why a holder that is Unfit does not hand the claim to a better node.
 func (r *Record) Relieve(now time.Time, h Holding) Wait {
 	stays := r.Overload(now)
 	switch {
-	case r.fitness.healthFails && stays.Reason == None:
+	case r.fitness.healthFails && !h.Shared && stays.Reason == None:
 		return Wait{} // health_fall was its grace
 	case !h.LinkDue.IsZero():
 		return waitUntil(now, h.LinkDue, Grace)

@@ -20,8 +20,9 @@ const (
 // overload follows the health checks of one holder after the other. Every node sees the same reports, and so counts the same moves.
 type overload struct {
 	holder  string    // the last one that was known
+	former  string    // the one before it
 	arrived time.Time // when it got the claim
-	fled    string    // the node that the claim left for its failed check; empty: the move had another reason, or is judged
+	fled    bool      // the claim left that node for its failed check, and the move is not judged yet
 	failed  bool      // the holder's check has failed since it arrived, or since the last calm
 	calmAt  time.Time // when the holder will have passed for long enough; zero: it does not pass
 
@@ -31,18 +32,19 @@ type overload struct {
 }
 
 // WatchLoad takes the ranking of a claim that has health checks, whenever it changes. A change of the load shows in those checks
-// within checkTime. refuses says that this node's service refuses connections.
-func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime time.Duration, refuses bool) {
+// within checkTime. dead says that this node's service fails in a way that no load explains.
+func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime time.Duration, dead bool) {
 	o := &r.overload
-	if refuses { // it is dead, and not busy
+	if dead {
 		*o = overload{holder: ranking.Holder().Name}
 		return
 	}
 	settled := loadFollows + checkTime
 	// The former holder has had no clients for a while, so they were not the cause.
-	failsWhenIdle := ranking.Of(o.fled).Has(readiness.HealthFails) && now.Sub(o.arrived) > settled
+	_, former := o.pair(ranking)
+	failsWhenIdle := o.fled && former.Has(readiness.HealthFails) && now.Sub(o.arrived) > settled
 	if o.isCalm(now) || failsWhenIdle {
-		*o = overload{holder: o.holder}
+		*o = overload{holder: o.holder, former: o.former}
 	}
 	// The former holder comes first: its failure and the move may be news at the same time.
 	o.judge(now, ranking, settled)
@@ -53,10 +55,17 @@ func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime t
 	}
 }
 
+// pair returns the two nodes without the checks that are down on both. Those have not followed the claim.
+func (o *overload) pair(ranking readiness.Ranking) (holder, former readiness.Node) {
+	holder = ranking.Of(o.holder)
+	former = ranking.Of(o.former)
+	return holder.Beside(former.Checks), former.Beside(holder.Checks)
+}
+
 func (o *overload) isCalm(now time.Time) bool { return !o.calmAt.IsZero() && !now.Before(o.calmAt) }
 
 func (o *overload) judge(now time.Time, ranking readiness.Ranking, settled time.Duration) {
-	holder := ranking.Of(o.holder)
+	holder, former := o.pair(ranking)
 	down := holder.Has(readiness.HealthFails) || holder.Has(readiness.HealthRecovers)
 	switch {
 	case down, holder.Has(readiness.HealthDoubted):
@@ -65,11 +74,11 @@ func (o *overload) judge(now time.Time, ranking readiness.Ranking, settled time.
 		o.calmAt = now.Add(settled)
 	}
 	o.failed = o.failed || down
-	formerRecovered := o.fled != "" && !ranking.Of(o.fled).Has(readiness.HealthFails)
+	formerRecovered := o.fled && !former.Has(readiness.HealthFails)
 	if !o.failed || !formerRecovered {
 		return
 	}
-	o.fled = ""
+	o.fled = false
 	o.futile++
 	if o.futile >= futileMoves {
 		o.stay = backoff.Double(o.stay, stayAtLeast, stayAtMost)
@@ -78,9 +87,9 @@ func (o *overload) judge(now time.Time, ranking readiness.Ranking, settled time.
 }
 
 func (o *overload) moveTo(now time.Time, holder string) {
-	next := overload{holder: holder, arrived: now}
+	next := overload{holder: holder, former: o.holder, arrived: now}
 	if o.failed {
-		next.fled = o.holder
+		next.fled = true
 		next.futile = o.futile
 		next.stay = o.stay
 	}

@@ -39,7 +39,7 @@ func (r *Record) rescueAt(b Bid) time.Time {
 	rescuesToo := func(n readiness.Node) bool {
 		return n.Takes() && n.Preempts && n.Priority > b.Holder.Priority && n.Level == readiness.Ready
 	}
-	leavesItToOthers := b.Self.Has(readiness.ServiceFailed) && slices.ContainsFunc(b.Ranking.Nodes, rescuesToo)
+	leavesItToOthers := b.Self.FailedTrial() && slices.ContainsFunc(b.Ranking.Nodes, rescuesToo)
 	if r.distress.since.IsZero() || leavesItToOthers {
 		return time.Time{}
 	}

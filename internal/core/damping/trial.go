@@ -1,6 +1,10 @@
 package damping
 
-import "time"
+import (
+	"time"
+
+	"github.com/solovip/solovip/internal/core/readiness"
+)
 
 const (
 	// trialAfter is how long after their failure the guarded services of a preferred node are tried once more.
@@ -13,7 +17,7 @@ const (
 	mostCuts     = 10
 )
 
-// Trial is what the guarded services have shown on this node. Only holding the claim can test them. It lasts until a reboot.
+// Trial is what the guarded services, or else the VIPs, have shown on this node. Only holding the claim can test them. It lasts until a reboot.
 type Trial struct {
 	Failed string    `json:"failed,omitempty"` // why they have failed; empty: they have run well since
 	Due    time.Time `json:"due,omitzero"`     // of the one failback that tries them again
@@ -22,6 +26,8 @@ type Trial struct {
 
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
 	Cuts      int           `json:"cuts,omitempty"`       // starts in a row that were cut short
+
+	VIPs readiness.Results `json:"vips,omitempty"` // how those of try_vip have answered, in a claim without guarded services
 }
 
 // Trial returns that part of the record.
@@ -42,7 +48,7 @@ func (t *Trial) fail(now time.Time, why string) {
 	t.Failed = why
 }
 
-func (t *Trial) forgetFailures() { *t = Trial{GoodStart: t.GoodStart, Cuts: t.Cuts} }
+func (t *Trial) forgetFailures() { *t = Trial{GoodStart: t.GoodStart, Cuts: t.Cuts, VIPs: t.VIPs} }
 
 // Started notes how long a good start took, in whole seconds. A slower one counts for half as much after each start, because it
 // may only have waited for a back end.

@@ -32,3 +32,20 @@ func (n *Node) futileChecks() (all problems) {
 	}
 	return all
 }
+
+// MissingCheck is a health check of this node that another node's file lacks.
+type MissingCheck struct{ Guard, Node string }
+
+// missingChecks names each one once, however many claims it protects.
+func (n *Node) missingChecks() (all problems) {
+	told := map[MissingCheck]bool{}
+	for _, h := range n.Holdings {
+		for _, missing := range h.MissingChecks {
+			if !told[missing] && len(all) < maxLocal {
+				told[missing] = true
+				all.add(checkMissing, subject{member: missing.Node, claim: h.Name, about: "guard " + missing.Guard}, n.Name)
+			}
+		}
+	}
+	return all
+}

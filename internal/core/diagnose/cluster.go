@@ -11,7 +11,7 @@ import (
 // Observed returns the problems between this node and others that only this node may see, so that it has to report them.
 func Observed(n *Node) []health.Problem {
 	return slices.Concat(n.vacancies(true, nil), n.otherModes(), n.lostQuorum(), n.ignoredBlock(), n.outsiders(), n.lostPaths(),
-		n.differentClaims(), n.differentTimings(), n.warmUp(), n.partingVote(), n.futileChecks())
+		n.differentClaims(), n.differentTimings(), n.warmUp(), n.partingVote(), n.futileChecks(), n.missingChecks())
 }
 
 // Cluster returns how the cluster stands, by the reports of all members and what this node sees. own is this node's report,

@@ -140,6 +140,7 @@ type Holding struct {
 	NoSpare             arbiter.Reason // why nobody would take it over; only Cluster needs it
 	Vacancy             *Vacancy
 	FutileChecks        *FutileChecks
+	MissingChecks       []MissingCheck
 }
 
 // Vacancy is what this node knows about a claim that has no holder.

@@ -19,6 +19,7 @@ type FailedHealth struct {
 
 	Holder        string // of the VIP that was tried
 	AnswersOthers bool   // that VIP answers another backup
+	HolderLacksIt bool   // the holder has no such check
 }
 
 func (all *problems) addHealth(n *Node, claim string, f FailedHealth) {
@@ -26,7 +27,15 @@ func (all *problems) addHealth(n *Node, claim string, f FailedHealth) {
 	about := subject{member: f.Holder, claim: claim, about: "guard " + f.Check.Name}
 	port := strconv.Itoa(int(endpoint.Address.Port()))
 	if f.Check.TriesVIP() {
-		all.add(f.rowOfVIP(n.peer(f.Holder).isStrict(claim)), about, endpoint.Address.String(), f.Failure.Detail, port, n.Name)
+		despite := "its own check passes, but "
+		if f.HolderLacksIt {
+			despite = ""
+		}
+		if f.HeldHere {
+			about.member = "" // as for each problem of this node
+		}
+		strict := !f.HeldHere && n.peer(f.Holder).isStrict(claim)
+		all.add(f.rowOfVIP(strict), about, endpoint.Address.String(), f.Failure.Detail, port, n.Name, despite)
 	} else {
 		all.add(f.rowOfService(), about, endpoint.Shown, f.Failure.Detail, port, f.StaysBusy.String())
 	}
@@ -41,7 +50,12 @@ func (f FailedHealth) rowOfService() Row {
 	if f.HeldHere {
 		row = healthFailsOnHolder
 	}
-	if f.Failure.Cause == healthcheck.WrongAnswer { // it runs, and the URL may have a mistyped path
+	switch {
+	case f.Check.Endpoint.Protocol == healthcheck.Exec:
+		return row.remedy(runCheck)
+	case f.Failure.Cause == healthcheck.WantsName:
+		return row.remedy(nameTheSite)
+	case f.Failure.Cause == healthcheck.WrongAnswer: // it runs, and the URL may have a mistyped path
 		return row.remedy(readServiceLog)
 	}
 	return row
@@ -53,7 +67,7 @@ func (f FailedHealth) rowOfVIP(strict bool) Row {
 	switch f.Failure.Cause {
 	case healthcheck.Refused:
 		row = vipRefuses
-	case healthcheck.WrongAnswer:
+	case healthcheck.WrongAnswer, healthcheck.WantsName:
 		row = vipAnswersWrongly
 	case healthcheck.Unanswered, healthcheck.NotAsked:
 		if strict {

@@ -28,11 +28,13 @@ const (
 	listeners      = "ss -tulpn sport = :{3}"
 	restartService = "start or restart the service; to see what listens: " + listeners
 	readServiceLog = "read the log of the service; if the service is well, correct the URL or its options in the guard"
+	runCheck       = "run the health command of the guard by hand; then repair the service, or the command"
+	nameTheSite    = "write the name of the site into the guard: health {1} virtualhost NAME"
 	orHandOver     = "; if another node would do better: solovip handover {claim}"
-	vipFails       = "its own check passes, but the VIP {1} fails when {4} asks it ({2}). "
+	vipFails       = "{5}the VIP {1} fails when {4} asks it ({2}). "
 )
 
-// The problems of health URLs. {1} is what was asked, {2} the error, {3} the port, and {4} the backup that has asked.
+// The problems of health URLs. {1} is what was asked, {2} the error, {3} the port, and {4} the node that has asked.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -140,6 +142,11 @@ var (
 		health.Version, health.Degraded,
 		"its guards cannot use before_address, roles or stay_out while {1} runs an earlier release",
 		"install this release on {1}",
+	}
+	VIPFailedBefore = Row{
+		health.Check, health.Degraded,
+		"it has failed as the holder: {2}",
+		"have the service listen on the VIP, also if that is added later; then: solovip guard resume {claim}",
 	}
 	ServiceFailedBefore = Row{
 		health.SpareService, health.Degraded,
@@ -307,6 +314,11 @@ var (
 
 	// For files.go.
 	otherName    = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
+	checkMissing = Row{
+		health.FilesDiffer, health.Degraded,
+		"the check of {about} is missing in its configuration, but {1} has it. A failure of that service on {member} would move no VIP",
+		sameFiles,
+	}
 	guardMissing = Row{
 		health.FilesDiffer, health.Degraded,
 		"its configuration lacks the guard that {about} has, so solovip does not start, stop or monitor that service here",

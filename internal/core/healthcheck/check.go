@@ -2,6 +2,7 @@ package healthcheck
 
 import (
 	"net/netip"
+	"strings"
 	"time"
 )
 
@@ -14,6 +15,14 @@ const (
 	HTTPS Protocol = "https"
 	TCP   Protocol = "tcp"
 	DNS   Protocol = "dns"
+	// Exec is no scheme: the check is a command.
+	Exec Protocol = "command"
+)
+
+// The good answers of HTTP, unless the line names others.
+const (
+	DefaultFirstStatus = 200
+	DefaultLastStatus  = 399
 )
 
 // Endpoint is what a check asks, and where. The zero Endpoint is none.
@@ -30,6 +39,22 @@ type Endpoint struct {
 
 	// For DNS.
 	Name, RecordType string
+
+	command string // for Exec: its words with a zero byte between them, so that an Endpoint can be compared
+}
+
+// Command returns the endpoint of a command. Only its program is shown, because an argument may be a password.
+func Command(args []string) Endpoint {
+	return Endpoint{Protocol: Exec, Shown: args[0], command: strings.Join(args, "\x00")}
+}
+
+// ArgsOf returns the words of such a command.
+func ArgsOf(e Endpoint) []string { return strings.Split(e.command, "\x00") }
+
+// HasVirtualHost reports whether the line names a site.
+func (e Endpoint) HasVirtualHost() bool {
+	name, _, _ := strings.Cut(e.Host, ":")
+	return name != "" && !strings.EqualFold(name, "localhost")
 }
 
 // String returns the URL without its secrets, so that no format prints them.
@@ -41,13 +66,16 @@ type Check struct {
 	Endpoint          Endpoint
 	Interval, Timeout time.Duration
 	Fall              int // how many results in a row change the state
-	// Claim is set if the endpoint is a VIP of that claim, which a backup tries. Otherwise the check is of this node's own service.
+	// Claim is set if the endpoint is a VIP of that claim. Otherwise the check is of this node's own service.
 	Claim string
 	// Balanced says that this host's own IPVS table may answer for that VIP.
 	Balanced bool
+	// Instance is the one that has that VIP. NoAccept says that its holder drops the packets to it.
+	Instance string `json:"-"`
+	NoAccept bool   `json:"-"`
 }
 
-// TriesVIP reports whether the check asks the holder, and not this node.
+// TriesVIP reports whether the check asks a VIP, and not this node's own address.
 func (c Check) TriesVIP() bool { return c.Claim != "" }
 
 // Cause is the kind of a failure.
@@ -55,11 +83,18 @@ type Cause uint8
 
 // The causes.
 const (
-	Refused     Cause = iota + 1 // nothing listens, or a firewall rejects the request
+	Refused     Cause = iota + 1 // nothing listens, a firewall rejects the request, or the command fails. No load explains that
 	Unanswered                   // the request has timed out, or has not arrived
 	WrongAnswer                  // the service answers with an error
 	NotAsked                     // something on this host has prevented the request, or would answer in place of the holder
+	WantsName                    // the server refuses TLS without the name of a site
 )
+
+// Result is how a run has ended.
+type Result struct {
+	Failure  Failure
+	Redirect string // says that the pass was only a redirect, and what to write; empty: it was none. It stays on this host
+}
 
 // Failure is why a run has not passed. The zero Failure is a pass.
 type Failure struct {

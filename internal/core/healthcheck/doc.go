@@ -1,8 +1,8 @@
-// Package healthcheck schedules the checks of services by URL, and turns their results into states. Package checks/probe makes the
-// requests.
+// Package healthcheck schedules the checks of services by URL or command, and turns their results into states.
+// Package checks/probe runs them.
 //
-// A node checks its own service, which gives a finding for the ranking. A backup may also try the VIP as a client would, which is only
-// reported. No rule of docs/internals/safety.md rests on either: no permission waits for a check.
+// A node checks its own service, which gives a finding for the ranking. Each node may also try the VIP as a client would.
+// No rule of docs/internals/safety.md rests on either: no permission waits for a check.
 //
 // The states of a [Monitor]. A state changes for good only after Fall results in a row.
 //

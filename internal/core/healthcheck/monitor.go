@@ -1,6 +1,9 @@
 package healthcheck
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // State is what the last runs of a check show.
 type State uint8
@@ -21,6 +24,7 @@ func (s State) Failed() bool { return s == Down || s == Recovering }
 type Holding struct {
 	Node  string
 	Since int64 // on that node's clock
+	Own   bool  // that node is this one
 }
 
 // Monitor is the state of one check.
@@ -31,6 +35,15 @@ type Monitor struct {
 	At      time.Time // of the last result
 	Of      Holding   // with TriesVIP: whom the results are about; zero: nobody is asked
 
+	Redirect     string    // of the last run
+	FailingSince time.Time // the first of the failures in a row; zero: the last run was none
+	Adjacent     bool      // when the VIP last answered this backup, the mesh reached the holder on that link
+
+	// For a holder's own VIP: see Compare.
+	answersBackup bool
+	lastServed    time.Time
+	misleads      bool // the request has failed at a time when a backup was served
+
 	streak int       // results in a row that speak for another state
 	run    uint64    // the number of the run whose result is awaited; 0: none is
 	due    time.Time // of the next run
@@ -39,13 +52,15 @@ type Monitor struct {
 // Follow begins anew if the VIP has another holding. A request that a move has cut off does not count as a failure.
 func (m *Monitor) Follow(h Holding) {
 	if h != m.Of {
-		*m = Monitor{Check: m.Check, Of: h, due: m.due}
+		*m = Monitor{Check: m.Check, Of: h, due: m.due, misleads: m.misleads}
 	}
 }
 
 // observe takes the result of a run.
 func (m *Monitor) observe(now time.Time, failure Failure) {
 	m.At = now
+	firstFailure := cmp.Or(m.FailingSince, now)
+	m.FailingSince = time.Time{}
 	switch {
 	case failure == Failure{}:
 		m.pass()
@@ -55,6 +70,7 @@ func (m *Monitor) observe(now time.Time, failure Failure) {
 		m.Failure = failure
 	default:
 		m.fail()
+		m.FailingSince = firstFailure
 		m.Failure = failure
 	}
 }

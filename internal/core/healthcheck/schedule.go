@@ -48,8 +48,9 @@ func (s *Schedule) Deadline() time.Time { return s.deadline }
 
 // Run is one request.
 type Run struct {
-	Number uint64
-	Check  Check
+	Number   uint64
+	Check    Check
+	OnHolder bool // with TriesVIP: this node has the VIP
 }
 
 // Start returns the runs that are due, and awaits their results.
@@ -62,7 +63,7 @@ func (s *Schedule) Start(now time.Time) (runs []Run) {
 			if !nobodyToAsk {
 				s.lastRun++
 				m.run = s.lastRun
-				runs = append(runs, Run{m.run, m.Check})
+				runs = append(runs, Run{m.run, m.Check, m.Of.Own})
 			}
 		}
 		if now.Before(m.due) { // otherwise its run takes longer than the interval, and Finish makes it due
@@ -81,13 +82,21 @@ func (s *Schedule) dueBy(at time.Time) {
 // Finish takes the result of a run. It returns the monitor before and after that. Both are zero if a reload or a move has outdated the run.
 func (s *Schedule) Finish(now time.Time, run uint64, failure Failure) (before, after Monitor) {
 	s.dueBy(now) // the next run may be overdue
-	i := slices.IndexFunc(s.monitors, func(m *Monitor) bool { return m.run == run })
-	if i < 0 {
+	m := s.Awaiting(run)
+	if m == nil {
 		return before, after
 	}
-	m := s.monitors[i]
 	before = *m
 	m.run = 0
 	m.observe(now, failure)
 	return before, *m
+}
+
+// Awaiting returns the monitor that awaits the result of a run; nil: there is none.
+func (s *Schedule) Awaiting(run uint64) *Monitor {
+	i := slices.IndexFunc(s.monitors, func(m *Monitor) bool { return m.run == run })
+	if i < 0 {
+		return nil
+	}
+	return s.monitors[i]
 }

@@ -26,6 +26,10 @@ type Node struct {
 	Level    Level
 	Findings []Finding // the worst first
 
+	NamesChecks bool    // its report has Checks
+	Checks      Results // of the guards without a service
+	VIPs        Results // of try_vip, when it last held the claim
+
 	Barred  arbiter.Reason // why it would not take the claim, or is letting it go; zero: it would
 	Blocked arbiter.Reason // why it could not take over from a holder that is lost, although a handover would work
 	// LastResort says that Barred ends as soon as no other node has the claim or would take it.
@@ -69,6 +73,10 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 		Willing:    barred.Code == "",
 		Preempts:   !reported.NoPreempt,
 		Older:      !m.Report.Ranks,
+
+		NamesChecks: m.Report.NamesChecks,
+		Checks:      Results(reported.Checks),
+		VIPs:        Results(reported.VIPs),
 	}
 	if n.Older {
 		n.Findings = olderFindings(m.Report, reported)
@@ -123,8 +131,8 @@ func OutageAmong(findings []Finding) Finding {
 	return Node{Findings: findings}.Outage()
 }
 
-// ShouldAnswer reports whether the holder knows of no outage, and suspects none. Only then is it news that its VIP does not answer.
-func (n Node) ShouldAnswer() bool { return n.Outage().Code == "" && !n.Has(HealthDoubted) }
+// FailedTrial reports whether the node did not serve when it last had the claim.
+func (n Node) FailedTrial() bool { return n.Has(ServiceFailed) || n.Has(VIPFailed) }
 
 // Lowered reports whether a tracker lowers the node's priority.
 func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }

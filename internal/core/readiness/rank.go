@@ -37,7 +37,9 @@ func Rank(nodes []Node) Ranking {
 	return r
 }
 
-func (r Ranking) byClass(a, b Node) int { return cmp.Compare(r.class(b), r.class(a)) }
+func (r Ranking) byClass(a, b Node) int {
+	return cmp.Or(cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage()))
+}
 
 // byPriority breaks a tie as the voters do.
 func byPriority(a, b Node) int {
@@ -106,6 +108,9 @@ func (r Ranking) Ahead(name string) (count int) {
 // MayPreempt reports whether a higher priority may move the claim from the holder to the taker. The taker asks only then, and the
 // holder agrees only then.
 func (r Ranking) MayPreempt(taker, holder Node) bool {
+	if holder.Lowered() && !taker.Lowered() {
+		taker = taker.Beside(holder.Checks)
+	}
 	if taker.Level == Broken { // the move would interrupt the service, and could not improve it
 		return false
 	}
@@ -118,16 +123,18 @@ func (r Ranking) MayPreempt(taker, holder Node) bool {
 
 // Relief returns the node to which the holder offers the claim unasked; its Name is empty if the holder keeps it.
 //
-// That node is of a better class, so MayPreempt keeps the claim from coming back.
+// That node is of a better class, apart from the health checks that are down on both. So MayPreempt keeps the claim from coming back.
 func (r Ranking) Relief(holder Node) Node {
-	better := func(n Node) bool {
+	return r.first(func(n Node) bool {
+		n = n.Beside(holder.Checks)
+		own := holder.Beside(n.Checks)
 		// An older release would hand the claim back for its own impairment, or may have the same one without saying so.
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
 		// A fault that all nodes share shows on one of them first.
 		unsure = unsure || n.Has(HealthDoubted)
-		return n.Takes() && r.class(n) > r.class(holder) && !unsure
-	}
-	return r.first(func(n Node) bool { return holder.Unfit().Code != "" && better(n) })
+		better := r.class(n) > r.class(own) && !unsure
+		return own.Unfit().Code != "" && n.Takes() && better
+	})
 }
 
 // Offer is the best that the other nodes offer.

@@ -45,6 +45,8 @@ const (
 	HealthRecovers Code = "health-recovers"
 	HealthPending  Code = "health-pending"
 	HealthDoubted  Code = "health-doubted"
+	VIPFails       Code = "vip-fails"
+	VIPFailed      Code = "vip-failed"
 )
 
 // OnHolder is what a finding means on the node that holds the claim.
@@ -96,10 +98,15 @@ var Table = map[Code]Row{
 		Level: Unproven, OnHolder: Harmless,
 		Text: "its guarded services failed when it last had the VIP (after the repair, run there: solovip guard resume {1})",
 	},
+	VIPFailed: {
+		Level: Unproven, OnHolder: Harmless,
+		Text: "the VIP did not answer when it last held it (after the repair, run there: solovip guard resume {1})",
+	},
 	TakeFailed: {Level: Unproven, OnHolder: Harmless, Text: "{1}"},
 
 	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its check of the {1} has stopped running"},
 	VoterLate:      {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
+	VIPFails:       {Level: Weak, OnHolder: Stays, Outage: true, Text: "the VIP {2} does not answer guard {1} ({3})"},
 	CheckFails:     {Level: Weak, OnHolder: Stays, Outage: true, Lowers: true, Text: "{1} {2}"},
 	TrackerLowers:  {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 	BonusMissing:   {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},

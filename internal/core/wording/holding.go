@@ -44,10 +44,10 @@ var (
 	KeptForNow   = with4[string, time.Duration, Phrase, Phrase]("kept-for-now",
 		"%s keeps the VIP for another %v, because %s. `%s` ends the wait")
 	KeptUntilTrial = with3[string, time.Duration, string]("kept-until-trial",
-		"%s keeps the VIP for another %v, because the guarded services have failed on this node. Then they get one more trial. "+
+		"%s keeps the VIP for another %v, because the service has failed on this node. Then it gets one more trial. "+
 			"After a repair, `solovip guard resume %s` on this node ends the wait")
 	KeptUntilResume = with2[string, string]("kept-until-resume",
-		"%s keeps the VIP, because the guarded services have failed on this node. "+
+		"%s keeps the VIP, because the service has failed on this node. "+
 			"After a repair, `solovip guard resume %s` on this node ends the wait")
 	HandoverTo         = with2[string, string]("handover-to", "solovip handover %s --to %s")
 	NotHealthyForLong  = plain("not-healthy-for-long", "this node has not been healthy for long enough")

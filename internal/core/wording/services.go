@@ -55,10 +55,12 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	HealthFails      = plain("health-fails", "a health check fails")
-	HealthPasses     = plain("health-passes", "a health check passes again")
-	HealthError      = with3[string, string, string]("health-error", "guard %s, %s: %s")
-	HealthOf         = with2[string, string]("health-of", "guard %s, %s")
-	FirstRunUnderWay = plain("first-run-under-way", "the first request is under way")
-	NoBackupAsks     = plain("no-backup-asks", "no backup has asked since the VIP moved or its holder failed a check, or none is up")
+	HealthFails        = plain("health-fails", "a health check fails")
+	HealthPasses       = plain("health-passes", "a health check passes again")
+	HealthError        = with3[string, string, string]("health-error", "guard %s, %s: %s")
+	HealthOf           = with2[string, string]("health-of", "guard %s, %s")
+	FirstRunUnderWay   = plain("first-run-under-way", "the first request is under way")
+	HolderLostOnLink   = with1[string]("holder-lost-on-link", "it does not reach %s itself on that link")
+	OwnRequestMisleads = plain("own-request-misleads", "its own request fails even when a backup is served")
+	NoBackupAsks       = plain("no-backup-asks", "no backup has asked since the VIP moved or its holder failed a check, or none is up")
 )

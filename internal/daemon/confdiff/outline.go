@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
 
@@ -26,12 +27,16 @@ type Instance struct {
 	Auth     string       `json:"auth,omitempty"` // the kind of authentication
 	VIPs     []netip.Addr `json:"vips,omitempty"`
 	Services []string     `json:"services,omitempty"` // the guarded ones of its claim
+	// Checks has the guards of its claim that have a health line; nil: the node's release does not say.
+	Checks []string `json:"checks,omitzero"`
 }
 
 // OutlineOf returns the outline of a node's settings.
 func OutlineOf(s *settings.Settings) Outline {
 	services := map[string][]string{}
+	checks := map[string][]string{}
 	for _, c := range s.Node.Claims {
+		checks[c.Name] = checksOf(s.Config, c)
 		services[c.Name] = slices.Sorted(slices.Values(c.Services))
 	}
 	all := Outline{}
@@ -39,7 +44,7 @@ func OutlineOf(s *settings.Settings) Outline {
 		set := s.Instances[in.Name]
 		one := Instance{
 			Claim: set.Claim, VRID: in.VRID, Version: in.Version, AdvertMS: in.AdvertInt.Milliseconds(),
-			Auth: authOf(in), Services: services[set.Claim],
+			Auth: authOf(in), Services: services[set.Claim], Checks: checks[set.Claim],
 		}
 		for _, a := range set.Addresses {
 			one.VIPs = append(one.VIPs, a.Prefix.Addr())
@@ -47,6 +52,22 @@ func OutlineOf(s *settings.Settings) Outline {
 		all[in.Name] = one
 	}
 	return all
+}
+
+func checksOf(cfg *config.Config, c node.ClaimConfig) []string {
+	names := []string{}
+	for _, check := range c.Checks {
+		if !check.TriesVIP() {
+			names = append(names, check.Name)
+		}
+	}
+	for _, g := range cfg.Guards {
+		checked := g.HealthURL.Protocol != "" || len(g.Health.Args) > 0
+		if checked && slices.Contains(c.Guards, g.Name) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
 }
 
 func authOf(in config.Instance) string {
@@ -112,6 +133,23 @@ func (in Instance) differences(theirs Instance) (lines []string) {
 	compare("advert_int", fmt.Sprint(float64(in.AdvertMS)/1000), fmt.Sprint(float64(theirs.AdvertMS)/1000))
 	compare("authentication", in.Auth, theirs.Auth)
 	compare("the guarded services", strings.Join(in.Services, " "), strings.Join(theirs.Services, " "))
+	return append(lines, in.missingChecks(theirs)...)
+}
+
+func (in Instance) missingChecks(theirs Instance) (lines []string) {
+	if in.Checks == nil || theirs.Checks == nil {
+		return nil
+	}
+	for _, name := range in.Checks {
+		if !slices.Contains(theirs.Checks, name) {
+			lines = append(lines, "is missing the check of guard "+name)
+		}
+	}
+	for _, name := range theirs.Checks {
+		if !slices.Contains(in.Checks, name) {
+			lines = append(lines, "has the check of guard "+name+", which is missing in this file")
+		}
+	}
 	return lines
 }
 

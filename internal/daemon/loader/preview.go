@@ -159,7 +159,7 @@ func (l *Loader) comparePeers(ctx context.Context, next *settings.Settings) []st
 			}
 			lines[i] = outline.Differences(peer, theirs)
 			if len(lines[i]) == 0 {
-				lines[i] = []string{peer + " has the same instances, VIPs and guarded services; passwords and checks are not compared"}
+				lines[i] = []string{peer + " has the same instances, VIPs and guarded services; passwords, scripts and URLs are not compared"}
 			}
 		})
 	}

@@ -2,44 +2,79 @@ package track
 
 import (
 	"context"
+	"net/netip"
+	"sync"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/host/dnat"
 	"github.com/solovip/solovip/node"
 )
 
-// RunCheck makes one request of a health URL, beside the loop.
+// RunCheck runs a health check once, beside the loop.
 func (tr *Trackers) RunCheck(a node.RunCheck) {
 	tr.bg.Go(func() {
-		tr.bg.Post(node.CheckDone{Run: a.Run.Number, Failure: ask(tr.bg.Ctx, a.Run.Check)})
+		result := tr.ask(tr.bg.Ctx, a.Run)
+		tr.bg.Post(node.CheckDone{Run: a.Run.Number, Failure: result.Failure, Redirect: result.Redirect})
 	})
 }
 
-func ask(ctx context.Context, check healthcheck.Check) healthcheck.Failure {
-	if check.TriesVIP() {
-		if why, stays := staysOnThisHost(check); stays {
-			return healthcheck.Failure{Cause: healthcheck.NotAsked, Detail: why}
-		}
+func (tr *Trackers) ask(ctx context.Context, run healthcheck.Run) healthcheck.Result {
+	if why := tr.provesNothing(run); why != "" {
+		return healthcheck.Result{Failure: healthcheck.Failure{Cause: healthcheck.NotAsked, Detail: why}}
 	}
-	ctx, cancel := context.WithTimeout(ctx, check.Timeout)
-	defer cancel()
-	return probe.Ask(ctx, check.Endpoint)
+	return probe.Health(ctx, run)
 }
 
-// staysOnThisHost reports whether a request for a VIP would not get to its holder. An answer would then prove nothing.
-func staysOnThisHost(check healthcheck.Check) (why string, stays bool) {
-	if check.Balanced {
-		return "its own IPVS table would take the request", true
+// provesNothing says why a request for a VIP would not fare as that of a client; empty: it would.
+func (tr *Trackers) provesNothing(run healthcheck.Run) string {
+	check := run.Check
+	switch {
+	case !check.TriesVIP():
+		return ""
+	case check.Balanced:
+		return "its own IPVS table would take the request"
+	case run.OnHolder && check.NoAccept:
+		return "no_accept or vrrp_strict drops packets to the VIP"
+	case run.OnHolder && tr.translations.concern(check.Endpoint.Address):
+		return "NAT may send clients elsewhere than its own request"
+	case run.OnHolder:
+		return ""
 	}
 	routes, err := netlink.RouteGet(check.Endpoint.Address.Addr().AsSlice())
 	switch {
 	case err != nil || len(routes) == 0:
-		return "it has no route to the VIP", true
+		return "it has no route to the VIP"
 	case routes[0].Type == unix.RTN_LOCAL:
-		return "the VIP is also one of its own addresses", true
+		return "the VIP is also one of its own addresses"
 	}
-	return "", false
+	return ""
+}
+
+// translationsLast is how long a look at the NAT rules counts. That is less than a VIP has to be silent before it moves.
+const translationsLast = 5 * time.Second
+
+// translations has the VIPs to which NAT may apply. It is safe for concurrent use.
+type translations struct {
+	mu    sync.Mutex // guards the fields below
+	since time.Time
+	found map[netip.AddrPort]bool
+}
+
+func (t *translations) concern(vip netip.AddrPort) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Since(t.since) > translationsLast {
+		t.since = time.Now()
+		t.found = map[netip.AddrPort]bool{}
+	}
+	if _, known := t.found[vip]; !known {
+		translates, err := dnat.MayTranslate(vip)
+		t.found[vip] = translates || err != nil
+	}
+	return t.found[vip]
 }

@@ -32,6 +32,8 @@ type Trackers struct {
 	bfd      *bfdspeaker.Speaker
 	files    numberfile.Files
 	failures lastFailures
+
+	translations translations
 }
 
 // New returns Trackers of which none runs.

@@ -1,0 +1,121 @@
+package readiness
+
+import (
+	"iter"
+	"math"
+	"slices"
+	"strings"
+)
+
+// Results has the states of health checks, separated by spaces. Each is a name with a Mark before it. It is a text, so that a report
+// can be compared.
+type Results string
+
+// Mark is the state of one check. Treat one that is not listed as Unsettled.
+type Mark byte
+
+// The marks.
+const (
+	Absent    Mark = 0
+	Passes    Mark = '+'
+	Down      Mark = '-'
+	Unsettled Mark = '?' // it has no result yet, or is between the two
+)
+
+// All returns the names with their marks. It accepts any text.
+func (r Results) All() iter.Seq2[string, Mark] {
+	return func(yield func(string, Mark) bool) {
+		for entry := range strings.FieldsSeq(string(r)) {
+			if !yield(entry[1:], Mark(entry[0])) {
+				return
+			}
+		}
+	}
+}
+
+// Of returns the mark of a check.
+func (r Results) Of(check string) Mark {
+	for name, mark := range r.All() {
+		if name == check {
+			return mark
+		}
+	}
+	return Absent
+}
+
+// With returns the results with one more.
+func (r Results) With(check string, mark Mark) Results {
+	if mark == Absent {
+		return r
+	}
+	return Results(strings.TrimSpace(string(r) + " " + string(rune(mark)) + check))
+}
+
+// Marked returns the names that have a mark.
+func (r Results) Marked(wanted Mark) (names []string) {
+	for name, mark := range r.All() {
+		if mark == wanted {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// failsAlone reports whether a check is down here, and not in the other results.
+func (r Results) failsAlone(other Results) bool {
+	return slices.ContainsFunc(r.Marked(Down), func(name string) bool { return other.Of(name) != Down })
+}
+
+// Beside returns the node as it compares with another one: a health check that is down on both tells them nothing.
+func (n Node) Beside(other Results) Node {
+	if !n.Has(HealthFails) || !n.NamesChecks || n.Checks.failsAlone(other) {
+		return n
+	}
+	return n.without(HealthFails)
+}
+
+// without returns the node as it would stand without some findings.
+func (n Node) without(codes ...Code) Node {
+	n.Findings = slices.DeleteFunc(slices.Clone(n.Findings), func(f Finding) bool { return slices.Contains(codes, f.Code) })
+	n.Level = Ready
+	if len(n.Findings) > 0 {
+		n.Level = n.Findings[0].Code.row().Level
+	}
+	return n
+}
+
+func (n Node) apartFromChecks() Node {
+	return n.without(HealthFails, HealthRecovers, HealthPending, HealthDoubted)
+}
+
+// damage orders the broken nodes. One that only fails some health checks still serves what the others test.
+func (n Node) damage() int {
+	switch {
+	case n.Level != Broken:
+		return 0
+	case n.apartFromChecks().Level == Broken:
+		return math.MaxInt
+	}
+	return max(1, len(n.Checks.Marked(Down))+len(n.Checks.Marked(Unsettled)))
+}
+
+// ShouldAnswer reports whether the holder knows of no outage of what a guard checks, and suspects none. Only then is it news that its
+// VIP does not answer.
+func (n Node) ShouldAnswer(guard string) bool {
+	n = n.without(VIPFails)
+	if n.Checks.Of(guard) == Passes {
+		n = n.apartFromChecks()
+	}
+	return n.Outage().Code == "" && !n.Has(HealthDoubted)
+}
+
+// AnsweredOn returns the best node on which a VIP has answered that is silent on the holder; its Name is empty if there is none.
+// That node fails nothing that passes on the holder.
+func (r Ranking) AnsweredOn(holder Node, silent string) Node {
+	return r.first(func(n Node) bool {
+		better := n.VIPs.Of(silent) == Passes && !n.VIPs.failsAlone(holder.VIPs)
+		sound := n.Beside(holder.Checks).Level > Impaired && !n.Has(HealthDoubted)
+		scriptFails := n.Has(CheckFails) && !holder.Has(CheckFails)
+		return n.Takes() && better && sound && !scriptFails
+	})
+}

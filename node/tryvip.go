@@ -1,0 +1,228 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/wording"
+)
+
+// With try_vip every node asks the VIP as a client would. What a backup finds goes only into the status. A VIP that does not even answer
+// its holder moves to a node on which it has answered.
+
+func (c *claim) triesVIPs() bool {
+	return slices.ContainsFunc(c.cfg.Checks, healthcheck.Check.TriesVIP)
+}
+
+// followHolders tells the checks of VIPs whom they are about.
+func (n *Node) followHolders(now time.Time) {
+	for _, m := range n.health.Monitors() {
+		if c := n.claims[m.Claim]; c != nil {
+			m.Follow(c.at(now).holdingToTry(m.Name))
+		}
+	}
+}
+
+// holdingToTry returns the holding whose VIPs should answer the request of a guard; zero: there is none. What the holder knows to be
+// wrong, it reports itself.
+func (s claimView) holdingToTry(guard string) healthcheck.Holding {
+	if s.is(Held) {
+		self := readiness.Node{Findings: s.localFindings(), Checks: s.checkResults()}
+		if !s.hasStartedOn(s.n.cfg.Name) || !self.ShouldAnswer(guard) {
+			return healthcheck.Holding{}
+		}
+		return healthcheck.Holding{Node: s.n.cfg.Name, Since: s.since.UnixMilli(), Own: true}
+	}
+	holder := s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds && r.Since != 0 }) // during a move no node has a Since
+	_, ownPort := s.deadLink()
+	couldReach := s.is(Idle) && !s.linkIsDown() && ownPort.Code == ""
+	if holder == "" || !couldReach {
+		return healthcheck.Holding{}
+	}
+	if !s.hasStartedOn(holder) || !s.judgePeer(holder).ShouldAnswer(guard) {
+		return healthcheck.Holding{}
+	}
+	said, _ := s.n.peers.by[holder].report.Claim(s.cfg.Name)
+	return healthcheck.Holding{Node: holder, Since: said.Since}
+}
+
+// hasStartedOn reports whether the guarded services run well on the holder, if there are any.
+func (s claimView) hasStartedOn(holder string) bool {
+	switch {
+	case !s.hasGuards():
+		return true
+	case holder == s.n.cfg.Name:
+		return s.condition() == arbiter.Serving && s.serviceFacts().Problem == diagnose.Row{}
+	}
+	condition, trouble := s.conditionOn(holder)
+	return condition == arbiter.Serving && trouble == ""
+}
+
+// linkIsDown reports whether an interface that the claim needs is down or missing here.
+func (c *claim) linkIsDown() bool {
+	return slices.ContainsFunc(c.instances, func(in *instance) bool {
+		return in.fault.Code == arbiter.ReasonLinkDown || in.fault.Code == arbiter.ReasonInterface
+	})
+}
+
+// heardOnLink returns when this backup last heard the holder on the link of the VIP that it tries; zero: it has lost the holder there.
+func (s claimView) heardOnLink(m *healthcheck.Monitor) (heard time.Time) {
+	i := slices.IndexFunc(s.instances, func(in *instance) bool { return in.name() == m.Instance })
+	holder := s.n.peers.by[m.Of.Node]
+	if i < 0 || holder == nil {
+		return heard
+	}
+	in := s.instances[i]
+	if slices.Contains(s.n.neighbours[in.cfg.Interface], m.Of.Node) {
+		return later(holder.direct, in.machine.MasterHeard())
+	}
+	if !m.Adjacent && s.hearsAdverts(in) { // a cut in one direction lets the adverts through
+		return in.machine.MasterHeard()
+	}
+	return heard
+}
+
+// judgeTry returns what the result of a backup's request counts as. A cut between the nodes is no outage.
+func (s claimView) judgeTry(m *healthcheck.Monitor, result healthcheck.Failure) healthcheck.Failure {
+	unreached := result.Cause == healthcheck.Unanswered || result.Cause == healthcheck.Refused
+	if unreached && s.heardOnLink(m).IsZero() {
+		return healthcheck.Failure{Cause: healthcheck.NotAsked, Detail: wording.HolderLostOnLink(m.Of.Node).String()}
+	}
+	return result
+}
+
+// tryDone follows each result at a VIP.
+func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthcheck.State) {
+	if !m.Of.Own {
+		if m.State == healthcheck.Passing {
+			m.Adjacent = c.at(now).isAdjacent(m)
+		}
+		return
+	}
+	trial := c.damping.Trial()
+	m.Compare(c.at(now).backupsOn(m.Check))
+	c.watchVIPs(now)
+	mayChangeReport := before.Failed() || m.State.Failed() || trial != c.damping.Trial()
+	c.n.agenda.all = c.n.agenda.all || mayChangeReport
+}
+
+// isAdjacent reports whether the mesh reaches the holder on the link of the VIP.
+func (s claimView) isAdjacent(m *healthcheck.Monitor) bool {
+	return slices.ContainsFunc(s.instances, func(in *instance) bool {
+		return in.name() == m.Instance && slices.Contains(s.n.neighbours[in.cfg.Interface], m.Of.Node)
+	})
+}
+
+// currentTry returns the monitor of a VIP if it has a result about the present holding; otherwise nil.
+func (s claimView) currentTry(check healthcheck.Check) *healthcheck.Monitor {
+	m := s.n.health.Of(check)
+	if m.At.IsZero() || m.Of != s.holdingToTry(check.Name) {
+		return nil
+	}
+	// Requests may fail before a cut shows in the adverts.
+	unreached := m.State == healthcheck.Down && m.Failure.Cause != healthcheck.WrongAnswer
+	if unreached && !m.Of.Own && !s.heardOnLink(m).After(m.FailingSince) {
+		return nil
+	}
+	return m
+}
+
+// backupsOn returns what the other nodes have found at a VIP.
+func (s claimView) backupsOn(check healthcheck.Check) (found healthcheck.Backups) {
+	for _, try := range s.peersTries() {
+		if try.Guard != check.Name || try.Target != targetOf(check) {
+			continue
+		}
+		found.Failed = found.Failed || try.Result == arbiter.Fails
+		if try.Result == arbiter.Answers {
+			found.Answered = later(found.Answered, s.now.Add(-time.Duration(try.AgeMS)*time.Millisecond))
+		}
+	}
+	return found
+}
+
+// failedVIPs returns the monitors of the VIPs that answer neither this holder nor a backup.
+func (s claimView) failedVIPs() (all []*healthcheck.Monitor) {
+	for _, check := range s.cfg.Checks {
+		m := s.n.health.Of(check)
+		fails := m.Of.Own && m.State.Failed() && !m.Contradicted()
+		if fails && s.currentTry(check) != nil {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+func vipFinding(m *healthcheck.Monitor) readiness.Finding {
+	return readiness.Found(readiness.VIPFails, m.Name, targetOf(m.Check), m.Failure.Detail)
+}
+
+// nameOfTry returns what a check of a VIP is called in readiness.Results.
+func nameOfTry(check healthcheck.Check) string { return check.Name + "@" + targetOf(check) }
+
+// watchVIPs notes how the VIPs answer on this holder. A VIP without a clear result keeps its last one.
+func (c *claim) watchVIPs(now time.Time) {
+	if c.hasGuards() {
+		return
+	}
+	var results readiness.Results
+	for _, check := range c.cfg.Checks {
+		if check.TriesVIP() {
+			name := nameOfTry(check)
+			results = results.With(name, cmp.Or(c.at(now).markOfVIP(check), c.damping.Trial().VIPs.Of(name)))
+		}
+	}
+	c.damping.WatchVIPs(results)
+	if len(results.Marked(readiness.Down)) == 0 && c.damping.Trial().Failed != "" {
+		c.damping.Proven(now)
+	}
+}
+
+func (s claimView) markOfVIP(check healthcheck.Check) readiness.Mark {
+	m := s.n.health.Of(check)
+	backups := s.backupsOn(check)
+	switch {
+	case !m.Of.Own:
+		return readiness.Absent
+	case !backups.Answered.IsZero() && !backups.Failed:
+		return readiness.Passes
+	case backups.Failed, !m.SilentSince().IsZero():
+		return readiness.Down
+	case m.State == healthcheck.Passing:
+		return readiness.Passes
+	}
+	return readiness.Absent
+}
+
+// silentVIPs returns those of failedVIPs that are a reason to move. A guarded service would have to be stopped for that, on a guess.
+func (s claimView) silentVIPs() []*healthcheck.Monitor {
+	return slices.DeleteFunc(s.failedVIPs(), func(m *healthcheck.Monitor) bool {
+		since := m.SilentSince()
+		return s.hasGuards() || since.IsZero() || m.At.Sub(since) < damping.SilentVIP
+	})
+}
+
+// vipRelief is relief for a silent VIP.
+func (s claimView) vipRelief() (to string, why readiness.Finding) {
+	for _, m := range s.silentVIPs() {
+		ranking := s.ranking()
+		better := ranking.AnsweredOn(ranking.Of(s.n.cfg.Name), nameOfTry(m.Check))
+		if better.Name != "" && s.mayHandOver() {
+			return better.Name, vipFinding(m)
+		}
+	}
+	return "", why
+}
+
+// endVIPTrial counts a holding that ends with a silent VIP as a failed trial, whatever has ended it.
+func (c *claim) endVIPTrial(now time.Time) {
+	if silent := c.at(now).silentVIPs(); len(silent) > 0 {
+		c.damping.FailVIP(now, vipFinding(silent[0]).String())
+	}
+}
