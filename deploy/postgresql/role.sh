@@ -3,8 +3,34 @@
 # warn TEXT REMEDY makes the status DEGRADED. solovip leaves the server alone.
 warn() { printf 'solovip-warning: %s\nsolovip-remedy: %s\n' "$1" "$2"; }
 
+# With less than this a disk counts as full. It seldom reaches zero: PostgreSQL removes a new WAL file, of 16 MiB, that does not fit.
+least_kib=16384
+least_inodes=16
+
+# full_disk names the first file system of the data without room; empty: there is none, or df hangs. Root's reserved blocks are no room.
+# A total of 0 means no limit, as for the inodes of btrfs.
+full_disk() {
+	runs || data=$(patience=1 setting data_directory) || return 0 # the full disk may have stopped the server
+	timeout --foreground 0.5 df -k --output=size,avail,itotal,iavail,target "$data" "$data/base" "$data/pg_wal" "$data"/pg_tblspc/* |
+		awk -v kib=$least_kib -v inodes=$least_inodes '
+			$3 + 0 > 0 && $4 < inodes { trouble = "is out of inodes" }
+			$1 + 0 > 0 && $2 < kib { trouble = "is full" }
+			trouble {
+				print "the data disk", substr($0, index($0, "/")), trouble
+				exit
+			}'
+}
+
+# A full disk is only a warning: a restart makes no room, and the other node has as much data. The commit in role does not notice it,
+# because a WAL file has its blocks in advance.
+warn_of_full_disk() {
+	full=$(full_disk 2>/dev/null)
+	[ -z "$full" ] || warn "$full, so PostgreSQL may fail to write" "make room on it, or enlarge it; never delete files in pg_wal"
+}
+
 # role fails only for a server that does not answer, or for a primary that cannot commit while the standby could take over.
 role() {
+	warn_of_full_disk # the status shows only the first warning, and this one may be the cause of the others
 	result=0
 	said=$(patience=4 PGCONNECT_TIMEOUT=0 PGOPTIONS=$unlimited sql -c "select pg_is_in_recovery(), current_setting('synchronous_standby_names') = '$(paired "$peer")',
 		case when pg_is_in_recovery() then case when pg_is_wal_replay_paused() then 'paused' end

@@ -43,11 +43,39 @@ func (s *replicatedSite) replaceProgram() {
 	}
 }
 
+// fillDisks uses up a tablespace's blocks on the primary, and its inodes on the standby. Both say so, and neither server is restarted.
+func (s *replicatedSite) fillDisks() {
+	const disk = "/var/lib/postgresql/small"
+	before := s.query("n1", startedAt) + s.query("n2", startedAt)
+	for _, name := range siteNodes {
+		s.sh(name, "mkdir "+disk+"; mount -t tmpfs -o size=20M,nr_inodes=50,uid=postgres none "+disk)
+	}
+	s.query(s.primary, "create tablespace small location '"+disk+"'")
+	s.await("the standby has the tablespace", func() bool { return s.sh(s.standby(), "ls "+disk) != "" })
+
+	s.sh(s.primary, "fallocate -l 20M "+disk+"/dump")
+	s.sh(s.standby(), "! touch $(seq -f "+disk+"/dump%g 50)")
+	s.awaitSaying(s.primary, "the data disk "+disk+" is full")
+	s.awaitSaying(s.standby(), "the data disk "+disk+" is out of inodes")
+	s.awaitPrimary(s.primary)
+
+	for _, name := range siteNodes {
+		s.sh(name, "rm "+disk+"/dump*")
+	}
+	s.awaitReady()
+	after := s.query("n1", startedAt) + s.query("n2", startedAt)
+	if after != before {
+		s.t.Errorf("the servers were started at %q, and now at %q", before, after)
+	}
+	s.query(s.primary, "drop tablespace small") // a tmpfs does not outlast a power failure
+}
+
 // TestReplicatedPostgreSQL runs the sample through faults. Two servers are never writable, no confirmed row is lost, and the other node
 // becomes a spare again by itself.
 func TestReplicatedPostgreSQL(t *testing.T) {
 	t.Parallel()
 	s := newReplicatedSite(t)
+	s.fillDisks()
 	s.handOver()
 	s.awaitReady()
 	s.losePower()
