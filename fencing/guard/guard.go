@@ -193,6 +193,7 @@ func adopt(given Config, rec *record) (*Guard, error) {
 	case given.Systemd != "":
 		u := &unit{cfg: g.cfg, file: file, out: g.out, cages: g.cages}
 		if g.driver = u; rec != nil {
+			u.ran.Store(true)
 			u.groups.recall(given.Systemd, file)
 		}
 	case given.isAgent():

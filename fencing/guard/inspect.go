@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Doubt is something that may let a service run beside its guard's will, or unseen.
+// Doubt is something that may keep a service from starting, or let it run beside its guard's will, or unseen.
 type Doubt struct{ Text, Remedy string }
 
 // Inspect returns the doubts about a guard on this host. It starts and stops nothing. An error means that systemd
@@ -27,6 +27,9 @@ func Inspect(ctx context.Context, cfg Config) ([]Doubt, error) {
 	s, err := survey(ctx, c, cfg.Systemd)
 	if err != nil {
 		return nil, err
+	}
+	if doubts := unloadable(s.root()); doubts != nil {
+		return doubts, nil
 	}
 	var all []Doubt
 	if enabled := s.enabled(ctx, c); len(enabled) > 0 && !cfg.Always {

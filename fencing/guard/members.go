@@ -211,9 +211,6 @@ func (s *service) look(ctx context.Context, c Units) (states, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask for %s: %w", name, err)
 	}
-	if all[0].LoadState == "not-found" && !isUp(all[0]) {
-		return nil, fmt.Errorf("systemd has no unit %s: is its name right?", name)
-	}
 	return all, nil
 }
 

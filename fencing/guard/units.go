@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
@@ -50,6 +51,8 @@ type unit struct {
 	cages     *cages
 	sweeper   sweeper
 	unstopped []string // members whose stop has failed, if nothing else can show whether it has worked
+
+	ran atomic.Bool // it may have run since its last verified stop
 
 	mu      sync.Mutex // guards the fields below
 	given   []string   // the environment of the last start; only commands get it, the unit does not
@@ -158,7 +161,7 @@ func (u *unit) state(ctx context.Context) (State, error) {
 		if err != nil {
 			return err
 		}
-		all, err := s.look(ctx, c)
+		all, err := u.look(ctx, c, s)
 		switch {
 		case err != nil:
 		case isUp(all[0]):
@@ -307,7 +310,7 @@ func (u *unit) poll(ctx context.Context, s *service, look func(Units, states) er
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		asked := false
 		err := u.with(ctx, func(c Units) error {
-			all, err := s.look(ctx, c)
+			all, err := u.look(ctx, c, s)
 			if err != nil {
 				return err
 			}

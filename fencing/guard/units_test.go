@@ -44,6 +44,9 @@ func (s *systemd) call(what, unit string, do func()) {
 }
 
 func (s *systemd) StartUnitContext(_ context.Context, unit, _ string, result chan<- string) (int, error) {
+	if s.load == loadNotFound {
+		return 0, errors.New("unit not found")
+	}
 	s.call("start", unit, func() {
 		s.active = "activating"
 		if s.result == "done" {
@@ -69,7 +72,7 @@ func (s *systemd) StopUnitContext(_ context.Context, unit, _ string, _ chan<- st
 
 func (s *systemd) KillUnitContext(_ context.Context, unit string, signal int32) {
 	s.call("kill", unit, func() {
-		if signal == 9 {
+		if signal == 9 && s.load != loadNotFound {
 			s.active, s.deaf = "failed", false
 		}
 	})
@@ -82,7 +85,7 @@ func (s *systemd) ListUnitsByNamesContext(_ context.Context, units []string) ([]
 }
 
 func (s *systemd) GetAllPropertiesContext(context.Context, string) (map[string]any, error) {
-	return map[string]any{"ControlGroup": ""}, nil
+	return map[string]any{"ControlGroup": "", "LoadState": s.load}, nil
 }
 
 func (s *systemd) GetUnitNameByPID(context.Context, uint32) (string, error) {
@@ -148,9 +151,9 @@ func TestSystemdUnit(t *testing.T) {
 		},
 		{
 			"no such unit", &systemd{active: "inactive", load: "not-found"},
-			func(g *Guard) error { return g.Kill(t.Context()) }, "is its name right",
-			[]string{"kill", "stop", "kill"},
-			Unknown, false,
+			func(g *Guard) error { return g.Kill(t.Context()) }, "",
+			[]string{"kill"},
+			Stopped, false,
 		},
 		{
 			"no systemd", &systemd{down: true},

@@ -41,12 +41,15 @@ func (u *unit) bringUp(ctx context.Context, c Units) error {
 	if err := u.cages.hangs(ctx, NoLimit); err != nil { // the unit might wait for it without end
 		return err
 	}
-	if all, err := s.look(ctx, c); err == nil && len(all.up()) == 0 { // else its port may be in use
+	if all, err := u.look(ctx, c, s); err == nil && len(all.up()) == 0 { // else its port may be in use
 		if err := u.clear(ctx, c, s); err != nil {
 			return fmt.Errorf("%w, and %w", errOutside, err)
 		}
 	}
 	u.closeLatch(ctx, c, s)
+	if s.root().loadState() != loadNotFound {
+		u.ran.Store(true)
+	}
 	result := make(chan string, 1) // buffered, because a blocked send would block the whole connection
 	if _, err := c.StartUnitContext(ctx, u.cfg.Systemd, replace, result); err != nil {
 		return fmt.Errorf("systemd refuses to start %s (%w)", u.cfg.Systemd, err)

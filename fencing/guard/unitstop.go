@@ -82,6 +82,7 @@ func (u *unit) end(ctx context.Context, force bool) error {
 	u.offspring.forget()
 	u.sweeper.forget()
 	u.groups.forget()
+	u.ran.Store(false)
 	u.mu.Lock()
 	u.signs, u.calm = signs{}, calm{}
 	u.mu.Unlock()
@@ -98,7 +99,7 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 			e.cages.strike() // also those that the answer names: ExecStop= would wait for them
 		}
 	}
-	e.before, _ = e.s.look(ctx, c)        // the stop is tried anyway
+	e.before, _ = e.look(ctx, c, e.s)     // the stop is tried anyway
 	processes, _ := e.offspring.look(e.s) // while their parents live; an error shows again when the stop is verified
 	e.mu.Lock()
 	e.blind = e.s.hollow() && len(processes) == 0 && len(e.sweeper.hit()) == 0 && !e.signs.processes && !e.cfg.Status.isSet() && e.before != nil && !isStarting(e.before[0]) || e.signs.unseen
@@ -108,6 +109,10 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 		killAll(slices.DeleteFunc(processes, e.controls))
 	}
 	e.openLatch(ctx, c)
+	neverRan := e.before != nil && isAbsent(e.before[0])
+	if neverRan {
+		return nil // systemd would refuse the job
+	}
 	if _, err := c.StopUnitContext(ctx, e.cfg.Systemd, replace, nil); err != nil {
 		return fmt.Errorf("stop %s: %w", e.cfg.Systemd, err)
 	}

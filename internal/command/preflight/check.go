@@ -109,7 +109,7 @@ func doubted(at config.Pos, err error, remedy string) config.Finding {
 	return f
 }
 
-// checkGuards warns of services that start at boot, or that their guards would not see on this host.
+// checkGuards warns of services that cannot start, that start at boot, or that their guards would not see on this host.
 func checkGuards(s *settings.Settings) []config.Finding {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -1,0 +1,48 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+)
+
+// The values of LoadState with which systemd does not start a unit.
+const (
+	loadNotFound = "not-found"
+	loadMasked   = "masked"
+)
+
+func (m member) loadState() string { return property[string](m.properties, "LoadState") }
+
+// isAbsent reports whether systemd neither has a file for the unit nor runs it.
+func isAbsent(u dbus.UnitStatus) bool { return u.LoadState == loadNotFound && !isUp(u) }
+
+// look asks for the states of the members. An absent unit that never ran is stopped: its name is mistyped, and the correction must not
+// wait for it. One that has run has lost its ExecStop= and its members with its file, so its state is unknown.
+func (u *unit) look(ctx context.Context, c Units, s *service) (states, error) {
+	all, err := s.look(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	root := all[0]
+	if isUp(root) {
+		u.ran.Store(true)
+	}
+	hasRun := u.ran.Load() || isFailed(root)
+	if isAbsent(root) && hasRun {
+		return nil, fmt.Errorf("systemd no longer has the unit %s, which has run: put its file back, then run systemctl daemon-reload", root.Name)
+	}
+	return all, nil
+}
+
+// unloadable returns the doubt about a unit that systemd would not start; nil: there is none.
+func unloadable(m member) []Doubt {
+	switch m.loadState() {
+	case loadNotFound:
+		return []Doubt{{"systemd has no unit " + m.name + ", so it cannot start", "correct the name, or install the unit"}}
+	case loadMasked:
+		return []Doubt{{m.name + " is masked, so it cannot start", "systemctl unmask " + m.name}}
+	}
+	return nil
+}
