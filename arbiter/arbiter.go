@@ -88,8 +88,6 @@ type Report struct {
 	// Ranks says that the node's release reports Findings. Those here concern all its claims.
 	Ranks    bool     `json:"ranks,omitempty"`
 	Findings Findings `json:"findings,omitempty"`
-	// NamesChecks says that its claims have Checks, so that a check which is not listed is missing.
-	NamesChecks bool `json:"names_checks,omitempty"`
 	// Passing has the checks with a positive weight that pass on the node.
 	Passing []string `json:"passing,omitempty"`
 
@@ -149,6 +147,7 @@ type ClaimReport struct {
 	// Findings has what would keep the node from serving the claim, one to a line: a code and its subjects, separated by tabs.
 	Findings Findings `json:"findings,omitempty"`
 	// Checks has the names of the guards without a service, separated by spaces. A + before a name means passing, - down, ? neither.
+	// "." says that it has none, although another node has. Empty: the report does not say.
 	Checks string `json:"checks,omitempty"`
 	// VIPs says in the same form how the VIPs of try_vip answered when the node last held the claim. A name is GUARD@ADDRESS:PORT.
 	VIPs string `json:"vips,omitempty"`
@@ -199,7 +198,7 @@ func (r Report) Same(other Report) bool {
 	return r.Node == other.Node && r.Incarnation == other.Incarnation && r.Mode == other.Mode && r.Witness == other.Witness &&
 		r.Leaving == other.Leaving && r.Left == other.Left && r.Parting == other.Parting && r.Members == other.Members && r.Founding == other.Founding && r.Disk == other.Disk && r.Layout == other.Layout && r.Wait == other.Wait && r.StartWait == other.StartWait && SameClaims(r.Claims, other.Claims) && slices.Equal(r.Apart, other.Apart) &&
 		r.Format == other.Format && r.Runs == other.Runs && r.Version == other.Version && r.Alerted == other.Alerted && slices.Equal(r.Problems, other.Problems) &&
-		r.Ranks == other.Ranks && r.NamesChecks == other.NamesChecks && r.Findings == other.Findings && slices.Equal(r.Passing, other.Passing) &&
+		r.Ranks == other.Ranks && r.Findings == other.Findings && slices.Equal(r.Passing, other.Passing) &&
 		slices.Equal(r.Answering, other.Answering) && slices.Equal(r.Silent, other.Silent)
 }
 

@@ -112,7 +112,7 @@ func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimIns
 		check := g.check()
 		check.Claim = claim
 		in := protected.instanceOf(claim, vip)
-		check.Instance = in.Name
+		check.Link = linkOf(in, vip)
 		check.NoAccept = in.NoAccept
 		check.Endpoint.Address = netip.AddrPortFrom(vip, g.endpoint.Address.Port())
 		checks = append(checks, check)
@@ -213,4 +213,20 @@ func (all claimInstances) instanceOf(claim string, vip netip.Addr) *Instance {
 		return slices.Contains(claimInstances{claim: {in}}.vips(claim), vip)
 	})
 	return all[claim][i]
+}
+
+// linkOf returns the interface of a VIP, or the one below its virtual MAC.
+func linkOf(in *Instance, vip netip.Addr) string {
+	name := in.Interface
+	for _, a := range slices.Concat(in.Addresses, in.Excluded) {
+		if a.Prefix.Addr() == vip {
+			name = a.Interface
+		}
+	}
+	for _, l := range in.Links {
+		if l.Name == name {
+			return l.Base
+		}
+	}
+	return name
 }

@@ -47,6 +47,7 @@ func TestMistakesInAHealthLine(t *testing.T) {
 	for line, want := range map[string]string{
 		"127.0.0.1:80":                                  "has no protocol",
 		"u:hunter2@127.0.0.1/":                          "has no protocol",
+		`"MYSQL_PWD=x mysqladmin ping"`:                 "names no program",
 		"/bin/true try_vip":                             "only for a URL",
 		"http:/127.0.0.1/":                              "not valid",
 		"htp://127.0.0.1/":                              "unknown protocol",

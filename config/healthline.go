@@ -108,10 +108,13 @@ func (line *healthLine) readStatus(r *reading.Reader, w syntax.Word) {
 func (l *loader) readHealthCommand(n *syntax.Node) *healthLine {
 	first := n.Args()[0]
 	line := &healthLine{url: first}
+	program, _, _ := strings.Cut(strings.TrimSpace(first.Text), " ")
 	last := n.Args()[len(n.Args())-1]
 	switch {
 	case urlWithoutScheme().MatchString(first.Text):
 		l.Fail(first, urlExamples, "the URL of health has no protocol")
+	case strings.ContainsAny(program, "=:"): // the status names the program, and this may be a password
+		l.Fail(first, "write a URL with its protocol, or a program; to set a variable, begin with /usr/bin/env", "health names no program")
 	case slices.Contains(healthOptions, last.Text):
 		l.Fail(last, "remove it, or write a second guard with a URL", "%s is only for a URL", last.Text)
 	default:

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
@@ -115,7 +116,19 @@ func healthFinding(m *healthcheck.Monitor) readiness.Finding {
 	return readiness.Found(codes[m.State], m.Name, m.Endpoint.Shown, m.Failure.Detail)
 }
 
-// checkResults returns their states for the report.
+// reportedChecks is checkResults for the report. That there are none is said only beside a node that has some, to keep reports short.
+func (s claimView) reportedChecks() readiness.Results {
+	if len(s.ownChecks()) > 0 {
+		return s.checkResults()
+	}
+	hasChecks := func(r arbiter.ClaimReport) bool { return len(r.Checks) > len(readiness.NoChecks) }
+	if s.peerThat(hasChecks) != "" {
+		return readiness.NoChecks
+	}
+	return ""
+}
+
+// checkResults returns the states of this node's own checks.
 func (c *claim) checkResults() (all readiness.Results) {
 	if !c.n.reports.namesChecks {
 		return ""

@@ -129,7 +129,7 @@ func (s claimView) healthFacts() (all []diagnose.FailedHealth) {
 func (s claimView) missingChecks() (all []diagnose.MissingCheck) {
 	for _, m := range s.ownChecks() {
 		for _, peer := range s.judgePeers() {
-			if peer.NamesChecks && peer.Checks.Of(m.Name) == readiness.Absent {
+			if peer.Checks != "" && peer.Checks.Of(m.Name) == readiness.Absent {
 				all = append(all, diagnose.MissingCheck{Guard: m.Name, Node: peer.Name})
 			}
 		}

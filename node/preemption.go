@@ -109,5 +109,7 @@ func (s claimView) testable(holder readiness.Node) bool {
 	if s.hasGuards() {
 		return s.cfg.Guarded && s.startLimit() > 0
 	}
-	return holder.VIPs != ""
+	silentHere := s.damping.Trial().VIPs.Marked(readiness.Down)
+	unprovenThere := func(vip string) bool { return holder.VIPs.Of(vip) != readiness.Passes }
+	return len(silentHere) > 0 && !slices.ContainsFunc(silentHere, unprovenThere)
 }

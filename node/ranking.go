@@ -21,7 +21,6 @@ func (s claimView) peerRanking() readiness.Ranking { return readiness.Rank(s.jud
 func (s claimView) judgeSelf() readiness.Node {
 	last := &s.n.reports.last
 	own := arbiter.Report{Ranks: true, Findings: last.Findings, Blocked: last.Blocked, BlockedCode: last.BlockedCode}
-	own.NamesChecks = s.n.reports.namesChecks
 	return readiness.JudgeClaim(readiness.Member{Name: s.n.cfg.Name, Report: &own}, s.report())
 }
 

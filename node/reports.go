@@ -149,7 +149,6 @@ func (r *reports) report(now time.Time) arbiter.Report {
 	next.Layout, next.Disk, next.Runs = r.layout, n.disk, n.keeper.Runs.List()
 	next.Answering, next.Silent = n.targets.in(TargetAnswers), n.targets.in(TargetSilent)
 	next.Ranks = true
-	next.NamesChecks = r.namesChecks
 	next.Findings = readiness.Encode(n.rehearsalFindings(now))
 	next.Passing = n.checks.Passing(n.tracked)
 	r.compare(now)
@@ -215,7 +214,7 @@ func (s sight) report() arbiter.ClaimReport {
 		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
 		Lacks: s.lacks(), Lowered: s.lowered(),
 		Findings: readiness.Encode(s.findings()), GoodStart: s.damping.Trial().GoodStart,
-		Checks: string(s.checkResults()), VIPs: string(s.damping.Trial().VIPs),
+		Checks: string(s.reportedChecks()), VIPs: string(s.damping.Trial().VIPs),
 		NoPreempt: !s.mayPreempt(), LastResort: s.lastResort(why),
 	}
 	if s.is(Held) {

@@ -72,20 +72,22 @@ func (c *claim) linkIsDown() bool {
 }
 
 // heardOnLink returns when this backup last heard the holder on the link of the VIP that it tries; zero: it has lost the holder there.
-func (s claimView) heardOnLink(m *healthcheck.Monitor) (heard time.Time) {
-	i := slices.IndexFunc(s.instances, func(in *instance) bool { return in.name() == m.Instance })
+func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 	holder := s.n.peers.by[m.Of.Node]
-	if i < 0 || holder == nil {
-		return heard
+	onLink := slices.IndexFunc(s.instances, func(in *instance) bool { return in.cfg.Interface == m.Link })
+	switch {
+	case holder == nil:
+		return time.Time{}
+	case s.isAdjacent(m):
+		return holder.direct
+	case m.Adjacent: // a cut in one direction lets the adverts through
+		return time.Time{}
+	case onLink < 0: // nothing but the requests uses that link
+		return holder.seen
+	case s.hearsAdverts(s.instances[onLink]):
+		return s.instances[onLink].machine.MasterHeard()
 	}
-	in := s.instances[i]
-	if slices.Contains(s.n.neighbours[in.cfg.Interface], m.Of.Node) {
-		return later(holder.direct, in.machine.MasterHeard())
-	}
-	if !m.Adjacent && s.hearsAdverts(in) { // a cut in one direction lets the adverts through
-		return in.machine.MasterHeard()
-	}
-	return heard
+	return time.Time{}
 }
 
 // judgeTry returns what the result of a backup's request counts as. A cut between the nodes is no outage.
@@ -114,9 +116,7 @@ func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthchec
 
 // isAdjacent reports whether the mesh reaches the holder on the link of the VIP.
 func (s claimView) isAdjacent(m *healthcheck.Monitor) bool {
-	return slices.ContainsFunc(s.instances, func(in *instance) bool {
-		return in.name() == m.Instance && slices.Contains(s.n.neighbours[in.cfg.Interface], m.Of.Node)
-	})
+	return slices.Contains(s.n.neighbours[m.Link], m.Of.Node)
 }
 
 // currentTry returns the monitor of a VIP if it has a result about the present holding; otherwise nil.
@@ -190,7 +190,7 @@ func (s claimView) markOfVIP(check healthcheck.Check) readiness.Mark {
 	switch {
 	case !m.Of.Own:
 		return readiness.Absent
-	case !backups.Answered.IsZero() && !backups.Failed:
+	case !backups.Answered.IsZero():
 		return readiness.Passes
 	case backups.Failed, !m.SilentSince().IsZero():
 		return readiness.Down

@@ -31,8 +31,13 @@ func Health(ctx context.Context, run healthcheck.Run) healthcheck.Result {
 	e := run.Check.Endpoint
 	c := virtual.Checker{Target: e.Address}
 	if run.OnHolder {
-		// The source would be the VIP. Servers that count connections without a login, or allow only some hosts, exempt loopback.
-		c.Bind = netip.AddrPortFrom(loopbackFor(e.Address.Addr()), 0)
+		// The source would be the VIP. Servers that count connections without a login exempt loopback.
+		fromLoopback := c
+		fromLoopback.Bind = netip.AddrPortFrom(loopbackFor(e.Address.Addr()), 0)
+		result := ask(ctx, fromLoopback, e)
+		if result.Failure.Cause != healthcheck.WrongAnswer { // otherwise the site may allow only the clients' network
+			return result
+		}
 	}
 	return ask(ctx, c, e)
 }

@@ -30,6 +30,7 @@ func TestSimACheckThatFailsEverywhereSwitchesNoOtherOff(t *testing.T) {
 		"another URL":       {fault: func(m *meter) { failsURL(m.stage, m.n1, true) }},
 		"a weighted script": {fault: func(m *meter) { m.n1.Script(false) }},
 		"a dead port":       {fault: func(m *meter) { m.n1.Impair(func(i *sim.Impairments) { i.DeadPort = true }) }},
+		"a missing route":   {fault: func(m *meter) { m.n1.Impair(func(i *sim.Impairments) { i.LacksRoute = true }) }},
 		"a guarded service": {with: byGuard, fault: func(m *meter) { m.n1.SetSick(true) }},
 		"a power failure, and the next node fails more": {with: setUp{nodes: 3}, fault: func(m *meter) {
 			failsURL(m.stage, m.n2, true)

@@ -10,12 +10,6 @@ import (
 	"github.com/solovip/solovip/internal/testing/cluster"
 )
 
-func awaitStatusText(c *cluster.Cluster, node *cluster.Host, text string) {
-	c.Await(node.Name+" says: "+text, func() bool {
-		return strings.Contains(strings.Join(strings.Fields(node.Solovip("status").Text), " "), text)
-	})
-}
-
 func TestSilentIPv6VIPGoesBack(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Config{

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/config"
 )
 
 // refusalRest is how long a service waits before it ends because of errors in its configuration, if a start with the same files was refused
@@ -33,7 +33,7 @@ const namespaces = "/run/netns"
 // restAfterRefusal waits if a start with the same files was refused shortly before. A signal ends the wait, and so does a change of a
 // file: then it returns true, and whoever waits for the start sees what comes of the change. In dir it notes the refusal.
 func restAfterRefusal(dir, file string, signals <-chan os.Signal) (changed bool) {
-	_, report := syntax.Parse(file, syntax.Options{})
+	_, report := config.Load(file, config.Options{}) // it gives up early on a hopeless file
 	names := append([]string{file, namespaces}, report.Files()...)
 	mark, now := filepath.Join(dir, "refused"), stateOf(names)
 	before, err := os.ReadFile(mark)

@@ -13,4 +13,7 @@ const SilentVIP = 10 * time.Second
 func (r *Record) WatchVIPs(results readiness.Results) { r.trial.VIPs = results }
 
 // FailVIP notes that this node lets go of a claim whose VIP is silent. That is a failed trial.
-func (r *Record) FailVIP(now time.Time, why string) { r.trial.fail(now, why) }
+func (r *Record) FailVIP(now time.Time, why string) {
+	r.trial.fail(now, why)
+	r.failures.delayRescue(now)
+}

@@ -70,8 +70,8 @@ type Check struct {
 	Claim string
 	// Balanced says that this host's own IPVS table may answer for that VIP.
 	Balanced bool
-	// Instance is the one that has that VIP. NoAccept says that its holder drops the packets to it.
-	Instance string `json:"-"`
+	// Link is the interface of that VIP, or the one below its virtual MAC. NoAccept says that its holder drops the packets to it.
+	Link     string `json:"-"`
 	NoAccept bool   `json:"-"`
 }
 

@@ -26,9 +26,8 @@ type Node struct {
 	Level    Level
 	Findings []Finding // the worst first
 
-	NamesChecks bool    // its report has Checks
-	Checks      Results // of the guards without a service
-	VIPs        Results // of try_vip, when it last held the claim
+	Checks Results // of the guards without a service; empty: its report does not say
+	VIPs   Results // of try_vip, when it last held the claim
 
 	Barred  arbiter.Reason // why it would not take the claim, or is letting it go; zero: it would
 	Blocked arbiter.Reason // why it could not take over from a holder that is lost, although a handover would work
@@ -74,9 +73,8 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 		Preempts:   !reported.NoPreempt,
 		Older:      !m.Report.Ranks,
 
-		NamesChecks: m.Report.NamesChecks,
-		Checks:      Results(reported.Checks),
-		VIPs:        Results(reported.VIPs),
+		Checks: Results(reported.Checks),
+		VIPs:   Results(reported.VIPs),
 	}
 	if n.Older {
 		n.Findings = olderFindings(m.Report, reported)

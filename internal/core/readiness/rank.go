@@ -132,7 +132,8 @@ func (r Ranking) Relief(holder Node) Node {
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
 		// A fault that all nodes share shows on one of them first.
 		unsure = unsure || n.Has(HealthDoubted)
-		better := r.class(n) > r.class(own) && !unsure
+		pair := Ranking{anyHealthy: r.anyHealthy || n.healthy()}
+		better := pair.class(n) > pair.class(own) && !unsure
 		return own.Unfit().Code != "" && n.Takes() && better
 	})
 }

@@ -11,6 +11,9 @@ import (
 // can be compared.
 type Results string
 
+// NoChecks says that there are none.
+const NoChecks Results = "."
+
 // Mark is the state of one check. Treat one that is not listed as Unsettled.
 type Mark byte
 
@@ -68,7 +71,7 @@ func (r Results) failsAlone(other Results) bool {
 
 // Beside returns the node as it compares with another one: a health check that is down on both tells them nothing.
 func (n Node) Beside(other Results) Node {
-	if !n.Has(HealthFails) || !n.NamesChecks || n.Checks.failsAlone(other) {
+	if !n.Has(HealthFails) || n.Checks == "" || n.Checks.failsAlone(other) {
 		return n
 	}
 	return n.without(HealthFails)
