@@ -16,6 +16,7 @@ type ReloadPreview struct {
 	Warnings []string `json:"warnings,omitempty"`
 	Changes  []string `json:"changes,omitempty"` // against the configuration in use
 	Effects  []string `json:"effects,omitempty"` // on what this node holds
+	Losses   []string `json:"losses,omitempty"`  // those of the Effects by which clients lose service
 	Peers    []string `json:"peers,omitempty"`   // how the other nodes would differ from this one
 }
 
@@ -41,14 +42,19 @@ func (s *Server) previewRoute() Route {
 
 // PreviewReload asks the node what a reload would do. That can take half a minute, and only ctx limits the wait.
 func (c *Client) PreviewReload(ctx context.Context) (ReloadPreview, error) {
-	body, err := c.send(ctx, http.MethodPost, previewPath, struct{}{})
+	return postSlow[ReloadPreview](ctx, c, previewPath, struct{}{})
+}
+
+// postSlow sends a request whose wait only ctx limits.
+func postSlow[A, R any](ctx context.Context, c *Client, path string, request R) (answer A, err error) {
+	body, err := c.send(ctx, http.MethodPost, path, request)
 	if err != nil {
-		return ReloadPreview{}, err
+		return answer, err
 	}
 	defer body.Close()
 	text, err := io.ReadAll(io.LimitReader(body, maxSnapshotBytes+1))
 	if err != nil {
-		return ReloadPreview{}, c.explain(err)
+		return answer, c.explain(err)
 	}
-	return decode[ReloadPreview](text)
+	return decode[A](text)
 }

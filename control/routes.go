@@ -56,6 +56,7 @@ func (s *Server) routes() []Route {
 		question("/v1/witness", "The status of a witness and of the clusters that it serves", s.Witness),
 		s.explainRoute(),
 		s.previewRoute(),
+		s.reloadAllRoute(),
 		order("/v1/handover", "Hand a VIP over to another node", s.Handover != nil, func(ctx context.Context, r HandoverRequest) (string, error) {
 			return s.Handover(ctx, r.Claim, r.To)
 		}),

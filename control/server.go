@@ -71,6 +71,8 @@ type Server struct {
 	Explain func(ctx context.Context, cluster, id, claim string) (status.Snapshot, error)
 	// PreviewReload says what a reload of the node would do.
 	PreviewReload func(ctx context.Context) (ReloadPreview, error)
+	// ReloadAll has all nodes of the cluster load their own files.
+	ReloadAll func(ctx context.Context, r ReloadAllRequest) (ReloadAllResult, error)
 	// Operate applies an operator's override for a real server.
 	Operate func(ctx context.Context, said OperateRequest) (string, error)
 	// Logger receives errors with single clients, at the debug level, and what becomes of a removed socket. nil: they

@@ -271,8 +271,9 @@ func (n *Node) start(now time.Time) {
 	for _, c := range n.inOrder() {
 		c.since = now
 		c.damping.SetHandedOver(slices.Contains(n.kept.HandedOver, c.cfg.Name))
-		if c.hasGuards() {
-			c.damping.Restore(n.kept.Trials[c.cfg.Name])
+		trial := n.kept.Trials[c.cfg.Name]
+		if c.hasGuards() || (c.triesVIPs() && trial.VIPs != "") {
+			c.damping.Restore(trial)
 		}
 		n.emit(Begin{Claim: c.cfg.Name})
 	}

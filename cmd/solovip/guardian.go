@@ -74,6 +74,7 @@ func runVRRPWorker(c *cli.Context, opt daemon.Options) error {
 	return launch.Work(c, opt.Logger, dump, func(ctx context.Context, link *guardian.Link, wants launch.Wishes) error {
 		opt.Reload, opt.TakeOver, opt.Dump = wants.Reload, wants.Leave, asked
 		opt.Notify, opt.Beat, opt.Pause = link.Notify, link.Beat, link.Pause
+		opt.AskReload = reloadBy(os.Getppid())
 		err := daemon.Run(ctx, opt)
 		switch {
 		case errors.Is(err, daemon.ErrLeft):

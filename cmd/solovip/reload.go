@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -18,6 +19,8 @@ func reloadCommand() *cli.Command {
 		Name: "reload",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(),
+			&cli.BoolFlag{Name: "all", Usage: "reload every node, each from its own files"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "accept that clients lose a VIP or a service"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only say what a reload would do"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "do not shorten long lists"},
 		},
@@ -26,8 +29,13 @@ func reloadCommand() *cli.Command {
 }
 
 func checkAndReload(c *cli.Context) error {
-	if witnessOf(c.String("run-dir")) != nil {
+	switch onWitness := witnessOf(c.String("run-dir")) != nil; {
+	case onWitness && c.Bool("all"):
+		return errors.New("this host runs a witness, from which nodes take no orders. Run `solovip reload --all` on a node")
+	case onWitness:
 		return errors.New("this host runs a witness. Here, run: solovip config check && systemctl reload solovip-witness")
+	case c.Bool("all"):
+		return reloadAll(c)
 	}
 	preview, err := previewReload(c)
 	switch {
@@ -45,7 +53,20 @@ func checkAndReload(c *cli.Context) error {
 		_, err := fmt.Fprintln(c.App.Writer, "dry run: the node would accept the file; nothing was changed")
 		return err
 	}
+	if len(preview.Losses) > 0 && isDialogue(c) {
+		if err := confirm(c, lossQuestion); err != nil {
+			return err
+		}
+	}
 	return reload(c)
+}
+
+const lossQuestion = "Clients would lose service, as the effects above say."
+
+// isDialogue reports whether somebody sees a question, and can answer it.
+func isDialogue(c *cli.Context) bool {
+	out, isFile := c.App.Writer.(*os.File)
+	return isFile && isTerminal(out) && isTerminal(c.App.Reader)
 }
 
 func previewReload(c *cli.Context) (control.ReloadPreview, error) {
@@ -82,7 +103,7 @@ func previewText(p control.ReloadPreview, whole bool) string {
 	list("file", p.File)
 	list("warning", p.Warnings...)
 	list("change", p.Changes...)
-	if len(p.Changes) == 0 {
+	if len(p.Changes) == 0 && p.Error == "" {
 		list("change", "no statement is added, removed or changed")
 	}
 	list("effect", p.Effects...)

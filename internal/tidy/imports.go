@@ -64,6 +64,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/contact", ""},
 	{"internal/core/healthcheck", ""},
 	{"internal/core/readiness", "arbiter health internal/core/quote internal/format"},
+	{"internal/core/standing", "internal/core/readiness"},
 	{"internal/core/damping", "arbiter internal/core/backoff internal/core/readiness"},
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
@@ -84,7 +85,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node", "arbiter fencing health internal/bucket internal/core/damping internal/core/diagnose internal/core/grant " +
 		"internal/core/healthcheck internal/core/quote internal/core/readiness internal/core/service internal/core/timeline " +
 		"internal/core/tracking internal/core/watchdog internal/core/wording internal/format internal/shellword internal/succession " +
-		"permission status vrrp witness"},
+		"internal/core/standing permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.
@@ -158,7 +159,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 		"control/metrics control/ports control/remote fencing fencing/agent fencing/gate fencing/guard fencing/ledger " +
 		"fencing/watchdog health holding holding/placer holding/routing holding/vmac internal/adapter/ internal/boottime " +
 		"internal/bucket internal/bus internal/core/damping internal/core/diagnose internal/core/healthcheck internal/core/readiness " +
-		"internal/core/timeline internal/core/wording internal/durable internal/executor/ internal/fifo internal/format " +
+		"internal/core/standing internal/core/timeline internal/core/wording " +
+		"internal/durable internal/executor/ internal/fifo internal/format " +
 		"internal/host/ internal/lanes internal/latest internal/linelog internal/mail internal/numberfile internal/ocf internal/own " +
 		"internal/processes internal/repeats internal/script internal/shellword internal/source internal/wait lvs mesh node " +
 		"node/settings permission status status/dump status/history vrrp vrrp/speaker vrrp/vip witness witness/etcd"},

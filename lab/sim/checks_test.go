@@ -88,6 +88,7 @@ func TestSimASilentVIP(t *testing.T) {
 		"goes back, and returns after a resume": {play: func(m *meter) {
 			returnsToDeafN1(m)
 			m.servesAfter(4*time.Second, m.n2)
+			m.n1.Replace(300 * time.Millisecond)
 			m.steady(2*time.Minute, "n2")
 			m.allSay(health.Degraded)
 			m.says(m.n1, "guard resume")

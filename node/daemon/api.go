@@ -28,6 +28,8 @@ type Options struct {
 
 	// Notify reports a state to the service manager, in the format of sd_notify(3).
 	Notify func(state string)
+	// AskReload has the guardian ask all its workers for a reload; nil: this is the only one. It must not block.
+	AskReload func() error
 	// Beat tells the guardian every 400 ms that the loop is running.
 	Beat func()
 	// TakeOver asks the daemon to leave everything it holds in place for its successor. Run then returns ErrLeft.

@@ -9,7 +9,7 @@ import (
 const (
 	watch         = "solovip status --watch: this problem should clear by itself within seconds"
 	wait          = "solovip status --watch: this problem clears by itself when the wait is over"
-	sameFiles     = "make the configurations the same, then: systemctl reload solovip"
+	sameFiles     = "make the configurations the same, then: solovip reload --all"
 	checkFile     = "solovip config check; correct the configuration, then: systemctl reload solovip"
 	compareClocks = "timedatectl, here and on {about}; then have both clocks set by NTP"
 	movesNothing  = "{1} {about} {2}, so its failure would move no VIP ({3})"

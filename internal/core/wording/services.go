@@ -62,5 +62,8 @@ var (
 	FirstRunUnderWay   = plain("first-run-under-way", "the first request is under way")
 	HolderLostOnLink   = with1[string]("holder-lost-on-link", "it does not reach %s itself on that link")
 	OwnRequestMisleads = plain("own-request-misleads", "its own request fails even when a backup is served")
+	NoResultOf         = with1[string]("no-result-of", "%s has no result yet")
+	InstanceAtFault    = with2[string, string]("instance-at-fault", "%s is in FAULT, because %s")
+	StillChanges       = with1[string]("still-changes", "%s is still being released, taken or started")
 	NoBackupAsks       = plain("no-backup-asks", "no backup has asked since the VIP moved or its holder failed a check, or none is up")
 )

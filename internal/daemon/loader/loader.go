@@ -3,6 +3,7 @@ package loader
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -62,6 +63,8 @@ type Loader struct {
 	parts  Parts
 
 	reloads atomic.Int32 // how many are reading the files, and have time left
+	inUse   digests      // of the running configuration; nil: it is the copy of the previous run
+	offer   offer
 }
 
 // New returns a Loader that has read nothing yet.
@@ -78,7 +81,15 @@ type Configuration struct {
 	read     *member.Files          // nil: it is the copy of the previous run
 	misfits  map[string]guard.Doubt // by guard: why its OCF agent cannot work; nil at the start
 	unusable map[string]error       // the health programs that cannot be run, with the reason; nil at the start
-	warnings []string               // nil at the start
+	findings []config.Finding       // nil at the start
+	digests  digests                // of the files that were read
+}
+
+func (c Configuration) warnings() (lines []string) {
+	for _, f := range c.findings {
+		lines = append(lines, fmt.Sprintf("%v: %s", f.Pos, f.Text))
+	}
+	return lines
 }
 
 // readConfig reads the configuration and logs its findings.
@@ -139,7 +150,10 @@ func (l *Loader) First(ctx context.Context) (Configuration, error) {
 	from := member.NewFiles()
 	disk := latest.New(0, func(context.Context) (Configuration, error) {
 		cfg, err := l.readConfig(from)
-		return Configuration{Config: cfg, read: from}, err
+		if err != nil {
+			return Configuration{}, err
+		}
+		return Configuration{Config: cfg, read: from, digests: digestsOf(from, cfg.Cluster)}, nil
 	})
 	former := latest.New(0, func(context.Context) (Configuration, error) {
 		cfg, err := l.readConfig(os.DirFS(control.ConfigCopy(l.opt.RunDir)))
@@ -195,6 +209,7 @@ func (l *Loader) KeepCopy(r Configuration) {
 	if r.read == nil {
 		return // it was read from that copy
 	}
+	l.inUse = r.digests
 	l.watchEdits(r)
 	l.bg.Lanes.Run(copyLane, func(context.Context) {
 		if err := r.read.Write(control.ConfigCopy(l.opt.RunDir)); err != nil {

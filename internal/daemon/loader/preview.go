@@ -3,11 +3,9 @@ package loader
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
-	"net/netip"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -16,9 +14,11 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/confdiff"
 	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/tryout"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/node"
@@ -30,6 +30,9 @@ type Previewer struct {
 	Loader *Loader
 	Node   *node.Node
 	InLoop func(func()) // lets the loop call a function, and waits for that
+	Name   string       // of this node
+	// AskWorkers has all workers of this node reload, as SIGHUP does. The loop calls it.
+	AskWorkers func() error
 
 	running atomic.Int32
 }
@@ -37,89 +40,70 @@ type Previewer struct {
 // maxPreviews is how many previews may be under way, those included that hang at a file. Further ones are refused.
 const maxPreviews = 4
 
+// sighting is what one reading of the files has shown.
+type sighting struct {
+	next    Configuration
+	refusal error // why the node would not load them. The fields below are empty then
+
+	unchanged bool // a reload would do nothing
+	changes   []string
+	change    tryout.Change
+	outcome   tryout.Outcome
+}
+
 // Preview reads the configuration and compares it. The loop must not call it.
 func (p *Previewer) Preview(ctx context.Context) (control.ReloadPreview, error) {
-	return background.Within(member.ReloadLimit, func() (control.ReloadPreview, error) {
+	l := p.Loader
+	seen, err := p.look(ctx)
+	switch {
+	case err != nil:
+		return control.ReloadPreview{}, err
+	case seen.refusal != nil:
+		return control.ReloadPreview{File: l.opt.File, Error: seen.refusal.Error(), Next: remedyOf(seen.refusal)}, nil
+	}
+	return control.ReloadPreview{
+		File: l.opt.File, Warnings: seen.next.warnings(), Changes: seen.changes,
+		Effects: seen.outcome.Effects, Losses: seen.outcome.Losses, Peers: l.comparePeers(ctx, seen.next.Next),
+	}, ctx.Err()
+}
+
+// look reads and tries the files within a limit of time.
+func (p *Previewer) look(ctx context.Context) (sighting, error) {
+	return background.Within(member.ReloadLimit, func() (sighting, error) {
 		defer p.running.Add(-1)
 		if p.running.Add(1) > maxPreviews {
-			return control.ReloadPreview{}, errors.New("earlier readings of the configuration have not ended")
+			return sighting{}, errors.New("earlier readings of the configuration have not ended")
 		}
-		preview := p.preview(ctx)
-		return preview, ctx.Err()
+		seen := p.read(ctx)
+		return seen, ctx.Err()
 	})
 }
 
-func (p *Previewer) preview(ctx context.Context) control.ReloadPreview {
+func (p *Previewer) read(ctx context.Context) sighting {
 	l := p.Loader
 	l.bg.Post(node.Busy{})
 	next, err := l.plan(ctx, slog.New(slog.DiscardHandler))
-	preview := control.ReloadPreview{File: l.opt.File, Warnings: next.warnings}
+	seen := sighting{next: next, refusal: errors.New("the node is stopping")}
 	p.InLoop(func() {
-		err = l.Verify(latest.Result[Configuration]{Value: next, Err: err})
-		if err == nil {
-			err = l.hindrance(next, p.Node)
-			preview.Effects = l.effects(next.Next)
+		seen.refusal = l.Verify(latest.Result[Configuration]{Value: next, Err: err})
+		if seen.refusal == nil {
+			seen.refusal = l.hindrance(next, p.Node)
+			seen.unchanged = l.runs(next)
+			seen.change = tryout.Change{Running: l.claims.Settings(), Next: next.Next, Claims: node.Standing(p.Node, boottime.Now())}
 		}
 	})
-	if err != nil {
-		return control.ReloadPreview{File: l.opt.File, Error: err.Error(), Next: remedyOf(err)}
+	if seen.refusal == nil {
+		seen.outcome = seen.change.Try(ctx)
+		seen.changes = l.changes(ctx)
 	}
-	preview.Effects = append(missingInterfaces(next.Config), preview.Effects...)
-	preview.Changes = l.changes(ctx)
-	preview.Peers = l.comparePeers(ctx, next.Next)
-	return preview
+	return seen
 }
 
-// missingInterfaces returns a line for each instance whose interface this host lacks. The file is valid all the same.
-func missingInterfaces(cfg *config.Config) (lines []string) {
-	links, err := net.Interfaces()
-	if err != nil {
-		return []string{"the interfaces of this host cannot be read: " + err.Error()}
-	}
-	for _, in := range cfg.Instances {
-		exists := slices.ContainsFunc(links, func(link net.Interface) bool { return link.Name == in.Interface })
-		if in.Interface != "" && !exists {
-			lines = append(lines, in.Name+" is in FAULT here, because this host has no interface "+in.Interface)
-		}
-	}
-	return lines
-}
-
-// effects says what the clients of this node would notice. It runs in the loop.
-func (l *Loader) effects(next *settings.Settings) (lines []string) {
-	stays := map[netip.Addr]bool{}
-	for _, a := range next.Config.Static.Addresses {
-		stays[a.Prefix.Addr()] = true
-	}
-	nextClaims := map[string]node.ClaimConfig{}
-	for _, c := range next.Node.Claims {
-		nextClaims[c.Name] = c
-		for _, a := range next.Claims[c.Name].Addresses {
-			stays[a.Prefix.Addr()] = true
-		}
-	}
-	held := map[string]bool{}
-	for c := range l.claims.Held() {
-		held[c.Name] = true
-	}
-	running := l.claims.Settings()
-	for _, old := range running.Node.Claims {
-		if !held[old.Name] {
-			continue
-		}
-		for _, a := range running.Claims[old.Name].Addresses {
-			if !stays[a.Prefix.Addr()] {
-				lines = append(lines, fmt.Sprintf("this node STOPS SERVING %v", a.Prefix.Addr()))
-			}
-		}
-		switch c, remains := nextClaims[old.Name]; {
-		case !remains:
-			lines = append(lines, old.Name+" ends here: VIPs that go on in another resource group may be down for a moment")
-		case !old.Same(c):
-			lines = append(lines, "this node releases "+old.Name+" for the change: a backup takes over, or this node takes it again")
-		}
-	}
-	return lines
+// runs reports whether a reload would do nothing. With the same files it still ends a refusal, or finds a script that was missing.
+func (l *Loader) runs(next Configuration) bool {
+	running := l.claims.Settings().Config
+	repaired := running.Flaw != "" || len(running.IdleChecks) != len(next.Config.IdleChecks)
+	return maps.Equal(l.inUse, next.digests) && l.Why == "" && !repaired
 }
 
 // changes compares the files with the copy of the configuration in use.

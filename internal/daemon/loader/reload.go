@@ -36,9 +36,8 @@ func (l *Loader) plan(ctx context.Context, log *slog.Logger) (Configuration, err
 	r := Configuration{read: member.NewFiles()}
 	cfg, report := l.load(r.read)
 	member.LogFindings(log, report)
-	for _, f := range report.Findings {
-		r.warnings = append(r.warnings, fmt.Sprintf("%v: %s", f.Pos, f.Text))
-	}
+	r.findings = report.Findings
+	r.digests = digestsOf(r.read, cfg.Cluster)
 	var err error
 	r.Config, err = l.usable(cfg, report)
 	if err != nil {
@@ -108,6 +107,7 @@ func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node
 	if err == nil {
 		err = l.hindrance(r.Value, running)
 	}
+	err = l.offer.judge(r.Value.digests, err)
 	l.Done, l.At, l.Why = r.Asked, boottime.Now(), ""
 	if err != nil {
 		l.Why, l.Next = err.Error(), remedyOf(err)

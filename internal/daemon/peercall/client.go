@@ -59,16 +59,22 @@ func (c *Client) Explain(ctx context.Context, node, claim string) (status.Snapsh
 
 // Handover orders the holder to hand a claim over, and returns what happens now. After any error but ErrUnconfirmed nothing was done.
 func (c *Client) Handover(ctx context.Context, holder, claim, to string) (string, error) {
-	r, err := c.call(ctx, holder, ticketWithin, call{Method: methodTicket})
-	if err != nil {
-		return "", err
-	}
-	order := call{Method: methodHandover, Claim: claim, To: to, Ticket: r.Ticket}
-	r, err = c.call(context.WithoutCancel(ctx), holder, orderWithin, order) // the wait has to outlast the ticket
-	if errors.Is(err, ErrSilent) {
-		return "", fmt.Errorf("%s %w", holder, ErrUnconfirmed)
-	}
+	r, err := c.order(ctx, holder, call{Method: methodHandover, Claim: claim, To: to})
 	return r.Text, err
+}
+
+// order makes a call with a fresh ticket.
+func (c *Client) order(ctx context.Context, node string, what call) (reply, error) {
+	r, err := c.call(ctx, node, ticketWithin, call{Method: methodTicket})
+	if err != nil {
+		return reply{}, err
+	}
+	what.Ticket = r.Ticket
+	r, err = c.call(context.WithoutCancel(ctx), node, orderWithin, what) // the wait has to outlast the ticket
+	if errors.Is(err, ErrSilent) {
+		return reply{}, fmt.Errorf("%s %w", node, ErrUnconfirmed)
+	}
+	return r, err
 }
 
 func (c *Client) call(ctx context.Context, node string, limit time.Duration, what call) (reply, error) {

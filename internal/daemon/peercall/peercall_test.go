@@ -18,6 +18,7 @@ func holder(obeyed *int) *Server {
 		Members: func() arbiter.Members {
 			return arbiter.Members{List: []arbiter.Member{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}, {Name: "w1", Witness: true}}}
 		},
+		Reloads: countedReloads{obeyed: obeyed},
 		Handover: func(context.Context, Order) (string, error) {
 			*obeyed++
 			return "handing over", nil
@@ -25,7 +26,35 @@ func holder(obeyed *int) *Server {
 	}
 }
 
+type countedReloads struct {
+	Reloads
+	obeyed *int
+}
+
+func (r countedReloads) LoadFor(string, string, time.Time) error {
+	*r.obeyed++
+	return nil
+}
+
+func TestNoReloadWithoutAMeshKey(t *testing.T) {
+	s := holder(new(int))
+	s.Reloads = nil
+	for _, m := range []method{methodPlan, methodLoad} {
+		order := call{Method: m, Ticket: s.tickets.issue(boottime.Now(), "n2")}
+		if _, err := s.handle(t.Context(), arbiter.Request{From: "n2", Has: encode(order)}); !errors.Is(err, ErrNoMeshKey) {
+			t.Errorf("%s: %v", m, err)
+		}
+	}
+}
+
 func TestWhichOrdersAreObeyed(t *testing.T) {
+	for _, m := range []method{methodHandover, methodLoad} {
+		t.Run(string(m), func(t *testing.T) { sendOrders(t, m) })
+	}
+}
+
+func sendOrders(t *testing.T, m method) {
+	t.Helper()
 	for _, c := range []struct {
 		name, owner, from string
 		age               time.Duration
@@ -41,7 +70,7 @@ func TestWhichOrdersAreObeyed(t *testing.T) {
 	} {
 		obeyed, accepted := 0, 0
 		s := holder(&obeyed)
-		order := call{Method: methodHandover, Claim: "VI_1", To: "n2", Ticket: s.tickets.issue(boottime.Now().Add(-c.age), c.owner)}
+		order := call{Method: m, Claim: "VI_1", To: "n2", Ticket: s.tickets.issue(boottime.Now().Add(-c.age), c.owner)}
 		if c.restart {
 			s = holder(&obeyed)
 		}

@@ -36,6 +36,7 @@ type Server struct {
 	Outline  func() confdiff.Outline
 	Snapshot func() status.Snapshot
 	Handover func(context.Context, Order) (string, error)
+	Reloads  Reloads // nil: the mesh has no key
 
 	tickets tickets
 	running atomic.Int32
@@ -86,6 +87,8 @@ func (s *Server) handle(ctx context.Context, r arbiter.Request) (reply, error) {
 		return reply{}, errNotANode
 	case c.Method == methodTicket:
 		return reply{Ticket: s.tickets.issue(boottime.Now(), r.From)}, nil
+	case c.Method == methodPlan, c.Method == methodLoad, c.Method == methodProgress:
+		return s.handleReload(ctx, r.From, c)
 	case c.Method == methodHandover:
 		until, valid := s.tickets.redeem(boottime.Now(), ticket{r.From, c.Ticket})
 		if !valid {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/solovip/solovip/internal/daemon/confdiff"
+	"github.com/solovip/solovip/internal/daemon/rollout"
 	"github.com/solovip/solovip/status"
 )
 
@@ -20,6 +21,9 @@ const (
 	methodExplain  method = "explain"
 	methodTicket   method = "ticket"
 	methodHandover method = "handover"
+	methodPlan     method = "reload-plan"
+	methodLoad     method = "reload"
+	methodProgress method = "reload-all"
 )
 
 // call travels in Request.Has, because a relay of an earlier release drops the fields that it does not know.
@@ -27,6 +31,7 @@ type call struct {
 	Method method `json:"method"`
 	Claim  string `json:"claim,omitempty"`
 	To     string `json:"to,omitempty"`
+	Plan   string `json:"plan,omitempty"`
 	Ticket string `json:"ticket,omitempty"`
 }
 
@@ -37,6 +42,9 @@ type reply struct {
 	Ticket  string           `json:"ticket,omitempty"`
 	Outline confdiff.Outline `json:"outline,omitempty"`
 	Status  status.Snapshot  `json:"status,omitzero"`
+
+	Plan     rollout.Plan     `json:"plan,omitzero"`
+	Progress rollout.Progress `json:"progress,omitzero"`
 }
 
 func encode[M call | reply](message M) string {

@@ -1,0 +1,185 @@
+package loader
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/standing"
+	"github.com/solovip/solovip/internal/daemon/confdiff"
+	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/internal/daemon/peercall"
+	"github.com/solovip/solovip/internal/daemon/rollout"
+	"github.com/solovip/solovip/node"
+)
+
+// This file has a node's part in `solovip reload --all`. It loads only what it has just previewed, and only for the node that has asked.
+
+// offerLasts is how long a preview counts. The nodes before this one may take a minute each.
+const offerLasts = 10 * time.Minute
+
+// offer is the last such preview. Only the loop uses it.
+type offer struct {
+	id, caller string
+	until      time.Time
+	digests    digests
+	stamps     member.Stamps
+	stage      rollout.Stage
+}
+
+var (
+	errNoOffer = errors.New("its preview is out of date, or another one has followed it")
+	errEdited  = errors.New("a file was edited after its preview; nothing was changed")
+)
+
+// judge ends an ordered reload. It returns why what was read must not be used, which is err unless that is nil.
+func (o *offer) judge(read digests, err error) error {
+	if o.stage != rollout.Loading {
+		return err
+	}
+	if err == nil && !maps.Equal(read, o.digests) {
+		err = refusalError{errEdited, "solovip reload --all"}
+	}
+	o.stage = rollout.Loaded
+	if err != nil {
+		o.stage = rollout.Refused
+	}
+	return err
+}
+
+// ReloadAll leads the reload of all nodes from this one.
+func (p *Previewer) ReloadAll(ctx context.Context, r control.ReloadAllRequest) (control.ReloadAllResult, error) {
+	cluster := p.Loader.parts.Cluster
+	if cluster.Called == nil || cluster.Called.Reloads == nil {
+		return control.ReloadAllResult{}, peercall.ErrNoMeshKey
+	}
+	nodes := map[string]rollout.Node{p.Name: p}
+	peers, _ := cluster.Members().Others(p.Name)
+	for _, name := range peers {
+		nodes[name] = peercall.Peer{Client: cluster.Calls, Name: name}
+	}
+	return rollout.Run(ctx, nodes, r), nil
+}
+
+// Plan implements [rollout.Node].
+func (p *Previewer) Plan(ctx context.Context) (rollout.Plan, error) { return p.PlanFor(ctx, p.Name) }
+
+// Load implements [rollout.Node].
+func (p *Previewer) Load(_ context.Context, plan string) error {
+	return p.LoadFor(p.Name, plan, boottime.Now().Add(member.ReloadLimit))
+}
+
+// PlanFor previews the files for a node, which may then order their reload.
+func (p *Previewer) PlanFor(ctx context.Context, caller string) (rollout.Plan, error) {
+	seen, err := p.look(ctx)
+	if err != nil {
+		return rollout.Plan{}, err
+	}
+	l := p.Loader
+	plan := rollout.Plan{File: l.opt.File, Warnings: seen.next.warnings()}
+	if seen.refusal != nil {
+		plan.Refusal = seen.refusal.Error()
+		plan.Remedy = "solovip config check; correct the configuration, then: solovip reload --all"
+	}
+	if refused, hasRemedy := errors.AsType[refusalError](seen.refusal); hasRemedy {
+		plan.Remedy = refused.remedy
+	}
+	if caller != p.Name {
+		seen.withholdQuotes(&plan)
+	}
+	if seen.refusal != nil {
+		return plan, nil
+	}
+	plan.ID = rand.Text()
+	seen.describe(&plan)
+	p.InLoop(func() {
+		if l.offer.stage == rollout.Loading {
+			err = errors.New("a reload is under way")
+			return
+		}
+		l.offer = offer{
+			id: plan.ID, caller: caller, until: boottime.Now().Add(offerLasts),
+			digests: seen.next.digests, stamps: seen.next.read.Stamps(), stage: rollout.NotOrdered,
+		}
+	})
+	return plan, err
+}
+
+func (s sighting) describe(plan *rollout.Plan) {
+	plan.Unchanged = s.unchanged
+	plan.Changes = s.changes[:min(len(s.changes), maxChanges)]
+	plan.Outcome = s.outcome
+	plan.Outline = confdiff.OutlineOf(s.next.Next)
+	plan.Troubles = standing.Of(s.change.Claims)
+	for _, c := range s.change.Claims {
+		if c.Held {
+			plan.Holds += max(1, len(s.change.Running.Claims[c.Name].Addresses))
+		}
+		if c.Down {
+			plan.Down = append(plan.Down, c.Name)
+		}
+	}
+}
+
+// maxChanges keeps a plan within a message of the mesh.
+const maxChanges = 200
+
+// withholdQuotes leaves only the places of findings. Their texts quote the file, where a password may be in the wrong line.
+func (s sighting) withholdQuotes(plan *rollout.Plan) {
+	const more = "`solovip reload --dry-run` on that node says more"
+	plan.Warnings = nil
+	for _, f := range s.next.findings[:min(len(s.next.findings), maxChanges)] {
+		kind := "a warning"
+		if f.Severity == config.Error {
+			kind = "an error"
+		}
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%v has %s: %s", f.Pos, kind, more))
+	}
+	if _, inOurWords := errors.AsType[refusalError](s.refusal); s.refusal != nil && !inOurWords {
+		plan.Refusal = "they have a mistake. " + more
+	}
+}
+
+// LoadFor begins the reload of what the caller's last plan has read.
+func (p *Previewer) LoadFor(caller, plan string, until time.Time) error {
+	l := p.Loader
+	var stamps member.Stamps
+	p.InLoop(func() { stamps = l.offer.stamps })
+	if !maps.Equal(stamps, stamps.Again()) { // the worker for virtual servers reads the files itself, and compares nothing
+		return errEdited
+	}
+	err := errNoOffer
+	p.InLoop(func() {
+		o := &l.offer
+		now := boottime.Now()
+		isOffered := o.stage == rollout.NotOrdered && o.id == plan && o.caller == caller
+		if !isOffered || now.After(o.until) || now.After(until) {
+			return
+		}
+		l.bg.Log.Info("an operator reloads all nodes", "member", caller)
+		err = p.AskWorkers()
+		if err == nil {
+			o.stage = rollout.Loading
+		}
+	})
+	return err
+}
+
+// Progress implements [rollout.Node].
+func (p *Previewer) Progress(_ context.Context, plan string) (progress rollout.Progress, _ error) {
+	p.InLoop(func() {
+		if o := p.Loader.offer; o.id == plan {
+			progress.Stage = o.stage
+		}
+		if progress.Stage == rollout.Loaded {
+			progress.Troubles = standing.Of(node.Standing(p.Node, boottime.Now()))
+		}
+	})
+	return progress, nil
+}

@@ -1,0 +1,88 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/wait"
+)
+
+const (
+	// nodeLimit is how long a run waits for one node.
+	nodeLimit = 60 * time.Second
+	// calm is how long a node has to be no worse. A reload may stop a service, and its check needs a moment to notice.
+	calm      = 2 * time.Second
+	lookEvery = 250 * time.Millisecond
+)
+
+func loadAll(ctx context.Context, members []*member) halt {
+	var done []*member
+	for _, m := range members {
+		if m.plan.Unchanged {
+			continue
+		}
+		if stop := m.load(ctx); stop != (halt{}) {
+			return stop
+		}
+		// It may have handed a claim to one of them, whose new settings only that has tested.
+		for _, earlier := range done {
+			if stop := earlier.watch(ctx, 0); stop != (halt{}) {
+				return stop
+			}
+		}
+		done = append(done, m)
+	}
+	return halt{}
+}
+
+func (m *member) load(ctx context.Context) halt {
+	if ctx.Err() != nil {
+		return halt{why: "the command was interrupted", next: "solovip reload --all"}
+	}
+	m.state = control.ReloadUnconfirmed
+	err := m.Load(ctx, m.plan.ID) // only its confirmation may be lost, so the node is asked in any case
+	stop := m.watch(ctx, min(calm+m.plan.Outcome.ShowsWithin, nodeLimit/2))
+	if err != nil && m.state == control.NotReloaded {
+		stop.why += ": " + err.Error()
+	}
+	return stop
+}
+
+// watch waits until the node has loaded its plan, and has been no worse for some time.
+func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
+	ctx, cancel := context.WithTimeout(ctx, nodeLimit)
+	defer cancel()
+	look := "on " + m.name + ": solovip status"
+	awaited := "it has not finished the reload"
+	var loadedAt time.Time
+	for more := true; more; more = wait.Pause(ctx, lookEvery) {
+		p, err := m.Progress(ctx, m.plan.ID)
+		switch {
+		case ctx.Err() != nil, err == nil && p.Stage == Loading:
+			continue
+		case err != nil:
+			awaited = err.Error()
+			continue
+		case p.Stage == NotOrdered, p.Stage == Refused:
+			m.state = control.NotReloaded
+			return halt{why: m.name + " has not loaded its files", next: look + "; " + again}
+		case p.Stage != Loaded:
+			return halt{why: m.name + " was restarted, or another `solovip reload --all` runs", next: look + "; " + again}
+		case loadedAt.IsZero():
+			loadedAt = time.Now()
+			m.state = control.Reloaded
+		}
+		failed, pending := p.Troubles.Since(m.plan.Troubles, m.plan.Down)
+		switch {
+		case len(failed) > 0:
+			return halt{why: m.name + " has got worse: " + failed[0].Text, next: "correct the files on each node, " + again}
+		case len(pending) > 0:
+			awaited = pending[0].Text
+		case time.Since(loadedAt) >= atLeast:
+			return halt{}
+		}
+	}
+	return halt{why: fmt.Sprintf("%s is not shown to be well after %v: %s", m.name, nodeLimit, awaited), next: look}
+}

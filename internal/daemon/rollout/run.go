@@ -1,0 +1,153 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/solovip/solovip/control"
+)
+
+// member is a node in one run.
+type member struct {
+	Node
+	name  string
+	plan  Plan
+	err   error // why there is no plan
+	state control.ReloadState
+}
+
+// halt is why a run stops. The zero halt lets it go on.
+type halt struct {
+	why, next string
+	loss      bool // the operator may accept it
+}
+
+// Run previews all nodes, and then reloads them one at a time.
+func Run(ctx context.Context, nodes map[string]Node, r control.ReloadAllRequest) control.ReloadAllResult {
+	members := planAll(ctx, nodes)
+	stop := cmp.Or(absence(members), refusal(members), flaw(members), difference(members))
+	if !r.AcceptLoss {
+		stop = cmp.Or(stop, loss(members))
+	}
+	if stop == (halt{}) && !r.DryRun {
+		stop = loadAll(ctx, members)
+	}
+	result := control.ReloadAllResult{Error: stop.why, Next: stop.next, OnlyLoss: stop.loss}
+	for _, m := range members {
+		p := m.plan
+		result.Nodes = append(result.Nodes, control.NodeReload{Node: m.name, State: m.state, Preview: control.ReloadPreview{
+			File: p.File, Error: p.Refusal, Next: p.Remedy, Warnings: p.Warnings, Changes: p.Changes,
+			Effects: p.Outcome.Effects, Losses: p.Outcome.Losses,
+		}})
+	}
+	result.Nodes[0].Preview.Peers = differences(members)
+	return result
+}
+
+// planAll returns the nodes in the order of their reloads. The one that holds least goes first, because a mistake costs least there.
+func planAll(ctx context.Context, nodes map[string]Node) []*member {
+	members := make([]*member, 0, len(nodes))
+	var planning sync.WaitGroup
+	for name, n := range nodes {
+		m := &member{Node: n, name: name, state: control.NotReloaded}
+		members = append(members, m)
+		planning.Go(func() {
+			m.plan, m.err = n.Plan(ctx)
+			if m.plan.Unchanged {
+				m.state = control.ReloadNotNeeded
+			}
+		})
+	}
+	planning.Wait()
+	slices.SortFunc(members, func(a, b *member) int {
+		return cmp.Or(cmp.Compare(a.plan.Holds, b.plan.Holds), cmp.Compare(a.name, b.name))
+	})
+	return members
+}
+
+const (
+	byHand = "run `solovip reload` on each node, the holder last"
+	again  = "then: solovip reload --all"
+)
+
+func absence(members []*member) halt {
+	for _, m := range members {
+		if m.err != nil {
+			return halt{why: m.name + " has given no preview: " + m.err.Error(), next: byHand}
+		}
+	}
+	return halt{}
+}
+
+func refusal(members []*member) halt {
+	for _, m := range members {
+		if m.plan.Refusal != "" {
+			return halt{why: m.name + " refuses its files: " + m.plan.Refusal, next: "on " + m.name + ": " + m.plan.Remedy}
+		}
+	}
+	return halt{}
+}
+
+func flaw(members []*member) halt {
+	const next = "correct the files or the hosts, " + again + "; to load them as they are, " + byHand
+	for _, m := range members {
+		if flaws := m.plan.Outcome.Flaws; len(flaws) > 0 {
+			return halt{why: m.name + " would get worse: " + flaws[0], next: next}
+		}
+		if why := m.failsWhereLoaded(members); why != "" {
+			return halt{why: m.name + " would probably get worse: " + why, next: next}
+		}
+	}
+	return halt{}
+}
+
+// failsWhereLoaded finds a new tracker that fails on a node which has it already. Otherwise a second run would skip the node at which
+// the first one has stopped, and load the same mistake on the holder.
+func (m *member) failsWhereLoaded(members []*member) string {
+	for _, about := range m.plan.Outcome.Untried {
+		if _, failsAlready := m.plan.Troubles.Failed(about); failsAlready {
+			continue
+		}
+		for _, other := range members {
+			t, fails := other.plan.Troubles.Failed(about)
+			keepsIt := !slices.Contains(other.plan.Outcome.Untried, about)
+			if fails && keepsIt && !slices.Contains(m.plan.Down, t.Claim) {
+				return t.Text + " on " + other.name + ", which has loaded it"
+			}
+		}
+	}
+	return ""
+}
+
+// differences compares each node with the first one.
+func differences(members []*member) (lines []string) {
+	if cmp.Or(absence(members), refusal(members)) != (halt{}) {
+		return nil
+	}
+	for _, other := range members[1:] {
+		lines = append(lines, members[0].plan.Outline.Differences(other.name, other.plan.Outline)...)
+	}
+	return lines
+}
+
+func difference(members []*member) halt {
+	if len(differences(members)) == 0 {
+		return halt{}
+	}
+	return halt{
+		why:  "the nodes would differ, as the peer lines of " + members[0].name + " say",
+		next: "make the same change on each node, " + again + "; if they are meant to differ, " + byHand,
+	}
+}
+
+func loss(members []*member) halt {
+	for _, m := range members {
+		if losses := m.plan.Outcome.Losses; len(losses) > 0 {
+			const next = "correct the files; if that is meant: solovip reload --all --yes"
+			return halt{why: "clients would lose service. On " + m.name + ", " + losses[0], next: next, loss: true}
+		}
+	}
+	return halt{}
+}

@@ -1,0 +1,121 @@
+package tryout
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/checks/probe"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/core/standing"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// newCheck is a health check that only the next configuration has, and whose service should be running here.
+type newCheck struct {
+	healthcheck.Check
+	claim string
+	harm  harm
+}
+
+func healthOf(g config.Guard) healthcheck.Check {
+	check := healthcheck.Check{Name: g.Name, Endpoint: g.HealthURL, Timeout: g.HealthTimeout}
+	if len(g.Health.Args) > 0 {
+		check.Endpoint = healthcheck.Command(g.Health.Args)
+	}
+	return check
+}
+
+func (t *trial) newChecks() (all []newCheck) {
+	next := t.Next.Config
+	for _, claim := range slices.Sorted(maps.Keys(next.HealthChecks)) {
+		for _, check := range next.HealthChecks[claim] {
+			if !check.TriesVIP() && !slices.Contains(t.Running.Config.HealthChecks[claim], check) {
+				all = append(all, newCheck{check, claim, handsOver})
+			}
+		}
+	}
+	for _, g := range next.Guards {
+		check := healthOf(g)
+		old, guarded := sameService(t.Running.Config, g)
+		if check.Endpoint.Protocol == "" || check == healthOf(old) {
+			continue
+		}
+		startsAsBefore := guarded && slices.Equal(old.Start.Args, g.Start.Args)
+		runsAlready := startsAsBefore && (runsEverywhere(old) || t.claims[old.Protects].ServicesRun)
+		belongsHere := runsEverywhere(g) || t.claims[g.Protects].Held
+		switch {
+		case runsAlready, belongsHere && t.units[g.Systemd].active:
+			all = append(all, newCheck{check, g.Protects, failsService})
+		case belongsHere:
+			t.effect("the health check of guard " + g.Name + " is NOT TRIED, because its service is not known to run yet")
+		}
+	}
+	return all
+}
+
+// runOnce runs all checks at the same time, and each only once.
+func runOnce(ctx context.Context, checks []newCheck) map[healthcheck.Check]*healthcheck.Result {
+	results := map[healthcheck.Check]*healthcheck.Result{}
+	var running sync.WaitGroup
+	for _, c := range checks {
+		if results[c.Check] == nil {
+			result := new(healthcheck.Result)
+			results[c.Check] = result
+			running.Go(func() { *result = probe.Health(ctx, healthcheck.Run{Check: c.Check}) })
+		}
+	}
+	running.Wait()
+	return results
+}
+
+func (t *trial) tryHealth(ctx context.Context) {
+	checks := t.newChecks()
+	results := runOnce(ctx, checks)
+	troubles := standing.Of(t.Claims)
+	for _, c := range checks {
+		result := results[c.Check]
+		name := fmt.Sprintf("%v of guard %s", c.Endpoint, c.Name)
+		fails := name + " FAILS here (" + result.Failure.Detail + ")"
+		_, failedBefore := troubles.Failed(standing.AboutGuard(c.Name))
+		switch {
+		case result.Redirect != "":
+			t.effect(name + " gets only a redirect, which does not test the site")
+		case result.Failure == healthcheck.Failure{}:
+			t.effect(name + " passes here")
+		case failedBefore, t.claims[c.claim].Down:
+			t.effect(fails + ", but the service is down already")
+		default:
+			t.flaw(flaw{c.claim, c.harm, fails})
+		}
+	}
+}
+
+// noteTrackers finds the scripts that would do nothing, and the trackers that only the reload can try.
+func (t *trial) noteTrackers() {
+	for _, idle := range t.Next.Config.IdleChecks {
+		same := func(old config.IdleCheck) bool { return old.Kind == idle.Kind && old.Name == idle.Name }
+		if !slices.ContainsFunc(t.Running.Config.IdleChecks, same) {
+			t.flaw(flaw{text: fmt.Sprintf("%s %s %s, so its failure would move no VIP", idle.Kind, idle.Name, idle.Why)})
+		}
+	}
+	before := map[node.Tracker]settings.Tracker{}
+	for _, old := range t.Running.Trackers {
+		before[old.Tracker] = old
+	}
+	for _, next := range t.Next.Trackers {
+		old, known := before[next.Tracker]
+		s := next.Script
+		sameScript := slices.Equal(old.Script.Command.Args, s.Command.Args) && old.Script.User == s.User
+		if !known || !sameScript || !reflect.DeepEqual(old.Process.Pattern, next.Process.Pattern) {
+			t.out.Untried = append(t.out.Untried, next.Tracker.String())
+			t.out.ShowsWithin = max(t.out.ShowsWithin, time.Duration(s.Fall)*max(s.Interval, s.Timeout))
+		}
+	}
+}

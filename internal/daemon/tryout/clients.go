@@ -1,0 +1,137 @@
+package tryout
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/solovip/solovip/config/virtual"
+	"github.com/solovip/solovip/internal/core/standing"
+	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// placement is how a configuration has a VIP.
+type placement struct {
+	link    string // empty: it is a static address
+	dropped bool   // by no_accept
+}
+
+func placements(s *settings.Settings) map[netip.Addr]placement {
+	all := map[netip.Addr]placement{}
+	for _, a := range s.Config.Static.Addresses {
+		all[a.Prefix.Addr()] = placement{}
+	}
+	for _, c := range s.Claims {
+		for _, a := range c.Addresses {
+			dropped := slices.ContainsFunc(c.Routed, func(r vip.Address) bool { return r.Prefix == a.Prefix })
+			all[a.Prefix.Addr()] = placement{a.Interface, dropped}
+		}
+	}
+	return all
+}
+
+// noteAddresses names the VIPs of this holder that clients would no longer reach.
+func (t *trial) noteAddresses() {
+	before := placements(t.Running)
+	after := placements(t.Next)
+	for _, c := range t.Claims {
+		if !c.Held {
+			continue
+		}
+		for _, a := range t.Running.Claims[c.Name].Addresses {
+			addr := a.Prefix.Addr()
+			stops := fmt.Sprintf("this node STOPS SERVING %v", addr)
+			switch next, stays := after[addr]; {
+			case !stays:
+				t.loss(c.Name, stops)
+			case next.dropped && !before[addr].dropped:
+				t.loss(c.Name, stops+", because no_accept or vrrp_strict drops the packets to it")
+			case next.link != before[addr].link && isOffNetwork(next.link, addr):
+				t.loss(c.Name, stops+" on "+a.Interface+": it goes to "+next.link+", which has no address in that network")
+			}
+		}
+	}
+}
+
+// noteVirtualServers does the same for the IPVS services at those VIPs.
+func (t *trial) noteVirtualServers() {
+	stays := map[virtual.ServiceAddr]bool{}
+	for _, server := range t.Next.Config.Virtual.Servers {
+		for _, service := range server.Services {
+			stays[service] = true
+		}
+	}
+	heldWith := map[netip.Addr]string{}
+	for name, c := range t.Running.Claims {
+		for _, a := range c.Addresses {
+			if t.claims[name].Held {
+				heldWith[a.Prefix.Addr()] = name
+			}
+		}
+	}
+	for _, server := range t.Running.Config.Virtual.Servers {
+		for _, service := range server.Services {
+			claim, held := heldWith[service.Addr.Addr()]
+			hasClients := held || (service.FWMark != 0 && len(heldWith) > 0)
+			if hasClients && !stays[service] {
+				t.loss(claim, "this node STOPS SERVING the virtual server "+service.String())
+			}
+		}
+	}
+}
+
+func claimOf(s *settings.Settings, name string) (node.ClaimConfig, bool) {
+	i := slices.IndexFunc(s.Node.Claims, func(c node.ClaimConfig) bool { return c.Name == name })
+	if i < 0 {
+		return node.ClaimConfig{}, false
+	}
+	return s.Node.Claims[i], true
+}
+
+// isReleased reports whether a holder lets go of the claim at the reload.
+func (t *trial) isReleased(name string) bool {
+	old, _ := claimOf(t.Running, name)
+	next, remains := claimOf(t.Next, name)
+	return !remains || !old.Same(next) || t.harms[name] == letsGo
+}
+
+// noteHolders says who would serve each claim that this node holds now.
+func (t *trial) noteHolders() {
+	for _, c := range t.Claims {
+		_, remains := t.Next.Claims[c.Name]
+		switch {
+		case !c.Held:
+		case !remains:
+			t.effect(c.Name + " ends here: VIPs that go on in another resource group may be down for a moment")
+		case t.harms[c.Name] == failsService:
+			t.loss(c.Name, "the guarded service of "+c.Name+" FAILS here, and "+t.successor(c))
+		case t.harms[c.Name] == letsGo && !t.isRelieved(c):
+			t.loss(c.Name, "this node releases "+c.Name+", and "+t.successor(c))
+		case t.isReleased(c.Name) && t.isRelieved(c):
+			t.effect("this node releases " + c.Name + " for the change, and " + t.successor(c))
+		case t.isReleased(c.Name):
+			t.effect("this node releases " + c.Name + " for the change, and takes it again")
+		case t.harms[c.Name] == handsOver && t.isRelieved(c):
+			t.effect("this node gives " + c.Name + " up for its failed check, and " + t.successor(c))
+		}
+	}
+}
+
+// isRelieved reports whether another node would serve the claim. Plain VRRP knows no other nodes, and assumes one.
+func (t *trial) isRelieved(c standing.Claim) bool {
+	return !t.Running.Node.Mode.Consults() || (c.Failover.Taker.Name != "" && c.Failover.Why == "")
+}
+
+func (t *trial) successor(c standing.Claim) string {
+	switch {
+	case !t.Running.Node.Mode.Consults():
+		return "a backup takes over if there is one"
+	case t.isRelieved(c):
+		return c.Failover.Taker.Name + " takes over"
+	case c.Failover.Led:
+		return "NO OTHER NODE SERVES IT, because none is the leader"
+	}
+	return "NO OTHER NODE SERVES IT: " + c.Failover.Why
+}

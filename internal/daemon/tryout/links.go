@@ -1,0 +1,114 @@
+package tryout
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// linksOf returns the interfaces without which an instance is in FAULT, except for those that solovip creates.
+func linksOf(in config.Instance) []string {
+	names := append([]string{in.Interface}, in.ExtraLinks...)
+	for _, a := range slices.Concat(in.Addresses, in.Excluded) {
+		if !a.Untracked {
+			names = append(names, a.Interface)
+		}
+	}
+	for _, tracked := range in.TrackIfaces {
+		if tracked.Weight == 0 && !tracked.Reverse {
+			names = append(names, tracked.Name)
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}
+
+func sourceOf(in config.Instance) netip.Addr {
+	if len(in.UnicastPeers) > 0 {
+		return in.UnicastSrc
+	}
+	return in.McastSrc
+}
+
+// hostLinks is what this host has, or gets by the reload.
+type hostLinks struct {
+	up        map[string]bool // by interface
+	addresses []netip.Addr
+}
+
+func readLinks(next *config.Config) (hostLinks, error) {
+	host := hostLinks{up: map[string]bool{}}
+	links, err := net.Interfaces()
+	if err != nil {
+		return host, err
+	}
+	for _, link := range links {
+		host.up[link.Name] = link.Flags&net.FlagRunning != 0
+	}
+	host.addresses, err = vip.LocalAddresses()
+	for _, a := range next.Static.Addresses {
+		host.addresses = append(host.addresses, a.Prefix.Addr())
+	}
+	for _, in := range next.Instances {
+		for _, created := range in.Links {
+			host.up[created.Name] = true
+			host.addresses = append(host.addresses, created.Address.Addr())
+		}
+	}
+	return host, err
+}
+
+// lacks says why an instance would be in FAULT.
+func (h hostLinks) lacks(in config.Instance) (causes []string) {
+	for _, name := range linksOf(in) {
+		up, exists := h.up[name]
+		switch {
+		case !exists:
+			causes = append(causes, "this host has no interface "+name)
+		case !up && !in.NoTrackLink:
+			causes = append(causes, "its interface "+name+" is down")
+		}
+	}
+	if source := sourceOf(in); source.IsValid() && !slices.Contains(h.addresses, source) {
+		causes = append(causes, fmt.Sprintf("the source of its adverts, %v, is no address of this host", source))
+	}
+	return causes
+}
+
+func (t *trial) tryLinks() {
+	host, err := readLinks(t.Next.Config)
+	if err != nil {
+		t.flaw(flaw{text: "the interfaces of this host cannot be read: " + err.Error()})
+		return
+	}
+	before := map[string][]string{}
+	for _, in := range t.Running.Config.Instances {
+		before[in.Name] = host.lacks(in)
+	}
+	for _, in := range t.Next.Config.Instances {
+		for _, cause := range host.lacks(in) {
+			text := in.Name + " is in FAULT here, because " + cause
+			if slices.Contains(before[in.Name], cause) {
+				t.effect(text)
+			} else {
+				t.flaw(flaw{t.Next.Instances[in.Name].Claim, letsGo, text})
+			}
+		}
+	}
+}
+
+// isOffNetwork reports whether an interface exists, and has no address in the network of a VIP.
+func isOffNetwork(name string, addr netip.Addr) bool {
+	link, err := net.InterfaceByName(name)
+	if err != nil {
+		return false
+	}
+	own, _ := link.Addrs() // without them it is not shown to be on that network
+	return !slices.ContainsFunc(own, func(a net.Addr) bool {
+		prefix, err := netip.ParsePrefix(a.String())
+		return err == nil && prefix.Contains(addr)
+	})
+}

@@ -1,0 +1,137 @@
+package tryout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/reading"
+	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/script"
+)
+
+// unit is what systemd says of one.
+type unit struct {
+	load   string
+	active bool
+}
+
+// sameService returns the guard of the same service in a configuration.
+func sameService(cfg *config.Config, g config.Guard) (config.Guard, bool) {
+	for _, other := range cfg.Guards {
+		same := other.Name == g.Name || (len(g.Start.Args) > 0 && slices.Equal(other.Start.Args, g.Start.Args))
+		if g.Systemd != "" && other.Systemd != "" {
+			same = g.Systemd == other.Systemd
+		}
+		if same {
+			return other, true
+		}
+	}
+	return config.Guard{}, false
+}
+
+func serviceName(g config.Guard) string { return cmp.Or(g.Systemd, "the service of guard "+g.Name) }
+
+func runsEverywhere(g config.Guard) bool { return g.Always || g.HasRoles() }
+
+func askUnit(ctx context.Context, name string) (unit, error) {
+	systemd, err := guarding.SystemdUnits(ctx)
+	if err != nil {
+		return unit{}, err
+	}
+	defer systemd.Close()
+	listed, err := systemd.ListUnitsByNamesContext(ctx, []string{name})
+	if err != nil || len(listed) == 0 {
+		return unit{load: "not-found"}, err // it leaves out a name that no unit can have
+	}
+	return unit{load: listed[0].LoadState, active: listed[0].ActiveState == "active"}, nil
+}
+
+func (t *trial) tryUnits(ctx context.Context) {
+	t.units = map[string]unit{}
+	for _, g := range t.Next.Config.Guards {
+		if old, _ := sameService(t.Running.Config, g); g.Systemd == "" || old.Systemd == g.Systemd {
+			continue
+		}
+		u, err := askUnit(ctx, g.Systemd)
+		t.units[g.Systemd] = u
+		why := ""
+		switch {
+		case err != nil:
+			why = fmt.Sprintf("systemd cannot be asked about %s (%v)", g.Systemd, err)
+		case u.load == "not-found":
+			why = "systemd has no unit " + g.Systemd
+		case u.load != "loaded":
+			why = fmt.Sprintf("systemd cannot load %s (%s)", g.Systemd, u.load)
+		default:
+			continue
+		}
+		t.flaw(flaw{g.Protects, failsService, "guard " + g.Name + " cannot start its service, because " + why})
+	}
+}
+
+// program is the first word of a guard's command.
+type program struct{ keyword, path string }
+
+func programsOf(g config.Guard) (all []program) {
+	add := func(keyword string, c reading.Command) {
+		if len(c.Args) > 0 {
+			all = append(all, program{keyword, c.Args[0]})
+		}
+	}
+	add("start", g.Start)
+	add("stop", g.StopCmd)
+	add("status", g.Status)
+	add("health", g.Health)
+	add("promote", g.Stateful.Promote)
+	add("demote", g.Stateful.Demote)
+	add("role", g.Stateful.Role)
+	add("rejoin", g.Stateful.Rejoin)
+	return all
+}
+
+func (t *trial) tryPrograms(ctx context.Context) {
+	for _, g := range t.Next.Config.Guards {
+		old, _ := sameService(t.Running.Config, g)
+		for _, p := range programsOf(g) {
+			if slices.Contains(programsOf(old), p) {
+				continue
+			}
+			if _, err := script.Find(ctx, p.path); err != nil {
+				text := fmt.Sprintf("the %s command of guard %s cannot be run", p.keyword, g.Name)
+				if strings.HasPrefix(p.path, "/") { // another word may be a variable with a password
+					text += ": " + p.path + " is missing or not executable"
+				}
+				t.flaw(flaw{g.Protects, failsService, text})
+			}
+		}
+	}
+}
+
+// noteServices names each service that will stop here.
+func (t *trial) noteServices() {
+	for _, old := range t.Running.Config.Guards {
+		if old.Always || !t.claims[old.Protects].ServicesRun {
+			continue
+		}
+		verb := "stops "
+		if old.HasRoles() {
+			verb = "demotes "
+		}
+		if _, stays := sameService(t.Next.Config, old); !stays {
+			t.loss(old.Protects, "this node "+strings.ToUpper(verb)+serviceName(old)+", and with this file no guard brings it back")
+		} else if t.isReleased(old.Protects) {
+			t.effect("this node " + verb + serviceName(old) + " when it releases " + old.Protects)
+		}
+	}
+	for _, g := range t.Next.Config.Guards {
+		old, guarded := sameService(t.Running.Config, g)
+		mayRun := old.Always || t.units[g.Systemd].active || (!guarded && g.Systemd == "")
+		if mayRun && !runsEverywhere(g) && !t.claims[g.Protects].Held {
+			t.effect("this node stops " + serviceName(g) + ", because it does not hold " + g.Protects)
+		}
+	}
+}

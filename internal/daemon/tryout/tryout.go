@@ -1,0 +1,100 @@
+package tryout
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/internal/core/standing"
+	"github.com/solovip/solovip/node/settings"
+)
+
+// Change is a reload that has not happened.
+type Change struct {
+	Running, Next *settings.Settings
+	Claims        []standing.Claim // as they stand now
+}
+
+// Outcome is what it would do.
+type Outcome struct {
+	Effects []string `json:"effects,omitempty"` // all of it, with the two lists below
+	Flaws   []string `json:"flaws,omitempty"`   // what would not work on this node
+	Losses  []string `json:"losses,omitempty"`  // what clients would lose
+
+	// Untried has the new or changed trackers, by their standing.Trouble.About. Only loading them shows whether they pass.
+	Untried []string `json:"untried,omitempty"`
+	// ShowsWithin is how long after the reload their failure would count.
+	ShowsWithin time.Duration `json:"shows_within,omitempty"`
+}
+
+// harm is what a flaw does to a claim that this node holds.
+type harm uint8
+
+// The harms, the worst last.
+const (
+	harmless     harm = iota // the holder goes on serving
+	handsOver                // it keeps the claim unless another node is better
+	letsGo                   // it releases the claim in any case
+	failsService             // its guarded service is restarted, or does not start
+)
+
+// flaw is something in the next configuration that would not work on this host.
+type flaw struct {
+	claim string
+	harm  harm
+	text  string
+}
+
+// trial is one call of Try.
+type trial struct {
+	Change
+	claims map[string]standing.Claim
+	units  map[string]unit // those that only the next configuration guards
+	harms  map[string]harm // the worst one of each claim
+	out    Outcome
+}
+
+// hostAnswers limits all questions to the host together.
+const hostAnswers = 15 * time.Second
+
+// Try returns what the reload would do. The daemon's loop must not call it.
+func (c Change) Try(ctx context.Context) Outcome {
+	ctx, cancel := context.WithTimeout(ctx, hostAnswers)
+	defer cancel()
+	t := &trial{Change: c, claims: map[string]standing.Claim{}, harms: map[string]harm{}}
+	for _, claim := range c.Claims {
+		t.claims[claim.Name] = claim
+	}
+	t.tryLinks()
+	t.tryUnits(ctx)
+	t.tryPrograms(ctx)
+	t.tryHealth(ctx)
+	t.noteTrackers()
+	t.noteAddresses()
+	t.noteVirtualServers()
+	t.noteServices()
+	t.noteHolders()
+	return t.out
+}
+
+func (t *trial) effect(text string) {
+	if !slices.Contains(t.out.Effects, text) {
+		t.out.Effects = append(t.out.Effects, text)
+	}
+}
+
+func (t *trial) flaw(f flaw) {
+	t.harms[f.claim] = max(t.harms[f.claim], f.harm)
+	t.effect(f.text)
+	if !slices.Contains(t.out.Flaws, f.text) {
+		t.out.Flaws = append(t.out.Flaws, f.text)
+	}
+}
+
+// loss notes what the clients of a claim would lose, unless they get nothing already.
+func (t *trial) loss(claim, text string) {
+	t.effect(text)
+	if !t.claims[claim].Down {
+		t.out.Losses = append(t.out.Losses, text)
+	}
+}

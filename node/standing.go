@@ -1,0 +1,99 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/internal/core/standing"
+	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/internal/core/wording"
+)
+
+// Standing returns how this node stands for each claim, to judge a reload.
+func Standing(n *Node, now time.Time) []standing.Claim {
+	v := view{n, now}
+	problems := v.judgement(v.clusterFacts()).Problems
+	all := make([]standing.Claim, 0, len(n.claims))
+	for _, c := range n.inOrder() {
+		s := c.at(now)
+		is := standing.Claim{
+			Name:        c.cfg.Name,
+			Held:        c.is(Held),
+			ServicesRun: c.cfg.Guarded && c.services.Held.Up(),
+			Down:        s.isDown(problems),
+			Failover:    s.peerRanking().Failover(),
+			Troubles:    slices.Concat(s.checkTroubles(), s.trackerTroubles(), s.serviceTroubles()),
+		}
+		for i := range is.Troubles {
+			is.Troubles[i].Claim = is.Name
+		}
+		all = append(all, is)
+	}
+	return all
+}
+
+// isDown reports whether clients get nothing. A holder that fails one health check and passes another still serves some.
+func (s claimView) isDown(problems []health.Problem) bool {
+	holder := s.ranking().Holder()
+	if holder.Has(readiness.HealthFails) && len(holder.Checks.Marked(readiness.Passes)) > 0 {
+		return false
+	}
+	name, _ := s.holder()
+	told := func(p health.Problem) bool { return p.Level == health.Down && p.Claim == s.cfg.Name }
+	return name == "" || holder.Outage().Code != "" || slices.ContainsFunc(problems, told)
+}
+
+func (s claimView) checkTroubles() (all standing.Troubles) {
+	for _, m := range s.ownChecks() {
+		if m.State != healthcheck.Passing {
+			about := standing.AboutGuard(m.Name)
+			all = append(all, standing.Trouble{About: about, Text: healthFinding(m).String(), Pending: !m.State.Failed()})
+		}
+	}
+	return all
+}
+
+// trackerTroubles also has the faults of instances. One that a tracker causes goes by that tracker, which a new instance may share.
+func (s claimView) trackerTroubles() (all standing.Troubles) {
+	explained := false
+	for rule := range s.trackRules() {
+		reading, counts := s.n.tracked.Read(rule)
+		_, fault := reading.Effect()
+		explained = explained || !counts || fault != tracking.NoFault
+		switch {
+		case rule.Leader, rule.Advisory, s.n.checks.DownByDesign(rule):
+		case !counts:
+			all = append(all, standing.Trouble{About: rule.String(), Text: wording.NoResultOf(rule.String()).String(), Pending: true})
+		case fault != tracking.NoFault, reading.Lowers():
+			all = append(all, standing.Trouble{About: rule.String(), Text: wording.TrackerValue(reading).String()})
+		}
+	}
+	for _, in := range s.instances {
+		if in.fault.Code != "" && !explained {
+			all = append(all, standing.Trouble{About: in.name(), Text: wording.InstanceAtFault(in.name(), in.fault.Text).String()})
+		}
+	}
+	return all
+}
+
+func (s claimView) serviceTroubles() (all standing.Troubles) {
+	codes := []readiness.Code{
+		readiness.ServiceFails, readiness.ServiceFailed, readiness.UnitMasked, readiness.UnitNotLoaded, readiness.MissingPart,
+	}
+	for _, f := range s.localFindings() {
+		if slices.Contains(codes, f.Code) {
+			all = append(all, standing.Trouble{About: string(f.Code) + "/" + s.cfg.Name, Text: f.String()})
+		}
+	}
+	starts := s.is(Held) && s.hasGuards() && s.condition() == arbiter.NotServing && !s.services.Paused(s.now)
+	changes := s.replaced || !s.is(Idle, Held) || starts || s.services.Always.State() == service.Starting
+	if changes {
+		all = append(all, standing.Trouble{About: "/" + s.cfg.Name, Text: wording.StillChanges(s.cfg.Name).String(), Pending: true})
+	}
+	return all
+}
