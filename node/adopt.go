@@ -38,6 +38,9 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 	if len(n.pending.moves) > 0 {
 		return nil, wording.ReloadMovesInstances.Err()
 	}
+	if holder := n.dependentHolder(now); holder != "" { // the next run votes only after its start, or even later: S7
+		return nil, wording.VoteIsNeeded(holder).Err()
+	}
 	all := map[string]Kept{}
 	for _, c := range n.inOrder() {
 		k := Kept{Token: c.token, Lasts: c.permission.Lasts()}
@@ -58,6 +61,18 @@ func (n *Node) Keep(now time.Time) (map[string]Kept, error) {
 		all[c.cfg.Name] = k
 	}
 	return all, nil
+}
+
+// dependentHolder returns another node that would lose its permission without this node's vote; empty: there is none.
+func (n *Node) dependentHolder(now time.Time) string {
+	facts := view{n, now}.clusterFacts()
+	for _, peer := range facts.Heard() {
+		present := peer.Fresh && !peer.Report.Leaving
+		if present && slices.Contains(peer.Report.Needs, n.cfg.Name) {
+			return peer.Report.Node
+		}
+	}
+	return ""
 }
 
 // HandedOver returns the claims that an operator has given to another node, so that this node does not preempt their holder.

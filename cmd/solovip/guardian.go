@@ -104,8 +104,11 @@ func signum(c *cli.Context) error {
 	return err
 }
 
-// takenOver is the time limit of a take-over.
+// takenOver is the time limit of a take-over, from the end of the node's checks.
 const takenOver = 10 * time.Second
+
+// upgradeChecked is how long the node may take to try the next program, the files and the disk.
+const upgradeChecked = time.Minute
 
 // takeOver makes the running node restart its program, and waits until it has. The error has the reason if the node
 // refuses. It names the claims that the new program could not keep.
@@ -119,7 +122,8 @@ func takeOver(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	for end := time.Now().Add(takenOver); ; {
+	began := time.Now()
+	for end := began.Add(takenOver); ; {
 		if !wait.Pause(c.Context, lookPause(before)) {
 			return c.Err()
 		}
@@ -137,9 +141,12 @@ func takeOver(c *cli.Context) error {
 			return err
 		case now == old && refusals(after) > refusals(before):
 			return fmt.Errorf("refused, the node continues with its running program: %s", after.TakeOver.Error)
+		case now == old && time.Since(began) < upgradeChecked:
+			end = time.Now().Add(takenOver)
+			continue
 		}
 		if late {
-			return fmt.Errorf("process %d has not been replaced within %v: see its log", old, takenOver)
+			return fmt.Errorf("process %d has not been replaced within %v: see its log", old, time.Since(began).Round(time.Second))
 		}
 	}
 }

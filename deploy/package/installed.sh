@@ -22,9 +22,29 @@ elif [ -z "$upgrade" ]; then
 fi
 # The running node starts the new program and keeps what it holds.
 if systemctl --quiet is-active solovip.service || { [ /usr/sbin/keepalived -ef /usr/bin/solovip ] && [ -S /run/solovip/control.sock ]; }; then
-    solovip node --take-over ||
-        echo "solovip: the former version still runs, and keeps its VIPs. Once this is fixed: solovip node --take-over" >&2
+    worker=$(cat /run/solovip/control.lock 2>/dev/null) || true
+    if ! solovip node --take-over; then
+        if kill -0 "$worker" 2>/dev/null; then
+            echo "solovip: the former version still runs, and keeps its VIPs. Once this is fixed: solovip node --take-over" >&2
+        else
+            echo "solovip: the former version has ended, and the new one does not answer. See: solovip status" >&2
+        fi
+    fi
 fi
-# What nodes hold does not depend on a witness that is away for a moment.
-systemctl try-restart solovip-enrolment.service solovip-witness.service ||
+systemctl try-restart solovip-enrolment.service ||
+    echo "solovip: the enrolment service does not start: journalctl -u solovip-enrolment" >&2
+
+has_holder() { solovip status --json 2>/dev/null | tr -d ' \n' | grep -q '"holders":\["'; }
+
+# A holder may live by the witness's vote. The wait is for a node that has just been upgraded, and does not vote yet.
+if systemctl --quiet is-active solovip-witness.service && has_holder; then
+    code=0
+    answer=$(solovip ok-to-stop --wait 10s 2>&1) || code=$?
+    if [ "$code" = 3 ]; then
+        echo "solovip: the witness was not restarted, and runs the former version: ${answer#NO: }" >&2
+        echo "solovip: once 'solovip ok-to-stop' says yes, or to risk an outage: systemctl restart solovip-witness" >&2
+        exit 0
+    fi
+fi
+systemctl try-restart solovip-witness.service ||
     echo "solovip: the witness does not start: journalctl -u solovip-witness" >&2

@@ -55,3 +55,20 @@ func TestSimHandoverOutlastsAReplacedProgram(t *testing.T) {
 		s.steady(20*time.Second, "n2")
 	})
 }
+
+// A backup keeps its program for as long as the holder lives by its vote.
+func TestSimNoLiveUpgradeOfTheLastVoter(t *testing.T) {
+	eachThird(t, func(s stage) {
+		s.rehearses(2, nil) // only then does a holder report whom it needs
+		before := s.Timeline(1)
+		s.Host("n2").Replace(300 * time.Millisecond)
+		if s.Timeline(1) == before {
+			s.t.Fatal("it was not replaced while the witness ran")
+		}
+		s.steady(10*time.Second, "n1")
+		s.Lose("w1")
+		s.steady(10*time.Second, "n1")
+		s.Host("n2").Replace(4 * time.Second)
+		s.steady(10*time.Second, "n1")
+	})
+}

@@ -309,6 +309,14 @@ func TestDamagedProgram(t *testing.T) {
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, program+" does not run") {
 		t.Errorf("half a program: %d, %s", code, out)
 	}
+	install([]byte("#!/bin/sh\necho 'solovip.conf:1:1: error: unknown keyword'; exit 2\n"))
+	b.await(20*time.Second, "the status warns of the installed program", func() bool {
+		out, _ := m.command("status", "--json")
+		return strings.Contains(out, "the installed program refuses the configuration")
+	}, m)
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "unknown keyword") {
+		t.Errorf("a program that refuses the file: %d, %s", code, out)
+	}
 	if !up() || m.worker() != worker {
 		t.Errorf("it does not hold on\n%s", m.tail())
 	}

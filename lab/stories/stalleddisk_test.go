@@ -2,6 +2,7 @@ package stories_test
 
 import (
 	"bufio"
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -98,7 +99,22 @@ func newDiskSite(t *testing.T, blocks string) diskSite {
 // stall freezes n1's disk, and returns when its worker waits for it.
 func (s diskSite) stall() (thaw func()) {
 	s.t.Helper()
-	thaw = freezeDisk(s.t, s.N1.Path("state"))
+	return s.stallAt(s.N1.Path("state"))
+}
+
+// secondDisk returns where another disk is mounted. Only daemons that start later see it.
+func secondDisk(t *testing.T) string {
+	t.Helper()
+	needs.Programs(t, "mkfs.ext4")
+	host := cluster.NewNetwork(t, "10.95.0").Add("disk", 11)
+	host.GiveDisk()
+	return host.Path("state")
+}
+
+// stallAt is stall for the disk that is mounted at dir.
+func (s diskSite) stallAt(dir string) (thaw func()) {
+	s.t.Helper()
+	thaw = freezeDisk(s.t, dir)
 	s.N1.Must("node", "--reload")
 	s.Await("the worker waits for its disk", func() bool { return s.N1.Shell(daemonIDs+waitsForThaw) != "" })
 	return thaw
@@ -140,14 +156,15 @@ func (s diskSite) cleanUp() cluster.Answer {
 func TestStalledDiskEndsTheService(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		fault    string
-		cleanUp  bool // an operator runs it
-		replaced bool // another worker follows
+		fault     string
+		cleanUp   bool // an operator runs it
+		replaced  bool // another worker follows
+		otherDisk bool // the state directory still answers; otherwise the node would refuse
 	}{
 		"worker killed":        {fault: "kill -KILL $worker", replaced: true},
 		"worker panics":        {fault: "kill -ABRT $worker", replaced: true},
 		"worker hangs":         {fault: "kill -STOP $worker", replaced: true},
-		"live upgrade":         {fault: "kill -40 $supervisor", replaced: true},
+		"live upgrade":         {fault: "kill -40 $supervisor", replaced: true, otherDisk: true},
 		"files damaged":        {fault: "echo x | tee run/claims.json run/guard-writer.json; kill -KILL $worker", replaced: true},
 		"configuration broken": {fault: "echo 'cluster {' >solovip.conf; kill -KILL $worker"},
 		"supervisor killed":    {fault: "kill -KILL $supervisor"},
@@ -155,8 +172,14 @@ func TestStalledDiskEndsTheService(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			disk := ""
+			if row.otherDisk {
+				disk = secondDisk(t)
+			}
 			s := newDiskSite(t, "")
-			thaw := s.stall()
+			disk = cmp.Or(disk, s.N1.Path("state"))
+			s.N1.Shell("sed -i 's|config_save_dir .*|config_save_dir " + disk + "|' solovip.conf")
+			thaw := s.stallAt(disk)
 			worker := s.N1.Shell("cat run/control.lock")
 			s.N1.Shell(daemonIDs + row.fault)
 			if row.cleanUp {
@@ -221,6 +244,9 @@ func TestStalledDiskSparesALivingDaemon(t *testing.T) {
 	const server = "virtual_server " + cluster.VIP + " 80 {\nlb_algo rr\nlb_kind NAT\nprotocol TCP\nreal_server 127.0.0.1 81 {\n}\n}"
 	s.N1.Shell("echo '" + server + "' >>solovip.conf") // only now: a host without IPVS would never have been ready
 	s.stall()
+	if answer := s.N1.Solovip("node", "--take-over"); !strings.Contains(answer.Text, "state directory does not answer") {
+		t.Errorf("the live upgrade is not refused: %s", answer.Text)
+	}
 	s.N1.Shell(daemonIDs + "kill -KILL $(pgrep -P $supervisor -f 'worker lvs')")
 	s.N1.Shell(daemonIDs + "rm solovip.conf; mkfifo solovip.conf; kill -HUP $supervisor")
 	if answer := s.cleanUp(); !strings.Contains(answer.Text, "another solovip") {

@@ -51,8 +51,13 @@ func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 		change(c.N1, old)
 		change(c.N2, next)
 		change(c.N1, next)
+		c.Await("n2 knows that it is needed", func() bool { return c.N2.Solovip("ok-to-stop").Code != 0 })
+		if answer := c.N2.Solovip("node", "--take-over"); !strings.Contains(answer.Text, "n1 needs this node's vote") {
+			t.Errorf("the upgrade of the last voter is not refused: %s", answer.Text)
+		}
 		install(c.W1, next)
 		c.W1.StartWitness()
+		c.Await("n2 is upgraded", func() bool { return c.N2.Solovip("node", "--take-over").Code == 0 })
 		c.AwaitReady()
 	})
 }

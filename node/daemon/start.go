@@ -160,7 +160,7 @@ func (d *daemon) start(socket net.Listener) {
 	d.bg.Go(func() { d.sockets.Receiver.Run(d.bg.Ctx) })
 	d.host.Watch()
 	d.records.Watch(d.claims.Settings().Node.Mode, d.opt.RunDir)
-	d.bg.Go(func() { d.loader.TrySuccessors(d.bg.Ctx, d.opt.TakeOver, d.notifier.Waiting) })
+	d.bg.Go(func() { d.loader.TrySuccessors(d.bg.Ctx, d.opt.TakeOver, d.notifier.Waiting, d.records.Store.Try) })
 	d.sockets.Configure()
 	d.bg.Go(func() { d.records.Shared.Run(d.bg.Ctx) })
 	d.bg.Go(d.recordCrash)

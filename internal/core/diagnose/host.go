@@ -26,6 +26,7 @@ type Host struct {
 	IdleChecks                []IdleCheck
 	UnstartedScripts          []string // the tracked scripts that have become unusable since the configuration was read
 	TakeOverError             string   // why the former program still runs
+	InstalledRefuses          string   // the first error that the installed program finds in the files, if another one runs
 	NewerRecord               error    // about a record of a newer release at the witness
 	Missing                   []status.Missing
 	Signatures                []Signature
@@ -83,7 +84,9 @@ func (h Host) Problems() []health.Problem {
 	for _, e := range h.Yielding {
 		all.add(yields, subject{about: e.Name}, e.At)
 	}
-	if h.TakeOverError != "" {
+	if h.InstalledRefuses != "" {
+		all.add(installedRefuses, subject{}, h.InstalledRefuses)
+	} else if h.TakeOverError != "" {
 		all.add(formerProgram, subject{}, h.TakeOverError)
 	}
 	if h.NewerRecord != nil {

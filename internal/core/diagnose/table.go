@@ -446,6 +446,11 @@ var (
 		"the former version of the program still runs ({1}). The new one can replace it without a failover",
 		"solovip node --take-over",
 	}
+	installedRefuses = Row{
+		health.Program, health.Degraded,
+		"the installed program refuses the configuration ({1}). The former version still runs, but a restart may fail",
+		"correct what `solovip config check` shows, or install the former version again; then: solovip node --take-over",
+	}
 	newerRecord = Row{
 		health.Version, health.Degraded,
 		"the witness stores data that a newer release wrote ({1})",

@@ -126,4 +126,7 @@ var (
 	ServicesNotAllUp = with1[string]("services-not-all-up", "the guarded services of %s are not all running")
 	InGroup          = with2[string, string]("in-group", "resource group %s: %s")
 	Adopted          = plain("adopted", "this node keeps the VIP that the previous solovip process left in place")
+	VoteIsNeeded     = with1[string]("vote-is-needed",
+		"%s needs this node's vote to keep its VIPs: wait until the other members are back, "+
+			"or risk an outage with `systemctl restart solovip`")
 )

@@ -41,6 +41,8 @@ type editWatch struct {
 	mode   arbiter.Mode
 	stamps member.Stamps
 	readAt time.Time
+
+	installed programWatch
 }
 
 // Edit returns how the files differ from the configuration in use. It does not wait.
@@ -59,6 +61,7 @@ func (l *Loader) watchEdits(r Configuration) {
 	ctx, stop := context.WithCancel(l.bg.Ctx)
 	w := &editWatch{stop: stop, reloads: &l.reloads, load: l.load, mode: settings.Mode(r.Config)}
 	w.found.Store(&diagnose.Edit{})
+	w.installed = programWatch{program: l.installed(), refusal: &l.installedRefuses}
 	l.edits = w
 	go w.run(ctx, r.read, r.Config.Cluster) // the daemon's end must not wait for a file that hangs
 }
@@ -76,6 +79,7 @@ func (w *editWatch) run(ctx context.Context, read *member.Files, cluster *config
 			w.read()
 			worked += time.Since(w.readAt)
 		}
+		w.installed.look(ctx, w.stamps)
 	}
 }
 

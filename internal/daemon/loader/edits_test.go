@@ -74,6 +74,7 @@ func TestWatchWaitsForAReload(t *testing.T) {
 		if err := os.WriteFile(path, []byte("cluster {\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		w.installed.refusal = new(atomic.Pointer[string])
 		w.reloads.Add(1)
 		go w.run(t.Context(), files, nil)
 		<-time.After(5 * lookEvery)

@@ -48,6 +48,8 @@ type Outcome struct {
 	StayWhy string    // why the last one was
 
 	edits *editWatch // nil: the files of the configuration in use were not read
+
+	installedRefuses atomic.Pointer[string] // see InstalledRefuses
 }
 
 // Loader reads the configuration. Only the daemon's loop may call its methods, except for TrySuccessors.
@@ -55,7 +57,7 @@ type Loader struct {
 	Outcome
 	Leaving    bool                          // a live upgrade was requested: leave everything in place if the next result is valid
 	Reader     *latest.Reader[Configuration] // its results are for Verify
-	Successors chan error                    // for each request of a live upgrade: why the program's file cannot run; nil: it can
+	Successors chan error                    // for each request of a live upgrade: why the next program cannot start; nil: it can
 
 	bg     *background.Group
 	claims *executor.Claims

@@ -2,26 +2,34 @@ package loader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"time"
 
 	"github.com/solovip/solovip/internal/daemon/background"
-	"github.com/solovip/solovip/internal/script"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 )
 
-// programStarts is how long a program may take to print its version.
-const programStarts = 5 * time.Second
-
 // notifiedWithin is how long a live upgrade waits for notify scripts that have not begun yet. Those that run go on by themselves.
 const notifiedWithin = 3 * time.Second
 
-// TrySuccessors runs the program's file once for each request of a live upgrade, and sends the result to Successors. The file may be
-// damaged, for example by a full disk: then nothing would run afterwards, and nobody would stop the guarded services.
-func (l *Loader) TrySuccessors(ctx context.Context, requests <-chan struct{}, scriptsWait func() bool) {
+const (
+	quickWrite  = 500 * time.Millisecond // the next program writes its state before it renews a permission
+	diskTriedIn = 5 * time.Second        // one quick write in this time is enough, so a busy moment refuses nothing
+)
+
+var (
+	errDiskHangs = errors.New("the disk of the state directory does not answer, and no program could start until it does: " +
+		"repair it, or move the VIPs with `solovip standby on` and reboot")
+	errDiskSlow = errors.New("the disk of the state directory is too slow for the next program to keep the VIPs: " +
+		"try again later, or move them first with `solovip standby on`")
+)
+
+// TrySuccessors tries the installed program and the disk for each request of a live upgrade, and sends the result to Successors.
+// There is no way back once this process has left. write is a test write to the state directory.
+func (l *Loader) TrySuccessors(ctx context.Context, requests <-chan struct{}, scriptsWait func() bool, write func() error) {
 	for {
 		select {
 		case <-requests:
@@ -30,23 +38,38 @@ func (l *Loader) TrySuccessors(ctx context.Context, requests <-chan struct{}, sc
 		}
 		for end := time.Now().Add(notifiedWithin); scriptsWait() && time.Now().Before(end) && wait.Pause(ctx, 10*time.Millisecond); {
 		}
-		l.bg.Post(node.Busy{})             // the next program has to start within one permission
-		err := tryProgram(ctx, os.Args[0]) // the guardian has passed on its own name
-		background.Send(ctx, l.Successors, err)
+		background.Send(ctx, l.Successors, l.trySuccessor(ctx, write))
 	}
 }
 
-func tryProgram(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, programStarts)
-	defer cancel()
-	path, err := script.Find(ctx, name)
-	if err != nil {
-		return err
+func (l *Loader) trySuccessor(ctx context.Context, write func() error) error {
+	ctx, done := context.WithCancel(ctx)
+	defer done()
+	// The next program has to start within one permission, so that must not get shorter during the checks.
+	go background.Every(ctx, time.Second, func() { l.bg.Post(node.Busy{}) })
+	if err := l.installed().try(ctx); err != nil {
+		return fmt.Errorf("a successor could not run: %w", err)
 	}
-	if err := exec.CommandContext(ctx, path, "version").Run(); err != nil {
-		return fmt.Errorf("%s does not run: %w: install it again", path, err)
+	return tryDisk(write)
+}
+
+func (l *Loader) installed() program {
+	return program{name: os.Args[0], opt: l.opt} // the guardian has passed on its own name
+}
+
+// tryDisk returns nil as soon as a write is quick. It may fail: a disk that is full or read-only does not delay a start.
+func tryDisk(write func() error) error {
+	for end := time.Now().Add(diskTriedIn); time.Now().Before(end); {
+		began := time.Now()
+		_, err := background.Within(diskTriedIn, func() (struct{}, error) { return struct{}{}, write() })
+		if errors.Is(err, background.ErrNoAnswer) {
+			return errDiskHangs
+		}
+		if time.Since(began) <= quickWrite {
+			return nil
+		}
 	}
-	return nil
+	return errDiskSlow
 }
 
 // Stay refuses a live upgrade.
@@ -56,12 +79,20 @@ func (l *Loader) Stay(why error) {
 	l.StayWhy = why.Error()
 }
 
-// Tried goes on with a result from Successors. If the program runs, the configuration is read for it.
+// Tried goes on with a result from Successors. If the next program can start, the configuration is read for it.
 func (l *Loader) Tried(err error) {
-	if err != nil {
+	mayStartLate := errors.Is(err, errDiskSlow) && !l.holdsAnything()
+	if err != nil && !mayStartLate {
 		l.Stay(err)
 		return
 	}
 	l.Leaving = true
 	l.Reader.Ask()
+}
+
+func (l *Loader) holdsAnything() bool {
+	for range l.claims.Held() {
+		return true
+	}
+	return false
 }

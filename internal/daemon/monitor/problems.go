@@ -35,6 +35,7 @@ func (m *Monitor) hostFacts() diagnose.Host {
 		h.Outages = m.balancing.current()
 	}
 	h.Edit = m.Reloads.Edit()
+	h.InstalledRefuses = m.Reloads.InstalledRefuses()
 	h.Causes = m.causes.Found()
 	h.Causes.FailedScripts = m.Scripts.Failed()
 	h.Causes.DelayedScripts = m.Scripts.Delayed(time.Now())
