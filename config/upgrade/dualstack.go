@@ -22,7 +22,8 @@ func (w *writer) pairStacks() {
 				grouped = grouped || groupOf(w.cfg.SyncGroups, in.Name) != ""
 			}
 		}
-		if !four || !six || grouped {
+		needsGroup := four && six && !grouped
+		if !needsGroup || w.whyNoGuard(s) != "" {
 			continue
 		}
 		slices.Sort(members)

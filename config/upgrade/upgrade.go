@@ -142,6 +142,57 @@ type service struct {
 	started, stopped bool
 }
 
+// onlyOnMaster reports whether the scripts are certain to leave a service stopped in the state BACKUP.
+func (w *writer) onlyOnMaster(s service) bool {
+	var stopped, started bool
+	note := func(m move, runs certainty) {
+		if m.by == s.manager && m.program == s.program && slices.Contains(m.names, s.name) {
+			stopped = stopped || m.stops && runs == surely
+			started = started || !m.stops && runs != never
+		}
+	}
+	look := func(kind, name string, n config.Notify) {
+		w.follow(n.Backup, nil, note)
+		w.follow(n.Any, []string{kind, name, "BACKUP"}, note)
+	}
+	for _, in := range w.cfg.Instances {
+		look("INSTANCE", in.Name, in.Notify)
+	}
+	for _, g := range w.cfg.SyncGroups {
+		look("GROUP", g.Name, g.Notify)
+	}
+	return stopped && !started
+}
+
+// whyNoGuard says why a guard would not do what the scripts and checks do; empty: it would.
+func (w *writer) whyNoGuard(s service) string {
+	if !w.onlyOnMaster(s) {
+		return "the scripts do not clearly stop it for BACKUP"
+	}
+	if _, unequal := w.healthOf(s); unequal != "" {
+		return "a guard has no equal for the check " + unequal
+	}
+	return ""
+}
+
+// toGuard returns the services that lack a guard and can have one. It writes a comment on those that cannot.
+func (w *writer) toGuard() (all []service) {
+	for _, s := range w.services() {
+		if s.manager == nil && slices.ContainsFunc(w.cfg.Guards, func(g config.Guard) bool { return g.Systemd == unitName(s.name) }) {
+			continue
+		}
+		why := w.whyNoGuard(s)
+		if why == "" {
+			all = append(all, s)
+			continue
+		}
+		w.line("")
+		w.line("# %s gets no guard, because %s. Its scripts and checks stay in charge.", s.title(), why)
+		w.line("# If it must run on only one node, write a guard for it: docs/tasks/guards.md says how.")
+	}
+	return all
+}
+
 // guards writes a guard for each service that runs only on the master, and comments on other things that scripts do.
 func (w *writer) guards() {
 	w.pairStacks()
@@ -150,10 +201,8 @@ func (w *writer) guards() {
 	for _, g := range w.cfg.Guards {
 		taken = append(taken, g.Name)
 	}
-	for _, s := range w.services() {
-		if s.manager == nil && slices.ContainsFunc(w.cfg.Guards, func(g config.Guard) bool { return g.Systemd == unitName(s.name) }) {
-			continue // it has a guard
-		}
+	services := w.toGuard()
+	for i, s := range services {
 		w.line("")
 		name := s.title()
 		if len(s.claims) > 1 {
@@ -181,6 +230,8 @@ func (w *writer) guards() {
 			w.line("    may_overlap")
 		}
 		w.replaced(name, claim)
+		health, _ := w.healthOf(s)
+		w.writeHealth(health, claim, services[i+1:])
 		w.line("}")
 	}
 	w.leftOver()

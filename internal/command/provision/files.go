@@ -113,7 +113,7 @@ func (d drafts) ReadDir(name string) ([]fs.DirEntry, error) {
 }
 
 // commandGuard matches the command of a guard, also in a comment. It was copied from a script and may contain a password.
-var commandGuard = regexp.MustCompile(`(?m)^[#\s]*(start|stop|status) +"`)
+var commandGuard = regexp.MustCompile(`(?m)^[#\s]*(start|stop|status|health) +"`)
 
 // write writes those of the paths that have a draft, in order. List a file after the files that it includes.
 func (d drafts) write(paths ...string) error {
