@@ -63,6 +63,9 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
+	if err := r.checkAdverts(ctx); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
 	effect := "solovip stops here, and keepalived starts."
 	next := "When all balancers are back, the witness is no longer needed for them."
 	var awaited []peer

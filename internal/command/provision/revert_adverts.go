@@ -1,0 +1,92 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/status"
+)
+
+// checkAdverts returns an error if adverts between living balancers are blocked, unless the operator insists. They are all that keeps
+// two keepaliveds from holding the same VIP.
+func (r reverter) checkAdverts(ctx context.Context) error {
+	found := reportedBlock(r.now)
+	if found == "" {
+		found = r.observedBlock(ctx)
+	}
+	if found == "" || r.opt.Insist(found+". Without adverts keepalived holds the VIP on both hosts. Go on?") {
+		return nil
+	}
+	return errors.New("let VRRP (IP protocol 112) pass between the balancers, or answer y; --yes does not answer this question")
+}
+
+// reportedBlock returns the problem that one balancer lacks the packets of another; empty: there is none. A holder has no other way to
+// learn that its adverts are lost.
+func reportedBlock(s status.Snapshot) string {
+	lives := func(name string) bool {
+		isPeer := slices.ContainsFunc(s.Peers, func(p status.Peer) bool { return p.Name == name && p.Heard && !p.Witness })
+		return isPeer || name == s.Node
+	}
+	for _, p := range s.Problems {
+		if p.Kind == health.Unheard && lives(p.About) && lives(p.Member) {
+			return p.String()
+		}
+	}
+	return ""
+}
+
+// observedBlock names an instance that another host holds, and whose adverts do not arrive now; empty: there is none. The status
+// takes 10 s to say so, and knows nothing of a peer that runs keepalived.
+func (r reverter) observedBlock(ctx context.Context) string {
+	for _, in := range r.silentInstances(ctx) {
+		claim, _ := instanceIn(r.now, in.Name)
+		if peerHolds(r.now, claim) || heldElsewhere(ctx, &config.Config{Instances: []config.Instance{in}}) {
+			return "Another host holds " + in.Name + ", and its adverts do not arrive here"
+		}
+	}
+	return ""
+}
+
+// silentInstances returns the instances for which this host is a backup, and gets no advert in time.
+func (r reverter) silentInstances(ctx context.Context) (silent []config.Instance) {
+	const missed = 3
+	instances := slices.DeleteFunc(slices.Clone(r.cfg.Instances), func(in config.Instance) bool { return in.AdvertInt >= longestListen })
+	if r.now.Node == "" {
+		for i, priority := range advertisedPriorities(ctx, instances) {
+			if priority == 0 {
+				silent = append(silent, instances[i])
+			}
+		}
+		return silent
+	}
+	patience := time.Second
+	for _, in := range instances {
+		patience = max(patience, min(missed*in.AdvertInt, longestListen))
+	}
+	for until := time.Now().Add(patience); len(instances) > 0 && time.Now().Before(until); {
+		if !wait.Pause(ctx, 100*time.Millisecond) {
+			break
+		}
+		now, _ := r.opt.Status(ctx) // without an answer no advert is counted
+		instances = slices.DeleteFunc(instances, func(in config.Instance) bool {
+			_, before := instanceIn(r.now, in.Name)
+			_, after := instanceIn(now, in.Name)
+			return before.State != "BACKUP" || after.Adverts.Received > before.Adverts.Received
+		})
+	}
+	return instances
+}
+
+func instanceIn(s status.Snapshot, name string) (claim string, in status.Instance) {
+	for _, c := range s.Claims {
+		if i := slices.IndexFunc(c.Instances, func(in status.Instance) bool { return in.Name == name }); i >= 0 {
+			return c.Name, c.Instances[i]
+		}
+	}
+	return "", status.Instance{}
+}
