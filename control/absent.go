@@ -23,7 +23,7 @@ func startRemedy() string {
 			"Run 'solovip init NAME=ADDRESS NAME=ADDRESS' on a third host, and on each balancer the 'solovip join' that it prints. " +
 			"If solovip has another file, start it with that one, or name another directory with --run-dir"
 	}
-	return "start it with 'systemctl start solovip', on a witness with 'systemctl start solovip-witness', " +
+	return "start it with 'systemctl enable --now solovip', on a witness with 'systemctl enable --now solovip-witness', " +
 		"or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. " +
 		"If it does not start, 'journalctl -u solovip -u solovip-witness' says why"
 }

@@ -218,7 +218,7 @@ func TestNoDaemonSaysWhatToDo(t *testing.T) {
 	}
 	leaveDeadSocket(t, WitnessDir(dir))
 	_, err = Dial(dir)
-	wantError(t, err, "no solovip witness runs", "has died", "systemctl start solovip-witness")
+	wantError(t, err, "no solovip witness runs", "has died", "systemctl enable --now solovip-witness")
 	long := filepath.Join(dir, strings.Repeat("x", 120))
 	_, err = Dial(long)
 	wantError(t, err, "at most 107", "--run-dir")

@@ -149,7 +149,7 @@ func WitnessDir(runDir string) string { return filepath.Join(runDir, "witness") 
 // wraps ErrUnreachable. It wraps fs.ErrNotExist, too, if there is no witness.
 func DialWitness(runDir string) (*Client, error) {
 	return find(WitnessDir(runDir), witnessDaemon, func() string {
-		return "start it with 'systemctl start solovip-witness', or name another directory with --run-dir"
+		return "start it with 'systemctl enable --now solovip-witness', or name another directory with --run-dir"
 	})
 }
 

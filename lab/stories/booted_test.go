@@ -72,9 +72,7 @@ func (s *bootedSite) boot(name string) packageHost {
 // enable installs the package on a host, and starts solovip there: now, and at each powerOn.
 func (s *bootedSite) enable(name string) {
 	s.t.Helper()
-	h := s.node(name)
-	h.install(program{})
-	h.must("systemctl", "enable", h.unit)
+	s.node(name).install(program{})
 }
 
 // powerOn waits until a host is off, and boots it. The units that were enabled there start together; it does not wait for them.

@@ -147,7 +147,7 @@ func (h packageHost) install(p program) {
 	if said := h.must("dpkg", "--force-confold", "--force-unsafe-io", "-i", file); strings.Contains(said, "former version") || strings.Contains(said, "does not start") {
 		h.b.t.Errorf("dpkg -i %s:\n%s", file, said)
 	}
-	h.must("systemctl", "start", h.unit)
+	h.must("systemctl", "enable", "--now", h.unit)
 }
 
 func (h packageHost) solovip(args ...string) (string, error) {

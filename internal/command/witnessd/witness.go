@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -24,7 +25,9 @@ import (
 	"github.com/solovip/solovip/control/ports"
 	"github.com/solovip/solovip/control/remote"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/daemon/background"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/status"
@@ -43,7 +46,8 @@ type site struct {
 	api     *remote.Server
 	expiry  member.Expiry
 
-	ill atomic.Pointer[[]health.Problem] // what is wrong with the witness itself, for its reports; nil: not known yet
+	disabled atomic.Pointer[diagnose.Disabled]
+	ill      atomic.Pointer[[]health.Problem] // what is wrong with the witness itself, for its reports; nil: not known yet
 
 	first string // the cluster whose state is in the state directory itself
 
@@ -337,7 +341,12 @@ func newServerAt(w *config.Witness, host []netip.Addr, opt member.Options) (*ser
 // examine notes every second what is wrong with the witness itself, until ctx ends. Its reports have it, so that every member can
 // name it.
 func (s *site) examine(ctx context.Context) {
-	background.Every(ctx, time.Second, func() { s.ill.Store(new(s.itself().Own())) })
+	boot := hostcheck.NewBoot(os.DirFS("/"))
+	background.Every(ctx, time.Second, func() {
+		disabled := boot.Disabled()
+		s.disabled.Store(&disabled)
+		s.ill.Store(new(append(s.itself().Own(), disabled.Problems("")...)))
+	})
 }
 
 // itself returns the status of the witness without its clusters.
@@ -370,7 +379,11 @@ func (s *site) snapshot() control.WitnessSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(s.clusters)) {
-		snap.Clusters = append(snap.Clusters, s.clusters[key].snapshot())
+		c := s.clusters[key].snapshot()
+		if disabled := s.disabled.Load(); disabled != nil && *disabled != (diagnose.Disabled{}) {
+			c.Judge(disabled.Problems(s.clusters[key].me), c.Why)
+		}
+		snap.Clusters = append(snap.Clusters, c)
 	}
 	return snap
 }

@@ -18,6 +18,7 @@ type Causes struct {
 	DelayedScripts    []DelayedScript
 	UnrunnableScripts []string // the programs of notify scripts that could not be started now
 	IgnoredScripts    []string // the places of the notify scripts that the loader has dropped
+	Disabled          Disabled
 }
 
 // FailedScript is a notify script that has failed in the present state.
@@ -132,5 +133,5 @@ func (c Causes) problems() (all problems) {
 	if len(c.IgnoredScripts) > 0 {
 		all.add(notifyIgnored, subject{about: firstFew(c.IgnoredScripts)})
 	}
-	return all
+	return append(all, c.Disabled.Problems("")...)
 }

@@ -409,6 +409,16 @@ var (
 		"the host has lost {about}, its address in the cluster block, without which the mesh does not work",
 		"add it again; to give the node another address, see Members in docs/tasks/cluster.md",
 	}
+	notAtBoot = Row{
+		health.Program, health.Degraded,
+		"{about} is not enabled, so it would not start at boot",
+		"systemctl enable --now {1}",
+	}
+	notRenewed = Row{
+		health.Certificate, health.Degraded,
+		"{about} is not enabled, so the certificate would expire",
+		"systemctl enable --now {about}",
+	}
 	pathDead = Row{
 		health.Unheard, health.Degraded,
 		"its path to {1} at {about} is dead, and it reaches {1} by another network",

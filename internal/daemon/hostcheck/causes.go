@@ -3,6 +3,7 @@ package hostcheck
 import (
 	"cmp"
 	"context"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,7 @@ func (c *Causes) Watch(ctx context.Context, s *settings.Settings) {
 		c.stop()
 		former := c.Found() // until the first look, so that a reload does not show OK for a moment
 		known.Obstacles = former.Obstacles
+		known.Disabled = former.Disabled
 		known.UnrunnableScripts = former.UnrunnableScripts
 	}
 	ctx, c.stop = context.WithCancel(ctx)
@@ -59,15 +61,17 @@ func configured(s *settings.Settings) (c diagnose.Causes) {
 
 func watchCauses(ctx context.Context, d *Director, scripts programs, found *atomic.Pointer[diagnose.Causes]) {
 	lookups := len(d.servers) + len(scripts)
+	boot := NewBoot(os.DirFS("/"))
 	for {
 		next := *found.Load()
 		next.UnrunnableScripts = scripts.unrunnable()
+		next.Disabled = boot.Disabled()
 		next.Obstacles = nil
 		for _, o := range d.Obstacles() {
 			next.Obstacles = append(next.Obstacles, o.Obstacle)
 		}
 		found.Store(&next)
-		if lookups == 0 {
+		if lookups == 0 && boot.unit == "" {
 			return
 		}
 		select {
