@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/daemon/guarding"
 	"github.com/solovip/solovip/internal/daemon/hostcheck"
+	"github.com/solovip/solovip/internal/daemon/joinwait"
 	"github.com/solovip/solovip/internal/daemon/loader"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/daemon/monitor"
@@ -144,6 +145,14 @@ func (d *daemon) unfit(err error) error {
 	return fmt.Errorf("%s: %w: %w", d.opt.File, ErrConfig, err)
 }
 
+// finishJoin ends the standby mode that `solovip join` has begun, once the peer has joined.
+func (d *daemon) finishJoin(commands *operator.Commands) {
+	cfg := d.claims.Settings().Config
+	if cfg.Permits() {
+		d.bg.Go(func() { joinwait.Finish(d.bg.Ctx, cfg.Cluster, commands.Snapshot, commands.Server().Standby) })
+	}
+}
+
 // start starts everything that produces events, or answers questions.
 func (d *daemon) start(socket net.Listener) {
 	d.notifier.Resume(d.recovery.Left != nil)
@@ -156,6 +165,7 @@ func (d *daemon) start(socket net.Listener) {
 		Scripts: d.notifier.Runs,
 	})
 	d.serveOperators(socket, commands)
+	d.finishJoin(commands)
 	power.NewAgents(d.bg, d.claims).Check()
 	d.bg.Go(func() { d.sockets.Receiver.Run(d.bg.Ctx) })
 	d.host.Watch()

@@ -86,11 +86,21 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 			return err
 		}
 	}
-	if err := j.install(meshKey, files, change); err != nil {
-		return err
-	}
 	if i := slices.IndexFunc(j.cfg.Cluster.Nodes, func(m config.Member) bool { return m.Name == j.got.Name }); i >= 0 {
 		j.self = j.cfg.Cluster.Nodes[i]
+	}
+	install := func() error { return j.install(meshKey, files, change) }
+	if mode == arbiter.ModeVeto.String() {
+		now, err := opt.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if peers := j.vetoPeers(ctx, now); len(peers) > 0 {
+			return j.joinFirstOfPair(ctx, now, strings.Join(peers, " and "), install)
+		}
+	}
+	if err := install(); err != nil {
+		return err
 	}
 	if len(j.cfg.Instances) == 0 {
 		return h.report("%s", j.copyAdvice())
@@ -276,16 +286,17 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 	if err == nil && unitname.Unit() != unitname.KeepalivedUnit && systemctl(ctx, "cat", unitname.KeepalivedUnit) == nil {
 		err = systemctl(ctx, "disable", "--now", "keepalived.service")
 	}
+	units := []string{unitname.Unit()}
+	if j.cfg.Bucket == nil { // a pair with a bucket has no certificate
+		units = append(units, "solovip-renew.timer")
+	}
+	if err == nil {
+		err = j.enable(ctx, units...)
+	}
 	if err == nil && j.runs {
 		err = systemctl(ctx, "restart", unitname.Unit())
 	}
-	if err != nil {
-		return err
-	}
-	if j.cfg.Bucket != nil { // it has no certificate
-		return j.enable(ctx, unitname.Unit())
-	}
-	return j.enable(ctx, unitname.Unit(), "solovip-renew.timer")
+	return err
 }
 
 // awaitReady returns the node's status once it could take over, is isolated, or stays ineligible. Only then may the next

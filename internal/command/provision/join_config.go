@@ -37,8 +37,13 @@ func (j joiner) draftConfig() (files drafts, change string, err error) {
 		return nil, "", err
 	}
 	if text := strings.TrimSpace(string(present)); configured && text != "include "+j.opt.KeepalivedConf && text != strings.TrimSpace(noAddress) {
-		if cfg, _ := config.Load(j.conf(), config.Options{FS: files}); cfg.Cluster != nil {
+		cfg, _ := config.Load(j.conf(), config.Options{FS: files})
+		switch {
+		case cfg.Cluster == nil:
+		case cfg.Permits(), cfg.Cluster.Pos.File == j.cluster():
 			return files, "", nil
+		default:
+			return files, "includes the cluster now, in place of its own block", j.replaceVetoBlock(files, present, cfg.Cluster)
 		}
 		files[j.conf()] = fmt.Appendf(bytes.TrimRight(present, "\n"), "\n\n# The members of the cluster.\ninclude cluster.conf\n")
 		return files, "includes the cluster now", nil
@@ -79,8 +84,19 @@ func (d Dir) mergeClusterConf(sent []byte) []byte {
 	}
 	outside := strings.Join(slices.DeleteFunc(rest, func(line string) bool { return line == joinedLine+"\n" }), "")
 	var text strings.Builder
+	text.WriteString(withSettings(next.Nodes, own))
+	_, more, _ := bytes.Cut(config.Keep([]byte(outside)), []byte("\n")) // without the line of the former checksum
+	if more = bytes.TrimSpace(more); len(more) > 0 {
+		fmt.Fprintf(&text, "\n%s\n", more)
+	}
+	return config.Keep([]byte(text.String()))
+}
+
+// withSettings returns the text of a cluster.conf with these blocks. The own settings replace those of its cluster block.
+func withSettings(blocks, own []*syntax.Node) string {
+	var text strings.Builder
 	text.WriteString(joinedLine + "\n")
-	for _, n := range next.Nodes {
+	for _, n := range blocks {
 		if n.Keyword() == "cluster" {
 			n.Children = append(slices.DeleteFunc(n.Children, func(theirs *syntax.Node) bool {
 				return slices.ContainsFunc(own, func(o *syntax.Node) bool { return o.Keyword() == theirs.Keyword() })
@@ -88,11 +104,7 @@ func (d Dir) mergeClusterConf(sent []byte) []byte {
 		}
 		text.WriteString("\n" + n.String())
 	}
-	_, more, _ := bytes.Cut(config.Keep([]byte(outside)), []byte("\n")) // without the line of the former checksum
-	if more = bytes.TrimSpace(more); len(more) > 0 {
-		fmt.Fprintf(&text, "\n%s\n", more)
-	}
-	return config.Keep([]byte(text.String()))
+	return text.String()
 }
 
 // validate returns the configuration with the drafts, or an error if the node could not start with it.

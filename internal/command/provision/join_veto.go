@@ -1,0 +1,139 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/daemon/joinwait"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/status"
+)
+
+// This file gives a pair in mode veto its witness.
+
+// handOverWithin is how long the first node of a pair waits for the other one to take its VIPs.
+const handOverWithin = 5 * time.Minute
+
+// replaceVetoBlock drafts a solovip.conf that includes cluster.conf in place of the pair's own cluster block. The settings of that
+// block move to cluster.conf, except for those that the witness decides.
+func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Cluster) error {
+	const byHand = "write `include cluster.conf` in its place, and run this again"
+	sent, _ := config.Load(j.cluster(), config.Options{FS: files})
+	if sent.Cluster == nil || sent.Cluster.Name != own.Name {
+		return nil // validate refuses that
+	}
+	for _, n := range own.Nodes {
+		if !slices.ContainsFunc(sent.Cluster.Nodes, func(m config.Member) bool { return m.Addr == n.Addr }) {
+			return fmt.Errorf("nothing was changed: the cluster block in %s has the node %v, and the new cluster lacks it. "+
+				"Invite it; or if that block is outdated, %s", own.Pos.File, n.Addr, byHand)
+		}
+	}
+	old, _ := syntax.Parse(j.conf(), syntax.Options{FS: files})
+	i := slices.IndexFunc(old.Nodes, func(n *syntax.Node) bool {
+		return n.Keyword() == "cluster" && n.Pos().File == j.conf() && n.Close.File == j.conf()
+	})
+	if i < 0 || old.Uneven {
+		return fmt.Errorf("nothing was changed: %s has a cluster block without a witness: %s", own.Pos.File, byHand)
+	}
+	block := old.Nodes[i]
+	lines := strings.SplitAfter(string(present), "\n")
+	lines = slices.Replace(lines, block.Pos().Line-1, block.Close.Line, "include cluster.conf\n")
+	lines = slices.DeleteFunc(lines, advisesWitness)
+	files[j.conf()] = []byte(strings.Join(lines, ""))
+
+	decided := []string{"node", "witness", "id", "mode", "mesh_port", "key_file", "insecure"}
+	kept := slices.DeleteFunc(block.Children, func(n *syntax.Node) bool { return slices.Contains(decided, n.Keyword()) })
+	next, _ := syntax.Parse(j.cluster(), syntax.Options{FS: files})
+	files[j.cluster()] = config.Keep([]byte(withSettings(next.Nodes, kept)))
+	return nil
+}
+
+// advisesWitness reports whether a line is of the comment that `config upgrade` writes for a pair.
+func advisesWitness(line string) bool {
+	return strings.HasPrefix(line, "# Two nodes alone cannot") || strings.HasPrefix(line, "# address. A third host as a witness")
+}
+
+// vetoPeers returns the balancers that run solovip, and have not joined yet.
+func (j joiner) vetoPeers(ctx context.Context, now status.Snapshot) []string {
+	for _, p := range now.Peers {
+		if p.Heard && !slices.Contains(j.got.Present, p.Name) {
+			return []string{p.Name}
+		}
+	}
+	return j.inOtherCluster(ctx)
+}
+
+// joinFirstOfPair joins while the peers stay in mode veto. Until they have joined, the mesh keys differ, and this node cannot tell
+// whether their guarded services run. So it hands all VIPs over while it is still heard, and waits in standby mode.
+func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, peers string, install func() error) error {
+	if err := j.checkTraffic(ctx); err != nil {
+		return err
+	}
+	for _, c := range now.Claims {
+		hasTaker := slices.ContainsFunc(c.Next, func(next status.Candidate) bool { return next.Barred == "" })
+		if c.Phase == status.Held && !hasTaker {
+			return fmt.Errorf("nothing was changed: %s would not take %s over: join there first, then run this again", peers, c.Name)
+		}
+	}
+	if !j.opt.Confirm("solovip restarts as a member of the cluster, and leaves all VIPs to " + peers + " until that has joined. Go on?") {
+		return j.report("Nothing was changed. To join later, run this again.")
+	}
+	err := j.standBy(ctx, now)
+	if err == nil {
+		err = install()
+	}
+	if err == nil {
+		err = j.switchUnits(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w. This node may be in standby mode: run this again, or `solovip standby off`", err)
+	}
+	if _, err := j.awaitReady(ctx); err != nil {
+		return err
+	}
+	return j.report("Join %[1]s now, too. Until then %[2]s is in standby mode, and there is no failover.\n"+
+		"If %[1]s fails before that, run `solovip standby off` here.", peers, j.self.Name)
+}
+
+// standBy puts the node into standby mode, and waits until what it has held is with a peer.
+func (j joiner) standBy(ctx context.Context, before status.Snapshot) error {
+	client, err := control.Dial(j.RunDir)
+	if err != nil {
+		return err
+	}
+	if !before.Standby { // the operator's own standby mode stays
+		if err := joinwait.Mark(j.cfg.Cluster); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, handOverWithin)
+	defer cancel()
+	if _, err := client.Standby(ctx, true); err != nil {
+		return err
+	}
+	for {
+		now, _ := j.opt.Status(ctx) // without an answer no peer is known to hold
+		pending := func(c status.Claim) bool { return c.Phase == status.Held && !peerHolds(now, c.Name) }
+		if !slices.ContainsFunc(before.Claims, pending) {
+			return nil
+		}
+		if !wait.Pause(ctx, 200*time.Millisecond) {
+			return errors.New("the other balancer has not taken the VIPs over: `solovip status` says why")
+		}
+	}
+}
+
+// peerHolds reports whether the node hears from a peer that it holds the claim.
+func peerHolds(s status.Snapshot, claim string) bool {
+	return slices.ContainsFunc(s.Peers, func(p status.Peer) bool {
+		return p.Heard && slices.ContainsFunc(p.Claims, func(c arbiter.ClaimReport) bool { return c.Claim == claim && c.Holds })
+	})
+}

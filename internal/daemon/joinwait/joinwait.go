@@ -1,0 +1,47 @@
+package joinwait
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/status"
+)
+
+const lookEvery = 200 * time.Millisecond
+
+// markOf returns the path of the mark. It is beside the mesh key, because the command does not know the daemon's state directory.
+func markOf(c *config.Cluster) string { return c.KeyFile + ".joining" }
+
+// Mark notes that the standby mode lasts only until the other nodes have joined the cluster.
+func Mark(c *config.Cluster) error {
+	return durable.WriteFile(markOf(c), []byte("The standby mode of this node ends when the other one has joined.\n"), 0o644)
+}
+
+// Standby turns the standby mode of the node on or off.
+type Standby func(ctx context.Context, on bool) (string, error)
+
+// Finish ends a marked standby mode once all nodes are heard. A node speaks with the new mesh key only after a restart, which has
+// stopped its guarded services. Finish blocks until the standby mode or ctx has ended.
+func Finish(ctx context.Context, c *config.Cluster, snapshot func() status.Snapshot, standby Standby) {
+	mark := markOf(c)
+	if _, err := os.Stat(mark); err != nil {
+		return
+	}
+	awaited := func(p status.Peer) bool { return !p.Witness && !p.Heard }
+	for wait.Pause(ctx, lookEvery) {
+		now := snapshot()
+		switch {
+		case now.Node == "": // it has not started yet
+		case !now.Standby:
+			_ = os.Remove(mark) // the next start tries again
+			return
+		case !slices.ContainsFunc(now.Peers, awaited):
+			_, _ = standby(ctx, false) // the next look shows the result
+		}
+	}
+}
