@@ -77,11 +77,8 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, peers 
 	if err := j.checkTraffic(ctx); err != nil {
 		return err
 	}
-	for _, c := range now.Claims {
-		hasTaker := slices.ContainsFunc(c.Next, func(next status.Candidate) bool { return next.Barred == "" })
-		if c.Phase == status.Held && !hasTaker {
-			return fmt.Errorf("nothing was changed: %s would not take %s over: join there first, then run this again", peers, c.Name)
-		}
+	if err := j.checkHandOver(now, peers); err != nil {
+		return err
 	}
 	if !j.opt.Confirm("solovip restarts as a member of the cluster, and leaves all VIPs to " + peers + " until that has joined. Go on?") {
 		return j.report("Nothing was changed. To join later, run this again.")
@@ -101,6 +98,28 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, peers 
 	}
 	return j.report("Join %[1]s now, too. Until then %[2]s is in standby mode, and there is no failover.\n"+
 		"If %[1]s fails before that, run `solovip standby off` here.", peers, j.self.Name)
+}
+
+// checkHandOver returns an error if this node holds a claim that the peers would not take, or not safely: a node in mode veto does not
+// wait for the end of a slow stop.
+func (j joiner) checkHandOver(now status.Snapshot, peers string) error {
+	for _, c := range now.Claims {
+		hasTaker := slices.ContainsFunc(c.Next, func(next status.Candidate) bool { return next.Barred == "" })
+		exclusive := slices.ContainsFunc(j.cfg.Guards, func(g config.Guard) bool {
+			group, _ := instanceIn(now, g.Protects)
+			protects := g.Protects == c.Name || group == c.Name
+			return protects && !g.Always && !g.MayOverlap
+		})
+		switch {
+		case c.Phase != status.Held:
+		case !hasTaker:
+			return fmt.Errorf("nothing was changed: %s would not take %s over: join there first, then run this again", peers, c.Name)
+		case exclusive:
+			return fmt.Errorf("nothing was changed: the guarded services of %s run here: join %s first, then run this again. "+
+				"If it says the same, move all VIPs to one node by `solovip handover`", c.Name, peers)
+		}
+	}
+	return nil
 }
 
 // standBy puts the node into standby mode, and waits until what it has held is with a peer.
