@@ -46,7 +46,6 @@ func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Clust
 	block := old.Nodes[i]
 	lines := strings.SplitAfter(string(present), "\n")
 	lines = slices.Replace(lines, block.Pos().Line-1, block.Close.Line, "include cluster.conf\n")
-	lines = slices.DeleteFunc(lines, advisesWitness)
 	files[j.conf()] = []byte(strings.Join(lines, ""))
 
 	decided := []string{"node", "witness", "id", "mode", "mesh_port", "key_file", "insecure"}
@@ -54,11 +53,6 @@ func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Clust
 	next, _ := syntax.Parse(j.cluster(), syntax.Options{FS: files})
 	files[j.cluster()] = config.Keep([]byte(withSettings(next.Nodes, kept)))
 	return nil
-}
-
-// advisesWitness reports whether a line is of the comment that `config upgrade` writes for a pair.
-func advisesWitness(line string) bool {
-	return strings.HasPrefix(line, "# Two nodes alone cannot") || strings.HasPrefix(line, "# address. A third host as a witness")
 }
 
 // vetoPeers returns the balancers that run solovip, and have not joined yet.
