@@ -27,11 +27,12 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 			ServicesRun: c.cfg.Guarded && c.services.Held.Up(),
 			Down:        s.isDown(problems),
 			Failover:    s.peerRanking().Failover(),
-			Troubles:    slices.Concat(s.checkTroubles(), s.trackerTroubles(), s.serviceTroubles()),
+			Troubles:    slices.Concat(s.checkTroubles(), s.serviceTroubles()),
 		}
 		for i := range is.Troubles {
 			is.Troubles[i].Claim = is.Name
 		}
+		is.Troubles = append(is.Troubles, s.trackerTroubles()...)
 		all = append(all, is)
 	}
 	return all
@@ -41,6 +42,10 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 func (s claimView) isDown(problems []health.Problem) bool {
 	holder := s.ranking().Holder()
 	if holder.Has(readiness.HealthFails) && len(holder.Checks.Marked(readiness.Passes)) > 0 {
+		return false
+	}
+	oneVIPOfSeveral := len(holder.VIPs.Marked(readiness.Down)) > 0 && len(holder.VIPs.Marked(readiness.Passes)) > 0
+	if oneVIPOfSeveral && !holder.Has(readiness.HealthFails) {
 		return false
 	}
 	name, _ := s.holder()

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/testing/load"
 )
 
@@ -178,12 +177,13 @@ func (s *changedSite) isStopped(edit wrongEdit) {
 
 // isCorrected loads the mistake as a script would. The correction alone has to end the outage.
 func (s *changedSite) isCorrected(edit wrongEdit) {
+	s.unserved.Store(0)
 	s.write(edit)
 	for _, name := range []string{"n2", "n1"} {
 		_, _ = s.node(name).solovip("reload") // it refuses some
 	}
-	s.await(edit.name+" shows", func() bool { return s.page(s.vip) == "" || s.snapshot("n1").Verdict != health.OK })
-	<-time.After(4 * time.Second) // the operator reads the status, and the mistake takes its course
+	<-time.After(6 * time.Second) // the mistake takes its course, which for some is no outage
+	lost := s.unserved.Swap(0)
 	s.write(wrongEdit{})
 	began := time.Now()
 	args := []string{"reload", "--all"}
@@ -192,7 +192,7 @@ func (s *changedSite) isCorrected(edit wrongEdit) {
 	}
 	s.must("n2", args...)
 	s.awaitAnswer("the correction of " + edit.name)
-	s.t.Logf("%s: served %v after the correction began", edit.name, time.Since(began).Round(time.Second))
+	s.t.Logf("%s: %d requests failed; served %v after the correction began", edit.name, lost, time.Since(began).Round(time.Second))
 	s.await("n1 holds again, and all is well after "+edit.name, func() bool {
 		for _, name := range siteNodes {
 			_, _ = s.node(name).solovip("guard", "resume", "VI_1") // only a node whose service has failed needs it

@@ -64,6 +64,14 @@ func TestReloadAll(t *testing.T) {
 	add(c.N2, urlSecret+"\n") // a warning quotes it, but not to another node
 	expectAnswer(t, c.N1, "reload --all", 1, "STOPS SERVING "+network+"103", "--yes")
 	expectAnswer(t, c.N1, "reload --all --yes", 0, "n2 is reloaded")
+
+	for _, node := range c.Nodes() {
+		add(node, "virtual_server "+cluster.VIP+" 81 {\nlb_kind NAT\nreal_server "+c.N2.Addr+" 80 {\nTCP_CHECK {\n}\n}\n}\n")
+	}
+	expectAnswer(t, c.N1, "reload --all", 0)
+	c.N1.Shell("sed -i '/real_server/s/ 80 / 88 /' " + cluster.ConfFile)
+	expectAnswer(t, c.N1, "reload --all", 1, "none of its real servers passes")
+
 	c.N2.PowerOff()
 	expectAnswer(t, c.N1, "reload --all", 1, "n2 does not answer", "`solovip reload` on each node")
 }

@@ -3,6 +3,7 @@ package daemon
 import (
 	"net"
 
+	"github.com/solovip/solovip/internal/command/trial"
 	"github.com/solovip/solovip/internal/daemon/confdiff"
 	"github.com/solovip/solovip/internal/daemon/loader"
 	"github.com/solovip/solovip/internal/daemon/operator"
@@ -15,7 +16,8 @@ func (d *daemon) serveOperators(socket net.Listener, commands *operator.Commands
 	commands.Snapshot = d.monitor.Snapshot
 	running := d.claims.Settings()
 	previewer := &loader.Previewer{
-		Loader: d.loader, Node: d.node, InLoop: d.monitor.InLoop, Name: running.Node.Name, AskWorkers: d.askWorkersToReload,
+		Loader: d.loader, Node: d.node, InLoop: d.monitor.InLoop, Name: running.Node.Name,
+		AskWorkers: d.askWorkersToReload, DeadPools: trial.DeadPools,
 	}
 	if d.cluster.Mesh != nil {
 		d.cluster.Called = &peercall.Server{

@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -22,6 +23,16 @@ func Run(ctx context.Context, cfg *config.Config) Report {
 	report := against(ctx, cfg, table)
 	report.Unread = err
 	return report
+}
+
+// DeadPools makes each check once, and returns the names of the virtual servers whose real servers are all down.
+func DeadPools(ctx context.Context, cfg *config.Config) (names []string) {
+	for i, pool := range against(ctx, cfg, nil).Pools {
+		if !slices.ContainsFunc(pool.Servers, func(s Server) bool { return s.Verdict != Down }) {
+			names = append(names, cfg.Virtual.Servers[i].Name)
+		}
+	}
+	return names
 }
 
 // against makes the checks, and compares them with a table; nil: there is none.

@@ -22,7 +22,7 @@ type Trouble struct {
 	About   string `json:"about"` // as in "guard web". It is the same before and after a reload
 	Text    string `json:"text"`
 	Pending bool   `json:"pending,omitempty"` // it has no result yet
-	Claim   string `json:"claim"`
+	Claim   string `json:"claim,omitempty"`   // whose outage would explain it; empty: none would, as with a FAULT
 }
 
 // AboutGuard returns the About of a guard's health check.

@@ -60,6 +60,19 @@ func Changes(before, after []*syntax.Node) (lines []string) {
 	return lines
 }
 
+// ChangedPools returns the names of the virtual servers that stay, and whose blocks change.
+func ChangedPools(before, after []*syntax.Node) map[string]bool {
+	old := byLabel(before)
+	names := map[string]bool{}
+	for label, is := range byLabel(after) {
+		name, isPool := strings.CutPrefix(label, "virtual_server ")
+		if isPool && old[label] != nil && !slices.Equal(old[label].words(), is.words()) {
+			names[name] = true
+		}
+	}
+	return names
+}
+
 // statements are those of one block that have the same label.
 type statements []*syntax.Node
 

@@ -33,6 +33,7 @@ type Previewer struct {
 	Name   string       // of this node
 	// AskWorkers has all workers of this node reload, as SIGHUP does. The loop calls it.
 	AskWorkers func() error
+	DeadPools  func(context.Context, *config.Config) []string // see tryout.Pools
 
 	running atomic.Int32
 }
@@ -89,14 +90,35 @@ func (p *Previewer) read(ctx context.Context) sighting {
 		if seen.refusal == nil {
 			seen.refusal = l.hindrance(next, p.Node)
 			seen.unchanged = l.runs(next)
-			seen.change = tryout.Change{Running: l.claims.Settings(), Next: next.Next, Claims: node.Standing(p.Node, boottime.Now())}
+			seen.change = tryout.Change{Running: detached(l.claims.Settings()), Next: next.Next}
+			seen.change.Claims = node.Standing(p.Node, boottime.Now())
 		}
 	})
 	if seen.refusal == nil {
+		pools := tryout.Pools{Running: l.wholeFrom(control.ConfigCopy(l.opt.RunDir)), Next: l.wholeFrom("/"), Dead: p.DeadPools}
+		seen.changes, pools.Changed = l.changes(ctx)
+		seen.change.Pools = pools
 		seen.outcome = seen.change.Try(ctx)
-		seen.changes = l.changes(ctx)
 	}
 	return seen
+}
+
+// detached returns settings that can be read beside the loop, which notes the sources of adverts in them.
+func detached(s *settings.Settings) *settings.Settings {
+	copied := *s
+	copied.Node.Claims = slices.Clone(s.Node.Claims)
+	for i, c := range copied.Node.Claims {
+		copied.Node.Claims[i].Instances = slices.Clone(c.Instances)
+	}
+	return &copied
+}
+
+// wholeFrom returns how to read the configuration below a directory with all its real servers.
+func (l *Loader) wholeFrom(root string) func() *config.Config {
+	return func() *config.Config {
+		cfg, _ := l.load(os.DirFS(root)) // its findings are known
+		return cfg
+	}
 }
 
 // runs reports whether a reload would do nothing. With the same files it still ends a refusal, or finds a script that was missing.
@@ -107,7 +129,7 @@ func (l *Loader) runs(next Configuration) bool {
 }
 
 // changes compares the files with the copy of the configuration in use.
-func (l *Loader) changes(ctx context.Context) []string {
+func (l *Loader) changes(ctx context.Context) (lines []string, pools map[string]bool) {
 	defer own.SpareSoon()
 	parse := func(from fs.FS) []*syntax.Node { return config.Statements(l.opt.File, l.options(from)) }
 	written := make(chan struct{})
@@ -115,13 +137,15 @@ func (l *Loader) changes(ctx context.Context) []string {
 	select {
 	case <-written:
 	case <-ctx.Done():
-		return nil
+		return nil, nil
 	}
 	dir := control.ConfigCopy(l.opt.RunDir)
 	if _, err := os.Stat(dir); err != nil {
-		return []string{"not known, because the copy of the running configuration is lost: " + err.Error()}
+		return []string{"not known, because the copy of the running configuration is lost: " + err.Error()}, nil
 	}
-	return confdiff.Changes(parse(os.DirFS(dir)), parse(os.DirFS("/")))
+	before := parse(os.DirFS(dir))
+	after := parse(os.DirFS("/"))
+	return confdiff.Changes(before, after), confdiff.ChangedPools(before, after)
 }
 
 // comparePeers asks all other nodes where their running configurations differ from the next one of this node.

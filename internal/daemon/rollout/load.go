@@ -14,7 +14,7 @@ const (
 	nodeLimit = 60 * time.Second
 	// calm is how long a node has to be no worse. A reload may stop a service, and its check needs a moment to notice.
 	calm      = 2 * time.Second
-	lookEvery = 250 * time.Millisecond
+	lookEvery = 500 * time.Millisecond
 )
 
 func loadAll(ctx context.Context, members []*member) halt {
@@ -77,7 +77,8 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 		failed, pending := p.Troubles.Since(m.plan.Troubles, m.plan.Down)
 		switch {
 		case len(failed) > 0:
-			return halt{why: m.name + " has got worse: " + failed[0].Text, next: "correct the files on each node, " + again}
+			const next = "correct the files on each node, " + again + "; if that is meant, " + byHand
+			return halt{why: m.name + " has got worse: " + failed[0].Text, next: next}
 		case len(pending) > 0:
 			awaited = pending[0].Text
 		case time.Since(loadedAt) >= atLeast:

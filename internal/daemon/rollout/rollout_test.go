@@ -89,6 +89,11 @@ func TestWhereARunStops(t *testing.T) {
 			p.backup.troubles = fails
 			p.backup.plan.Down = []string{"VI_1"}
 		}},
+		"a correction that helps one node": {both, "", func(p *pair) { p.backup.plan.Outcome.Hopeless = []string{"masked"} }},
+		"one that helps none": {none, "no node would serve", func(p *pair) {
+			p.backup.plan.Outcome.Hopeless = []string{"no unit"}
+			p.holder.plan.Outcome.Hopeless = []string{"no unit"}
+		}},
 		"a second run": {"not-needed not-reloaded", "which has loaded it", func(p *pair) {
 			p.backup.plan = Plan{Unchanged: true, Troubles: fails}
 			p.holder.plan.Outcome.Untried = []string{"script web"}

@@ -100,6 +100,9 @@ func flaw(members []*member) halt {
 			return halt{why: m.name + " would probably get worse: " + why, next: next}
 		}
 	}
+	if !slices.ContainsFunc(members, func(m *member) bool { return len(m.plan.Outcome.Hopeless) == 0 }) {
+		return halt{why: "no node would serve: " + members[0].plan.Outcome.Hopeless[0], next: next}
+	}
 	return halt{}
 }
 
@@ -113,7 +116,7 @@ func (m *member) failsWhereLoaded(members []*member) string {
 		for _, other := range members {
 			t, fails := other.plan.Troubles.Failed(about)
 			keepsIt := !slices.Contains(other.plan.Outcome.Untried, about)
-			if fails && keepsIt && !slices.Contains(m.plan.Down, t.Claim) {
+			if fails && keepsIt {
 				return t.Text + " on " + other.name + ", which has loaded it"
 			}
 		}

@@ -20,8 +20,9 @@ import (
 // newCheck is a health check that only the next configuration has, and whose service should be running here.
 type newCheck struct {
 	healthcheck.Check
-	claim string
-	harm  harm
+	claim        string
+	harm         harm
+	mayBeStopped bool // its service is not known to run yet
 }
 
 func healthOf(g config.Guard) healthcheck.Check {
@@ -37,7 +38,7 @@ func (t *trial) newChecks() (all []newCheck) {
 	for _, claim := range slices.Sorted(maps.Keys(next.HealthChecks)) {
 		for _, check := range next.HealthChecks[claim] {
 			if !check.TriesVIP() && !slices.Contains(t.Running.Config.HealthChecks[claim], check) {
-				all = append(all, newCheck{check, claim, handsOver})
+				all = append(all, newCheck{check, claim, handsOver, false})
 			}
 		}
 	}
@@ -47,14 +48,11 @@ func (t *trial) newChecks() (all []newCheck) {
 		if check.Endpoint.Protocol == "" || check == healthOf(old) {
 			continue
 		}
-		startsAsBefore := guarded && slices.Equal(old.Start.Args, g.Start.Args)
+		startsAsBefore := guarded && startsAlike(old, g)
 		runsAlready := startsAsBefore && (runsEverywhere(old) || t.claims[old.Protects].ServicesRun)
 		belongsHere := runsEverywhere(g) || t.claims[g.Protects].Held
-		switch {
-		case runsAlready, belongsHere && t.units[g.Systemd].active:
-			all = append(all, newCheck{check, g.Protects, failsService})
-		case belongsHere:
-			t.effect("the health check of guard " + g.Name + " is NOT TRIED, because its service is not known to run yet")
+		if runsAlready || belongsHere {
+			all = append(all, newCheck{check, g.Protects, failsService, !runsAlready && !t.units[g.Systemd].active})
 		}
 	}
 	return all
@@ -89,6 +87,8 @@ func (t *trial) tryHealth(ctx context.Context) {
 			t.effect(name + " gets only a redirect, which does not test the site")
 		case result.Failure == healthcheck.Failure{}:
 			t.effect(name + " passes here")
+		case c.mayBeStopped && result.Failure.Cause != healthcheck.WrongAnswer:
+			t.effect(name + " is NOT TRIED, because its service does not run yet")
 		case failedBefore, t.claims[c.claim].Down:
 			t.effect(fails + ", but the service is down already")
 		default:
@@ -110,12 +110,18 @@ func (t *trial) noteTrackers() {
 		before[old.Tracker] = old
 	}
 	for _, next := range t.Next.Trackers {
-		old, known := before[next.Tracker]
 		s := next.Script
-		sameScript := slices.Equal(old.Script.Command.Args, s.Command.Args) && old.Script.User == s.User
-		if !known || !sameScript || !reflect.DeepEqual(old.Process.Pattern, next.Process.Pattern) {
+		if !reflect.DeepEqual(withoutPlaces(before[next.Tracker]), withoutPlaces(next)) {
 			t.out.Untried = append(t.out.Untried, next.Tracker.String())
 			t.out.ShowsWithin = max(t.out.ShowsWithin, time.Duration(s.Fall)*max(s.Interval, s.Timeout))
 		}
 	}
+}
+
+func withoutPlaces(t settings.Tracker) settings.Tracker {
+	t.Claim = ""
+	t.Script.Pos = config.Pos{}
+	t.Script.Command.Pos = config.Pos{}
+	t.Process.Pos = config.Pos{}
+	return t
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -31,6 +32,11 @@ func sameService(cfg *config.Config, g config.Guard) (config.Guard, bool) {
 		}
 	}
 	return config.Guard{}, false
+}
+
+func startsAlike(a, b config.Guard) bool {
+	sameCommands := slices.Equal(a.Start.Args, b.Start.Args) && slices.Equal(a.Stateful.Promote.Args, b.Stateful.Promote.Args)
+	return sameCommands && reflect.DeepEqual(a.OCF, b.OCF)
 }
 
 func serviceName(g config.Guard) string { return cmp.Or(g.Systemd, "the service of guard "+g.Name) }
@@ -121,9 +127,17 @@ func (t *trial) noteServices() {
 		if old.HasRoles() {
 			verb = "demotes "
 		}
-		if _, stays := sameService(t.Next.Config, old); !stays {
-			t.loss(old.Protects, "this node "+strings.ToUpper(verb)+serviceName(old)+", and with this file no guard brings it back")
-		} else if t.isReleased(old.Protects) {
+		stops := "this node " + strings.ToUpper(verb) + serviceName(old)
+		next, stays := sameService(t.Next.Config, old)
+		switch {
+		case !stays:
+			t.loss(old.Protects, stops+", and with this file no guard brings it back")
+		case !startsAlike(old, next):
+			t.loss(old.Protects, stops+", and its new way to start cannot be tried beforehand")
+		case !t.isReleased(old.Protects):
+		case !t.isRelieved(t.claims[old.Protects]):
+			t.loss(old.Protects, stops+" for the change, and no other node serves meanwhile")
+		default:
 			t.effect("this node " + verb + serviceName(old) + " when it releases " + old.Protects)
 		}
 	}

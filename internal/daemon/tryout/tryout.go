@@ -2,6 +2,7 @@ package tryout
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -13,13 +14,16 @@ import (
 type Change struct {
 	Running, Next *settings.Settings
 	Claims        []standing.Claim // as they stand now
+	Pools         Pools
 }
 
 // Outcome is what it would do.
 type Outcome struct {
-	Effects []string `json:"effects,omitempty"` // all of it, with the two lists below
+	Effects []string `json:"effects,omitempty"` // all of it, with the three lists below
 	Flaws   []string `json:"flaws,omitempty"`   // what would not work on this node
-	Losses  []string `json:"losses,omitempty"`  // what clients would lose
+	// Hopeless has the flaws of claims that are down already. They stop a reload only if no node is without them.
+	Hopeless []string `json:"hopeless,omitempty"`
+	Losses   []string `json:"losses,omitempty"` // what clients would lose
 
 	// Untried has the new or changed trackers, by their standing.Trouble.About. Only loading them shows whether they pass.
 	Untried []string `json:"untried,omitempty"`
@@ -65,16 +69,35 @@ func (c Change) Try(ctx context.Context) Outcome {
 	for _, claim := range c.Claims {
 		t.claims[claim.Name] = claim
 	}
+	t.followRenames()
 	t.tryLinks()
 	t.tryUnits(ctx)
 	t.tryPrograms(ctx)
 	t.tryHealth(ctx)
+	t.tryPools(ctx)
 	t.noteTrackers()
 	t.noteAddresses()
 	t.noteVirtualServers()
 	t.noteServices()
 	t.noteHolders()
 	return t.out
+}
+
+// followRenames lets a new claim stand as the one that has its VIPs now.
+func (t *trial) followRenames() {
+	claimOfVIP := map[netip.Addr]standing.Claim{}
+	for _, c := range t.Claims {
+		for _, a := range t.Running.Claims[c.Name].Addresses {
+			claimOfVIP[a.Prefix.Addr()] = c
+		}
+	}
+	for name, next := range t.Next.Claims {
+		for _, a := range next.Addresses {
+			if t.claims[name].Name == "" {
+				t.claims[name] = claimOfVIP[a.Prefix.Addr()]
+			}
+		}
+	}
 }
 
 func (t *trial) effect(text string) {
@@ -86,8 +109,13 @@ func (t *trial) effect(text string) {
 func (t *trial) flaw(f flaw) {
 	t.harms[f.claim] = max(t.harms[f.claim], f.harm)
 	t.effect(f.text)
-	if !slices.Contains(t.out.Flaws, f.text) {
-		t.out.Flaws = append(t.out.Flaws, f.text)
+	list := &t.out.Flaws
+	c := t.claims[f.claim]
+	if losesVIP := c.Held && f.harm == letsGo; c.Down && !losesVIP {
+		list = &t.out.Hopeless
+	}
+	if !slices.Contains(*list, f.text) {
+		*list = append(*list, f.text)
 	}
 }
 
