@@ -147,8 +147,8 @@ func (w *writer) onlyOnMaster(s service) bool {
 	var stopped, started bool
 	note := func(m move, runs certainty) {
 		if m.by == s.manager && m.program == s.program && slices.Contains(m.names, s.name) {
-			stopped = stopped || m.stops && runs == surely
-			started = started || !m.stops && runs != never
+			stopped = stopped || (m.stops && runs == surely)
+			started = started || (!m.stops && runs != never)
 		}
 	}
 	look := func(kind, name string, n config.Notify) {

@@ -31,7 +31,8 @@ func (u *unit) look(ctx context.Context, c Units, s *service) (states, error) {
 	}
 	hasRun := u.ran.Load() || isFailed(root)
 	if isAbsent(root) && hasRun {
-		return nil, fmt.Errorf("systemd no longer has the unit %s, which has run: put its file back, then run systemctl daemon-reload", root.Name)
+		const remedy = "put its file back, then run systemctl daemon-reload"
+		return nil, fmt.Errorf("systemd no longer has the unit %s, which has run: %s", root.Name, remedy)
 	}
 	return all, nil
 }

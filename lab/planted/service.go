@@ -80,7 +80,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/evidence.go", " || s.outranksByReports()", ""},
 	}, "TestSimWhoServesInSomeRows"},
 	{"the successor is chosen by its priority alone", sim.Live, []Edit{
-		{"internal/core/readiness/rank.go", "return cmp.Or(cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage()))", "return 0"},
+		{"internal/core/readiness/rank.go", "cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage())", "0"},
 	}, "TestSimABrokenBackupIsPassedOver"},
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
 		{"node/preemption.go", "!s.early(since.Add(in.preemptAfter()))", "true"},

@@ -23,7 +23,7 @@ func TestTheWayBackNeedsAdverts(t *testing.T) {
 		{name: "none arrives", state: "BACKUP", refuses: true},
 		{name: "the operator insists", state: "BACKUP", yes: true},
 		{name: "the witness is off", state: "MASTER", problem: health.Problem{Kind: health.Unheard, Member: "w1"}},
-		{name: "the peer gets none", state: "MASTER", problem: health.Problem{Kind: health.Unheard, Member: "b", About: "a"}, refuses: true},
+		{name: "peer gets none", state: "MASTER", problem: health.Problem{Kind: health.Unheard, Member: "b", About: "a"}, refuses: true},
 	} {
 		snapshot := func(received uint64) status.Snapshot {
 			in := status.Instance{Name: "VI_1", State: c.state, Adverts: status.Adverts{Received: received}}

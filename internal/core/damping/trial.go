@@ -27,7 +27,7 @@ type Trial struct {
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
 	Cuts      int           `json:"cuts,omitempty"`       // starts in a row that were cut short
 
-	VIPs readiness.Results `json:"vips,omitempty"` // how those of try_vip have answered, in a claim without guarded services
+	VIPs readiness.Results `json:"vips,omitempty"` // how those of try_vip have answered; empty with guarded services
 }
 
 // Trial returns that part of the record.

@@ -167,7 +167,7 @@ func (l *Loader) comparePeers(ctx context.Context, next *settings.Settings) []st
 			}
 			lines[i] = outline.Differences(peer, theirs)
 			if len(lines[i]) == 0 {
-				lines[i] = []string{peer + " has the same instances, VIPs and guarded services; passwords, scripts and URLs are not compared"}
+				lines[i] = []string{peer + " has the same instances, VIPs and guarded services; passwords and URLs are not compared"}
 			}
 		})
 	}
