@@ -17,7 +17,8 @@ const (
 	mostCuts     = 10
 )
 
-// Trial is what the guarded services, or else the VIPs, have shown on this node. Only holding the claim can test them. It lasts until a reboot.
+// Trial is what the guarded services, or else the VIPs, have shown on this node. Only holding the claim can test them.
+// It lasts until a reboot.
 type Trial struct {
 	Failed string    `json:"failed,omitempty"` // why they have failed; empty: they have run well since
 	Due    time.Time `json:"due,omitzero"`     // of the one failback that tries them again
@@ -27,7 +28,8 @@ type Trial struct {
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
 	Cuts      int           `json:"cuts,omitempty"`       // starts in a row that were cut short
 
-	VIPs readiness.Results `json:"vips,omitempty"` // how those of try_vip have answered; empty with guarded services
+	// VIPs says how those of try_vip have answered. It is empty with guarded services.
+	VIPs readiness.Results `json:"vips,omitempty"`
 }
 
 // Trial returns that part of the record.
