@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/pacing"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -27,9 +28,12 @@ type agenda struct {
 	round   bool      // the present Step settles all claims for which ordinary news may matter
 	settled int       // how many claims the present Step has settled
 	swept   time.Time // when all claims were last settled
-	window  window    // of the handovers to this node
 	owes    bool      // all claims are to be settled when the pause after that is over
 	standby rest      // all claims rest, and none is held here: a round need not look at any
+
+	window       pacing.Window
+	behindSince  time.Time // since when events have kept a Tick waiting; zero: they do not
+	witnessFails bool      // the last request to it has failed
 }
 
 // turn is a claim's place in the agenda.
@@ -93,6 +97,7 @@ func (a *agenda) popDue(now time.Time, n *Node) {
 		a.renewal = earliest{}
 		for _, c := range n.inOrder() {
 			if passed(now, c.turn.renewal) && !renewed(now, c) {
+				c.turn.rest.is = false
 				a.turn = append(a.turn, c)
 			} else {
 				a.renewal.add(c.turn.renewal)
@@ -211,8 +216,8 @@ func (n *Node) call(now time.Time, ev Event) {
 		a.all = true
 	}
 	_, tick := ev.(Tick)
-	if tick { // each report brings one
-		a.turn = append(a.turn, a.window.advance(now)...)
+	if tick {
+		a.admit(now, n)
 	}
 	if a.all {
 		a.swept, a.owes = now, false
@@ -255,6 +260,9 @@ func (a *agenda) concern(now time.Time, n *Node, ev Event) reach {
 	switch ev := ev.(type) {
 	case Tick, Rehearse, Rehearsed, CheckDone, Passed:
 	case PeerReport:
+		if ev.isOld(now) {
+			return these
+		}
 		return a.noteReport(now, n, ev.Report)
 	case WitnessSeen:
 		a.noteSeen(n, ev.Observation)
@@ -385,7 +393,7 @@ func (a *agenda) noteReport(now time.Time, n *Node, r arbiter.Report) reach {
 		n.reports.changes++
 		return allSoon
 	}
-	restless := func(c *claim) bool { return c.turn.rest != rest{true, a.around.number} }
+	restless := func(c *claim) bool { return !c.undisturbed() }
 	if n.reports.dueSoon(now) || slices.ContainsFunc(n.inOrder(), restless) {
 		return allSoon
 	}
@@ -445,6 +453,9 @@ func (n *Node) schedule(now time.Time) {
 	}
 	if n.keeper.Awaited() {
 		d.add(now.Add(askEvery))
+	}
+	if n.agenda.window.Ready(now) {
+		d.add(now)
 	}
 	d.add(n.former.due())
 	d.add(n.health.Deadline())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/pacing"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/wording"
 )
@@ -62,11 +63,12 @@ func (c *claim) answered(now time.Time, a arbiter.Answer, path arbiter.Path) {
 		c.asking.answers[a.From] = answer{yes: a.Yes, token: a.Token, guards: a.Guards, takes: a.Takes, asked: c.asking.at, at: now, path: path}
 		c.n.keeper.Learn(a.Claim, a.Token)
 	}
-	r := &c.request
-	handoverRefused := a.ID == r.id && !a.Yes
-	retry := r.at.Add(retryEvery)
-	if handoverRefused && retry.Before(r.slot.until) {
-		r.slot.until = retry // it then goes to the end of the line
+	switch {
+	case a.ID != c.request.id:
+	case !a.Yes:
+		c.place.EndBy(pacing.Failback, c.request.at.Add(retryEvery)) // it then goes to the end of the line
+	case c.cfg.Guarded:
+		c.place.EndBy(pacing.Failback, now.Add(askEvery)) // the holder's services may take long to stop
 	}
 }
 
@@ -77,7 +79,6 @@ type request struct {
 	proven time.Time     // when the token was stored
 	given  bool          // since then a holder has let go in this node's favour
 	id     uint64        // of the last request
-	slot   slot
 
 	postponed time.Time // until when this node does not ask, because the holder can keep the claim alone
 }
@@ -111,14 +112,14 @@ func (c *claim) askHandover(now time.Time) {
 	r := &c.request
 	due := !r.given && now.Sub(r.at) >= retryEvery
 	if due {
-		c.n.agenda.window.enter(now, c)
+		c.enterWindow(now, pacing.Failback)
 	}
 	switch {
 	case r.given: // and yet another node holds it: the others have refused it to this node
 		r.given = false
 		why := wording.ReleasedInVain
 		c.damping.Fail(now, damping.Failure{Cause: damping.Permission, Why: why.String()})
-	case !due, r.slot.waits:
+	case !due, c.place.Waits():
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)
 	default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/pacing"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -252,13 +253,13 @@ func TestSlowHostHoldsNothingUp(t *testing.T) {
 // A node that returns with a higher priority asks for a few of many claims at a time: all at once would keep the holder from
 // renewing. This holder never lets go, and yet each claim has its turn.
 func TestManyHandoversTakeTurns(t *testing.T) {
-	t.Run("it refuses", func(t *testing.T) { handoversTakeTurns(t, true, 10*time.Second) })
-	t.Run("it agrees", func(t *testing.T) { handoversTakeTurns(t, false, 5*slotFor) })
+	t.Run("it refuses", func(t *testing.T) { handoversTakeTurns(t, true, 20*time.Second) })
+	t.Run("it agrees", func(t *testing.T) { handoversTakeTurns(t, false, 13*pacing.PlaceLasts) })
 }
 
 func handoversTakeTurns(t *testing.T, refuses bool, within time.Duration) {
 	t.Helper()
-	const claims, window = 300, 100 * time.Millisecond
+	const claims, window = 100, 100 * time.Millisecond
 	w := newSteady(t, claims, false)
 	p := w.peers["n2"]
 	p.keeps = refuses
@@ -279,7 +280,7 @@ func handoversTakeTurns(t *testing.T, refuses bool, within time.Duration) {
 		}
 		most = max(most, count)
 	}
-	if len(asked) != claims || most > windowSize || w.problem != "" {
+	if len(asked) != claims || most > pacing.Smallest || w.problem != "" {
 		t.Errorf("%d of %d claims were asked for, and up to %d in %v; want all, a window at a time. %s",
 			len(asked), claims, most, window, w.problem)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/pacing"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/vrrp"
@@ -57,6 +58,7 @@ type lifetime struct {
 // moves are the ways of a claim from one node to another.
 type moves struct {
 	request request
+	place   pacing.Place
 	offer   offer
 	givenAt time.Time // when this node last let go of the claim in favour of another node
 	vacancy vacancy
@@ -180,7 +182,8 @@ func (c *claim) settle(now time.Time) {
 		return
 	}
 	c.turn.wake, c.turn.renewal = earliest{}, time.Time{}
-	c.request.slot.waits = false
+	c.place.Reconsider()
+	c.paceStandby(now)
 	c.n.agenda.settled++
 	c.n.fencings.settle(now, c)
 	known := sight{c, now, &c.turn.wake}
@@ -205,6 +208,10 @@ func (c *claim) settle(now time.Time) {
 		c.turn.renewal = renewBy(now, c)
 	case c.is(Held) && c.n.keeper.Needed():
 		c.again(renewBy(now, c))
+	case c.waitsToGet() && c.turn.rest.is: // only the loss of its holder would change its line
+		c.turn.wake = earliest{}
+		c.early(now, c.permission.Lapsed())
+		c.turn.renewal = c.permission.Record(now).Free
 	case c.is(Idle) && c.turn.rest.is:
 		c.turn.renewal = c.permission.Record(now).Free
 	case c.is(Idle):

@@ -106,7 +106,7 @@ func (s claimView) hindrance() arbiter.Reason {
 	switch {
 	case s.n.stopping:
 		return wording.DaemonStops.Reason(arbiter.ReasonStopping)
-	case s.n.kept.Standby:
+	case s.n.kept.Standby && !s.waitsToRelease():
 		return wording.InStandby.Reason(arbiter.ReasonManual)
 	case s.replaced && !lends(s.claim) && spent(s.claim):
 		return wording.InstancesMovedAway.Reason(arbiter.ReasonOther)
@@ -318,7 +318,7 @@ func (s sight) holder() (name string, by wording.Phrase) {
 	if s.is(Held) || s.prepares() {
 		return s.n.cfg.Name, wording.ThisNode
 	}
-	for _, p := range s.evidence().Peers {
+	for _, p := range s.peers() {
 		if p.Holds == arbiter.Yes {
 			return p.Name, wording.KnownByMesh(p.Path, p.Age.Round(time.Millisecond))
 		}

@@ -45,6 +45,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 	}
 	switch c.verdict.Do {
 	case arbiter.Refuse:
+		c.paceRefusal(now)
 		c.asking.since = time.Time{}
 		if g := c.permission.Grant(now); g.Lasting && g.Until.After(now) && (c.at(now).barred().Code != "" || c.permission.Bound(now).Node != "") {
 			c.permission.GiveBack(now, "") // granted too late: this node has not used it, and may have promised the claim since
@@ -57,12 +58,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 		c.consult(now)
 		c.shoot(now, c.verdict.Peer)
 	case arbiter.Obtain:
-		c.again(now.Add(askEvery))
-		if c.n.reports.differs() {
-			c.at(now).share()
-		}
-		c.permission.Obtain(now, wish)
-		c.early(now, c.permission.Turn())
+		c.obtain(now, wish)
 	case arbiter.Handover:
 		if c.early(now, c.request.postponed) {
 			return
@@ -70,12 +66,26 @@ func (i *idle) settle(now time.Time, c *claim) {
 		if c.n.outOfReach(now) == "" { // else the holder would let go in vain
 			c.askHandover(now)
 		}
-		if !c.request.slot.waits {
+		if !c.place.Waits() {
 			c.again(now.Add(askEvery))
 		}
 	case arbiter.Hold:
 		i.take(now, c, wish)
 	}
+}
+
+// obtain asks for permission, if the window has a place.
+func (c *claim) obtain(now time.Time, wish permission.Wish) {
+	if !c.paceTake(now, wish) {
+		c.permission.Drop()
+		return
+	}
+	c.again(now.Add(askEvery))
+	if c.n.reports.differs() {
+		c.at(now).share()
+	}
+	c.permission.Obtain(now, wish)
+	c.early(now, c.permission.Turn())
 }
 
 // take begins to take the claim. The token is stored first: after a crash it must not be given out again, because a

@@ -61,9 +61,7 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 	c, n := in.claim, in.claim.n
 	for _, a := range in.machine.Step(now, ev) {
 		_, sends := a.(vrrp.Send)
-		want, _ := a.(vrrp.Want)
-		stillWaits := want.Alive && in.preempts && c.request.slot.waits // VRRP says so again at each interval
-		if !sends && !stillWaits {
+		if !sends && !in.stillWaits(a) {
 			c.turn.rest.is = false
 		}
 		switch a := a.(type) {
@@ -85,8 +83,10 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 		case vrrp.Unwant:
 			in.preempts = false
 		case vrrp.Overdue:
-			c.consult(now)
-			c.link.probe(now)
+			if !in.stillWaits(a) {
+				c.consult(now)
+				c.link.probe(now)
+			}
 		case vrrp.Challenged:
 			in.challenged(now, a)
 		case vrrp.Outranks:

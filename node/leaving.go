@@ -76,6 +76,9 @@ func (l *leaving) settle(now time.Time, c *claim) {
 // removed handles the result of RemoveAddresses.
 func (l *leaving) removed(now time.Time, c *claim, err error) {
 	l.off = err == nil
+	if c.services.Held.MayRun() {
+		c.leaveWindow(now) // they may take long to stop
+	}
 	c.n.fencings.step(now, c, wording.StepAddressesOff, err)
 	if err != nil {
 		tellFailure(c.n, c.cfg.Name, wording.AddressesNotRemoved, err)
@@ -122,6 +125,7 @@ func (r *releasing) settle(now time.Time, c *claim) {
 // released ends the holding and tells the others.
 func (r *releasing) released(now time.Time, c *claim) {
 	c.enter(now, &idle{})
+	c.leaveWindow(now)
 	c.permission.Free()
 	c.permission.Has(now, c.cfg.things()) // what a next take would include
 	c.n.reports.publishClaim(now, c)

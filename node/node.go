@@ -91,9 +91,10 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	if n.stopped {
 		return nil
 	}
+	upkeep := n.agenda.watchLag(now, n, ev)
 	n.call(now, ev)
 	n.apply(now, ev)
-	if n.agenda.routine(now, n, ev) {
+	if !upkeep && n.agenda.routine(now, n, ev) {
 		n.history.look(now, nil)
 		n.agenda.schedule(n.called())
 		return n.out // there are none
@@ -107,6 +108,9 @@ func (n *Node) Step(now time.Time, ev Event) []Action {
 	n.former.settle(now)
 	n.agenda.prolong(now, n, ev)
 	n.agenda.spare(now, ev)
+	if upkeep {
+		n.agenda.keepUp(now, n)
+	}
 	if n.agenda.all || !periodic(ev) {
 		n.reports.changes++
 	}
@@ -297,10 +301,15 @@ func (n *Node) start(now time.Time) {
 // tick gives a Tick to the instances whose timers have expired. While adverts are unread, backups wait for the next one.
 func (n *Node) tick(now time.Time, behind bool) {
 	for _, c := range n.called() {
-		for _, in := range c.instances {
-			if d := in.machine.Deadline(); !d.IsZero() && !now.Before(d) && (!behind || in.machine.State() != vrrp.StateBackup) {
-				in.drive(now, vrrp.Tick{})
-			}
+		c.tick(now, behind)
+	}
+}
+
+func (c *claim) tick(now time.Time, behind bool) {
+	for _, in := range c.instances {
+		waits := behind && in.machine.State() == vrrp.StateBackup
+		if passed(now, in.machine.Deadline()) && !waits {
+			in.drive(now, vrrp.Tick{})
 		}
 	}
 }
@@ -382,6 +391,7 @@ func (n *Node) replaceClaims(now time.Time) {
 				in.drive(now, vrrp.Stop{})
 			}
 			n.keeper.End(c.cfg.Name)
+			c.leaveWindow(now)
 			delete(n.claims, c.cfg.Name)
 			n.agenda.changed()
 			n.emit(End{Claim: c.cfg.Name})

@@ -121,6 +121,8 @@ func (p *peers) unheard(now time.Time, within time.Duration) []string {
 // oldNews is the age at which a report no longer says anything about its member. The mesh accepts none that is older.
 const oldNews = 2 * time.Second
 
+func (r PeerReport) isOld(now time.Time) bool { return !r.Said.IsZero() && now.Sub(r.Said) > oldNews }
+
 // applyMesh handles an event of the mesh.
 func (n *Node) applyMesh(now time.Time, ev Event) {
 	switch ev := ev.(type) {
@@ -142,7 +144,7 @@ func (n *Node) applyMesh(now time.Time, ev Event) {
 			}
 		}
 	case PeerReport:
-		if !ev.Said.IsZero() && now.Sub(ev.Said) > oldNews {
+		if ev.isOld(now) {
 			return // it waited in this process, which was frozen
 		}
 		if p := n.peers.by[ev.Report.Node]; p == nil {

@@ -22,6 +22,7 @@ func (c *claim) prepare(now time.Time) {
 		c.add(now)
 		return
 	}
+	c.leaveWindow(now) // a service may take long to start
 	c.enter(now, &preparing{})
 	c.phase.settle(now, c)
 }

@@ -90,7 +90,7 @@ func (r *reports) note(now time.Time, c *claim) {
 func (r *reports) publish(now time.Time) {
 	// A report has all claims. With a thousand of them, one report for each change would take more time than
 	// everything else.
-	pause := time.Duration(len(r.n.claims)/claimsPerMS) * time.Millisecond
+	pause := max(reportEvery, time.Duration(len(r.n.claims)/claimsPerMS)*time.Millisecond)
 	if soonest := r.at.Add(pause); len(r.n.claims) > fewClaims && now.Before(soonest) {
 		r.look = soonest
 		return
@@ -190,6 +190,9 @@ func (r *reviewed) problems(now time.Time, n *Node, find func() []health.Problem
 	var pause time.Duration
 	if len(n.claims) > fewClaims {
 		pause = time.Duration(len(n.claims)) * 3 * time.Millisecond
+	}
+	if n.agenda.window.Pressed(now) {
+		pause *= 4 // renewals matter more
 	}
 	if under == r.under {
 		pause = max(pause, reviewEvery)

@@ -27,13 +27,20 @@ type rest struct {
 
 // rests reports whether ordinary news has no consequences for the claim.
 func rests(now time.Time, c *claim) bool {
-	if !c.turn.rest.is || c.turn.rest.under != c.n.agenda.around.number || passed(now, c.turn.wake.at) || passed(now, c.turn.renewal) {
+	mayHaveLapsed := passed(now, c.turn.renewal) && !c.waitsToGet() // for those the next Tick finds out
+	if !c.undisturbed() || passed(now, c.turn.wake.at) || mayHaveLapsed {
 		return false
 	}
 	if !c.is(Held) || !c.n.keeper.Needed() {
 		return true
 	}
 	return c.permission.Grant(now).Until.Equal(c.verdict.Until)
+}
+
+// undisturbed reports whether the claim's last settle has found it at rest, and still counts. One that waits for a place could do nothing
+// about new surroundings. On a slow host those change all the time, because reports come late.
+func (c *claim) undisturbed() bool {
+	return c.turn.rest.is && (c.turn.rest.under == c.n.agenda.around.number || c.waitsToGet())
 }
 
 // noteRestless notes the claims of a round: those that do not rest. A claim whose time has come has its Tick.
@@ -53,7 +60,7 @@ func (a *agenda) noteRestless(now time.Time, n *Node) {
 
 // renewed reports whether a claim that is held elsewhere goes on resting, because its holder has renewed the lease. If so, it notes the new end.
 func renewed(now time.Time, c *claim) bool {
-	if !c.is(Idle) || !c.turn.rest.is || c.turn.rest.under != c.n.agenda.around.number {
+	if !c.is(Idle) || !c.undisturbed() {
 		return false
 	}
 	free := c.permission.Record(now).Free
@@ -73,8 +80,8 @@ func calm(now time.Time, c *claim, in arbiter.Input) bool {
 		return false
 	case !c.services.quiet(now) || c.mayShare():
 		return false
-	case c.request.slot.waits: // it is judged anew when it gets its slot
-		return heldByPeer(in)
+	case c.waitsToGet(): // it is judged anew when it gets its place
+		return true
 	case !c.asking.since.IsZero() && (!c.is(Held) || now.Sub(c.asking.since) <= askFor): // a holder never clears it
 		return false
 	case c.damping.Unfit(), !c.preemption.since.IsZero() && c.mayPreempt(): // the findings of any node may move it
@@ -124,7 +131,7 @@ func Overlooked(n *Node, now time.Time) string {
 		}
 		in := c.at(now).evidence()
 		v := arbiter.Decide(in)
-		if c.request.slot.waits && v.Do == arbiter.Refuse {
+		if c.waitsToGet() && v.Do != arbiter.Hold {
 			continue // it does nothing either way
 		}
 		otherDeadline := c.is(Held) && !v.Until.Equal(c.verdict.Until)

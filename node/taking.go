@@ -104,7 +104,7 @@ func (*adding) settle(now time.Time, c *claim) {
 // added begins to hold the claim, now that the addresses are on.
 func (*adding) added(now time.Time, c *claim) {
 	c.enter(now, &held{})
-	c.request.slot.until = time.Time{}
+	c.leaveWindow(now)
 	c.asking.since = time.Time{} // not earlier: a peer that is taken for dead, as it did not answer, must stay so during the take
 	c.n.tell(Debug, c.cfg.Name, wording.NowHolding, wording.Verbatim(c.verdict.Why))
 	for _, in := range c.instances {

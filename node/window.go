@@ -1,75 +1,69 @@
 package node
 
 import (
-	"slices"
 	"time"
+
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/pacing"
+	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/vrrp"
 )
 
-// A VIP is off from its release until its take. If a node asked for a thousand claims at once, the holder would release them faster than
-// they are taken. So it asks for more only when earlier ones have arrived, and the slower node sets the pace.
-const (
-	// windowSize is how many claims may be between the request for a handover and their take.
-	windowSize = 64
-	// slotFor is how long a claim that does not arrive keeps others waiting.
-	slotFor = 5 * time.Second
-)
+// Takes and voluntary moves go through the window of package pacing. A claim that waits for a place rests.
 
-// window limits the handovers that are under way to this node. Claims in its line rest, and their holder serves them.
-type window struct {
-	moving []*claim
-	line   []*claim // oldest first
+// enterWindow reports whether the claim may begin a move now.
+func (c *claim) enterWindow(now time.Time, m pacing.Move) bool {
+	return c.n.agenda.window.Enter(now, c.cfg.Name, &c.place, m)
 }
 
-// slot is a claim's place in the window.
-type slot struct {
-	until  time.Time // until when it may ask
-	listed bool      // it is in the line
-	waits  bool      // its last settle has found that only the window keeps it from asking
+func (c *claim) leaveWindow(now time.Time) { c.n.agenda.window.Leave(now, &c.place) }
+
+// paceTake reports whether this node may ask for permission now.
+func (c *claim) paceTake(now time.Time, wish permission.Wish) bool {
+	awaitsStop := wish.Stopping && !wish.Offered // that takes as long as it takes, and the holder's releases set the pace
+	if awaitsStop || inherits(c) {
+		c.leaveWindow(now)
+		return true
+	}
+	return c.enterWindow(now, pacing.Take)
 }
 
-// enter gives the claim a slot, or else a place in the line.
-func (w *window) enter(now time.Time, c *claim) {
-	s := &c.request.slot
-	w.prune(now)
-	switch {
-	case now.Before(s.until):
-	case len(w.line) == 0 && len(w.moving) < windowSize:
-		w.admit(now, c)
-	case s.listed:
-		s.waits = true
-	default:
-		*s = slot{listed: true, waits: true}
-		w.line = append(w.line, c)
+// paceStandby makes a held claim wait for its turn to be released. Any other reason for a release does not wait.
+func (c *claim) paceStandby(now time.Time) {
+	if c.n.kept.Standby && c.is(Held) && c.n.keeper.Needed() {
+		c.enterWindow(now, pacing.Release)
 	}
 }
 
-func (w *window) admit(now time.Time, c *claim) {
-	c.request.slot = slot{until: now.Add(slotFor)}
-	w.moving = append(w.moving, c)
+func (c *claim) waitsToRelease() bool { return c.place.Waits() && c.is(Held) }
+
+// waitsToGet reports whether only the window keeps this node from asking for the claim.
+func (c *claim) waitsToGet() bool { return c.place.Waits() && c.is(Idle) }
+
+// stillWaits reports whether what VRRP says is no news for a claim that waits for a place. Late adverts are none where the end of a
+// permission shows a lost holder.
+func (in *instance) stillWaits(a vrrp.Action) bool {
+	want, wants := a.(vrrp.Want)
+	_, overdue := a.(vrrp.Overdue)
+	repeats := wants && want.Alive == in.preempts
+	late := (wants || overdue) && in.claim.n.keeper.Needed()
+	return in.claim.waitsToGet() && (repeats || late)
 }
 
-// prune frees the slots that have ended.
-func (w *window) prune(now time.Time) {
-	w.moving = slices.DeleteFunc(w.moving, func(c *claim) bool { return !now.Before(c.request.slot.until) })
-}
-
-// advance gives the free slots to claims in the line, and returns these. It waits until half are free, because claims that move together
-// share their writes to the disk and the witness.
-func (w *window) advance(now time.Time) []*claim {
-	w.prune(now)
-	before := len(w.moving)
-	if before > windowSize/2 {
-		return nil
+// paceRefusal ends the place of a take. A failback that only lacks a fresh report of the holder stays in the line.
+func (c *claim) paceRefusal(now time.Time) {
+	c.place.EndBy(pacing.Take, now)
+	if c.want == arbiter.WantPreempt && c.verdict.Peer != "" && c.preemption.holder == "" {
+		c.enterWindow(now, pacing.Failback)
 	}
-	for len(w.line) > 0 && len(w.moving) < windowSize {
-		c := w.line[0]
-		w.line = w.line[1:]
-		c.request.slot.listed = false
-		configured := c.n.claims[c.cfg.Name] == c
-		if configured && c.request.slot.waits {
-			w.admit(now, c)
+}
+
+// admit notes the claims that get their places now.
+func (a *agenda) admit(now time.Time, n *Node) {
+	for _, name := range a.window.Advance(now, n.cfg.Timing.Renew) {
+		if c := n.claims[name]; c != nil {
 			c.turn.rest.is = false
+			a.note(c)
 		}
 	}
-	return w.moving[before:]
 }

@@ -11,11 +11,13 @@ import (
 // order returns the actions in the order in which they are carried out. Gates, addresses, announcements and probes are held back
 // until an action comes that has to wait for them. Hundreds of claims then need only a few system calls.
 func order(actions []node.Action) []node.Action {
-	var gates, addresses, announcements, probes []node.Action
+	var gates, addresses, announcements, probes, ballots []node.Action
 	all := make([]node.Action, 0, len(actions))
 	place := func() { // each address is added after its gate
 		all = append(append(all, gates...), addresses...)
 		gates, addresses = nil, nil
+		all = append(all, ballots...)
+		ballots = nil
 	}
 	announce := func() {
 		place()
@@ -40,6 +42,10 @@ func order(actions []node.Action) []node.Action {
 				place()
 			}
 		case node.Question:
+			if a.Request.Kind == arbiter.RequestPromise && len(actions) > ArmTogether { // each would part the gates around it
+				ballots = append(ballots, action)
+				continue
+			}
 			if a.Request.Kind != arbiter.RequestHolds { // that one says nothing about this node
 				announce()
 			}

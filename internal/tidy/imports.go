@@ -64,6 +64,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/contact", ""},
 	{"internal/core/healthcheck", ""},
 	{"internal/core/readiness", "arbiter health internal/core/quote internal/format"},
+	{"internal/core/pacing", ""},
 	{"internal/core/standing", "internal/core/readiness"},
 	{"internal/core/damping", "arbiter internal/core/backoff internal/core/readiness"},
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
@@ -85,7 +86,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"node", "arbiter fencing health internal/bucket internal/core/damping internal/core/diagnose internal/core/grant " +
 		"internal/core/healthcheck internal/core/quote internal/core/readiness internal/core/service internal/core/timeline " +
 		"internal/core/tracking internal/core/watchdog internal/core/wording internal/format internal/shellword internal/succession " +
-		"internal/core/standing permission status vrrp witness"},
+		"internal/core/pacing internal/core/standing permission status vrrp witness"},
 	{"mesh/fresh", ""},
 
 	// What the host is like. These know nothing of the configuration.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/node"
@@ -11,12 +12,14 @@ type effort struct {
 	step   time.Duration // for each event
 	claim  time.Duration // for each claim that is settled
 	action time.Duration
+	write  time.Duration // for each write of the mesh witness to its disk
 }
 
 // cpu makes a daemon's messages and its timer wait for the steps before them, in the order of their arrival.
 type cpu struct {
 	busyUntil time.Duration
 	queue     []message
+	urgent    int  // how many messages after the first one are urgent
 	ticks     bool // a Tick is in the queue
 }
 
@@ -38,6 +41,16 @@ func (d *daemon) enqueue(m message) {
 	}
 }
 
+// receiveUrgent is receive for what executor.Urgent lets go first.
+func (d *daemon) receiveUrgent(kind traffic, fn func()) {
+	if !d.runs() || len(d.cpu.queue) == 0 {
+		d.receive(kind, fn)
+		return
+	}
+	d.cpu.urgent++
+	d.cpu.queue = slices.Insert(d.cpu.queue, d.cpu.urgent, message{kind, fn})
+}
+
 func (d *daemon) resumeLater() {
 	w := d.host.world
 	w.After(d.cpu.busyUntil-w.Now, func() {
@@ -48,6 +61,7 @@ func (d *daemon) resumeLater() {
 			d.receive(m.kind, m.fn)
 		}
 		d.cpu.queue = d.cpu.queue[1:]
+		d.cpu.urgent = max(d.cpu.urgent-1, 0)
 		if len(d.cpu.queue) > 0 {
 			d.resumeLater()
 		}

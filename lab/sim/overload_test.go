@@ -71,8 +71,56 @@ func TestSimOverloadLosesNothing(t *testing.T) {
 				return n1.answered() == groups
 			})
 			keeps(n1)
+			n1.Standby(true)
+			w.RunUntil(15*time.Second, func() bool { return n2.answered() == groups })
+			keeps(n2)
 			if off > window {
 				t.Errorf("%d groups were off at once, want at most %d", off, window)
+			}
+		})
+	}
+}
+
+// TestSimWhoKeepsItsGroupsRegainsThem: hosts or the voter's disk are slow from the start, but fast enough to keep all groups.
+func TestSimWhoKeepsItsGroupsRegainsThem(t *testing.T) {
+	slow := func(times time.Duration) effort {
+		return effort{step: times * 100 * time.Microsecond, claim: times * time.Millisecond, action: times * 100 * time.Microsecond}
+	}
+	for name, c := range map[string]struct {
+		mode   arbiter.Mode
+		groups int
+		effort effort
+		within time.Duration
+	}{
+		"slow hosts, lease":  {arbiter.ModeLease, 75, slow(8), 40 * time.Second},
+		"slow hosts, quorum": {arbiter.ModeQuorum, 75, slow(4), 40 * time.Second},
+		"a slow disk":        {arbiter.ModeQuorum, 75, effort{write: 50 * time.Millisecond}, 7 * time.Second},
+		"an SD card":         {arbiter.ModeQuorum, 12, effort{write: 500 * time.Millisecond}, 10 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := crowded(1, c.mode, c.groups, c.effort)
+			w.Trace = true
+			n1, n2 := w.Host("n1"), w.Host("n2")
+			served := func() int { return n1.answered() + n2.answered() }
+			regains := func(after string) {
+				t.Helper()
+				began := w.Now
+				w.RunUntil(c.within, func() bool { return served() == c.groups })
+				t.Logf("%s: %d groups after %v", after, served(), w.Now-began)
+				if served() < c.groups || !w.Check.Fine() {
+					t.Errorf("%v\n%s", w.Check.Problems, w.Timeline(40))
+				}
+			}
+			n1.Start()
+			n2.Start()
+			n2.Standby(true) // so that n1 gets all
+			regains("the start")
+			n2.Standby(false)
+			w.Run(5 * time.Second)
+			n1.Crash()
+			regains("a power failure")
+			if w.RunUntil(5*time.Second, func() bool { return served() < c.groups }) {
+				t.Errorf("n2 keeps only %d groups\n%s", served(), w.Timeline(40))
 			}
 		})
 	}

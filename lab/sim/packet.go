@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/mesh/fresh"
+	"github.com/solovip/solovip/node"
 )
 
 // packet is a letter on its way between two members, one of which may be a relay. A stranger on the link can record it
@@ -71,8 +73,13 @@ func (m *membership) post(to int, p packet) bool {
 // fly delivers a packet after a time.
 func (w *World) fly(after time.Duration, p packet) {
 	w.After(after, func() {
-		if to := w.party(p.at); to != nil {
-			to.receive(traffic(Mesh), func() { to.talks().take(to, p) })
+		to := w.party(p.at)
+		read := func() { to.talks().take(to, p) }
+		isVote := p.answer != nil && executor.Urgent(node.PeerAnswered{Answer: *p.answer})
+		if d, isNode := to.(*daemon); isNode && isVote {
+			d.receiveUrgent(traffic(Mesh), read)
+		} else if to != nil {
+			to.receive(traffic(Mesh), read)
 		}
 	})
 }

@@ -236,7 +236,7 @@ func (d *daemon) arrives(op witness.Operation, reply func(node.WitnessDone)) {
 		if w.Store.run != run { // the connection was reset, and the client notices that
 			ev = node.WitnessDone{ID: op.ID, Err: errLost}
 		}
-		d.receive(traffic(Etcd), func() { reply(ev) })
+		d.receiveUrgent(traffic(Etcd), func() { reply(ev) })
 	})
 	if w.chance(64) { // the reply arrives a second time, late
 		w.After(back+w.upTo(longDelay), func() { d.receive(traffic(Etcd), func() { d.step(ev) }) })

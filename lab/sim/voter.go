@@ -24,6 +24,9 @@ type voter struct {
 	began  time.Time // when the present run began
 
 	reports map[string]lastReport // by member, for its status
+
+	writesUntil time.Duration // its loop waits for the disk until then
+	unread      []func()      // what has arrived meanwhile
 }
 
 type lastReport struct {
@@ -69,6 +72,9 @@ func (v *voter) tick(start int) {
 
 // settle completes the handling of an event.
 func (v *voter) settle() {
+	if len(v.unread) > 0 {
+		return // it follows the last of them
+	}
 	if next := v.keeper.Finish(v.now()); next != nil {
 		v.mesh.goBy(*next)
 		v.world.look()
@@ -85,6 +91,7 @@ func (v *voter) restart() {
 func (v *voter) stop() {
 	v.world.note("%s: the mesh witness ends", witnessName)
 	v.up = false
+	v.unread = nil
 	v.world.look()
 }
 
@@ -98,9 +105,38 @@ func (v *voter) forget() {
 func (v *voter) runs() bool { return v.up }
 
 func (v *voter) receive(_ traffic, fn func()) {
-	if v.up {
+	switch {
+	case !v.up:
+	case v.world.Now >= v.writesUntil && len(v.unread) == 0:
 		fn()
+	default:
+		v.unread = append(v.unread, fn)
+		if len(v.unread) == 1 {
+			v.afterWrite(v.readAll)
+		}
 	}
+}
+
+func (v *voter) readAll() {
+	for _, read := range v.unread {
+		read()
+	}
+	v.unread = nil
+	v.settle()
+}
+
+// afterWrite calls fn when the writes that have begun are on the disk, unless this run ends before.
+func (v *voter) afterWrite(fn func()) {
+	if v.world.Now >= v.writesUntil {
+		fn()
+		return
+	}
+	start := v.starts
+	v.world.After(v.writesUntil-v.world.Now, func() {
+		if v.up && v.starts == start {
+			fn()
+		}
+	})
 }
 
 func (v *voter) talks() *membership { return &v.mesh }
@@ -124,13 +160,14 @@ func (v *voter) asks(r arbiter.Request) {
 }
 
 func (v *voter) Ask(r arbiter.Request)   { v.mesh.ask(r) }
-func (v *voter) Answer(a arbiter.Answer) { v.mesh.reply(a) }
+func (v *voter) Answer(a arbiter.Answer) { v.afterWrite(func() { v.mesh.reply(a) }) }
 
 func (v *voter) Tell(t permission.Tell) {
 	v.world.note("%s %s: %s (%s)", witnessName, t.Claim, t.Text, t.Why)
 }
 
 func (v *voter) Keep(changes ...node.Action) error {
+	v.writesUntil = max(v.writesUntil, v.world.Now) + v.world.effort.write
 	for _, a := range changes {
 		v.disk.Keep(a)
 	}

@@ -48,6 +48,8 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 	linksLate := time.After(linksWithin)
 	for len(waiting)+len(links) > 0 || rested != nil {
 		select {
+		case ev := <-d.bg.Urgent:
+			d.step(ev)
 		case ev := <-d.bg.Events:
 			d.step(ev)
 			switch ev := ev.(type) {

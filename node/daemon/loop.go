@@ -28,6 +28,9 @@ func (d *daemon) loop(ctx context.Context, succeeds bool) error {
 			return err
 		}
 		select {
+		case ev := <-d.bg.Urgent:
+			d.step(ev)
+			d.readUrgent()
 		case ev := <-d.bg.Events:
 			d.step(ev)
 			d.together(atOnce)
@@ -100,8 +103,17 @@ const atOnce = 64
 
 // together handles the events that are waiting, up to the limit. A thousand adverts a second need the timer less often that way.
 func (d *daemon) together(limit int) {
+	d.readUrgent()
 	for left := min(len(d.bg.Events), limit); left > 0 && !d.exec.Stopped(); left-- {
 		d.step(<-d.bg.Events) // only the loop takes events
+		d.readUrgent()
+	}
+}
+
+// readUrgent handles the answers to renewals that have arrived.
+func (d *daemon) readUrgent() {
+	for left := len(d.bg.Urgent); left > 0 && !d.exec.Stopped(); left-- {
+		d.step(<-d.bg.Urgent)
 	}
 }
 

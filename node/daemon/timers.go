@@ -112,6 +112,8 @@ func (d *daemon) drain() (behind bool) {
 	}()
 	for !d.exec.Stopped() {
 		select {
+		case ev := <-d.bg.Urgent:
+			d.step(ev)
 		case ev := <-d.bg.Events:
 			d.step(ev)
 			d.together(atOnce)

@@ -87,6 +87,9 @@ func (v *voter) run(ctx context.Context, work *errgroup.Group, events <-chan mes
 			v.storeTried(err)
 		case ev := <-events:
 			v.take(ctx, ev)
+			for range len(events) { // their tokens then share one write
+				v.take(ctx, <-events)
+			}
 		case <-tick.C:
 			if err := v.mesh.Publish(v.report()); err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/lanes"
 	"github.com/solovip/solovip/internal/repeats"
 	"github.com/solovip/solovip/node"
@@ -20,6 +21,7 @@ type Group struct {
 	Work    *errgroup.Group // an error of one of its functions ends the daemon
 	Lanes   *lanes.Lanes    // work queues, for what has to stay in order
 	Events  chan node.Event // only the loop receives
+	Urgent  chan node.Event // those that go ahead of Events
 	Heart   Heart
 	Log     *slog.Logger
 	Limited *slog.Logger // rate-limited, for what comes again and again and is no change of state
@@ -31,7 +33,7 @@ func New(ctx context.Context, log *slog.Logger, beat func()) *Group {
 		beat = func() {}
 	}
 	g := &Group{
-		Events: make(chan node.Event, Queue), Heart: Heart{Tell: beat}, Log: log,
+		Events: make(chan node.Event, Queue), Urgent: make(chan node.Event, Queue), Heart: Heart{Tell: beat}, Log: log,
 		Limited: repeats.New(log, "claim", "why", "what", "of", "found", "instance", "process", "reference", "node", "agent"),
 	}
 	g.Work, g.Ctx = errgroup.WithContext(ctx)
@@ -45,12 +47,16 @@ func (g *Group) Go(do func()) { g.Work.Go(func() error { do(); return nil }) }
 // Post queues an event for the loop. It waits while the queue is full.
 func (g *Group) Post(ev node.Event) {
 	ev = g.redact(ev)
+	queue := g.Events
+	if executor.Urgent(ev) {
+		queue = g.Urgent
+	}
 	select {
-	case g.Events <- ev: // this costs less than a choice of two
+	case queue <- ev: // this costs less than a choice of two
 		return
 	default:
 	}
-	Send(g.Ctx, g.Events, ev)
+	Send(g.Ctx, queue, ev)
 }
 
 // Send sends a value, unless ctx ends first. It reports whether it has.

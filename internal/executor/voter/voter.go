@@ -17,13 +17,13 @@ type Host interface {
 	Tell(t permission.Tell)
 }
 
-// Voter gives promises, votes on the list of members, and holds nothing. Call Finish after each method of its Keeper.
+// Voter gives promises, votes on the list of members, and holds nothing. Pass the waiting events to its Keeper, and then call Finish.
 type Voter struct {
 	*permission.Keeper
 	host   Host
 	self   arbiter.Report
 	stored []result                // the Keeper has not been told of these writes yet
-	heard  []permission.StoreToken // what Remember wants written; nil: it is not running
+	tokens []permission.StoreToken // that wait for the next write
 	next   *arbiter.Members        // the mesh has not been told of this list yet
 }
 
@@ -45,7 +45,8 @@ func New(set permission.Settings, r node.Restored, host Host) (v *Voter, err err
 
 // Report stores the tokens that were heard of, and returns the next report.
 func (v *Voter) Report(now time.Time) arbiter.Report {
-	v.storeHeard()
+	v.Remember()
+	v.storeTokens()
 	members, digest := v.Members()
 	v.self.Seq++
 	v.self.Epoch, v.self.Members, v.self.Founding, v.self.Runs = members.Epoch, digest, v.Founding(), v.Runs.List()
@@ -53,12 +54,10 @@ func (v *Voter) Report(now time.Time) arbiter.Report {
 	return v.self
 }
 
-// storeHeard stores the tokens that were heard of in one write, because each write has all tokens.
-func (v *Voter) storeHeard() {
-	v.heard = []permission.StoreToken{}
-	v.Remember()
-	tokens := v.heard
-	v.heard = nil
+// storeTokens stores the waiting tokens in one write, because each write has all tokens. The Keeper holds their votes back until Stored.
+func (v *Voter) storeTokens() {
+	tokens := v.tokens
+	v.tokens = nil
 	if len(tokens) == 0 {
 		return
 	}
@@ -72,9 +71,19 @@ func (v *Voter) storeHeard() {
 	}
 }
 
-// Finish completes the handling of an event. It returns the list of members that the mesh has to switch to; nil: the list is the same.
+// Finish completes the handling of events. It returns the list of members that the mesh has to switch to; nil: the list is the same.
 func (v *Voter) Finish(now time.Time) (next *arbiter.Members) {
-	for v.Settle(now); len(v.stored) > 0; v.stored = v.stored[1:] {
+	v.Settle(now)
+	for len(v.tokens)+len(v.stored) > 0 {
+		v.storeTokens()
+		v.tellStored(now)
+	}
+	next, v.next = v.next, nil
+	return next
+}
+
+func (v *Voter) tellStored(now time.Time) {
+	for ; len(v.stored) > 0; v.stored = v.stored[1:] {
 		switch a, err := v.stored[0].write, v.stored[0].err; a := a.(type) {
 		case permission.StoreToken:
 			v.Stored(now, a, err)
@@ -85,8 +94,6 @@ func (v *Voter) Finish(now time.Time) (next *arbiter.Members) {
 		default: // nothing else is written
 		}
 	}
-	next, v.next = v.next, nil
-	return next
 }
 
 func (v *Voter) do(a permission.Action) {
@@ -97,11 +104,7 @@ func (v *Voter) do(a permission.Action) {
 	case permission.Reply:
 		v.host.Answer(a.Answer)
 	case permission.StoreToken:
-		if v.heard != nil {
-			v.heard = append(v.heard, a)
-			return
-		}
-		v.stored = append(v.stored, result{a, v.host.Keep(node.StoreToken(a))})
+		v.tokens = append(v.tokens, a)
 	case permission.StoreMembers:
 		v.stored = append(v.stored, result{a, v.host.Keep(node.StoreMembers(a))})
 	case permission.StoreRuns:

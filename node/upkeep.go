@@ -1,0 +1,69 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/arbiter"
+)
+
+// What is due has its Tick, which follows the events that are waiting. On a slow host with many claims that can take seconds. The held
+// claims cannot wait so long, so an ordinary event then brings their renewals, gates, lifetimes and adverts along.
+
+// watchLag notes how far the loop is behind its timer, and reports whether this Step has to look after the held claims.
+func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
+	due := n.Deadline()
+	if passed(now, due) {
+		a.window.Late(now, now.Sub(due), n.cfg.Timing.Renew)
+	}
+	a.awaitLeases(now, n, ev)
+	_, tick := ev.(Tick)
+	switch {
+	case tick, !passed(now, due), !n.batches(), !n.keeper.Needed():
+		a.behindSince = time.Time{}
+	case a.behindSince.IsZero():
+		a.behindSince = now // not from due: after a freeze the others are heard first
+	case now.Sub(a.behindSince) >= n.cfg.Timing.Renew/4:
+		a.behindSince = time.Time{} // the upkeep's own time must not count, or each event would bring one
+		return true
+	}
+	return false
+}
+
+// keepUp does for the held claims what their Tick would. Without their adverts each backup would ask about each claim.
+func (a *agenda) keepUp(now time.Time, n *Node) {
+	for _, c := range n.inOrder() {
+		h, holds := c.phase.(*held)
+		due := passed(now, c.due()) || passed(now, c.turn.renewal)
+		if !holds || !due {
+			continue
+		}
+		c.tick(now, true)
+		switch {
+		case a.all, slices.Contains(a.turn, c):
+		case !rests(now, c) || n.reports.differs():
+			a.note(c)
+		case h.extends(now, c):
+			h.extend(now, c)
+		}
+	}
+}
+
+// awaitLeases puts off the votes for leases that are late only because this loop is. A round of votes for each claim would make it
+// later still. The claims are settled at the end of their permission all the same.
+func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
+	if done, is := ev.(WitnessDone); is {
+		a.witnessFails = done.Err != nil
+	}
+	ownDelay := len(n.claims) > fewClaims && a.window.Pressed(now) && !a.witnessFails
+	if !ownDelay || !passed(now, a.renewal.at) {
+		return
+	}
+	for _, c := range n.inOrder() {
+		if c.is(Held) && c.turn.by == arbiter.ByLease && passed(now, c.turn.renewal) {
+			again := earliest{c.verdict.Until}
+			again.add(now.Add(n.cfg.Timing.Renew / 4))
+			c.turn.renewal = again.at
+		}
+	}
+}
