@@ -38,5 +38,5 @@
 // IPVS picks packets up in input or output, after prerouting, so it never sees what the gate drops. Answers that it translates
 // leave by postrouting. Tunnels and direct routing only carry packets that came in.
 //
-// Start reading at Gate.Arm. The rules are in rules_linux.go.
+// Start reading at Gate.Arm. The rules are in rules_linux.go, and those that only save time in shortcuts_linux.go.
 package gate

@@ -24,7 +24,7 @@ func TestOnlyWhatTheOldestKernelHas(t *testing.T) {
 	check(t, err)
 	chains, err := c.ListChains()
 	check(t, err)
-	if len(tables) != 3 || len(chains) != 8 {
+	if len(tables) != 3 || len(chains) != 9 {
 		t.Errorf("%d tables with %d chains", len(tables), len(chains))
 	}
 	for _, table := range tables {

@@ -20,5 +20,5 @@ func TestOnTheOldestKernel(t *testing.T) {
 			"nft_counter", "nft_ct", "nft_chain_nat", "nft_nat", "nft_masq", "nft_fib_inet", "nft_reject_inet", "nft_limit", "nft_log",
 			"nf_log_ipv4", "nf_log_ipv6",
 		},
-	}, "-test.skip=^TestVM|^TestOnTheOldestKernel$")
+	}, "-test.skip=^TestVM|^TestOnTheOldestKernel$|^TestTablesOfTheNewestRelease$")
 }

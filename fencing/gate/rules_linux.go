@@ -65,7 +65,7 @@ type pair struct {
 	kind                        kind
 }
 
-// chain is a base chain with its rules.
+// chain is a chain with its rules.
 type chain struct {
 	chain *nftables.Chain
 	rules [][]expr.Any
@@ -106,6 +106,7 @@ func newLayout(name string) *layout {
 
 	const iif, oif = expr.MetaKeyIIFNAME, expr.MetaKeyOIFNAME
 	sources := slices.Concat(
+		shortcuts(v4, network(ip4Source, ip4Bytes)),
 		drop(v4, isFamily(unix.NFPROTO_IPV4), network(ip4Source, ip4Bytes)),
 		drop(v6, isFamily(unix.NFPROTO_IPV6), network(ip6Source, ip6Bytes)),
 		drop(ll, isFamily(unix.NFPROTO_IPV6), on(oif, network(ip6Source, ip6Bytes))...),
@@ -115,21 +116,26 @@ func newLayout(name string) *layout {
 		pairs:  []pair{v4, v6, ll, a4},
 		chains: []chain{
 			{baseChain(inet, "prerouting", nftables.ChainHookPrerouting, *nftables.ChainPriorityRaw), slices.Concat(
+				shortcuts(v4, network(ip4Dest, ip4Bytes)),
 				drop(v4, isFamily(unix.NFPROTO_IPV4), network(ip4Dest, ip4Bytes)),
 				drop(v6, isFamily(unix.NFPROTO_IPV6), network(ip6Dest, ip6Bytes)),
 				drop(ll, isFamily(unix.NFPROTO_IPV6), on(iif, network(ip6Dest, ip6Bytes))...),
+				onlyICMPv6(),
 				drop(v6, isND(ndSolicit), transport(ndTarget, ip6Bytes)),
 				drop(ll, isND(ndSolicit), on(iif, transport(ndTarget, ip6Bytes))...),
 			)},
 			{baseChain(inet, "input", nftables.ChainHookInput, *nftables.ChainPriorityRaw), slices.Concat(
+				onlyICMPv6(),
 				hush(v6, isND(ndSolicit), transport(ndTarget, ip6Bytes)),
 				hush(ll, isND(ndSolicit), on(iif, transport(ndTarget, ip6Bytes))...),
 			)},
 			{baseChain(inet, "output", nftables.ChainHookOutput, *nftables.ChainPriorityRaw), slices.Concat(sources,
+				onlyICMPv6(),
 				drop(v6, isND(ndAdvertise), transport(ndTarget, ip6Bytes)),
 				drop(ll, isND(ndAdvertise), on(oif, transport(ndTarget, ip6Bytes))...),
 			)},
 			{baseChain(inet, "postrouting", nftables.ChainHookPostrouting, afterNAT), sources},
+			sharedDeadline(v4),
 			{baseChain(arp, "input", nftables.ChainHookRef(hookARPInput), 0), slices.Concat(
 				drop(a4, isRequestNotFrom(a4.vips), network(arpTarget, ip4Bytes)),
 				hush(a4, isRequestNotFrom(a4.hushed), network(arpTarget, ip4Bytes)),
@@ -173,13 +179,18 @@ func baseChain(t *nftables.Table, name string, hook *nftables.ChainHook, prio nf
 // drop returns the rules for guarded VIPs: one for those with a deadline of their own, and one for those that share one.
 func drop(p pair, match []expr.Any, load ...expr.Any) [][]expr.Any {
 	address := *load[len(load)-1].(*expr.Payload) //nolint:forcetypeassert // each key ends with the address
+	return [][]expr.Any{
+		dropUnlessArmed(p.vips, p, match, load),
+		slices.Concat(match, load, []expr.Any{isIn(p.shared)}, dropAfterSharedDeadline(p, address)),
+	}
+}
+
+// dropAfterSharedDeadline drops the packet unless the unspecified address is armed. It makes that key from any address in the packet.
+func dropAfterSharedDeadline(p pair, address expr.Payload) []expr.Any {
 	address.DestRegister = 1
 	zero := make([]byte, address.Len)
 	unspecified := &expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: address.Len, Mask: zero, Xor: zero}
-	return [][]expr.Any{
-		dropUnlessArmed(p.vips, p, match, load),
-		slices.Concat(match, load, []expr.Any{isIn(p.shared), &address, unspecified, notIn(p.common), &expr.Verdict{Kind: expr.VerdictDrop}}),
-	}
+	return []expr.Any{&address, unspecified, notIn(p.common), &expr.Verdict{Kind: expr.VerdictDrop}}
 }
 
 // hush returns the rule for hushed VIPs. Those that share a deadline are guarded, too, so they need no second one.
@@ -271,7 +282,9 @@ func (l *layout) addSets(c *nftables.Conn) error {
 
 func (l *layout) addChains(c *nftables.Conn) {
 	for _, ch := range l.chains {
-		c.AddChain(ch.chain)
+		c.AddChain(ch.chain) // before any rule goes to it
+	}
+	for _, ch := range l.chains {
 		for _, exprs := range ch.rules {
 			c.AddRule(&nftables.Rule{Table: ch.chain.Table, Chain: ch.chain, Exprs: exprs})
 		}
