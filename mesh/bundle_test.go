@@ -10,6 +10,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/urgent"
 	"github.com/solovip/solovip/mesh/fresh"
 )
 
@@ -36,6 +37,7 @@ func TestOnlyWhoReadsBundlesGetsThem(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer m.port.udp.Close()
+			m.port.out = urgent.NewSender(m.port.udp)
 			close(m.port.up)
 			p, now := m.peer("lb02"), boottime.Now()
 			m.receiveReports(p, message{Bundles: c.says}, fresh.Stamp{Run: 5}, fresh.Verdict{})

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/urgent"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -99,8 +100,9 @@ func (m *Mesh) openLink(ctx context.Context, n Network, readers *sync.WaitGroup)
 	return l, nil
 }
 
-// confine binds a socket to the network's interface.
+// confine binds a socket to the network's interface, and marks its packets for that link.
 func (n Network) confine(_, _ string, c syscall.RawConn) error {
+	urgent.Mark(c, urgent.OnLink)
 	var refused error
 	err := c.Control(func(fd uintptr) { refused = unix.BindToDevice(int(fd), n.Interface) }) //nolint:gosec // a descriptor is small
 	return errors.Join(err, refused)
@@ -133,6 +135,7 @@ func (m *Mesh) acceptOnLink(ctx context.Context, l *link, readers *sync.WaitGrou
 			_ = conn.Close() // a member tries again
 			continue
 		}
+		urgent.MarkConn(conn, urgent.OnLink) // not every kernel passes on the priority of the listener
 		reading <- struct{}{}
 		readers.Go(func() {
 			defer func() { _ = conn.Close(); <-reading }() // nothing was written that closing could lose

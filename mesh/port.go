@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/urgent"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -51,6 +52,7 @@ type Port struct {
 
 	up  chan struct{} // closed when the sockets are open
 	udp *net.UDPConn
+	out *urgent.Sender // sends by udp
 	tcp *net.TCPListener
 
 	mu      sync.RWMutex // guards the fields below
@@ -101,7 +103,7 @@ func (p *Port) Counts() Counts { return p.counts.snapshot() }
 func (p *Port) listen(ctx context.Context) error {
 	told := ""
 	for ctx.Err() == nil {
-		err := p.open()
+		err := p.open(ctx)
 		if err == nil {
 			return nil
 		}
@@ -118,8 +120,9 @@ func (p *Port) listen(ctx context.Context) error {
 	return nil
 }
 
-func (p *Port) open() error {
-	tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(p.bind))
+func (p *Port) open(ctx context.Context) error {
+	listen := net.ListenConfig{Control: urgent.Control(urgent.Routed)} // it cannot know who will connect
+	tcp, err := listen.Listen(ctx, "tcp", p.bind.String())
 	if err != nil {
 		return err
 	}
@@ -128,7 +131,9 @@ func (p *Port) open() error {
 		return errors.Join(err, tcp.Close())
 	}
 	_ = udp.SetReadBuffer(readBuffer) // the default will do
-	p.tcp, p.udp = tcp, udp
+	p.tcp = tcp.(*net.TCPListener)
+	p.udp = udp
+	p.out = urgent.NewSender(udp)
 	return nil
 }
 
@@ -279,6 +284,7 @@ func (p *Port) acceptStreams(ctx context.Context, all *sync.WaitGroup) {
 		all.Go(func() {
 			defer p.end(from)
 			defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+			urgent.MarkConn(conn, urgent.Of(conn))
 			p.readStream(conn, from)
 		})
 	}
@@ -333,14 +339,14 @@ func (p *Port) send(b []byte, to netip.AddrPort) error {
 	default:
 		return net.ErrClosed
 	}
-	_, err := p.udp.WriteToUDPAddrPort(b, to)
-	return err
+	return p.out.Send(b, to)
 }
 
-// dial opens a stream from this member's own address. The stream ends with ctx, and at the latest streamTimeout
+// dial opens an urgent stream from this member's own address. The stream ends with ctx, and at the latest streamTimeout
 // after it was opened.
 func (p *Port) dial(ctx context.Context, to netip.AddrPort, timeout time.Duration) (net.Conn, error) {
-	return dialFrom(ctx, net.Dialer{Timeout: timeout}, p.bind.Addr(), to)
+	mark := urgent.Control(urgent.Between(p.bind.Addr(), to.Addr()))
+	return dialFrom(ctx, net.Dialer{Timeout: timeout, Control: mark}, p.bind.Addr(), to)
 }
 
 func dialFrom(ctx context.Context, dialer net.Dialer, own netip.Addr, to netip.AddrPort) (net.Conn, error) {

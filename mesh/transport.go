@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/urgent"
 	"github.com/solovip/solovip/mesh/fresh"
 )
 
@@ -120,6 +121,7 @@ type stream struct {
 }
 
 func (t *transport) stream(conn net.Conn, p *peer, unread []byte) *stream {
+	urgent.MarkConn(conn, urgent.Bulk) // whole states and the history go this way, and no permission waits for them
 	return &stream{
 		Conn: conn, mesh: t.mesh, peer: p, unread: unread,
 		forget: context.AfterFunc(t.ctx, func() { _ = conn.Close() }),

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/solovip/solovip/internal/urgent"
 )
 
 // Chooser leaves the source of a connection to the kernel, unless that would choose a virtual address. It is safe for concurrent use.
@@ -23,11 +25,19 @@ func New(own netip.Addr) *Chooser { return &Chooser{own: own} }
 func (c *Chooser) Avoid(virtual []netip.Addr) { c.virtual.Store(&virtual) }
 
 // Dialer returns a dialer for TCP that follows the Chooser. With a nil Chooser the kernel always chooses.
+// Its connections carry renewals, so they are marked as urgent.
 func (c *Chooser) Dialer() *net.Dialer {
-	if c == nil {
-		return &net.Dialer{}
+	return &net.Dialer{ControlContext: c.prepare}
+}
+
+func (c *Chooser) prepare(ctx context.Context, network, address string, raw syscall.RawConn) error {
+	if to, err := netip.ParseAddrPort(address); err == nil {
+		urgent.Mark(raw, urgent.Between(netip.Addr{}, to.Addr()))
 	}
-	return &net.Dialer{ControlContext: c.bind}
+	if c == nil {
+		return nil
+	}
+	return c.bind(ctx, network, address, raw)
 }
 
 func (c *Chooser) isVirtual(a netip.Addr) bool {

@@ -16,6 +16,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/format", ""},
 	{"internal/wait", ""},
 	{"internal/descriptor", ""},
+	{"internal/urgent", ""},
 	{"internal/recent", ""},
 	{"internal/boottime", "internal/wait"},
 	{"internal/nearest", ""},
@@ -106,9 +107,9 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Adapters: each one handles one part of the outside world and knows nothing about the others.
 	{"vrrp/vip", "holding internal/descriptor internal/host/"},
 	{"internal/mail", "config internal/durable internal/format internal/wait"},
-	{"vrrp/rawip", "internal/descriptor vrrp/vip"},
+	{"vrrp/rawip", "internal/descriptor internal/urgent vrrp/vip"},
 	{"bfd/speaker", "bfd internal/wait"},
-	{"mesh", "arbiter health internal/boottime internal/format internal/repeats internal/wait mesh/fresh"},
+	{"mesh", "arbiter health internal/boottime internal/format internal/repeats internal/urgent internal/wait mesh/fresh"},
 	{"vrrp/speaker", "internal/wait vrrp vrrp/rawip"},
 	{"holding/placer", "holding vrrp/vip"},
 	{"holding/routing", "holding internal/boottime internal/host/"},
@@ -117,10 +118,10 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"checks/probe", "config/virtual internal/core/healthcheck internal/descriptor internal/numberfile internal/pcre internal/script " +
 		"lvs"},
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
-	{"internal/source", ""},
+	{"internal/source", "internal/urgent"},
 	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket
 	{"witness/etcd", "internal/core/contact internal/format internal/recent internal/source internal/wait witness"},
-	{"witness/server", "internal/format internal/repeats internal/wait witness"},
+	{"witness/server", "internal/format internal/repeats internal/urgent internal/wait witness"},
 	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/core/grant internal/host/ internal/repeats"},
 	{"fencing/guard", "internal/descriptor internal/durable internal/format internal/nearest internal/ocf internal/own internal/script internal/wait"},

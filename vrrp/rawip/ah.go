@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/solovip/solovip/internal/urgent"
 )
 
 // AH wraps adverts as keepalived does for auth_type AH: RFC 2402 with HMAC-MD5-96 (RFC 2403). keepalived 2.2.7
@@ -24,7 +26,10 @@ const (
 func (s *Sender) seal(payload []byte, dst netip.Addr) []byte {
 	b := make([]byte, ipLen+ahLen, ipLen+ahLen+len(payload))
 	src, to := s.config.Source.As4(), dst.As4()
-	b[0], b[1], b[8], b[9] = 0x45, internetworkControl, byte(s.config.TTL), ahProtocol
+	b[0] = 0x45
+	b[1] = urgent.NetworkControl
+	b[8] = byte(s.config.TTL)
+	b[9] = ahProtocol
 	binary.BigEndian.PutUint16(b[2:], uint16(cap(b)))
 	copy(b[12:], src[:])
 	copy(b[16:], to[:])

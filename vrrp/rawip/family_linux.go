@@ -7,6 +7,8 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/urgent"
 )
 
 // family is the part of a socket that differs between IPv4 and IPv6.
@@ -33,14 +35,16 @@ type option struct{ level, name, value int }
 func marks(six bool, ttl int) []option {
 	if six {
 		return []option{
-			{unix.SOL_IPV6, unix.IPV6_TCLASS, internetworkControl},
+			{unix.SOL_IPV6, unix.IPV6_TCLASS, urgent.NetworkControl},
+			{unix.SOL_SOCKET, unix.SO_PRIORITY, urgent.Priority},
 			{unix.SOL_IPV6, unix.IPV6_UNICAST_HOPS, ttl},
 			{unix.SOL_IPV6, unix.IPV6_MULTICAST_HOPS, ttl},
 			{unix.SOL_IPV6, unix.IPV6_MULTICAST_LOOP, 0},
 		}
 	}
 	return []option{
-		{unix.SOL_IP, unix.IP_TOS, internetworkControl},
+		{unix.SOL_IP, unix.IP_TOS, urgent.NetworkControl},
+		{unix.SOL_SOCKET, unix.SO_PRIORITY, urgent.Priority}, // after IP_TOS, which resets it
 		{unix.SOL_IP, unix.IP_TTL, ttl},
 		{unix.SOL_IP, unix.IP_MULTICAST_TTL, ttl},
 		{unix.SOL_IP, unix.IP_MULTICAST_LOOP, 0},

@@ -16,10 +16,6 @@ import (
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-// internetworkControl is the type of service of routing traffic (IP precedence 6), which switches forward
-// first. keepalived uses it for its adverts, too.
-const internetworkControl = 0xc0
-
 // Sender sends the adverts of one instance. Its methods may be called at the same time.
 //
 // A Sender survives when its interface goes down and up, but not when it is deleted. An interface that is created

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/urgent"
 )
 
 // A guest is a connection that has not shown a node's certificate. Strangers can open as many as they like, so
@@ -182,6 +183,7 @@ func (l listener) Accept() (net.Conn, error) {
 			continue
 		}
 		if c := l.door.admit(raw); c != nil {
+			urgent.MarkConn(raw, urgent.Of(raw))
 			return c, nil
 		}
 	}

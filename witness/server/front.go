@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/solovip/solovip/internal/urgent"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -39,9 +40,10 @@ type front struct {
 // before, it returns nil and no error.
 func (s *Server) listen(ctx context.Context) (*front, error) {
 	f := &front{}
+	config := net.ListenConfig{Control: urgent.Control(urgent.Routed)} // it cannot know who will connect
 	for _, u := range s.urls {
 		for told := ""; ; {
-			l, err := new(net.ListenConfig).Listen(ctx, "tcp", u.Host)
+			l, err := config.Listen(ctx, "tcp", u.Host)
 			if err == nil {
 				f.listeners = append(f.listeners, listener{l, s.door})
 				break
