@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -139,41 +138,27 @@ func leaseBlocks(net *bench, n1, n2 *machine) string {
 	return fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n insecure on\n}\nwitness {\n endpoints %s\n}\n", n1.addr, n2.addr, url)
 }
 
-// BenchmarkMoves moves 1020 instances at once: the preferred node starts beside a holder, and then stops in order. It reports how long
-// it takes until all have moved, and how many claims were fenced, which should be none. keepalived is left out: on two cores its nodes
-// took the instances from each other for minutes.
+// BenchmarkMoves moves 1020 instances at once: one node starts alone, the preferred one starts beside it, and then loses power. It reports
+// how long it takes until all have moved, and how many claims were fenced, which should be none. keepalived is left out: on two cores
+// its nodes took the instances from each other for minutes.
 //
 //	go test ./lab/stories -run - -bench Moves -benchtime 1x
 func BenchmarkMoves(b *testing.B) {
 	const instances = 4 * perLink
-	for _, system := range []string{"vrrp", "lease", "lease-0.4.0"} {
+	for _, system := range []string{"vrrp", "lease", "lease-0.5.0"} {
 		b.Run(system, func(b *testing.B) {
-			mode, earlier := strings.CutSuffix(system, "-0.4.0")
-			n1, n2, start, extra := manyPair(b, instances, mode)
-			if earlier {
-				n1.program = lastWithoutRanking(b)
-				n2.program = n1.program
+			n1, n2, run := comparedPair(b, instances, system)
+			move := func(unit string, to *machine, cause func()) {
+				begin := time.Now()
+				cause()
+				to.holdsAll(instances)
+				b.ReportMetric(time.Since(begin).Seconds(), unit)
+				<-time.After(6 * time.Second) // until the work after the move is done
 			}
-			start(n2, n2.write("a.conf", extra+manyInstances(instances, 100), 0o644))
-			n2.holdsAll(instances)
-			begin := time.Now()
-			start(n1, n1.write("a.conf", extra+manyInstances(instances, 200), 0o644))
-			n1.holdsAll(instances)
-			b.ReportMetric(time.Since(begin).Seconds(), "return-s")
-			<-time.After(5 * time.Second) // until the work after the move is done
-			begin = time.Now()
-			n1.signal(syscall.SIGTERM)
-			n2.holdsAll(instances)
-			b.ReportMetric(time.Since(begin).Seconds(), "stop-s")
-			fenced := 0
-			for _, m := range []*machine{n1, n2} {
-				log, err := os.ReadFile(filepath.Join(m.dir, "log"))
-				if err != nil {
-					b.Fatal(err)
-				}
-				fenced += bytes.Count(log, []byte("fenced: this node stays out"))
-			}
-			b.ReportMetric(float64(fenced), "fenced")
+			move("start-s", n2, func() { run(n2, 100) })
+			move("failback-s", n1, func() { run(n1, 200) })
+			move("failover-s", n2, n1.unplug)
+			b.ReportMetric(float64(n1.told(fencedLine)+n2.told(fencedLine)), "fenced")
 			b.ReportMetric(0, "ns/op")
 		})
 	}

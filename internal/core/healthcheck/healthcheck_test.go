@@ -103,10 +103,10 @@ func TestResultsAtAVIPEndWithTheHolding(t *testing.T) {
 	var s Schedule
 	s.Configure(start, []Check{vip})
 	wantRuns(t, &s, 0, 0)
-	s.Of(vip).Follow(Holding{"lb01", 1})
+	s.Of(vip).Follow(Holding{Node: "lb01", Since: 1})
 	s.Finish(after(1000), wantRuns(t, &s, 1000, 1)[0].Number, refused)
 	cutOff := wantRuns(t, &s, 2000, 1)[0]
-	s.Of(vip).Follow(Holding{"lb03", 2})
+	s.Of(vip).Follow(Holding{Node: "lb03", Since: 2})
 	s.Finish(after(2500), cutOff.Number, refused)
 	if m := s.Of(vip); m.State != Pending || !m.At.IsZero() {
 		t.Errorf("the new holder begins with %+v", m)
