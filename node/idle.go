@@ -61,6 +61,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 		c.obtain(now, wish)
 	case arbiter.Handover:
 		if c.early(now, c.request.postponed) {
+			c.forgoFailback(now)
 			return
 		}
 		if c.n.outOfReach(now) == "" { // else the holder would let go in vain

@@ -14,7 +14,7 @@ import (
 func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	due := n.Deadline()
 	if passed(now, due) {
-		a.window.Late(now, now.Sub(due), n.cfg.Timing.Renew)
+		a.window.Late(now, now.Sub(due), n.renewPeriod())
 	}
 	a.awaitLeases(now, n, ev)
 	_, tick := ev.(Tick)
@@ -53,7 +53,7 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 // later still. The claims are settled at the end of their permission all the same.
 func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	if done, is := ev.(WitnessDone); is {
-		a.witnessFails = done.Err != nil
+		a.witnessFails = done.Err != nil || !done.Outcome.Done
 	}
 	ownDelay := len(n.claims) > fewClaims && a.window.Pressed(now) && !a.witnessFails
 	if !ownDelay || !passed(now, a.renewal.at) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -18,10 +19,14 @@ func (c *claim) enterWindow(now time.Time, m pacing.Move) bool {
 
 func (c *claim) leaveWindow(now time.Time) { c.n.agenda.window.Leave(now, &c.place) }
 
+// renewPeriod returns how often this node has to renew what it holds. Without permissions that is the lifetimes of its addresses.
+func (n *Node) renewPeriod() time.Duration { return cmp.Or(n.cfg.Timing.Renew, extendEvery) }
+
 // paceTake reports whether this node may ask for permission now.
 func (c *claim) paceTake(now time.Time, wish permission.Wish) bool {
 	awaitsStop := wish.Stopping && !wish.Offered // that takes as long as it takes, and the holder's releases set the pace
-	if awaitsStop || inherits(c) {
+	sharesWrite := c.n.keeper.Bucket != nil      // one slow write to the bucket has all claims that ask
+	if awaitsStop || sharesWrite || inherits(c) {
 		c.leaveWindow(now)
 		return true
 	}
@@ -55,12 +60,19 @@ func (c *claim) paceRefusal(now time.Time) {
 	c.place.EndBy(pacing.Take, now)
 	if c.want == arbiter.WantPreempt && c.verdict.Peer != "" && c.preemption.holder == "" {
 		c.enterWindow(now, pacing.Failback)
+		return
 	}
+	c.forgoFailback(now)
+}
+
+// forgoFailback ends the place of a failback that this node does not ask for now, unless a request may still bring the claim.
+func (c *claim) forgoFailback(now time.Time) {
+	c.place.EndBy(pacing.Failback, later(now, c.request.at.Add(offerFor)))
 }
 
 // admit notes the claims that get their places now.
 func (a *agenda) admit(now time.Time, n *Node) {
-	for _, name := range a.window.Advance(now, n.cfg.Timing.Renew) {
+	for _, name := range a.window.Advance(now, n.renewPeriod()) {
 		if c := n.claims[name]; c != nil {
 			c.turn.rest.is = false
 			a.note(c)

@@ -40,16 +40,16 @@ type Endpoint struct {
 	// For DNS.
 	Name, RecordType string
 
-	command string // for Exec: its words with a zero byte between them, so that an Endpoint can be compared
+	Command string `json:"-"` // for Exec: its words with a zero byte between them, so that an Endpoint can be compared
 }
 
 // Command returns the endpoint of a command. Only its program is shown, because an argument may be a password.
 func Command(args []string) Endpoint {
-	return Endpoint{Protocol: Exec, Shown: args[0], command: strings.Join(args, "\x00")}
+	return Endpoint{Protocol: Exec, Shown: args[0], Command: strings.Join(args, "\x00")}
 }
 
 // ArgsOf returns the words of such a command.
-func ArgsOf(e Endpoint) []string { return strings.Split(e.command, "\x00") }
+func ArgsOf(e Endpoint) []string { return strings.Split(e.Command, "\x00") }
 
 // HasVirtualHost reports whether the line names a site.
 func (e Endpoint) HasVirtualHost() bool {
