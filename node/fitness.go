@@ -66,14 +66,18 @@ func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
 		return readiness.Serving
 	}
-	holds := !s.is(Idle, Storing)
+	return s.comparedPeers().Offer(!s.is(Idle, Storing))
+}
+
+// comparedPeers is peerRanking without the health checks of backups that are down here, too.
+func (s claimView) comparedPeers() readiness.Ranking {
 	peers := s.judgePeers()
 	for i, peer := range peers {
 		if !peer.Holds {
 			peers[i] = peer.Beside(s.checkResults())
 		}
 	}
-	return readiness.Rank(peers).Offer(holds)
+	return readiness.Rank(peers)
 }
 
 // lastResort reports whether what bars this node ends as soon as no other node has the claim or would take it.

@@ -408,6 +408,7 @@ func (n *Node) replaceClaims(now time.Time) {
 			n.tell(Warning, p.Name, wording.GroupUnusable, wording.Verbatim(err.Error()))
 			continue
 		}
+		made.damping.WatchVIPs(n.trials[p.Name].VIPs)
 		n.claims[p.Name] = made
 		n.agenda.changed()
 		n.emit(Begin{Claim: p.Name})

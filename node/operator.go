@@ -95,7 +95,7 @@ func (o order) handover(ev Handover) (text string, err error) {
 	if to == "" && len(o.n.peers.nodes) > 0 {
 		return "", wording.NoSuccessor(ev.Claim).Err()
 	}
-	if why := c.at(o.now).peerRanking().Of(to).Refusal(); why.Code != "" {
+	if why := c.at(o.now).comparedPeers().Of(to).Refusal(); why.Code != "" {
 		return "", wording.TakeoverWouldFail(to, why).Err()
 	}
 	c.damping.SetHandedOver(true)

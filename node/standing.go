@@ -26,7 +26,7 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 			Held:        c.is(Held),
 			ServicesRun: c.cfg.Guarded && c.services.Held.Up(),
 			Down:        s.isDown(problems),
-			Failover:    s.peerRanking().Failover(),
+			Failover:    s.comparedPeers().Failover(),
 			Troubles:    slices.Concat(s.checkTroubles(), s.serviceTroubles()),
 		}
 		for i := range is.Troubles {

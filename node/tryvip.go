@@ -168,9 +168,6 @@ func nameOfTry(check healthcheck.Check) string { return check.Name + "@" + targe
 
 // watchVIPs notes how the VIPs answer on this holder. A VIP without a clear result keeps its last one.
 func (c *claim) watchVIPs(now time.Time) {
-	if c.hasGuards() {
-		return
-	}
 	var results readiness.Results
 	for _, check := range c.cfg.Checks {
 		if check.TriesVIP() {
@@ -179,7 +176,8 @@ func (c *claim) watchVIPs(now time.Time) {
 		}
 	}
 	c.damping.WatchVIPs(results)
-	if len(results.Marked(readiness.Down)) == 0 && c.damping.Trial().Failed != "" {
+	allAnswer := len(results.Marked(readiness.Down)) == 0
+	if allAnswer && !c.hasGuards() && c.damping.Trial().Failed != "" {
 		c.damping.Proven(now)
 	}
 }

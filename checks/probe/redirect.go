@@ -16,7 +16,8 @@ func redirectOf(page Page, e healthcheck.Endpoint) string {
 	if page.Status/100 != 3 || !byDefault {
 		return ""
 	}
-	const format = "only a redirect (status %d), which does not test the site. Write: health %s; or accept it with status_code %[1]d"
+	const format = "only a redirect (status %d), which does not test the site. Write: health %s; " +
+		"keep a try_vip after that. Or accept the redirect with status_code %[1]d"
 	return fmt.Sprintf(format, page.Status, lineFor(page.Header.Get("Location"), e))
 }
 

@@ -28,6 +28,7 @@ func TestSimACheckThatFailsEverywhereSwitchesNoOtherOff(t *testing.T) {
 		fault func(*meter)
 	}{
 		"another URL":       {fault: func(m *meter) { failsURL(m.stage, m.n1, true) }},
+		"a handover":        {fault: func(m *meter) { m.n1.HandOver() }},
 		"a weighted script": {fault: func(m *meter) { m.n1.Script(false) }},
 		"a dead port":       {fault: func(m *meter) { m.n1.Impair(func(i *sim.Impairments) { i.DeadPort = true }) }},
 		"a missing route":   {fault: func(m *meter) { m.n1.Impair(func(i *sim.Impairments) { i.LacksRoute = true }) }},

@@ -28,7 +28,7 @@ type Trial struct {
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
 	Cuts      int           `json:"cuts,omitempty"`       // starts in a row that were cut short
 
-	// VIPs says how those of try_vip have answered. It is empty with guarded services.
+	// VIPs says how those of try_vip have answered.
 	VIPs readiness.Results `json:"vips,omitempty"`
 }
 
