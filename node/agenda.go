@@ -31,9 +31,9 @@ type agenda struct {
 	owes    bool      // all claims are to be settled when the pause after that is over
 	standby rest      // all claims rest, and none is held here: a round need not look at any
 
-	window       pacing.Window
-	behindSince  time.Time // since when events have kept a Tick waiting; zero: they do not
-	witnessFails bool      // the last request to it has failed
+	window      pacing.Window
+	behindSince time.Time // since when events have kept a Tick waiting; zero: they do not
+	failedSwaps int       // requests in a row that have renewed nothing at the witness
 }
 
 // turn is a claim's place in the agenda.
@@ -104,7 +104,11 @@ func (a *agenda) popDue(now time.Time, n *Node) {
 			}
 		}
 	}
-	for len(a.waiting) > 0 && !now.Before(a.waiting[0].due) {
+	left := len(a.waiting)
+	if n.keeper.Needed() && a.window.Pressed(now) {
+		left = min(left, duePerStep)
+	}
+	for ; left > 0 && !now.Before(a.waiting[0].due); left-- {
 		a.turn = append(a.turn, heap.Pop(&a.waiting).(*claim)) //nolint:forcetypeassert // the queue has nothing else
 	}
 }

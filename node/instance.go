@@ -83,7 +83,7 @@ func (in *instance) drive(now time.Time, ev vrrp.Event) {
 		case vrrp.Unwant:
 			in.preempts = false
 		case vrrp.Overdue:
-			if !in.stillWaits(a) {
+			if !n.goesByReports() {
 				c.consult(now)
 				c.link.probe(now)
 			}

@@ -21,6 +21,7 @@ func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	switch {
 	case tick, !passed(now, due), !n.batches(), !n.keeper.Needed():
 		a.behindSince = time.Time{}
+	case isOwnResult(ev): // the loop reads no answer before it has handled those
 	case a.behindSince.IsZero():
 		a.behindSince = now // not from due: after a freeze the others are heard first
 	case now.Sub(a.behindSince) >= n.cfg.Timing.Renew/4:
@@ -30,14 +31,28 @@ func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	return false
 }
 
+func isOwnResult(ev Event) bool {
+	_, done := ev.(AddressesDone)
+	_, extended := ev.(AddressesExtended)
+	return done || extended
+}
+
+// duePerStep is how many due claims a late loop handles before it looks for the answer to its renewal again.
+const duePerStep = 64
+
 // keepUp does for the held claims what their Tick would. Without their adverts each backup would ask about each claim.
 func (a *agenda) keepUp(now time.Time, n *Node) {
-	for _, c := range n.inOrder() {
-		h, holds := c.phase.(*held)
-		due := passed(now, c.due()) || passed(now, c.turn.renewal)
-		if !holds || !due {
-			continue
-		}
+	due := slices.DeleteFunc(slices.Clone(n.inOrder()), func(c *claim) bool {
+		isDue := passed(now, c.due()) || passed(now, c.turn.renewal)
+		return !isDue || !c.is(Held)
+	})
+	if len(due) > duePerStep {
+		slices.SortStableFunc(due, func(a, b *claim) int { return a.extend.Compare(b.extend) })
+		due = due[:duePerStep]
+		a.behindSince = now.Add(-n.cfg.Timing.Renew) // the next event goes on with the rest
+	}
+	for _, c := range due {
+		h, _ := c.phase.(*held)
 		c.tick(now, true)
 		switch {
 		case a.all, slices.Contains(a.turn, c):
@@ -53,9 +68,12 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 // later still. The claims are settled at the end of their permission all the same.
 func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	if done, is := ev.(WitnessDone); is {
-		a.witnessFails = done.Err != nil || !done.Outcome.Done
+		a.failedSwaps++
+		if done.Err == nil && done.Outcome.Done {
+			a.failedSwaps = 0
+		}
 	}
-	ownDelay := len(n.claims) > fewClaims && a.window.Pressed(now) && !a.witnessFails
+	ownDelay := len(n.claims) > fewClaims && a.window.Pressed(now) && a.failedSwaps <= 1 // a stall of this process fails one, too
 	if !ownDelay || !passed(now, a.renewal.at) {
 		return
 	}
@@ -67,3 +85,7 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 		}
 	}
 }
+
+// goesByReports reports whether this node does not ask about each claim whose adverts are late. The reports say the same, no take
+// waits for the answers, and hundreds of questions would make a slow holder later still.
+func (n *Node) goesByReports() bool { return len(n.claims) > fewClaims && n.keeper.Needed() }

@@ -34,7 +34,8 @@ func comparedPair(b *testing.B, instances int, system string) (n1, n2 *machine, 
 // unplug ends a machine of manyPair without a word to the other one.
 func (m *machine) unplug() {
 	m.b.run("ip", "-n", m.b.ns("sw"), "link", "set", "p"+m.name, "down")
-	m.b.run("ip", "netns", "exec", m.b.ns(m.name), "nft", "table ip off { chain out { type filter hook output priority 0; policy drop; }; }")
+	const silence = "table ip off { chain out { type filter hook output priority 0; policy drop; }; }"
+	m.b.run("ip", "netns", "exec", m.b.ns(m.name), "nft", silence)
 	m.kill()
 }
 
@@ -121,7 +122,8 @@ func BenchmarkSlowVoter(b *testing.B) {
 			blocks := fmt.Sprintf("cluster edge {\n node n1 %s\n node n2 %s\n witness w1 %s\n insecure on\n}\n", n1.addr, n2.addr, w1.addr)
 			w1.under = strings.Fields("strace -f --seccomp-bpf -qq -o /dev/null -e signal=none -e trace=fsync,fdatasync " +
 				"-e inject=fsync,fdatasync:delay_enter=25ms")
-			w1.start(program, "witness", "-f", w1.write("a.conf", blocks, 0o644), "--run-dir", w1.dir+"/run", "--state-dir", w1.dir+"/state")
+			conf := w1.write("a.conf", blocks, 0o644)
+			w1.start(program, "witness", "-f", conf, "--run-dir", w1.dir+"/run", "--state-dir", w1.dir+"/state")
 			for i, m := range []*machine{n1, n2} {
 				m.program = program
 				m.solovip(m.write("a.conf", blocks+manyInstances(instances, 200-100*i), 0o644))

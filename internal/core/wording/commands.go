@@ -96,7 +96,7 @@ var (
 	NoGuards         = with1[string]("no-guards", "%s has no guarded services")
 	TakesWhenSteady  = with1[string]("takes-when-steady", "this node takes %s again when they have run for 30s")
 	FailureForgotten = with1[string]("failure-forgotten",
-		"this node has forgotten that its guarded services failed, and may take %s again")
+		"this node has forgotten that its service has failed, and may take %s again")
 	ResumeElsewhere = with2[string, string]("resume-elsewhere",
 		"the guarded services of %s are not paused here, but have failed on %s: run this command there after the repair")
 	NotPaused          = with1[string]("not-paused", "the guarded services of %s are not paused")
