@@ -49,19 +49,19 @@ func loopbackFor(addr netip.Addr) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
 
-func ask(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) (r healthcheck.Result) {
+func ask(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) healthcheck.Result {
 	switch e.Protocol {
 	case healthcheck.TCP:
-		r.Failure = failureOf(dialAndTalk(ctx, c, "tcp", "TCP", func(net.Conn) error { return nil }), e)
+		return healthcheck.Result{Failure: failureOf(dialAndTalk(ctx, c, "tcp", "TCP", func(net.Conn) error { return nil }), e)}
 	case healthcheck.DNS:
 		question := dns.Question{Name: dns.Fqdn(e.Name), Qtype: dns.StringToType[e.RecordType], Qclass: dns.ClassINET}
-		r.Failure = failureOf(dialAndTalk(ctx, c, "udp", "DNS", func(conn net.Conn) error { return dnsTalk(conn, question) }), e)
+		err := dialAndTalk(ctx, c, "udp", "DNS", func(conn net.Conn) error { return dnsTalk(conn, question) })
+		return healthcheck.Result{Failure: failureOf(err, e)}
 	case healthcheck.Exec:
-		r.Failure = runHealthCommand(ctx, e)
-	default:
-		return askHTTP(ctx, c, e)
+		return healthcheck.Result{Failure: runHealthCommand(ctx, e)}
+	case healthcheck.HTTP, healthcheck.HTTPS:
 	}
-	return r
+	return askHTTP(ctx, c, e)
 }
 
 func askHTTP(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) (r healthcheck.Result) {

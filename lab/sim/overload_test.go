@@ -83,17 +83,15 @@ func TestSimOverloadLosesNothing(t *testing.T) {
 
 // TestSimWhoKeepsItsGroupsRegainsThem: hosts or the voter's disk are slow from the start, but fast enough to keep all groups.
 func TestSimWhoKeepsItsGroupsRegainsThem(t *testing.T) {
-	slow := func(times time.Duration) effort {
-		return effort{step: times * 100 * time.Microsecond, claim: times * time.Millisecond, action: times * 100 * time.Microsecond}
-	}
+	slow := func(claim time.Duration) effort { return effort{step: claim / 10, claim: claim, action: claim / 10} }
 	for name, c := range map[string]struct {
 		mode   arbiter.Mode
 		groups int
 		effort effort
 		within time.Duration
 	}{
-		"slow hosts, lease":  {arbiter.ModeLease, 75, slow(8), 40 * time.Second},
-		"slow hosts, quorum": {arbiter.ModeQuorum, 75, slow(4), 40 * time.Second},
+		"slow hosts, lease":  {arbiter.ModeLease, 75, slow(8 * time.Millisecond), 40 * time.Second},
+		"slow hosts, quorum": {arbiter.ModeQuorum, 75, slow(4 * time.Millisecond), 40 * time.Second},
 		"a slow disk":        {arbiter.ModeQuorum, 75, effort{write: 50 * time.Millisecond}, 7 * time.Second},
 		"an SD card":         {arbiter.ModeQuorum, 12, effort{write: 500 * time.Millisecond}, 10 * time.Second},
 	} {

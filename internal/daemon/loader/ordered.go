@@ -93,7 +93,7 @@ func (p *Previewer) PlanFor(ctx context.Context, caller string) (rollout.Plan, e
 	if caller != p.Name {
 		seen.withholdQuotes(&plan)
 	}
-	if seen.refusal != nil {
+	if plan.Refusal != "" {
 		return plan, nil
 	}
 	plan.ID = rand.Text()

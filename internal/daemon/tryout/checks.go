@@ -112,7 +112,7 @@ func (t *trial) noteTrackers() {
 	for _, next := range t.Next.Trackers {
 		s := next.Script
 		if !reflect.DeepEqual(withoutPlaces(before[next.Tracker]), withoutPlaces(next)) {
-			t.out.Untried = append(t.out.Untried, next.Tracker.String())
+			t.out.Untried = append(t.out.Untried, next.String())
 			t.out.ShowsWithin = max(t.out.ShowsWithin, time.Duration(s.Fall)*max(s.Interval, s.Timeout))
 		}
 	}

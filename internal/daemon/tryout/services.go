@@ -64,7 +64,7 @@ func (t *trial) tryUnits(ctx context.Context) {
 		}
 		u, err := askUnit(ctx, g.Systemd)
 		t.units[g.Systemd] = u
-		why := ""
+		var why string
 		switch {
 		case err != nil:
 			why = fmt.Sprintf("systemd cannot be asked about %s (%v)", g.Systemd, err)
