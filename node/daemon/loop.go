@@ -29,7 +29,7 @@ func (d *daemon) loop(ctx context.Context, succeeds bool) error {
 		}
 		select {
 		case ev := <-d.bg.Urgent:
-			d.step(ev)
+			d.stepUrgent(ev)
 			d.readUrgent()
 		case ev := <-d.bg.Events:
 			d.step(ev)
@@ -103,18 +103,31 @@ const atOnce = 64
 
 // together handles the events that are waiting, up to the limit. A thousand adverts a second need the timer less often that way.
 func (d *daemon) together(limit int) {
-	d.readUrgent()
+	defer d.readUrgent()
 	for left := min(len(d.bg.Events), limit); left > 0 && !d.exec.Stopped(); left-- {
 		d.step(<-d.bg.Events) // only the loop takes events
-		d.readUrgent()
+		if d.isUrgentDue() {
+			d.readUrgent()
+		}
 	}
+}
+
+// isUrgentDue lets a short queue go first. Each answer of the witness is followed by the next request, and moves are cheaper if
+// many share one.
+func (d *daemon) isUrgentDue() bool {
+	return len(d.bg.Urgent) > 0 && boottime.Now().Sub(d.timers.answered) >= d.claims.Settings().Node.Timing.Renew/4
 }
 
 // readUrgent handles the answers to renewals that have arrived.
 func (d *daemon) readUrgent() {
 	for left := len(d.bg.Urgent); left > 0 && !d.exec.Stopped(); left-- {
-		d.step(<-d.bg.Urgent)
+		d.stepUrgent(<-d.bg.Urgent)
 	}
+}
+
+func (d *daemon) stepUrgent(ev node.Event) {
+	d.timers.answered = boottime.Now()
+	d.step(ev)
 }
 
 // changed handles a change on this host, whoever made it, and restores what belongs to this process.

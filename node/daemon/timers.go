@@ -15,6 +15,7 @@ type timers struct {
 	looked    time.Time // when the loop last kept house
 	reviewed  time.Time // when the node last looked for events that no step shows
 	diagnosed time.Time // when the history last got the problems
+	answered  time.Time // when the node last got an answer to a renewal
 	reported  bool      // the node has published a report in this turn of the loop
 	late      int       // how many times in a row not all adverts could be read when the timer fired
 }
@@ -113,7 +114,7 @@ func (d *daemon) drain() (behind bool) {
 	for !d.exec.Stopped() {
 		select {
 		case ev := <-d.bg.Urgent:
-			d.step(ev)
+			d.stepUrgent(ev)
 		case ev := <-d.bg.Events:
 			d.step(ev)
 			d.together(atOnce)

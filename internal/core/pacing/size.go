@@ -7,6 +7,8 @@ const (
 	Smallest = 8
 	First    = 16 // nothing is known of the host's speed yet
 	Largest  = 256
+
+	mostVoluntary = 64
 )
 
 // size follows how late the loop is while claims move.
@@ -24,7 +26,7 @@ func (s *size) adjust(renew time.Duration) {
 	next := s.places
 	switch {
 	case s.lag > renew/2:
-		next = max(s.places/2, Smallest)
+		next = min(max(s.places/2, Smallest), mostVoluntary)
 	case s.lag < renew/4:
 		next = min(2*s.places, Largest)
 	}
@@ -32,4 +34,4 @@ func (s *size) adjust(renew time.Duration) {
 }
 
 // voluntary returns the places for claims that are served while they wait. Each is off until its whole batch has arrived.
-func (s *size) voluntary() int { return max(s.places/4, Smallest) }
+func (s *size) voluntary() int { return max(s.places/2, Smallest) }
