@@ -96,6 +96,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
 	{"a backup goes on trying a VIP that is moving", sim.Live, []Edit{
 		{"node/tryvip.go", "|| !couldReach {\n\t\treturn healthcheck.Holding{}", "|| !couldReach {\nreturn healthcheck.Holding{Since: 1}"},
+		{"node/tryvip.go", "case holder == nil:\n\t\treturn time.Time{}", "case holder == nil:\nreturn s.now"},
 	}, "TestSimAMoveIsNoFailureOfTheVIP"},
 	{"a restored object is believed", sim.FreshData, []Edit{
 		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
