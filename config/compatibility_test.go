@@ -11,10 +11,10 @@ import (
 	"github.com/solovip/solovip/internal/golden"
 )
 
-// TestCompatibilityList compares the lists of keywords at the end of docs/reference/keepalived.md with the table that the parser
+// TestCompatibilityList compares the lists of keywords at the end of docs/reference/compatibility.md with the table that the parser
 // reads. With -rewrite it updates them.
 func TestCompatibilityList(t *testing.T) {
-	const file, title = "../docs/reference/keepalived.md", "## All keywords\n"
+	const file, title = "../docs/reference/compatibility.md", "## All keywords\n"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -1,47 +1,13 @@
 package config
 
 import (
-	"fmt"
-	"maps"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/solovip/solovip/internal/golden"
 )
-
-// TestReference makes the reference of the keywords from the table that the parser reads. With -rewrite it updates it.
-func TestReference(t *testing.T) {
-	var page strings.Builder
-	page.WriteString("# Keywords\n\n<!-- Made from config/keywords.md by: go test ./config -run TestReference -rewrite -->\n\n" +
-		"These are all keywords that have an effect, by block. [Configuration](configuration.md) explains them.\n" +
-		"[keepalived's keywords](keepalived.md) lists those that have none.\n")
-	title := func(section string) string { return strings.Replace(section, "root", "Outside of blocks", 1) }
-	value := map[string]string{"0": "none", "?": "optional", "1": "required", "+": "required"}
-	rest := slices.DeleteFunc(slices.Sorted(maps.Keys(sections())), func(s string) bool { return s == "root" })
-	for _, section := range append([]string{"root"}, rest...) {
-		rows := ""
-		for _, r := range sections()[section] {
-			block := fmt.Sprintf("[%s](#%s)", r.inside, strings.ToLower(r.inside))
-			if !r.block() {
-				block = ""
-			} else if r.inside == "*" {
-				block = "entries"
-			}
-			if r.state == "yes" {
-				rows += fmt.Sprintf("| `%s` | %s | %s |\n", r.keyword, value[r.args], block)
-			}
-		}
-		if rows != "" {
-			page.WriteString("\n## " + title(section) + "\n\n| keyword | value | block |\n|---|---|---|\n" + rows)
-		}
-	}
-	golden.File(t, "../docs/reference/keywords.md", page.String())
-}
 
 // withEachBlock has a place for one more line in each block, marked by the heading that docs/reference/configuration.md has for it.
 const withEachBlock = `global_defs {

@@ -48,7 +48,7 @@ vrrp_instance web {
 
 // state is a way in which a cluster can be broken.
 type state struct {
-	what string   // the first column of its row in docs/reference/problems.md
+	what string   // the first column of its row in testdata/broken-states.md
 	does []string // what breaks it: HOST: COMMAND
 	undo []string
 	gone []string // the members that cannot be asked meanwhile
@@ -208,13 +208,13 @@ func oneLine(text string) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(text, "`", "")), " ")
 }
 
-// row is what docs/reference/problems.md says about a state.
+// row is what testdata/broken-states.md says about a state.
 type row struct{ says, next, alert string }
 
 // rows returns the table of broken states.
 func rows(t *testing.T) map[string]row {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/reference/problems.md")
+	text, err := os.ReadFile("testdata/broken-states.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,7 +234,7 @@ func rows(t *testing.T) map[string]row {
 // pattern returns an expression for a text in which `...` stands for anything.
 func pattern(text string) string { return strings.ReplaceAll(regexp.QuoteMeta(text), `\.\.\.`, ".*?") }
 
-// TestBrokenStates breaks clusters of real hosts in every way that docs/reference/problems.md lists. Each time all members that live, the
+// TestBrokenStates breaks clusters of real hosts in every way that testdata/broken-states.md lists. Each time all members that live, the
 // witness included, have to name what is wrong and the command to type next on the first screen of `solovip status` and on their
 // pages, and an alert rule has to fire.
 func TestBrokenStates(t *testing.T) {
@@ -243,7 +243,7 @@ func TestBrokenStates(t *testing.T) {
 	known := rows(t)
 	for what := range known {
 		if !slices.ContainsFunc(states, func(s state) bool { return s.what == what }) {
-			t.Errorf("no test shows what docs/reference/problems.md says about this: %s", what)
+			t.Errorf("no test shows what testdata/broken-states.md says about this: %s", what)
 		}
 	}
 	const clusters = 2 // most of the time is waiting
@@ -272,7 +272,7 @@ func resumeAgain(host string) string {
 func (s *site) play(t *testing.T, broken state, want row, alerts *alertTests) {
 	t.Helper()
 	if want.says == "" {
-		t.Error("docs/reference/problems.md does not list it")
+		t.Error("testdata/broken-states.md does not list it")
 	}
 	for _, step := range broken.does {
 		t.Logf("%s\n%s", step, s.do(step))
