@@ -26,7 +26,7 @@ func (s *size) adjust(renew time.Duration) {
 	next := s.places
 	switch {
 	case s.lag > renew/2:
-		next = min(max(s.places/2, Smallest), mostVoluntary)
+		next = max(s.places/2, Smallest)
 	case s.lag < renew/4:
 		next = min(2*s.places, Largest)
 	}
@@ -34,4 +34,4 @@ func (s *size) adjust(renew time.Duration) {
 }
 
 // voluntary returns the places for claims that are served while they wait. Each is off until its whole batch has arrived.
-func (s *size) voluntary() int { return max(s.places/2, Smallest) }
+func (s *size) voluntary() int { return min(max(s.places/2, Smallest), mostVoluntary) }

@@ -71,3 +71,17 @@ func TestWhoWaitsForWhom(t *testing.T) {
 		t.Errorf("%v follow the takes that have not arrived", next)
 	}
 }
+
+// A group is off until its batch has arrived, so a wide window must not make a failback's batches ever larger.
+func TestFailbacksUseAtMost64Places(t *testing.T) {
+	c := newCrowd()
+	batch := c.add(2000, Failback)
+	sizes := []int{len(batch)}
+	for range 5 {
+		batch = c.finish(batch, 0)
+		sizes = append(sizes, len(batch))
+	}
+	if want := []int{8, 16, 32, 64, 64, 64}; !slices.Equal(sizes, want) {
+		t.Errorf("batches of %v, want %v", sizes, want)
+	}
+}
