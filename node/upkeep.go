@@ -58,8 +58,11 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 		case a.all, slices.Contains(a.turn, c):
 		case !rests(now, c) || n.reports.differs():
 			a.note(c)
-		case h.extends(now, c):
-			h.extend(now, c)
+		default:
+			if h.extends(now, c) {
+				h.extend(now, c)
+			}
+			a.spared = append(a.spared, c)
 		}
 	}
 }

@@ -18,7 +18,7 @@ type size struct {
 	lag     time.Duration // the worst since then
 }
 
-// adjust decides once for each half of the window, so that one slow batch halves it only once. renew is the period of renewals.
+// adjust decides only after a batch has arrived, so that one slow batch halves the window only once. renew is the period of renewals.
 func (s *size) adjust(renew time.Duration) {
 	if s.arrived < s.voluntary()/2 {
 		return
