@@ -88,7 +88,7 @@ func (o order) handover(ev Handover) (text string, err error) {
 	}
 	to := ev.To
 	if to == "" {
-		to = c.at(o.now).successor()
+		to = c.at(o.now).comparedPeers().Successor().Name
 	} else if why := c.at(o.now).cannotTake(to); why.Code != "" {
 		return "", errors.New(why.Text)
 	}

@@ -38,14 +38,21 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 	return all
 }
 
-// isDown reports whether clients get nothing. A holder that fails one health check and passes another still serves some.
-func (s claimView) isDown(problems []health.Problem) bool {
-	holder := s.ranking().Holder()
-	if holder.Has(readiness.HealthFails) && len(holder.Checks.Marked(readiness.Passes)) > 0 {
-		return false
+// servesInPart reports whether a holder fails one health check or VIP, and passes another.
+func servesInPart(holder readiness.Node) bool {
+	if holder.Has(readiness.HealthFails) {
+		return len(holder.Checks.Marked(readiness.Passes)) > 0
 	}
 	oneVIPOfSeveral := len(holder.VIPs.Marked(readiness.Down)) > 0 && len(holder.VIPs.Marked(readiness.Passes)) > 0
-	if oneVIPOfSeveral && !holder.Has(readiness.HealthFails) {
+	outage := holder.Outage().Code
+	stillTried := outage == "" || outage == readiness.VIPFails
+	return oneVIPOfSeveral && stillTried
+}
+
+// isDown reports whether clients get nothing.
+func (s claimView) isDown(problems []health.Problem) bool {
+	holder := s.ranking().Holder()
+	if servesInPart(holder) {
 		return false
 	}
 	name, _ := s.holder()

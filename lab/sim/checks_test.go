@@ -57,6 +57,16 @@ func TestSimANodeThatFailsAnotherCheckIsNoBetter(t *testing.T) {
 	m.steady(time.Minute, "n1")
 }
 
+func TestSimAHandoverChoosesTheNodeThatFailsNoOtherCheck(t *testing.T) {
+	m := withSharedFailure(t, setUp{nodes: 3})
+	failsURL(m.stage, m.n2, true)
+	m.pass(5 * time.Second)
+	m.n2.Impair(func(i *sim.Impairments) { i.SecondFails = false })
+	m.steady(15*time.Second, "n1")
+	m.n1.HandOver()
+	m.await(5*time.Second, "n3")
+}
+
 func TestSimOverloadIsSeenBesideACheckThatFailsEverywhere(t *testing.T) {
 	m := withSharedFailure(t, setUp{})
 	m.setPeak(true)
