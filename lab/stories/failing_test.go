@@ -124,42 +124,59 @@ func (s servingSite) pageAtOnce() string {
 	return strings.TrimSpace(string(out))
 }
 
-// Each sample that has no story of its own runs with its real service. That fails on the holder for good, and the other node serves.
+const namingHAProxy = "defaults\n mode http\n timeout client 5s\nfrontend web\n bind :80\n monitor-uri /healthz\n" +
+	" http-request return status 200 content-type text/plain lf-string @NAME@\n"
+
+// webSamples are the samples that have a service, and no story of their own.
+var webSamples = map[string]struct{ prepare, fault string }{
+	"nginx":     {"true", "touch /run/sick"},
+	"antisplit": {"systemctl start nginx", "touch /run/sick"},
+	"haproxy": {
+		"printf %s '" + namingHAProxy + "' >/etc/haproxy/haproxy.cfg",
+		"echo nonsense >/etc/haproxy/haproxy.cfg; pkill -KILL -x haproxy",
+	},
+	"simplehttp": {
+		"mkdir /srv/simplehttp; echo @NAME@ >/srv/simplehttp/index.html",
+		"ln -sf /bin/false /usr/local/sbin/python3; pkill -KILL -f '[h]ttp.server'",
+	},
+}
+
+// startWebSample returns a site in which n1 serves one of the webSamples.
+func startWebSample(t *testing.T, sample string) servingSite {
+	t.Helper()
+	s := newWebSite(t, "")
+	if sample == "antisplit" {
+		s.slower = 5 * time.Second // the interval of its script, after which the backup waits three adverts to preempt
+	}
+	dir := filepath.Join("../../deploy/examples", sample)
+	files, _ := filepath.Glob(dir + "/*[0-9].conf") // the patterns are well-formed
+	scripts, _ := filepath.Glob(dir + "/scripts/*")
+	for i, name := range siteNodes {
+		cluster, _, _ := strings.Cut(s.written(name, "/etc/solovip/solovip.conf"), "vrrp_instance")
+		s.put(name, "/etc/solovip/cluster.conf", cluster)
+		s.put(name, "/etc/solovip/solovip.conf", regexp.MustCompile(`[\d.]+/24`).ReplaceAllString(textOf(t, files[i]), siteVIP+"/24"))
+		for _, script := range scripts {
+			s.put(name, "/etc/solovip/scripts/"+filepath.Base(script), textOf(t, script))
+		}
+		s.shell(name, "chmod -R u+x /etc/solovip; "+strings.ReplaceAll(webSamples[sample].prepare, "@NAME@", name))
+	}
+	s.begin()
+	if strings.Contains(textOf(t, files[0]), "try_vip") {
+		s.await("n2 has tried the VIP", func() bool {
+			said, _ := s.node("n1").solovip("status") // the exit code is the verdict
+			return strings.Contains(said, "answers at "+siteVIP+":80 (asked from n2")
+		})
+	}
+	return s
+}
+
+// The real service of a sample fails on the holder for good, and the other node serves.
 func TestSampleWithAFailingService(t *testing.T) {
 	t.Parallel()
-	const haproxy = "defaults\n mode http\n timeout client 5s\nfrontend web\n bind :80\n monitor-uri /healthz\n" +
-		" http-request return status 200 content-type text/plain lf-string @NAME@\n"
-	for sample, tt := range map[string]struct{ prepare, fault string }{
-		"nginx":      {"true", "touch /run/sick"},
-		"antisplit":  {"systemctl start nginx", "touch /run/sick"},
-		"haproxy":    {"printf %s '" + haproxy + "' >/etc/haproxy/haproxy.cfg", "echo nonsense >/etc/haproxy/haproxy.cfg; pkill -KILL -x haproxy"},
-		"simplehttp": {"mkdir /srv/simplehttp; echo @NAME@ >/srv/simplehttp/index.html", "ln -sf /bin/false /usr/local/sbin/python3; pkill -KILL -f '[h]ttp.server'"},
-	} {
+	for sample, tt := range webSamples {
 		t.Run(sample, func(t *testing.T) {
 			t.Parallel()
-			s := newWebSite(t, "")
-			if sample == "antisplit" {
-				s.slower = 5 * time.Second // the interval of its script, after which the backup waits three adverts to preempt
-			}
-			dir := filepath.Join("../../deploy/examples", sample)
-			files, _ := filepath.Glob(dir + "/*[0-9].conf") // the patterns are well-formed
-			scripts, _ := filepath.Glob(dir + "/scripts/*")
-			for i, name := range siteNodes {
-				cluster, _, _ := strings.Cut(s.written(name, "/etc/solovip/solovip.conf"), "vrrp_instance")
-				s.put(name, "/etc/solovip/cluster.conf", cluster)
-				s.put(name, "/etc/solovip/solovip.conf", regexp.MustCompile(`[\d.]+/24`).ReplaceAllString(textOf(t, files[i]), siteVIP+"/24"))
-				for _, script := range scripts {
-					s.put(name, "/etc/solovip/scripts/"+filepath.Base(script), textOf(t, script))
-				}
-				s.shell(name, "chmod -R u+x /etc/solovip; "+strings.ReplaceAll(tt.prepare, "@NAME@", name))
-			}
-			s.begin()
-			if strings.Contains(textOf(t, files[0]), "try_vip") {
-				s.await("n2 has tried the VIP", func() bool {
-					said, _ := s.node("n1").solovip("status") // the exit code is the verdict
-					return strings.Contains(said, "answers at "+siteVIP+":80 (asked from n2")
-				})
-			}
+			s := startWebSample(t, sample)
 			s.shell("n1", tt.fault)
 			s.awaitServed("the service has failed", "n2")
 		})
