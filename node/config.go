@@ -40,6 +40,9 @@ type Config struct {
 	// Together lets the node report at the same instants as its peers, which saves processor time. See reports.fallIn.
 	Together bool
 	Claims   []ClaimConfig // sorted by name
+	// MeshPort and WitnessPorts are only named in remedies. Zero values stand for the usual ports.
+	MeshPort     uint16
+	WitnessPorts []uint16
 }
 
 // Restored is what previous runs of the daemon have left for this one.

@@ -224,6 +224,8 @@ func (s *Settings) cluster(host []netip.Addr) error {
 	s.Node.Mode = Mode(s.Config)
 	s.Node.Members = Members(c, s.Node.Mode)
 	s.Node.Parting.Always = c.PartsAlways
+	s.Node.MeshPort = c.MeshPort
+	s.Node.WitnessPorts = witnessPorts(s.Config.Witness)
 	if b := s.Config.Bucket; b != nil {
 		s.Node.Bucket = b.URL
 	}

@@ -108,7 +108,7 @@ func (c Contacts) blameOwnAddress(all problems) {
 
 // blameCertificate explains why a witness with a new address hears nobody. The nodes learn that address from its store.
 func blameCertificate(all problems) {
-	cause := storeProblem(contact.WrongName, "")
+	cause := storeProblem(contact.WrongName, "", nil)
 	cause.Text = noHolderBecause + cause.Text
 	reword(all, isVacancy, cause)
 	demote(all, func(p health.Problem) bool { return p.Kind == health.Unheard })

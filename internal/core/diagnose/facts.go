@@ -18,6 +18,8 @@ type Node struct {
 	Uptime            time.Duration
 	Wait              time.Duration // how long others wait for this node after a failure, by its configuration
 	Layout            string        // as in its reports
+	MeshPort          uint16
+	WitnessPorts      []uint16
 	Standby           bool
 	LedgerError       string
 	Watchdog          *status.Watchdog

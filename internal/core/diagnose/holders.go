@@ -88,7 +88,7 @@ func (n *Node) regainContact() string {
 		return "on " + n.Peers[i].Name + ": systemctl start solovip-witness"
 	}
 	return "solovip status, on another member; if it runs, check the network, " +
-		"and look for a firewall at mesh_port (7946): nft list ruleset, on each host"
+		"and look for a firewall at mesh_port (" + meshPort(n.MeshPort) + "): nft list ruleset, on each host"
 }
 
 // onlyHere reports whether other nodes are active, and none of them has the claim.

@@ -17,6 +17,7 @@ type Host struct {
 	LostAddress               netip.Addr // its address in the cluster block, if the host does not have it
 	Unroutable                []string   // the unheard members to which it has no route; only Judge needs them
 	DeadPaths                 []Path
+	MeshPort                  uint16
 	CertificateFile           string
 	CertificateWarning        string // says that it ends soon
 	AuthorityEnds             bool   // the authority's certificate ends before the host's own
@@ -64,7 +65,7 @@ func (h Host) Problems() []health.Problem {
 		all.add(addressLost, subject{about: h.LostAddress.String()})
 	}
 	for _, p := range h.DeadPaths {
-		all.add(pathDead, subject{about: p.Remote.String()}, p.Member, p.Interface)
+		all.add(pathDead, subject{about: p.Remote.String()}, p.Member, p.Interface, meshPort(h.MeshPort))
 	}
 	if h.CertificateWarning != "" {
 		r := certificateEnds

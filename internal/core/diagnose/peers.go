@@ -54,7 +54,7 @@ func (n *Node) outsideHolders() (all problems) {
 func (n *Node) lostPaths() (all problems) {
 	for _, p := range n.nodes() {
 		if p.active() && p.Relayed {
-			all.add(relayedOnly, subject{about: p.Name}, n.Name)
+			all.add(relayedOnly, subject{about: p.Name}, n.Name, meshPort(n.MeshPort))
 		}
 	}
 	if n.Rehearsal.Link { // this node's dead port explains all lost adverts
@@ -86,11 +86,11 @@ func (n *Node) absentees(found problems) (all problems) {
 		switch {
 		case p.active() || explained:
 		case onlyWitness && n.Witness.Alive: // with several, the answer may be another one's
-			all.add(witnessUnheard, subject{member: p.Name})
+			all.add(witnessUnheard, subject{member: p.Name}, meshPort(n.MeshPort))
 		case p.Renews:
-			all.add(meshBlocked, subject{member: p.Name})
+			all.add(meshBlocked, subject{member: p.Name}, meshPort(n.MeshPort))
 		case mayRunKeepalived:
-			all.add(advertsOnly, subject{member: p.Name}, n.Holdings[advertised].Name, n.Name)
+			all.add(advertsOnly, subject{member: p.Name}, n.Holdings[advertised].Name, n.Name, meshPort(n.MeshPort))
 		default:
 			all = append(all, status.Absent(p.Name, p.Witness, p.Report.Leaving, n.Mode == arbiter.ModeQuorum))
 		}

@@ -23,8 +23,8 @@ var (
 
 	// silenceRemedies apply while the mesh hears the witness. A witness that is off causes the same errors.
 	silenceRemedies = map[contact.Cause]string{
-		contact.Timeout:    "nft list ruleset, on both hosts: something drops TCP to port 2379 of {1}",
-		contact.Unroutable: "nft list ruleset, on both hosts: something rejects TCP to port 2379 of {1}, or endpoints has a wrong address",
+		contact.Timeout:    "nft list ruleset, on both hosts: something drops TCP to port {2} of {1}",
+		contact.Unroutable: "nft list ruleset, on both hosts: something rejects TCP to port {2} of {1}, or endpoints has a wrong address",
 		contact.Refused:    "ss -ltnp, on {1}: nothing listens at the address in endpoints, or a firewall rejects the port",
 		contact.Unresolved: "repair the name service, or use the address of {1}: " + correctEndpoints,
 	}
@@ -54,7 +54,7 @@ func refusal(text, next string) Row {
 }
 
 // storeProblem returns the problem of a store whose host is up. witness is the member that runs it; empty: none is known to.
-func storeProblem(cause contact.Cause, witness string) health.Problem {
+func storeProblem(cause contact.Cause, witness string, ports []uint16) health.Problem {
 	about := subject{about: witness}
 	if cause == contact.WrongName { // all nodes see it, and it is mended on the witness
 		about.member = witness
@@ -66,7 +66,7 @@ func storeProblem(cause contact.Cause, witness string) health.Problem {
 		return row.of(about, witness)
 	}
 	if next, known := silenceRemedies[cause]; known {
-		return storeSilent.remedy(next).of(about, witness)
+		return storeSilent.remedy(next).of(about, witness, witnessPorts(ports))
 	}
 	return storeSilent.of(about, witness)
 }

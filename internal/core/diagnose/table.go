@@ -292,24 +292,24 @@ var (
 	relayedOnly = Row{
 		health.Unheard, health.Degraded,
 		"it reaches {about} only through other members, and would lose contact if they failed",
-		"nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between {about} and {1}",
+		"nft list ruleset, on both: something drops TCP or UDP at mesh_port ({2}) between {about} and {1}",
 	}
 	advertsLost = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})", letVRRPPass}
 	meshBlocked = Row{
 		health.Unheard, health.Degraded,
 		"it runs, but is unreachable in the mesh",
-		"open TCP and UDP at mesh_port (7946) between {member} and the other members",
+		"open TCP and UDP at mesh_port ({1}) between {member} and the other members",
 	}
 	witnessUnheard = Row{
 		health.Unheard, health.Degraded,
 		"it is unreachable in the mesh, though the witness's etcd answers",
-		"open TCP and UDP at mesh_port (7946) between {member} and the other members; " +
+		"open TCP and UDP at mesh_port ({1}) between {member} and the other members; " +
 			"if that etcd runs elsewhere: systemctl status solovip-witness",
 	}
 	advertsOnly = Row{
 		health.Unheard, health.Degraded,
 		"it is unreachable, and only adverts show a holder of {1}, so it may run keepalived",
-		"start solovip, or open mesh_port (7946); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}",
+		"start solovip, or open mesh_port ({3}); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}",
 	}
 
 	// For files.go.
@@ -422,7 +422,7 @@ var (
 	pathDead = Row{
 		health.Unheard, health.Degraded,
 		"its path to {1} at {about} is dead, and it reaches {1} by another network",
-		"check the switch and the cables of {2}, and the firewall at mesh_port (7946)",
+		"check the switch and the cables of {2}, and the firewall at mesh_port ({3})",
 	}
 	noRoute = Row{
 		health.Network, health.Degraded,

@@ -28,13 +28,13 @@ func (n *Node) blockedWitness() problems {
 	_, answers := storeRefusals[n.Witness.Cause]
 	switch {
 	case heard >= 0:
-		return problems{storeProblem(n.Witness.Cause, witnesses[heard].Name)}
+		return problems{storeProblem(n.Witness.Cause, witnesses[heard].Name, n.WitnessPorts)}
 	case !answers:
 		return nil
 	case len(witnesses) == 1:
-		return problems{storeProblem(n.Witness.Cause, witnesses[0].Name)}
+		return problems{storeProblem(n.Witness.Cause, witnesses[0].Name, n.WitnessPorts)}
 	}
-	return problems{storeProblem(n.Witness.Cause, "")}
+	return problems{storeProblem(n.Witness.Cause, "", n.WitnessPorts)}
 }
 
 // bucketTrouble finds that the bucket could not take the other node's place as a voter.

@@ -44,6 +44,7 @@ func (m *Monitor) hostFacts() diagnose.Host {
 	}
 	if m.Cluster.Mesh != nil {
 		h.DeadPaths = deadPaths(m.Cluster.Mesh.Paths())
+		h.MeshPort = s.Node.MeshPort
 	}
 	if invalid := m.Cluster.Expiry.Invalid(time.Now()); invalid != nil {
 		h.Other = append(invalid, h.Other...)
