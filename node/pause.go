@@ -1,9 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/tracking"
 	"github.com/solovip/solovip/internal/core/wording"
 )
@@ -41,15 +43,34 @@ func (n *Node) guardedBy(name string) *claim {
 	return c
 }
 
+// checkedBy returns a claim that the guard of this name only checks, if possible one that waits for a repair; nil: there is none.
+func (n *Node) checkedBy(guard string) (found *claim) {
+	for _, c := range n.inOrder() {
+		checked := slices.ContainsFunc(c.cfg.Checks, func(check healthcheck.Check) bool { return check.Name == guard })
+		if checked && (found == nil || c.awaitsRepair()) {
+			found = c
+		}
+	}
+	return found
+}
+
+// awaitsRepair reports whether `guard resume` means that the service is repaired.
+func (c *claim) awaitsRepair() bool {
+	return c.damping.Trial().Failed != "" && !c.is(Held) && c.services.PausedUntil.IsZero()
+}
+
 // pause pauses guarded services, or ends that.
 func (o order) pause(ev PauseGuards) (text string, err error) {
-	c := o.n.guardedBy(ev.Name)
+	guarded := o.n.guardedBy(ev.Name)
+	c := cmp.Or(guarded, o.n.checkedBy(ev.Name))
 	switch {
 	case c == nil:
 		return "", o.noClaim(ev.Name)
-	case !c.hasGuards() && (ev.For != 0 || !c.triesVIPs()):
+	case ev.For != 0 && (guarded == nil || !c.hasGuards()):
+		return "", wording.NothingToPause(ev.Name).Err()
+	case !c.hasGuards() && !c.triesVIPs():
 		return "", wording.NoGuards(c.cfg.Name).Err()
-	case ev.For == 0 && c.damping.Trial().Failed != "" && !c.is(Held) && c.services.PausedUntil.IsZero():
+	case ev.For == 0 && c.awaitsRepair():
 		c.damping.Resume()
 		if c.at(o.now).unfit().Code != "" {
 			return wording.TakesWhenSteady(c.cfg.Name).String(), nil

@@ -30,7 +30,7 @@ func TestSilentIPv6VIPGoesBack(t *testing.T) {
 	awaitOnEachMember(c, health.Down, "probably does not listen on the VIP")
 	c.AwaitHolder(c.N1)
 	awaitOnEachMember(c, health.Degraded, "solovip guard resume VI_1")
-	c.N2.Solovip("guard", "resume", "VI_1")
+	c.N2.Solovip("guard", "resume", "web") // the name of the guard counts, too
 	c.AwaitReady()
 }
 

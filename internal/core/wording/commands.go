@@ -99,6 +99,8 @@ var (
 		"this node has forgotten that its service has failed, and may take %s again")
 	ResumeElsewhere = with2[string, string]("resume-elsewhere",
 		"the guarded services of %s are not paused here, but have failed on %s: run this command there after the repair")
+	NothingToPause = with1[string]("nothing-to-pause",
+		"%s starts and stops no service, so there is nothing to pause. Before you work on this node, run `solovip standby on`")
 	NotPaused          = with1[string]("not-paused", "the guarded services of %s are not paused")
 	Resumed            = with1[string]("resumed", "the guarded services of %s are monitored again")
 	PauseTooLong       = with1[time.Duration]("pause-too-long", "a pause lasts at most %v")
