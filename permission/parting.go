@@ -203,5 +203,5 @@ func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 			"this node has just started, and waits a few seconds until "+peer+" can no longer use the vote from its last stop")
 	}
 	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("this node waits for %s, which may still hold by the vote that this node "+
-		"left at its stop. The wait ends in %v. If %[1]s is off: `solovip take CLAIM`", peer, left))
+		"left at its stop. The wait ends in %v. If %[1]s is off: `solovip take GROUP`", peer, left))
 }

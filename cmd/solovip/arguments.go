@@ -10,8 +10,8 @@ import (
 
 // whence says how an operator finds what an argument stands for.
 var whence = map[string]string{ //nolint:gochecknoglobals // a table
-	"CLAIM":          "'solovip status' shows the instances and sync groups",
-	"CLAIM|SERVICE":  "'solovip status' shows the instances, sync groups and their services",
+	"GROUP":          "'solovip status' shows the resource groups",
+	"GROUP|SERVICE":  "'solovip status' shows the resource groups and their services",
 	"ADDRESS[:PORT]": "'solovip lvs list' shows the real servers",
 	"NAME=ADDRESS":   "for instance lb01=10.0.0.11 lb02=10.0.0.12",
 	"OLD":            "'solovip member list' shows the members",

@@ -48,7 +48,7 @@ func completions(ctx context.Context, commands []*cli.Command, words []string) (
 	case given >= len(wanted):
 	case wanted[given] == strings.ToLower(wanted[given]):
 		all = append(all, strings.Split(wanted[given], "|")...)
-	case strings.Contains(wanted[given], "CLAIM"):
+	case strings.Contains(wanted[given], "GROUP"):
 		all = append(all, claimsHere(ctx)...)
 	}
 	return all

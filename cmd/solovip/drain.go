@@ -33,7 +33,7 @@ func lvsDrainCommand() *cli.Command {
 	}
 }
 
-// awaitDrained waits until this balancer sends the real server nothing more. It looks at least twice.
+// awaitDrained waits until this node sends the real server nothing more. It looks at least twice.
 func awaitDrained(c *cli.Context, end time.Time) error {
 	word := c.Args().First()
 	addr, err := realServerOf(word)
@@ -50,7 +50,7 @@ func awaitDrained(c *cli.Context, end time.Time) error {
 		}
 		switch unknown, left := cmp.Or(err, errBefore), stillThere(before, now); {
 		case unknown == nil && left == "":
-			_, err := fmt.Fprintf(c.App.Writer, "%s is drained: this balancer sends it no more packets\n", word)
+			_, err := fmt.Fprintf(c.App.Writer, "%s is drained: this node sends it no more packets\n", word)
 			return err
 		case time.Now().Before(end):
 			before, errBefore = now, err

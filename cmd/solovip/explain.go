@@ -15,7 +15,7 @@ import (
 func explainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
-		ArgsUsage: "[CLAIM]",
+		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), clusterFlag(),
 			&cli.StringFlag{Name: "if-lost", Usage: "say only what follows if the node or witness `NAME` is lost now"},

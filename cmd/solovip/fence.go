@@ -48,7 +48,7 @@ func fenceStatusCommand() *cli.Command {
 func fenceWhyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "why",
-		ArgsUsage: "[CLAIM]",
+		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), clusterFlag(),
 			&cli.BoolFlag{Name: "json", Usage: "print this resource group's part of the status as JSON"},
@@ -76,7 +76,7 @@ func claimOf(c *cli.Context, snap status.Snapshot) (status.Claim, error) {
 		}
 		names = append(names, claim.Name)
 	}
-	return status.Claim{}, cli.Exit("name one CLAIM of: "+strings.Join(names, ", "), exitUsage)
+	return status.Claim{}, cli.Exit("name one of the resource groups: "+strings.Join(names, ", "), exitUsage)
 }
 
 func fenceHistoryCommand() *cli.Command {
@@ -84,7 +84,7 @@ func fenceHistoryCommand() *cli.Command {
 		Name: "history",
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
-			&cli.StringFlag{Name: "claim", Usage: "only those of `CLAIM`"},
+			&cli.StringFlag{Name: "claim", Usage: "only those of the resource group `GROUP`"},
 			&cli.StringFlag{Name: "since", Usage: "only those since `WHEN`: a duration ago (90m, 48h), or a time (2026-11-21, 2026-11-21 03:00:00)"},
 			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line, as in the fencing history"},
 		},
@@ -148,7 +148,7 @@ func sinceWhen(word string, now time.Time) (time.Time, error) {
 func fenceNowCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "now",
-		ArgsUsage: "[CLAIM]",
+		ArgsUsage: "[GROUP]",
 		Flags:     []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			claim, err := claimArgument(c)
@@ -185,7 +185,7 @@ func fencedFrom(s status.Snapshot, name string) (string, bool) {
 func fenceClearCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "clear",
-		ArgsUsage: "[CLAIM]",
+		ArgsUsage: "[GROUP]",
 		Flags:     []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "accepted as by 'fence now'; this command never asks"}},
 		Action: func(c *cli.Context) error {
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {

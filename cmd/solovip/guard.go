@@ -20,7 +20,7 @@ func guardCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name:      "pause",
-				ArgsUsage: "[CLAIM|SERVICE]",
+				ArgsUsage: "[GROUP|SERVICE]",
 				Flags:     []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "for", Value: pauseFor, Usage: "end the pause after that `TIME`"}},
 				Action: func(c *cli.Context) error {
 					if c.Duration("for") < time.Second {
@@ -31,7 +31,7 @@ func guardCommand() *cli.Command {
 			},
 			{
 				Name:      "resume",
-				ArgsUsage: "[CLAIM|SERVICE]",
+				ArgsUsage: "[GROUP|SERVICE]",
 				Flags:     []cli.Flag{launch.RunDirFlag()},
 				Action:    func(c *cli.Context) error { return pauseGuards(c, 0) },
 			},
@@ -50,7 +50,7 @@ func guardOrder(name, risk string, do func(*control.Client, context.Context, con
 		flags = append(flags, yesFlag())
 	}
 	return &cli.Command{
-		Name: name, ArgsUsage: "[CLAIM|SERVICE]", Flags: flags,
+		Name: name, ArgsUsage: "[GROUP|SERVICE]", Flags: flags,
 		Action: func(c *cli.Context) error {
 			claim, err := claimArgument(c)
 			if err != nil {

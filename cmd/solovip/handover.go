@@ -17,7 +17,7 @@ import (
 func handoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "handover",
-		ArgsUsage: "[CLAIM]",
+		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), yesFlag(),
 			&cli.StringFlag{Name: "to", Usage: "hand it over to `NODE`, whichever node holds it (default: from this node to the best one)"},

@@ -16,6 +16,9 @@ var helpText string
 // helpWidth is the most characters in a line of help.
 const helpWidth = 80
 
+// unlisted is the group of commands that units call, or a set-up by hand. They have their own help, and are in the reference.
+const unlisted = "Unlisted"
+
 // topic is the help of one command.
 type topic struct {
 	group   string
@@ -73,6 +76,9 @@ func overview(app *cli.App) string {
 	fmt.Fprintf(&out, "%s - %s\n\nUsage: %[1]s COMMAND [FLAG...] [ARGUMENT...]\n", app.Name, app.Usage)
 	group := ""
 	for _, t := range topics() {
+		if t.group == unlisted {
+			continue
+		}
 		if t.group != group {
 			group = t.group
 			fmt.Fprintf(&out, "\n%s:\n", group)
@@ -81,7 +87,8 @@ func overview(app *cli.App) string {
 			fmt.Fprintf(&out, "  %-14s %s\n", t.command, t.summary)
 		}
 	}
-	return out.String() + "\n'solovip COMMAND --help' has the details, the flags and an example.\n"
+	return out.String() + "\n'solovip COMMAND --help' has the details, the flags and an example.\n" +
+		"'man solovip' also has the commands for systemd's units and a set-up by hand.\n"
 }
 
 // commandHelp returns the help of one command.

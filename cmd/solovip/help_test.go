@@ -24,7 +24,10 @@ func help(t *testing.T, words ...string) string {
 	return out
 }
 
-// TestHelp: each command is listed in one line, and its own help has all its flags and an example that the program accepts.
+// notOnFirstPage are the commands that a new user need not know.
+var notOnFirstPage = []string{"node", "witness", "enrolment", "renew", "keygen", "genhash"}
+
+// TestHelp: each other command is listed in one line, and the help of any has all its flags and a valid example.
 func TestHelp(t *testing.T) {
 	described := 0
 	var visit func(parent []string, commands []*cli.Command)
@@ -36,8 +39,10 @@ func TestHelp(t *testing.T) {
 			}
 			described++
 			words := append(slices.Clone(parent), c.Name)
-			if strings.Count(list, "\n  "+c.Name+" ") != 1 || c.Usage == "" || !strings.Contains(list, " "+c.Usage+"\n") {
-				t.Errorf("%v is not listed once with its summary:\n%s", words, list)
+			listed := strings.Count(list, "\n  "+c.Name+" ") == 1 && strings.Contains(list, " "+c.Usage+"\n")
+			wanted := !slices.Contains(notOnFirstPage, strings.Join(words, " "))
+			if c.Usage == "" || listed != wanted {
+				t.Errorf("%v is listed once with its summary: %t, want %t:\n%s", words, listed, wanted, list)
 			}
 			own := help(t, words...)
 			if !strings.Contains(own, "\n    solovip "+strings.Join(words, " ")) {
@@ -67,5 +72,16 @@ func TestHelpIsGroupedByTask(t *testing.T) {
 	groups := strings.Split(help(t), ":\n")[1:]
 	if len(groups) < 2 || !strings.HasPrefix(groups[0], "  init ") {
 		t.Errorf("want groups, and first what a new user types first: %q", groups)
+	}
+}
+
+func TestHelpHasTheTermsOfTheGlossary(t *testing.T) {
+	for _, about := range topics() {
+		text, _, _ := strings.Cut(help(t, strings.Fields(about.command)...), "\nFlags:") // a flag keeps its released name
+		for word, term := range map[string]string{"balancer": "node", "claim": "resource group"} {
+			if strings.Contains(strings.ToLower(text), word) {
+				t.Errorf("the help of %s says %q: write %q", about.command, word, term)
+			}
+		}
 	}
 }

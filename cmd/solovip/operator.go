@@ -92,7 +92,7 @@ func standby(c *cli.Context, on bool) error {
 func takeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "take",
-		ArgsUsage: "[CLAIM]",
+		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag(), &cli.BoolFlag{
 			Name: "forged", Usage: "take it although adverts, or packets with another mesh key, come from the address of a node that is off",
 		}},

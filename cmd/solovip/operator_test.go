@@ -55,7 +55,7 @@ func TestOneOfSeveralClaimsHasToBeNamed(t *testing.T) {
 	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
 	for _, command := range []string{"handover -y", "take -y", "fence now -y", "guard pause", "guard clear -y"} {
 		code, _, said := solovip(t, append(strings.Fields(command), "--run-dir", dir)...)
-		if code != exitUsage || !strings.Contains(said, "name one CLAIM of: mail, web") {
+		if code != exitUsage || !strings.Contains(said, "name one of the resource groups: mail, web") {
 			t.Errorf("%s: exit code %d: %s", command, code, said)
 		}
 	}

@@ -26,7 +26,7 @@ func TestSchemas(t *testing.T) {
 		"status":  {"solovip status --json", nodeStatus{}},
 		"witness": {"solovip status --json, on a witness", control.WitnessSnapshot{}},
 		"events":  {"solovip events --json, each line", status.Event{}},
-		"explain": {"solovip explain CLAIM --json", status.Claim{}},
+		"explain": {"solovip explain GROUP --json", status.Claim{}},
 	} {
 		s := schemaOf(reflect.TypeOf(c.object))
 		s["$schema"], s["title"] = "https://json-schema.org/draft/2020-12/schema", c.command

@@ -24,9 +24,9 @@ func upgradeCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Flags: []cli.Flag{
 			launch.ConfigIDFlag(),
-			&cli.StringSliceFlag{Name: "node", Usage: "a balancer, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)"},
+			&cli.StringSliceFlag{Name: "node", Usage: "a node, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)"},
 			&cli.StringFlag{Name: "witness", Usage: "a third host that decides who holds, as `NAME=ADDRESS`"},
-			&cli.BoolFlag{Name: "quorum", Usage: "with --witness: a majority of the balancers and the witness decides (mode quorum), which needs no certificates"},
+			&cli.BoolFlag{Name: "quorum", Usage: "with --witness: a majority of the nodes and the witness decides (mode quorum), which needs no certificates"},
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 		},
 		Action: upgradeConfig,
@@ -54,7 +54,7 @@ func upgradeConfig(c *cli.Context) error {
 		}
 		opt.Witness = &m
 	}
-	if opt.Nodes, err = balancers(c.Context, cfg, c.StringSlice("node")); err != nil {
+	if opt.Nodes, err = nodesOf(c.Context, cfg, c.StringSlice("node")); err != nil {
 		return cli.Exit(err, exitUsage)
 	}
 	text, err := upgrade.Write(cfg, opt)
@@ -75,8 +75,8 @@ func member(text string) (config.Member, error) {
 	return config.Member{Name: name, Addr: addr}, nil
 }
 
-// balancers returns the nodes: those on the command line, or this host and its unicast peers.
-func balancers(ctx context.Context, cfg *config.Config, named []string) ([]config.Member, error) {
+// nodesOf returns the nodes: those on the command line, or this host and its unicast peers.
+func nodesOf(ctx context.Context, cfg *config.Config, named []string) ([]config.Member, error) {
 	var nodes []config.Member
 	for _, text := range named {
 		m, err := member(text)
@@ -104,7 +104,7 @@ func balancers(ctx context.Context, cfg *config.Config, named []string) ([]confi
 		}
 	}
 	if len(nodes) < 2 {
-		return nil, fmt.Errorf("the file does not name the other balancer, because it uses multicast: name it with --node, for instance --node lb02=10.0.0.12")
+		return nil, fmt.Errorf("the file does not name the other node, because it uses multicast: name it with --node, for instance --node lb02=10.0.0.12")
 	}
 	return nodes, nil
 }
@@ -122,7 +122,7 @@ func thisHost(cfg *config.Config) (self config.Member, err error) {
 			return self, nil
 		}
 	}
-	return self, fmt.Errorf("none of the file's interfaces has an address on this host: run this on a balancer, or name both: --node lb01=10.0.0.11 --node lb02=10.0.0.12")
+	return self, fmt.Errorf("none of the file's interfaces has an address on this host: run this on a node, or name both: --node lb01=10.0.0.11 --node lb02=10.0.0.12")
 }
 
 // addressOn returns the first address on the instance's interface that is not virtual.

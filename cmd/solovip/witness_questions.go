@@ -25,7 +25,7 @@ func clusterLabel(all []control.WitnessCluster, c control.WitnessCluster) string
 	return c.Name
 }
 
-// chosenCluster returns the cluster of a witness that the command line means: the only one that fits --cluster and has the CLAIM.
+// chosenCluster returns the cluster of a witness that the command line means: the only one that fits --cluster and has the GROUP.
 func chosenCluster(c *cli.Context, witness *control.Client) (control.WitnessCluster, error) {
 	s, err := witness.Witness(c.Context)
 	if err != nil {

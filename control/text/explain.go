@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Explain returns the output of `solovip explain CLAIM`, in sentences: who holds the claim and why, who would take it
+// Explain returns the output of `solovip explain GROUP`, in sentences: who holds the claim and why, who would take it
 // next, and why not the others. It begins with what is wrong with the claim. With the name of a member in lost, it says what would follow if that member were lost
 // now; the member has to be in c.IfLost.
 func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {

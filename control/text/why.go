@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Why returns the output of `solovip fence why CLAIM`: the present verdict, whether this node is fenced from the
+// Why returns the output of `solovip fence why GROUP`: the present verdict, whether this node is fenced from the
 // claim, all evidence with its source and age, and what has to change for another verdict.
 func Why(s status.Snapshot, c status.Claim, width int) string {
 	p := newPage(width)

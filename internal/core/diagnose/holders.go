@@ -51,7 +51,7 @@ func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	for _, h := range vacant {
 		name := shellword.Quote(h.Name)
 		if len(vacant) > 1 {
-			name = "CLAIM" // the same for all, so that they are told as one
+			name = "GROUP" // the same for all, so that they are told as one
 		}
 		all = append(all, n.vacancy(h, name, found))
 	}
