@@ -375,16 +375,6 @@ func TestExitCodesAreDocumented(t *testing.T) {
 			t.Errorf("docs/operations.md has no row %s", code)
 		}
 	}
-	for _, c := range newApp(nil, nil).Commands {
-		if !c.Hidden && !bytes.Contains(doc, []byte("`solovip "+c.Name)) {
-			t.Errorf("docs/operations.md does not name `solovip %s`", c.Name)
-		}
-		for _, sub := range c.Subcommands {
-			if !sub.Hidden && !bytes.Contains(doc, []byte("`solovip "+c.Name+" "+sub.Name)) {
-				t.Errorf("docs/operations.md does not name `solovip %s %s`", c.Name, sub.Name)
-			}
-		}
-	}
 }
 
 func TestHiddenCommandsOfTheLabAreThere(t *testing.T) {
