@@ -242,5 +242,5 @@ func resets(s status.Snapshot) string {
 	}
 	return "The cluster starts again with the members in the cluster block of this node, which are not those that were agreed on." +
 		without(s.Members.List, s.Members.File, "No longer in it") + without(s.Members.File, s.Members.List, "New in it") +
-		" If that is wrong, correct the block and run `systemctl reload solovip` first. "
+		" If that is wrong, correct the block and run `solovip reload` first. "
 }

@@ -40,6 +40,13 @@ func TestQuotedMessagesExist(t *testing.T) {
 	}
 }
 
+// The unit's reload has no preview, so no message advises it. A witness has no other.
+func TestNoMessageAdvisesTheUnitsReload(t *testing.T) {
+	for _, message := range regexp.MustCompile(`(?m)^.*systemctl reload solovip([^-\n].*)?$`).FindAllString(allMessages(t), -1) {
+		t.Errorf("write `solovip reload`, with --all for a change of all nodes: %s", message)
+	}
+}
+
 // allMessages returns the strings of all Go files that are no tests, one in each line.
 func allMessages(t *testing.T) string {
 	t.Helper()

@@ -62,7 +62,7 @@ const (
 	noWall    = "nft delete table inet wall"
 	conf      = "/etc/keepalived/keepalived.conf"
 	saved     = "cp " + conf + " /run/saved; "
-	restored  = "cp /run/saved " + conf + "; systemctl reload solovip"
+	restored  = "cp /run/saved " + conf + "; solovip reload"
 	weakened  = saved + "sed -i 's/weight -60/weight -20/' " + conf + "; systemctl reload solovip"
 	power     = "power "
 )

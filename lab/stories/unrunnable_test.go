@@ -22,7 +22,7 @@ func TestScriptCannotRun(t *testing.T) {
 		m.solovip(m.write("a.conf", blocks+script+fmt.Sprintf(lackConf, 150-50*i, lines), 0o644))
 	}
 	b.await(time.Minute, "n1 has the VIP", func() bool { return n1.has(vip, "") }, both...)
-	allSay(both, "DEGRADED: n1: script ready is disabled", "systemctl reload solovip")
+	allSay(both, "DEGRADED: n1: script ready is disabled", "solovip reload")
 
 	n1.write("ready", sound, 0o755)
 	n1.must("node", "--reload")

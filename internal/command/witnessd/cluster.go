@@ -267,7 +267,8 @@ func (c *cluster) snapshot() control.WitnessCluster {
 		snap.Stop = status.StopOf(c.me, heard, snap.Judgement)
 		if why := outside(arbiter.Member{Name: c.me, Address: c.self.Addr}, *c.members.Load()); why != "" {
 			snap.Judgement = status.Judgement{}
-			snap.Judge([]health.Problem{{Kind: health.Members, Level: health.Degraded, Member: c.me, Text: why, Next: "on a balancer: solovip member list; then correct the cluster block there, and: systemctl reload solovip"}}, "")
+			const next = "on a node: solovip member list; then correct the cluster block there, and: solovip reload"
+			snap.Judge([]health.Problem{{Kind: health.Members, Level: health.Degraded, Member: c.me, Text: why, Next: next}}, "")
 		}
 	}
 	for _, m := range c.mesh.Members() {

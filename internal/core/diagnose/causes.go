@@ -54,7 +54,7 @@ var (
 	strictDrops = Row{
 		health.Network, health.Degraded,
 		"vrrp_strict drops every packet to the VIP while this node holds it",
-		"remove vrrp_strict and strict_mode; if the VIP is only a gateway, give its instance no_accept; then: systemctl reload solovip",
+		"remove vrrp_strict and strict_mode; if the VIP is only a gateway, give its instance no_accept; then: solovip reload",
 	}
 	serverUnrouted = Row{
 		health.Balancing, health.Degraded,
@@ -74,7 +74,7 @@ var (
 	notifyFailed = Row{
 		health.Unwatched, health.Degraded,
 		"the notify script for {1} ({about}) {2}",
-		"journalctl -u solovip --grep notify; repair the script and run it by hand, then: systemctl reload solovip",
+		"journalctl -u solovip --grep notify; repair the script and run it by hand, then: solovip reload",
 	}
 	notifyDelayed = Row{
 		health.Unwatched, health.Degraded,

@@ -52,17 +52,17 @@ var (
 	lacked         = Row{
 		health.Network, health.Degraded,
 		"{about} could not be added when this node last held the VIP",
-		"journalctl -u solovip --grep cannot; when the cause is gone: systemctl reload solovip",
+		"journalctl -u solovip --grep cannot; when the cause is gone: solovip reload",
 	}
 	lateAltname = Row{
 		health.Network, health.Degraded,
 		"{about} has become an altname of {1} since the configuration was read",
-		"systemctl reload solovip",
+		"solovip reload",
 	}
 	emptyFile = Row{
 		health.Reload, health.Degraded,
 		"it serves nothing, because its configuration has no vrrp_instance and no virtual_server",
-		"add one to the configuration, then: systemctl reload solovip",
+		"add one to the configuration, then: solovip reload",
 	}
 )
 

@@ -135,7 +135,7 @@ func (h Host) outages() (all problems) {
 func (h Host) scripts() (all problems) {
 	idle := checkIdle
 	if h.ByAdverts { // there is no cluster block
-		idle = idle.remedy(repairCheck + "; then: systemctl reload solovip")
+		idle = idle.remedy(repairCheck + "; then: solovip reload")
 	}
 	for _, c := range h.IdleChecks {
 		all.add(idle, subject{about: c.Name}, c.Kind, c.Why, c.At, c.Remedy)

@@ -21,7 +21,7 @@ func (h Host) signatures() (all problems) {
 		case vrrp.FlawAhead, vrrp.FlawBehind:
 			r = clockDiffers
 		case vrrp.FlawRepeated:
-			r = clockDiffers.remedy(compareClocks + "; if the one of {about} was set back, here: systemctl reload solovip")
+			r = clockDiffers.remedy(compareClocks + "; if the one of {about} was set back, here: solovip reload")
 		case vrrp.FlawGains, vrrp.FlawLoses:
 			r = clockDrifts
 			dropped = false

@@ -10,11 +10,11 @@ const (
 	watch         = "solovip status --watch: this problem should clear by itself within seconds"
 	wait          = "solovip status --watch: this problem clears by itself when the wait is over"
 	sameFiles     = "make the configurations the same, then: solovip reload --all"
-	checkFile     = "solovip config check; correct the configuration, then: systemctl reload solovip"
+	checkFile     = "solovip config check; correct the configuration, then: solovip reload"
 	compareClocks = "timedatectl, here and on {about}; then have both clocks set by NTP"
 	movesNothing  = "{1} {about} {2}, so its failure would move no VIP ({3})"
 	repairCheck   = "solovip config check, which says more; {4}"
-	ifIntended    = "; if that is intended, name the check after advisory_checks in the cluster block; then: systemctl reload solovip"
+	ifIntended    = "; if that is intended, name the check after advisory_checks in the cluster block; then: solovip reload --all"
 	noLeases      = "there is no automatic failover until it is back"
 	nobody        = "nobody is known to hold it"
 	modeText      = "its file sets mode {1}, and the members have agreed on {2}"
@@ -113,7 +113,7 @@ var (
 	ServiceUnpromoted = Row{
 		health.Service, health.Down,
 		"{1} is not promoted, because {2}",
-		"give all nodes the same guard blocks and the same version of solovip, then: systemctl reload solovip",
+		"give all nodes the same guard blocks and the same version of solovip, then: solovip reload --all",
 	}
 	ServiceRejoinFails = Row{
 		health.SpareService, health.Degraded,
@@ -247,7 +247,7 @@ var (
 	blockIgnored = Row{
 		health.Members, health.Degraded,
 		"{1}",
-		"solovip member list; then correct the cluster block, and: systemctl reload solovip",
+		"solovip member list; then correct the cluster block, and: solovip reload",
 	}
 	excluded  = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
 	blockLost = excluded.remedy(status.IfBlocksLost + status.Rejoin + "restart solovip")
@@ -343,12 +343,12 @@ var (
 	vipReplaced = Row{
 		health.FilesDiffer, health.Down,
 		"nobody serves {1} since {member} has loaded a configuration with {2} instead",
-		"put {1} back into the configuration, then: systemctl reload solovip; if the change is intended, make it on {about}, too",
+		"put {1} back into the configuration, then: solovip reload; if the change is intended, make it on {about}, too",
 	}
 	vipsDiffer = Row{
 		health.FilesDiffer, health.Degraded,
 		"its configuration lacks {2}, which {about} has, and has {1} instead, which nobody serves",
-		"correct the configuration that has the wrong address, and on that node: systemctl reload solovip",
+		"correct the configuration that has the wrong address, then: solovip reload --all",
 	}
 	layoutDiffers = Row{
 		health.FilesDiffer, health.Degraded,
@@ -359,7 +359,7 @@ var (
 	timingDiffers = Row{
 		health.FilesDiffer, health.Degraded,
 		"its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}",
-		"change advert_int or timing here or on {about}, whichever has the outdated configuration, and there: systemctl reload solovip",
+		"change advert_int or timing here or on {about}, whichever has the outdated configuration, then: solovip reload --all",
 	}
 
 	// For holders.go.
@@ -393,7 +393,7 @@ var (
 	signatureDiffers = Row{
 		health.FilesDiffer, health.Degraded,
 		"adverts of {about} are discarded here, because {1}",
-		"compare auth_hmac and its keys here and on {about}, then: systemctl reload solovip",
+		"compare auth_hmac and its keys here and on {about}, then: solovip reload",
 	}
 	clockDiffers = Row{health.Clock, health.Degraded, signatureDiffers.text, compareClocks}
 	clockDrifts  = Row{
@@ -470,7 +470,7 @@ var (
 		health.Network, health.Degraded,
 		"{about} is missing ({1})",
 		"compare it with `ip route` and `ip address`; " +
-			"it is added as soon as that is possible. If the configuration is wrong, correct it, then: systemctl reload solovip",
+			"it is added as soon as that is possible. If the configuration is wrong, correct it, then: solovip reload",
 	}
 	arpFilter = Row{
 		health.Network, health.Degraded,

@@ -173,7 +173,7 @@ func (l *Loader) First(ctx context.Context) (Configuration, error) {
 			return r.Value, r.Err
 		case r := <-former.Results():
 			if r.Err == nil {
-				l.bg.Log.Warn("starting with the configuration of the previous run; `systemctl reload solovip` reads the file again")
+				l.bg.Log.Warn("starting with the configuration of the previous run; `solovip reload` reads the file again")
 				l.Why = "a file of the configuration does not answer; this node uses the configuration of its previous run"
 				l.At = boottime.Now()
 				return r.Value, nil

@@ -86,12 +86,12 @@ func (l *Loader) Verify(r latest.Result[Configuration]) error {
 		return l.parts.Host.TakesOwnAddress(r.Value.Next)
 	}
 	if next := r.Value.Config; next.Cluster == nil && len(next.Instances)+len(next.Virtual.Servers) == 0 {
-		return refusalError{errEmpty, "put the former file back, then: systemctl reload solovip"}
+		return refusalError{errEmpty, putBack}
 	}
 	if from, to := s.Node.Mode, r.Value.Next.Node.Mode; from != to && s.Config.Permits() {
 		return refusalError{
 			fmt.Errorf("the file results in mode %v, and after a restart this node would take nothing, as it runs in mode %v; %s; nothing was changed", to, from, permission.ModeBack(from, to)),
-			status.IfBlocksLost + status.Rejoin + "reload solovip",
+			status.IfBlocksLost + status.Join + "; or " + putBack,
 		}
 	}
 	return refusalError{errCluster, restart}
@@ -143,7 +143,7 @@ func (l *Loader) tooEarly(next *settings.Settings, running *node.Node) error {
 		if names != "" && c.Stateful != (node.Stateful{}) && !slices.ContainsFunc(l.claims.Settings().Node.Claims, had) {
 			return refusalError{
 				fmt.Errorf("the guards of %s cannot use before_address, roles or stay_out while %s runs an earlier release; nothing was changed", c.Name, names),
-				"install this release on " + names + "; systemctl reload solovip",
+				"install this release on " + names + "; then repeat the reload",
 			}
 		}
 	}
@@ -166,7 +166,7 @@ func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
 		if c.PausedMS > 0 && slices.Contains(changed, c.Name) {
 			return refusalError{
 				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that; run `solovip guard resume %s` first; nothing was changed", c.Name, shellword.Quote(c.Name)),
-				"solovip guard resume " + shellword.Quote(c.Name) + "; systemctl reload solovip",
+				"solovip guard resume " + shellword.Quote(c.Name) + "; then repeat the reload",
 			}
 		}
 	}
@@ -175,7 +175,8 @@ func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
 
 // What to type after a reload was refused.
 const (
-	checkFile = "solovip config check; correct the configuration, then: systemctl reload solovip"
+	checkFile = "solovip config check; correct the configuration, then: solovip reload"
+	putBack   = "put the former file back, then: solovip reload"
 	restart   = "systemctl restart solovip"
 )
 

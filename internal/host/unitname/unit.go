@@ -23,9 +23,13 @@ func Unit() string {
 
 // Remedy returns a remedy as it is on a host that runs solovip under the name keepalived.
 func Remedy(text string) string {
-	var pairs []string
+	pairs := []string{
+		"solovip config check;", "keepalived -t;",
+		"solovip reload --", "solovip reload --", // the unit has nothing like these flags
+		"solovip reload", "systemctl reload keepalived",
+	}
 	for _, verb := range []string{"systemctl start", "systemctl stop", "systemctl restart", "systemctl reload", "systemctl status", "journalctl -u"} {
 		pairs = append(pairs, verb+" solovip-", verb+" solovip-", verb+" solovip", verb+" keepalived") // the other units keep their names
 	}
-	return strings.NewReplacer(append(pairs, "solovip config check;", "keepalived -t;")...).Replace(text)
+	return strings.NewReplacer(pairs...).Replace(text)
 }

@@ -7,8 +7,8 @@ import (
 )
 
 func TestRemedy(t *testing.T) {
-	got := unitname.Remedy("solovip config check; systemctl reload solovip; systemctl restart solovip-witness; solovip status")
-	if want := "keepalived -t; systemctl reload keepalived; systemctl restart solovip-witness; solovip status"; got != want {
+	got := unitname.Remedy("solovip config check; solovip reload; systemctl restart solovip-witness; solovip reload --all")
+	if want := "keepalived -t; systemctl reload keepalived; systemctl restart solovip-witness; solovip reload --all"; got != want {
 		t.Errorf("got %s", got)
 	}
 }
