@@ -89,10 +89,16 @@ func TestWhereARunStops(t *testing.T) {
 			p.backup.troubles = fails
 			p.backup.plan.Down = []string{"VI_1"}
 		}},
-		"a correction that helps one node": {both, "", func(p *pair) { p.backup.plan.Outcome.Hopeless = []string{"masked"} }},
+		"a correction that helps one node": {both, "", func(p *pair) {
+			p.backup.plan.Outcome.Hopeless = map[string]string{"VI_1": "masked"}
+		}},
+		"one that helps each node with another group": {both, "", func(p *pair) {
+			p.backup.plan.Outcome.Hopeless = map[string]string{"VI_1": "masked"}
+			p.holder.plan.Outcome.Hopeless = map[string]string{"VI_2": "masked"}
+		}},
 		"one that helps none": {none, "no node would serve", func(p *pair) {
-			p.backup.plan.Outcome.Hopeless = []string{"no unit"}
-			p.holder.plan.Outcome.Hopeless = []string{"no unit"}
+			p.backup.plan.Outcome.Hopeless = map[string]string{"VI_1": "no unit"}
+			p.holder.plan.Outcome.Hopeless = map[string]string{"VI_1": "no unit"}
 		}},
 		"a second run": {"not-needed not-reloaded", "which has loaded it", func(p *pair) {
 			p.backup.plan = Plan{Unchanged: true, Troubles: fails}

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -100,8 +101,11 @@ func flaw(members []*member) halt {
 			return halt{why: m.name + " would probably get worse: " + why, next: next}
 		}
 	}
-	if !slices.ContainsFunc(members, func(m *member) bool { return len(m.plan.Outcome.Hopeless) == 0 }) {
-		return halt{why: "no node would serve: " + members[0].plan.Outcome.Hopeless[0], next: next}
+	hopeless := members[0].plan.Outcome.Hopeless
+	for _, claim := range slices.Sorted(maps.Keys(hopeless)) {
+		if !slices.ContainsFunc(members, func(m *member) bool { return m.plan.Outcome.Hopeless[claim] == "" }) {
+			return halt{why: "no node would serve: " + hopeless[claim], next: next}
+		}
 	}
 	return halt{}
 }

@@ -1,6 +1,7 @@
 package tryout
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -21,9 +22,9 @@ type Change struct {
 type Outcome struct {
 	Effects []string `json:"effects,omitempty"` // all of it, with the three lists below
 	Flaws   []string `json:"flaws,omitempty"`   // what would not work on this node
-	// Hopeless has the flaws of claims that are down already. They stop a reload only if no node is without them.
-	Hopeless []string `json:"hopeless,omitempty"`
-	Losses   []string `json:"losses,omitempty"` // what clients would lose
+	// Hopeless has a flaw by the name of a claim that is down already. It stops a reload only if each node has one for that claim.
+	Hopeless map[string]string `json:"hopeless,omitempty"`
+	Losses   []string          `json:"losses,omitempty"` // what clients would lose
 
 	// Untried has the new or changed trackers, by their standing.Trouble.About. Only loading them shows whether they pass.
 	Untried []string `json:"untried,omitempty"`
@@ -109,13 +110,16 @@ func (t *trial) effect(text string) {
 func (t *trial) flaw(f flaw) {
 	t.harms[f.claim] = max(t.harms[f.claim], f.harm)
 	t.effect(f.text)
-	list := &t.out.Flaws
 	c := t.claims[f.claim]
-	if losesVIP := c.Held && f.harm == letsGo; c.Down && !losesVIP {
-		list = &t.out.Hopeless
-	}
-	if !slices.Contains(*list, f.text) {
-		*list = append(*list, f.text)
+	losesVIP := c.Held && f.harm == letsGo
+	switch {
+	case c.Down && !losesVIP:
+		if t.out.Hopeless == nil {
+			t.out.Hopeless = map[string]string{}
+		}
+		t.out.Hopeless[f.claim] = cmp.Or(t.out.Hopeless[f.claim], f.text)
+	case !slices.Contains(t.out.Flaws, f.text):
+		t.out.Flaws = append(t.out.Flaws, f.text)
 	}
 }
 
