@@ -163,13 +163,24 @@ func (l *loader) checkCluster(c *Cluster, block *syntax.Node) {
 	}
 }
 
-// readMode reads mode quorum, which uses promises even with fewer than three members.
+// readMode reads mode quorum, which uses promises even with fewer than three members, and mode veto, which accepts that mode.
 func (l *loader) readMode(c *Cluster, w syntax.Word) {
-	switch c.Quorum = w.Text == "quorum"; {
+	c.Quorum = w.Text == "quorum"
+	c.Veto = w.Text == "veto"
+	switch {
+	case c.Veto:
+		l.veto = w
 	case !c.Quorum:
-		l.Fail(w, "write mode quorum, or remove it", "unknown mode %s: only quorum is possible", quote(w.Text))
+		l.Fail(w, "write mode quorum or mode veto, or remove it", "unknown mode %s: only quorum and veto are possible", quote(w.Text))
 	case l.leases:
 		l.Fail(w, "remove one of the two", "mode quorum does not work with a witness block, which selects the mode lease")
+	}
+}
+
+// finishVeto refuses the line mode veto in a cluster that has another mode.
+func (l *loader) finishVeto() {
+	if !l.veto.Pos.IsZero() && l.cfg.Permits() {
+		l.Fail(l.veto, "remove this line", "mode veto is for two nodes without a witness or a bucket")
 	}
 }
 

@@ -231,6 +231,8 @@ type Cluster struct {
 	KeyFile   string
 	Insecure  bool // insecure on: the mesh is not encrypted; every status shows a warning
 	Quorum    bool // mode quorum: use promises even with fewer than three members
+	// Veto is the line mode veto: the operator accepts that both nodes of a pair without a witness can hold a VIP.
+	Veto bool `json:",omitempty"`
 	// PartsAlways is parting_vote always: the vote that a node leaves at a clean stop counts without a notice of the witness.
 	PartsAlways bool
 	// AdvisoryChecks are the names in advisory_checks: scripts and processes whose failure need not move a VIP.

@@ -253,6 +253,7 @@ type loader struct {
 	groups    []groupDraft      // sync groups, with their words in the file
 	clusters  []*Cluster        // all of them, because a witness may serve several
 	leases    bool              // there is a witness block
+	veto      syntax.Word       // the value of the line mode veto
 	fencing   *syntax.Node      // the fencing block
 	gate      syntax.Word       // the value of its gate
 	permanent permanentVIPs
@@ -323,6 +324,7 @@ func (l *loader) read(nodes []*syntax.Node) {
 	l.Each(nodes, "fencing", l.readFencing)
 	l.finishGate()
 	l.finishBucket()
+	l.finishVeto()
 	l.permanent.finish(l.Reader, l.cfg)
 	l.dropped.finish(l.Reader, l.cfg)
 }

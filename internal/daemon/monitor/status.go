@@ -20,6 +20,9 @@ func (m *Monitor) snapshotNow() status.Snapshot {
 	host.Unroutable = unroutable(m.claims.Settings(), s.Peers)
 	s.Judgement, s.Missing, s.FIFOs = host.Judge(s.Node, s.Judgement), host.Missing, host.FIFOs
 	s.Judgement = m.contacts(s.Members).Explain(s.Judgement)
+	if c := m.claims.Settings().Config.Cluster; c != nil && c.Veto {
+		s.Judgement = diagnose.AcceptVeto(s.Judgement, s.Failover)
+	}
 	if file := status.MembersOf(m.claims.Settings().Node.Members); s.Members != nil && !slices.Equal(file, s.Members.List) {
 		s.Members.File = file
 	}
