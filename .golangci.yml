@@ -113,6 +113,7 @@ linters:
             - "${base-path}/internal/core/healthcheck/*.go"
             - "${base-path}/internal/core/standing/*.go"
             - "${base-path}/internal/core/pacing/*.go"
+            - "${base-path}/internal/core/preset/*.go"
             - "${base-path}/internal/core/timeline/*.go"
             - "${base-path}/internal/shellword/*.go"
             - "${base-path}/internal/succession/*.go"
@@ -144,6 +145,7 @@ linters:
             - math$
             - math/bits
             - net/netip
+            - net/url
             - reflect
             - slices
             - sort
@@ -180,6 +182,7 @@ linters:
             - github.com/solovip/solovip/internal/core/healthcheck$
             - github.com/solovip/solovip/internal/core/standing$
             - github.com/solovip/solovip/internal/core/pacing$
+            - github.com/solovip/solovip/internal/core/preset$
             - github.com/solovip/solovip/internal/core/timeline$
             - github.com/solovip/solovip/internal/shellword$
             - github.com/solovip/solovip/internal/succession$
@@ -197,7 +200,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # The bans on clocks, chance and logs are the core's.
-      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/contact|internal/core/diagnose|internal/core/grant|internal/core/membership|internal/core/stopvote|internal/core/tokens|internal/core/trust|internal/core/backoff|internal/core/damping|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/core/tracking|internal/core/watchdog|internal/core/wording|internal/core/healthcheck|internal/core/standing|internal/core/pacing|internal/core/timeline|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
+      - path-except: ^(arbiter|bfd|checks|control/text|fencing|health|holding|internal/bucket|internal/core/quote|internal/core/contact|internal/core/diagnose|internal/core/grant|internal/core/membership|internal/core/stopvote|internal/core/tokens|internal/core/trust|internal/core/backoff|internal/core/damping|internal/core/readiness|internal/core/service|internal/format|internal/nearest|internal/core/tracking|internal/core/watchdog|internal/core/wording|internal/core/healthcheck|internal/core/standing|internal/core/pacing|internal/core/preset|internal/core/timeline|internal/shellword|internal/succession|lab/scenario|lab/verify|lvs|mesh/fresh|node|permission|status|vrrp|witness)/[^/]+\.go$|_test\.go$
         linters: [forbidigo]
       - path: _test\.go$
         linters: [funlen, gochecknoglobals, noctx]

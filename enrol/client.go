@@ -178,7 +178,7 @@ func unanswered(server netip.AddrPort, err error) error {
 	rejected := ok && op.Op == "dial"
 	dropped := errors.Is(err, context.DeadlineExceeded)
 	if rejected || dropped {
-		return fmt.Errorf("the witness's host cannot be reached: open TCP port %d there for this host; if it is open, "+
+		return fmt.Errorf("the host that invites cannot be reached: open TCP port %d there for this host; if it is open, "+
 			"run `solovip invite` there, which starts what answers, and see `journalctl -u solovip-enrolment`: %w", server.Port(), err)
 	}
 	if cert, ok := errors.AsType[x509.CertificateInvalidError](err); ok && cert.Reason == x509.Expired {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/fair"
 	"github.com/solovip/solovip/internal/repeats"
 )
@@ -45,6 +46,8 @@ type Cluster struct {
 	MeshKey []byte   // text of the mesh key's file
 	Flaw    error    // why nobody can join; its members can still renew their certificates
 	Present []string // the members that the witness hears, and the guests; nil: not known
+	// Offer returns what Host.Offer has. It may ask a node, so it is called only for a host that joins. It may be nil.
+	Offer func(context.Context) (preset.Offer, error)
 }
 
 // Service answers hosts that join, and renews their certificates.
@@ -78,6 +81,8 @@ type Host struct {
 	Present []string `json:"present"`
 	// Guest means that a member has to let this host in: the cluster is older than it.
 	Guest bool `json:"guest,omitempty"`
+	// Offer has the VIPs and the check of `solovip init`, if it was given any.
+	Offer preset.Offer `json:"offer,omitzero"`
 }
 
 // Run answers until ctx ends.
@@ -177,8 +182,15 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	host := Host{Name: m.Name, Conf: c.Conf, MeshKey: c.MeshKey, CA: a.pem, Cert: cert, Present: c.Present, Guest: m.Guest}
+	if c.Offer != nil {
+		host.Offer, err = c.Offer(r.Context())
+		if err != nil {
+			return nil, err
+		}
+	}
 	s.Logger.Info("a host has joined", "host", m.Name, "address", m.Addr)
-	return Host{Name: m.Name, Conf: c.Conf, MeshKey: c.MeshKey, CA: a.pem, Cert: cert, Present: c.Present, Guest: m.Guest}, nil
+	return host, nil
 }
 
 func (s *Service) renew(a *Authority, r *http.Request) (any, error) {

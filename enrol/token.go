@@ -140,9 +140,9 @@ func (a *Authority) invited(secret []byte, now time.Time) error {
 	hash := sha256.Sum256(secret)
 	switch {
 	case subtle.ConstantTimeCompare(hash[:], i.Hash) != 1:
-		return errors.New("the join token is not the latest one: `solovip invite` on the witness's host makes another")
+		return errors.New("the join token is not the latest one: `solovip invite` on that host makes another")
 	case !now.Before(i.Until):
-		return errors.New("the join token has expired: `solovip invite` on the witness's host makes another")
+		return errors.New("the join token has expired: `solovip invite` on that host makes another")
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/command/provision"
+	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
@@ -42,6 +43,12 @@ func initCommand() *cli.Command {
 		Name:      "init",
 		ArgsUsage: "NAME=ADDRESS NAME=ADDRESS...",
 		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "vip", Usage: "a free `ADDRESS` in the nodes' network; repeat it for VIPs that move together"},
+			&cli.StringFlag{Name: "check", Usage: "with --vip: the health `URL` that each node asks, such as http://127.0.0.1/"},
+			&cli.Uint64Flag{Name: "router-id", Usage: "with --vip: the virtual_router_id, a `NUMBER` to 255", DefaultText: "a free one"},
+			&cli.BoolFlag{Name: "no-witness", Usage: "this host is one of two nodes, and there is no third host (mode veto)"},
+			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --no-witness: the `FILE` to go on with"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "with --no-witness: stop keepalived without asking"},
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
 			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the balancers reach this host (default: the one from which it reaches them)"},
@@ -78,6 +85,17 @@ func initCluster(c *cli.Context, h provision.Host) error {
 		}
 		opt.Nodes = append(opt.Nodes, m)
 	}
+	var err error
+	opt.Preset, err = presetOf(c)
+	if err != nil {
+		return cli.Exit(err, exitUsage)
+	}
+	if c.Bool("no-witness") {
+		return initWithoutWitness(c, h, opt)
+	}
+	if c.IsSet("config") {
+		return cli.Exit("--config is only for --no-witness: give it to `solovip join` on each node", exitUsage)
+	}
 	b := config.Bucket{URL: c.String("bucket"), CredentialsFile: c.String("bucket-credentials"), Region: c.String("bucket-region"), CAFile: c.String("bucket-ca")}
 	switch {
 	case b == config.Bucket{} && !c.IsSet("bucket"):
@@ -88,6 +106,39 @@ func initCluster(c *cli.Context, h provision.Host) error {
 		return cli.Exit("--name and --address are for a witness, and with --bucket there is none", exitUsage)
 	}
 	return h.InitPair(c.Context, opt, b)
+}
+
+// presetOf returns the values of --vip, --check and --router-id.
+func presetOf(c *cli.Context) (p preset.Preset, err error) {
+	for _, text := range c.StringSlice("vip") {
+		vip, err := preset.ParseVIP(text)
+		if err != nil {
+			return p, err
+		}
+		p.VIPs = append(p.VIPs, vip)
+	}
+	if !p.IsSet() && (c.IsSet("check") || c.IsSet("router-id")) {
+		return p, errors.New("--check and --router-id need --vip ADDRESS, also if the nodes have that VIP in a keepalived.conf")
+	}
+	id := c.Uint64("router-id")
+	if id > math.MaxUint8 || (id == 0 && c.IsSet("router-id")) {
+		return p, errors.New("--router-id takes a number from 1 to 255")
+	}
+	p.RouterID = uint8(id)
+	p.Check = c.String("check")
+	if p.Check == "" && c.IsSet("check") {
+		return p, errors.New("--check is empty: write a URL such as http://127.0.0.1/")
+	}
+	return p, nil
+}
+
+func initWithoutWitness(c *cli.Context, h provision.Host, opt provision.InitOptions) error {
+	for _, flag := range []string{"name", "address", "quorum", "fast", "bucket", "bucket-credentials", "bucket-region", "bucket-ca"} {
+		if c.IsSet(flag) {
+			return cli.Exit("--"+flag+" does not work with --no-witness: leave one of the two out", exitUsage)
+		}
+	}
+	return h.InitWithoutWitness(c.Context, opt, joinOptions(c, h))
 }
 
 func inviteCommand() *cli.Command {
@@ -135,14 +186,21 @@ func joinCommand() *cli.Command {
 			if err != nil {
 				return cli.Exit(err, exitUsage)
 			}
-			c.App.Reader = bufio.NewReader(c.App.Reader) // one buffer for the answers to all questions
-			return h.Join(c.Context, provision.JoinOptions{
-				Token: token, Ticket: ticket, KeepalivedConf: c.String("config"), ConfChosen: c.IsSet("config"), Check: checkStart,
-				Status:  func(ctx context.Context) (status.Snapshot, error) { return snapshotAt(ctx, h.RunDir) },
-				Confirm: func(question string) bool { return c.Bool("yes") || agreed(c, question) },
-				Insist:  func(question string) bool { return agreed(c, question) },
-			})
+			opt := joinOptions(c, h)
+			opt.Token = token
+			opt.Ticket = ticket
+			return h.Join(c.Context, opt)
 		}),
+	}
+}
+
+func joinOptions(c *cli.Context, h provision.Host) provision.JoinOptions {
+	c.App.Reader = bufio.NewReader(c.App.Reader) // one buffer for the answers to all questions
+	return provision.JoinOptions{
+		KeepalivedConf: c.String("config"), ConfChosen: c.IsSet("config"), Check: checkStart,
+		Status:  func(ctx context.Context) (status.Snapshot, error) { return snapshotAt(ctx, h.RunDir) },
+		Confirm: func(question string) bool { return c.Bool("yes") || agreed(c, question) },
+		Insist:  func(question string) bool { return agreed(c, question) },
 	}
 }
 

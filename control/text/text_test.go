@@ -90,7 +90,7 @@ func TestFirstLineIsTheAnswer(t *testing.T) {
 }
 
 // TestReadmeShowsRealOutput: newcomers compare what they see with the README. The snapshot is from `solovip status --json` on a
-// cluster that init and join have made from the README's configuration.
+// cluster that init and join have made from a pair with keepalived.
 func TestReadmeShowsRealOutput(t *testing.T) {
 	taken := time.Date(2026, 12, 30, 3, 23, 39, 0, time.UTC)
 	out := Summary(load(t, "testdata/readme/healthy.json"), taken, 80)

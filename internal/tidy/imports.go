@@ -66,6 +66,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/healthcheck", ""},
 	{"internal/core/readiness", "arbiter health internal/core/quote internal/format"},
 	{"internal/core/pacing", ""},
+	{"internal/core/preset", ""},
 	{"internal/core/standing", "internal/core/readiness"},
 	{"internal/core/damping", "arbiter internal/core/backoff internal/core/readiness"},
 	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
@@ -122,7 +123,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket
 	{"witness/etcd", "internal/core/contact internal/format internal/recent internal/source internal/wait witness"},
 	{"witness/server", "internal/format internal/repeats internal/urgent internal/wait witness"},
-	{"enrol", "internal/durable internal/fair internal/format internal/repeats"},
+	{"enrol", "internal/core/preset internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/core/grant internal/host/ internal/repeats"},
 	{"fencing/guard", "internal/descriptor internal/durable internal/format internal/nearest internal/ocf internal/own internal/script internal/wait"},
 	{"fencing/watchdog", "internal/boottime"},
@@ -175,6 +176,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// What commands do besides running a node.
 	{"internal/command/", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/metrics " +
 		"control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/adapter/ " +
+		"internal/core/preset vrrp " +
 		"internal/boottime internal/bucket internal/core/diagnose internal/core/timeline internal/daemon/ internal/durable " +
 		"internal/executor/ internal/fifo internal/format internal/host/ internal/journal internal/latest internal/mail " +
 		"internal/outlet internal/own internal/repeats internal/shellword internal/smallpages internal/wait lvs lvs/ipvs " +
@@ -214,7 +216,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger " +
 		"fencing/selftest health internal/command/ internal/core/quote internal/core/timeline internal/daemon/ internal/filewatch " +
 		"internal/own internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch " +
-		"node/settings status status/history witness"},
+		"internal/core/preset node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

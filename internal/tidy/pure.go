@@ -15,7 +15,7 @@ var pure = []string{ //nolint:gochecknoglobals // a table
 	"internal/core/tokens", "internal/core/trust", "internal/core/backoff", "internal/core/damping",
 	"internal/core/readiness", "internal/core/service",
 	"internal/format", "internal/nearest", "internal/core/tracking", "internal/core/watchdog", "internal/core/wording",
-	"internal/core/healthcheck", "internal/core/standing", "internal/core/pacing",
+	"internal/core/healthcheck", "internal/core/standing", "internal/core/pacing", "internal/core/preset",
 	"internal/core/timeline",
 	"internal/shellword", "internal/succession", "lab/scenario", "lab/verify", "lvs", "mesh/fresh", "node", "permission", "status", "vrrp", "witness",
 }

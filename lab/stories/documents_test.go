@@ -37,6 +37,8 @@ var notTyped = []string{
 	"solovip lab ", // minutes or hours each; packages lab and lab/netns play the scenarios
 	"docker ",      // there is no engine where the tests run; see package deploy
 	"scp ",         // the hosts have no SSH
+
+	"solovip init --vip ", "solovip init --no-witness ", // TestTutorial and TestTwoHosts type them
 }
 
 // command finds a line of a block of code that is a command, unlike configuration or output. Examples that have a prompt are
@@ -58,7 +60,7 @@ func readDocuments(t *testing.T) *documents {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.Contains(followed, name) {
+		if slices.Contains(followed, name) || name == twoHosts {
 			text = printedStep.ReplaceAll(text, nil) // TestTutorial types these
 		}
 		fenced, open := false, ""
@@ -275,7 +277,7 @@ func byHand(s trio) {
 	}
 	s.well("plain VRRP")
 
-	s.lb01.types("solovip config upgrade --node lb02=10.0.0.12 /etc/...")
+	s.lb01.must("sh", "-c", "solovip config upgrade --node lb02=10.0.0.12 /etc/keepalived/keepalived.conf >/etc/solovip/solovip.conf")
 	s.lb01.types("solovip keygen -o /etc/solovip/mesh.key")
 	spread := func(to ...operator) {
 		for _, o := range to {

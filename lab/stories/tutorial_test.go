@@ -30,9 +30,23 @@ type newcomer struct {
 	token string // the last join token that a command has printed
 }
 
+// twoHosts is the page on a pair without a witness.
+const twoHosts = "docs/reference/mode-veto.md"
+
 // TestTutorial runs the tutorial as it is printed, on hosts with systemd, and then recipes on the cluster that it has made.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
+	followPages(t, followed...)
+}
+
+// Two commands make a pair, and three more give it a witness.
+func TestTwoHosts(t *testing.T) {
+	t.Parallel()
+	followPages(t, twoHosts)
+}
+
+func followPages(t *testing.T, pages ...string) {
+	t.Helper()
 	load.Take(t, load.BootedHosts)
 	needs.Programs(t, "script", "curl", "nginx")
 	n := newcomer{bench: newBench(t, "10.0.0"), hosts: map[string]operator{}}
@@ -42,7 +56,7 @@ func TestTutorial(t *testing.T) {
 		h.must("cp", "/srv/1.0.0.deb", "/srv/solovip_1.0.0_amd64.deb")
 		n.hosts[name] = operator{systemd: h}
 	}
-	for _, page := range followed {
+	for _, page := range pages {
 		n.follow(page)
 	}
 }

@@ -2,10 +2,15 @@ package provision
 
 import (
 	"context"
+	"math"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/preset"
+	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/rawip"
 )
 
@@ -46,4 +51,59 @@ func advertisedPriority(ctx context.Context, in config.Instance) uint8 {
 			return advert.Payload[priorityAt]
 		}
 	}
+}
+
+// advert is what a master announces.
+type advert struct {
+	source   netip.Addr
+	routerID uint8
+	vips     []netip.Addr // empty: the advert could not be read
+}
+
+// hearAdverts returns one multicast advert of each other master on the link of an instance.
+func hearAdverts(ctx context.Context, in preset.Instance) (heard []advert, err error) {
+	const (
+		listenFor  = 3200 * time.Millisecond // so a master with advert_int 3 is heard
+		maxMasters = 512
+	)
+	listener, err := listenForAll(in)
+	if err != nil {
+		return nil, err
+	}
+	defer listener.Close()
+	for until := time.Now().Add(listenFor); time.Now().Before(until) && ctx.Err() == nil && len(heard) < maxMasters; {
+		if _, err := listener.Wait(100 * time.Millisecond); err != nil {
+			return nil, err
+		}
+		d, arrived, err := listener.Next()
+		if err != nil {
+			return nil, err
+		}
+		source := d.Source.WithZone("")
+		isSame := func(a advert) bool { return a.source == source && a.routerID == d.VRID() }
+		if !arrived || slices.ContainsFunc(heard, isSame) || isLocal(source) {
+			continue
+		}
+		packet, _ := vrrp.Parse(d.Payload, d.Source, d.Destination) // a signed advert uses its router ID, too
+		heard = append(heard, advert{source, d.VRID(), packet.Addresses})
+	}
+	return heard, ctx.Err()
+}
+
+// listenForAll listens for the multicast adverts of all router IDs.
+func listenForAll(in preset.Instance) (*rawip.Listener, error) {
+	socket := rawip.Config{Interface: in.Interface, VRID: 1}
+	if in.Is6() {
+		socket.Group = netip.MustParseAddr("ff02::12")
+	}
+	sender, err := rawip.OpenSender(socket) // it sends nothing, and only finds the place
+	if err != nil {
+		return nil, err
+	}
+	defer sender.Close()
+	var all rawip.VRIDs
+	for id := range uint8(math.MaxUint8) {
+		all.Add(id + 1)
+	}
+	return sender.Place().Listen(all)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/adapter/s3store"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/mesh"
 )
 
@@ -33,6 +34,10 @@ func (h Host) InitPair(ctx context.Context, opt InitOptions, b config.Bucket) (e
 	if _, report := h.site(drafts{h.conf(): h.pairConf(cluster, &b)}); report.HasErrors() {
 		return UsageError{errors.New(report.Errors()[0].Text)}
 	}
+	opt.Preset, err = opt.completePreset(ctx)
+	if err != nil {
+		return err
+	}
 	if err := h.TestBucket(ctx, &b); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
@@ -41,7 +46,7 @@ func (h Host) InitPair(ctx context.Context, opt InitOptions, b config.Bucket) (e
 		return err
 	}
 	h.progress("\n%s", balancersAdvice(opt.meshPort()))
-	return h.invitePair(ctx, cluster, &b, mesh.OneKey(key).Text())
+	return h.invitePair(ctx, cluster, &b, invitation{MeshKey: mesh.OneKey(key).Text(), Preset: opt.Preset})
 }
 
 // TestBucket races a store, and says so if it keeps the conditions of writes. The error has the remedy.
@@ -81,14 +86,17 @@ func withRemedy(err error) error {
 	return err
 }
 
-// pairConf returns the cluster.conf of both nodes.
+// pairConf returns the cluster.conf of both nodes. Without a bucket they are in mode veto.
 func (d Dir) pairConf(c *config.Cluster, b *config.Bucket) []byte {
 	text := fmt.Appendf(nil, "%s\n\ncluster %s {\n", joinedLine, c.Name)
 	for _, n := range c.Nodes {
 		text = fmt.Appendf(text, "    node %s %v\n", n.Name, n.Addr)
 	}
-	if c.MeshPort != 0 {
+	if c.MeshPort != 0 && c.MeshPort != usualMeshPort {
 		text = fmt.Appendf(text, "    mesh_port %d\n", c.MeshPort)
+	}
+	if b == nil {
+		return config.Keep(fmt.Appendf(text, "    key_file %s\n    mode veto\n}\n", d.meshKey()))
 	}
 	text = fmt.Appendf(text, "    key_file %s\n}\n\nbucket {\n    url %s\n    credentials_file %s\n", d.meshKey(), b.URL, d.bucketKeys())
 	if b.Region != "" {
@@ -114,12 +122,12 @@ func (h Host) reinvitePair(ctx context.Context, cfg *config.Config) error {
 	if err != nil {
 		return fmt.Errorf("the mesh key: %w", err)
 	}
-	return h.invitePair(ctx, cfg.Cluster, cfg.Bucket, key)
+	return h.invitePair(ctx, cfg.Cluster, cfg.Bucket, invitation{MeshKey: key})
 }
 
 // invitePair puts an invitation into the bucket, in place of the former one, and prints its token.
-func (h Host) invitePair(ctx context.Context, c *config.Cluster, b *config.Bucket, meshKey []byte) (err error) {
-	i := invitation{Conf: h.pairConf(c, b), MeshKey: meshKey}
+func (h Host) invitePair(ctx context.Context, c *config.Cluster, b *config.Bucket, i invitation) (err error) {
+	i.Conf = h.pairConf(c, b)
 	if i.Credentials, err = s3store.Keys(b.CredentialsFile); err != nil {
 		return withRemedy(err)
 	}
@@ -173,5 +181,5 @@ func (j joiner) fetch(ctx context.Context) (got enrol.Host, secrets map[string][
 	if secrets = map[string][]byte{j.bucketKeys(): i.Credentials}; len(i.CA) > 0 {
 		secrets[j.bucketCA()] = i.CA
 	}
-	return enrol.Host{Name: nodes[self].Name, Conf: i.Conf, MeshKey: i.MeshKey}, secrets, nil
+	return enrol.Host{Name: nodes[self].Name, Conf: i.Conf, MeshKey: i.MeshKey, Offer: preset.Offer{Preset: i.Preset}}, secrets, nil
 }

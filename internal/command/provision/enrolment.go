@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
@@ -27,6 +28,9 @@ const tokenLifetime = time.Hour
 func (h Host) Invite(ctx context.Context, guest string, addrs ...netip.Addr) error {
 	if cfg := h.pair(); cfg != nil {
 		return h.reinvitePair(ctx, cfg)
+	}
+	if c := h.vetoCluster(); c != nil {
+		return h.invitePeer(ctx, c)
 	}
 	site, err := h.witnessSite()
 	if err != nil {
@@ -82,8 +86,9 @@ func awaitEnrolment(ctx context.Context, at netip.AddrPort) error {
 // AddNode adds a balancer to the witness's block of the named cluster, unless it is there. The name may be empty if the
 // witness has one cluster.
 func (h Host) AddNode(ctx context.Context, name string, m config.Member) error {
-	if h.pair() != nil {
-		return UsageError{errors.New("a pair with a bucket takes no further balancer. Give a new machine the name and address of the one that it replaces, and run `solovip invite` without a name")}
+	if h.pair() != nil || h.vetoCluster() != nil {
+		return UsageError{errors.New("a pair without a witness takes no further node. " +
+			"Give a new machine the name and address of the one that it replaces, and run `solovip invite` without a name")}
 	}
 	site, err := h.witnessSite()
 	if err != nil {
@@ -151,6 +156,9 @@ const joinedLine = "# The members of the cluster, as the witness's host had them
 
 // ServeEnrolment runs the service that lets hosts join and renews their certificates, until the context ends.
 func (h Host) ServeEnrolment(ctx context.Context, logger *slog.Logger) error {
+	if c := h.vetoCluster(); c != nil {
+		return h.servePeer(ctx, c, logger)
+	}
 	site, err := h.witnessSite()
 	if err != nil {
 		return UsageError{err}
@@ -185,16 +193,16 @@ func enrolmentAddr(site *config.Site) netip.AddrPort {
 }
 
 // enrolClusters returns what the hosts of each cluster get, from the current files and the witness's status.
-func (d Dir) enrolClusters(now control.WitnessSnapshot) ([]enrol.Cluster, error) {
-	site, err := d.witnessSite()
+func (h Host) enrolClusters(now control.WitnessSnapshot) ([]enrol.Cluster, error) {
+	site, err := h.witnessSite()
 	if err != nil {
 		return nil, err
 	}
-	a, err := enrol.OpenAuthority(d.enrolment())
+	a, err := enrol.OpenAuthority(h.enrolment())
 	if err != nil {
 		return nil, err
 	}
-	tree, _ := syntax.Parse(d.conf(), syntax.Options{})
+	tree, _ := syntax.Parse(h.conf(), syntax.Options{})
 	var all []enrol.Cluster
 	for _, cluster := range site.Clusters {
 		var c enrol.Cluster
@@ -202,7 +210,8 @@ func (d Dir) enrolClusters(now control.WitnessSnapshot) ([]enrol.Cluster, error)
 		if c.Members, err = eligibleNodes(cluster, state, a.Guests(time.Now(), now.Left())); err != nil {
 			return nil, err
 		}
-		c.Conf = d.balancerConf(tree, cluster, c.Members)
+		c.Conf = h.balancerConf(tree, cluster, c.Members)
+		c.Offer = func(ctx context.Context) (preset.Offer, error) { return h.witnessOffer(ctx, cluster, state) }
 		c.Present = presentMembers(state, c.Members)
 		for _, m := range cluster.Witnesses {
 			c.Members = append(c.Members, enrol.Member{Name: m.Name, Addr: m.Addr, Witness: true})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/status"
 )
 
 // Host is the machine on which a command runs.
@@ -43,6 +44,16 @@ func (h Host) witnessStatus(ctx context.Context) (control.WitnessSnapshot, error
 		return control.WitnessSnapshot{}, err
 	}
 	return client.Witness(ctx)
+}
+
+func (h Host) nodeStatus(ctx context.Context) (status.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	client, err := control.Dial(h.RunDir)
+	if err != nil {
+		return status.Snapshot{}, err
+	}
+	return client.Snapshot(ctx)
 }
 
 // enable starts units now and at each boot. Without systemd, as in a container, it prints what to run.

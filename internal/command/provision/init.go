@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/durable"
 )
 
@@ -29,6 +30,7 @@ type InitOptions struct {
 	Fast          bool            // timing fast, in mode lease
 	Name, Address string          // of this host; empty: its host name, and its source address towards the first node
 	MeshPort      uint16          // 0: the usual one
+	Preset        preset.Preset
 }
 
 const usualMeshPort = 7946
@@ -49,6 +51,11 @@ func (opt InitOptions) blocks(witness config.Member) string {
 // Init creates a cluster with this host as its witness, and prints a token for the balancers. On a host that is a
 // witness already it adds the cluster to the others.
 func (h Host) Init(ctx context.Context, opt InitOptions) error {
+	var err error
+	opt.Preset, err = opt.completePreset(ctx)
+	if err != nil {
+		return err
+	}
 	_, configured, err := h.readConf()
 	if err == nil && configured {
 		err = h.addCluster(ctx, opt)
@@ -89,6 +96,9 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 	if err := ensureMeshKey(h.meshKey()); err != nil {
 		return err
 	}
+	if err := h.storePreset(opt.Cluster, opt.Preset); err != nil {
+		return err
+	}
 	if err := durable.WriteFile(h.conf(), conf, 0o644); err != nil { // last: it marks the other files as complete
 		return err
 	}
@@ -123,7 +133,7 @@ func localWitness(name, address string, nodes []config.Member) (self config.Memb
 	}
 	for _, n := range nodes {
 		if err == nil && (n.Addr == self.Addr || n.Name == self.Name) {
-			err = fmt.Errorf("%s is this host: run `solovip init` on a third host, which holds no virtual address", n.Name)
+			err = fmt.Errorf("%s is this host: run `solovip init` on a third host, or add --no-witness", n.Name)
 		}
 	}
 	return self, err
@@ -153,12 +163,18 @@ func (h Host) addCluster(ctx context.Context, opt InitOptions) error {
 	if site, err = h.syncMembers(ctx, site); err != nil { // an address may have become free
 		return err
 	}
+	if h.correctsPreset(site, opt) {
+		return h.correctPreset(ctx, clusterNamed(site, opt.Cluster), opt.Preset)
+	}
 	files, err := h.withCluster(site, opt)
 	if err != nil {
 		return err
 	}
 	conf, key := h.clusterFiles(opt.Cluster)
 	if err := ensureMeshKey(key); err != nil {
+		return err
+	}
+	if err := h.storePreset(opt.Cluster, opt.Preset); err != nil {
 		return err
 	}
 	if err := files.write(conf, h.conf()); err != nil {

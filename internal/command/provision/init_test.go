@@ -87,7 +87,7 @@ func TestSecondCluster(t *testing.T) {
 			if err := files.write(conf, here.conf()); err != nil {
 				t.Fatal(err)
 			}
-			all, err := here.enrolClusters(control.WitnessSnapshot{})
+			all, err := Host{Dir: here}.enrolClusters(control.WitnessSnapshot{})
 			if err != nil || len(all) != 2 {
 				t.Fatalf("%d clusters, %v", len(all), err)
 			}
@@ -185,7 +185,7 @@ func TestWhoRenews(t *testing.T) {
 		if _, err := a.Invite(netip.AddrPort{}, time.Now(), time.Hour, c.guests...); err != nil {
 			t.Fatal(err)
 		}
-		all, err := here.enrolClusters(control.WitnessSnapshot{Clusters: c.served})
+		all, err := Host{Dir: here}.enrolClusters(control.WitnessSnapshot{Clusters: c.served})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,7 +206,7 @@ func TestBalancersGetOnlyTheCluster(t *testing.T) {
 	for metrics, sent := range map[string]bool{"metrics 9650": true, "metrics 192.0.2.13:9650": false} {
 		block := strings.Replace(mainCluster, "}", "    "+metrics+"\n}", 1)
 		here, _ := installWitness(t, map[string]string{"solovip.conf": block + witnessBlock + "api {\n    read_token_file DIR/read.token\n}\n"})
-		all, err := here.enrolClusters(control.WitnessSnapshot{})
+		all, err := Host{Dir: here}.enrolClusters(control.WitnessSnapshot{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -220,7 +220,7 @@ func TestBalancersGetOnlyTheCluster(t *testing.T) {
 func TestBalancersGetTheAgreedMembers(t *testing.T) {
 	here, _ := installWitness(t, map[string]string{"solovip.conf": string(config.Keep([]byte(mainCluster + witnessBlock)))})
 	agreed := []status.Member{{Name: "lb01", Address: "192.0.2.11"}, {Name: "lb02", Address: "192.0.2.15"}}
-	all, err := here.enrolClusters(control.WitnessSnapshot{Clusters: []control.WitnessCluster{{Name: "main", Agreed: agreed}}})
+	all, err := Host{Dir: here}.enrolClusters(control.WitnessSnapshot{Clusters: []control.WitnessCluster{{Name: "main", Agreed: agreed}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,7 +234,7 @@ func TestFastTimingReachesTheBalancers(t *testing.T) {
 	here, _ := installWitness(t, map[string]string{
 		"solovip.conf": strings.ReplaceAll(opt.blocks(balancer(t, "w=192.0.2.13")), "/etc/solovip/mesh.key", "DIR/mesh.key"),
 	})
-	all, err := here.enrolClusters(control.WitnessSnapshot{})
+	all, err := Host{Dir: here}.enrolClusters(control.WitnessSnapshot{})
 	if err != nil {
 		t.Fatal(err)
 	}

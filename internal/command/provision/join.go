@@ -2,7 +2,6 @@ package provision
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +15,6 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/command/preflight"
-	"github.com/solovip/solovip/internal/command/trial"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
@@ -46,6 +43,7 @@ type joiner struct {
 	cfg     *config.Config    // the configuration after the join
 	self    config.Member
 	runs    bool // solovip runs here already
+	founds  bool // it is the first node of a pair without a witness, and has made its keys itself
 }
 
 // Join makes this host a balancer of the token's cluster, and starts solovip in place of keepalived. It writes nothing
@@ -58,27 +56,23 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	if j.got, j.secrets, err = j.fetch(ctx); err != nil {
 		return err
 	}
-	files, change, err := j.draftConfig()
+	j, files, change, err := j.draft(ctx)
 	if err != nil {
 		return err
-	}
-	if j.cfg, err = j.validate(files); err != nil {
-		return err
-	}
-	for _, f := range preflight.CheckPrograms(j.cfg) {
-		j.progress("%s: %s.", f.Text, f.Remedy)
 	}
 	meshKey, sameCluster := h.chooseMeshKey(j.got.MeshKey)
 	mode := j.runningMode(ctx)
 	j.runs = mode != ""
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
-	if err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx), j.checkScripts(unitname.Unit(), standalone)); err != nil {
-		return err
-	}
-	if !j.runs {
-		if err := j.confirmDrops(trial.Run(ctx, j.cfg)); err != nil {
+	if j.cfg.Cluster.Veto {
+		if err := h.checkKeepsGuarantee(); err != nil {
 			return err
 		}
+		j.secrets = nil // the certificate is only for this join
+		j.progress(vetoRisk, j.cluster())
+	}
+	if err := j.checkSwitch(ctx, standalone); err != nil {
+		return err
 	}
 	moves := !standalone && (!sameCluster || opt.Ticket == nil && differs(h.ca(), j.got.CA))
 	if moves {
@@ -86,11 +80,8 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 			return err
 		}
 	}
-	if i := slices.IndexFunc(j.cfg.Cluster.Nodes, func(m config.Member) bool { return m.Name == j.got.Name }); i >= 0 {
-		j.self = j.cfg.Cluster.Nodes[i]
-	}
 	install := func() error { return j.install(meshKey, files, change) }
-	if mode == arbiter.ModeVeto.String() {
+	if mode == arbiter.ModeVeto.String() && !j.cfg.Cluster.Veto {
 		now, err := opt.Status(ctx)
 		if err != nil {
 			return err
@@ -257,11 +248,7 @@ func (j joiner) start(ctx context.Context) error {
 	if err := j.checkPeerCanHold(ctx); err != nil {
 		return err
 	}
-	question := "Stop keepalived, if it runs, and start solovip now?"
-	if j.runs {
-		question = "Restart solovip now, as a member of the cluster?"
-	}
-	if !j.opt.Confirm(question) {
+	if !j.opt.Confirm(j.startQuestion()) {
 		return j.report("Nothing was started. To start later, run this again.")
 	}
 	if err := j.switchUnits(ctx); err != nil || !hasSystemd() {
@@ -276,6 +263,13 @@ func (j joiner) start(ctx context.Context) error {
 	return j.report("%s", j.nextSteps(now, down))
 }
 
+func (j joiner) startQuestion() string {
+	if j.runs {
+		return "Restart solovip now, as a member of the cluster?"
+	}
+	return "Stop keepalived, if it runs, and start solovip now?"
+}
+
 // switchUnits disables keepalived and the units that guards start, and enables solovip, restarting it if it runs.
 func (j joiner) switchUnits(ctx context.Context) (err error) {
 	for _, g := range j.cfg.Guards {
@@ -287,7 +281,7 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 		err = systemctl(ctx, "disable", "--now", "keepalived.service")
 	}
 	units := []string{unitname.Unit()}
-	if j.cfg.Bucket == nil { // a pair with a bucket has no certificate
+	if j.cfg.Bucket == nil && !j.cfg.Cluster.Veto { // a pair without a witness has no certificate
 		units = append(units, "solovip-renew.timer")
 	}
 	if err == nil {
@@ -334,6 +328,8 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 	text := j.self.Name + " is ready to take over. `solovip status` shows who holds what."
 	if why := barredFrom(now); why != "" {
 		text = j.self.Name + " cannot take " + why + ". `solovip status` says what to do."
+	} else if advice := j.checkAdvice(now); advice != "" {
+		text = advice
 	} else if b := now.Bucket; b != nil && !b.Votes {
 		text = j.self.Name + " could not take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
 	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
@@ -357,6 +353,19 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 		text += fmt.Sprintf("\nJoin %s now, too. As long as keepalived, or solovip without the cluster, runs there, a failover can leave a VIP on two nodes.", strings.Join(others, " and "))
 	}
 	return text
+}
+
+// checkAdvice names a health check that fails at the node's own service; empty: none does.
+func (j joiner) checkAdvice(s status.Snapshot) string {
+	for _, c := range s.Claims {
+		for _, check := range c.Checks {
+			if !check.VIP && check.Result == arbiter.Fails {
+				return fmt.Sprintf("%s runs, but its check %s fails (%s).\nStart and enable the service. If the check is wrong, "+
+					"join all nodes, correct %s on each, and run `solovip reload --all`.", j.self.Name, check.Target, check.Why, j.conf())
+			}
+		}
+	}
+	return ""
 }
 
 // notAdmitted reports whether the members have agreed on a list without this node.

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/config/virtual"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/command/preflight"
 	"github.com/solovip/solovip/internal/command/trial"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -22,6 +24,18 @@ import (
 
 func keepalivedRuns(ctx context.Context) bool {
 	return systemctl(ctx, "--quiet", "is-active", "keepalived.service") == nil
+}
+
+// checkSwitch returns an error if the new configuration would cost a service that this host gives now. standalone is as in checkScripts.
+func (j joiner) checkSwitch(ctx context.Context, standalone bool) error {
+	for _, f := range preflight.CheckPrograms(j.cfg) {
+		j.progress("%s: %s.", f.Text, f.Remedy)
+	}
+	err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx), j.checkScripts(unitname.Unit(), standalone))
+	if err != nil || j.runs {
+		return err
+	}
+	return j.confirmDrops(trial.Run(ctx, j.cfg))
 }
 
 // checkMeshPort returns an error if another program has the mesh port here, as Docker Swarm and MetalLB do.

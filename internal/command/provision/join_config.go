@@ -2,6 +2,7 @@ package provision
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,28 @@ const noAddress = "# The members of the cluster are in cluster.conf, which `solo
 	"# Add the virtual addresses, with the same blocks on each balancer, for instance:\n#\n" +
 	"# vrrp_instance VI_1 {\n#     interface eth0\n#     virtual_router_id 51\n#     priority 150          # lower on the others\n" +
 	"#     virtual_ipaddress {\n#         10.0.0.100/24\n#     }\n# }\n"
+
+// draft returns the joiner with its next configuration, and the files of that. change is as in draftConfig.
+func (j joiner) draft(ctx context.Context) (next joiner, files drafts, change string, err error) {
+	if files, change, err = j.draftConfig(); err != nil {
+		return j, nil, "", err
+	}
+	j.cfg, err = j.validate(files)
+	if err != nil {
+		return j, nil, "", err
+	}
+	if i := slices.IndexFunc(j.cfg.Cluster.Nodes, func(m config.Member) bool { return m.Name == j.got.Name }); i >= 0 {
+		j.self = j.cfg.Cluster.Nodes[i]
+	}
+	if !j.got.Offer.IsSet() {
+		return j, files, change, nil
+	}
+	if err := j.draftPreset(ctx, files); err != nil {
+		return j, nil, "", err
+	}
+	j.cfg, err = j.validate(files)
+	return j, files, cmp.Or(change, "is now"), err
+}
 
 // draftConfig returns the configuration files after the join. They keep what an operator has written. If solovip.conf is
 // among them, change describes for the operator what happens to it.

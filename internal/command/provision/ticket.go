@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/format"
 )
 
@@ -30,10 +31,11 @@ const ticketPrefix = "bucket/"
 
 // invitation is what both nodes of a pair get.
 type invitation struct {
-	Conf        []byte `json:"conf"`
-	MeshKey     []byte `json:"mesh_key"`
-	Credentials []byte `json:"credentials"`
-	CA          []byte `json:"ca,omitempty"` // of the store
+	Conf        []byte        `json:"conf"`
+	MeshKey     []byte        `json:"mesh_key"`
+	Credentials []byte        `json:"credentials"`
+	CA          []byte        `json:"ca,omitempty"` // of the store
+	Preset      preset.Preset `json:"preset,omitzero"`
 }
 
 // String returns the ticket as an operator copies it.

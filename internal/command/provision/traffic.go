@@ -15,7 +15,6 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/command/firewall"
-	"github.com/solovip/solovip/vrrp/vip"
 )
 
 // probeTimeout is long enough for TCP to repeat a lost SYN.
@@ -39,7 +38,7 @@ func withAllTraffic(ctx context.Context, server netip.AddrPort, err error) error
 		return err
 	}
 	witness := firewall.Advice("the witness's host", firewall.ToWitness(usualMeshPort, true), firewall.Usual())
-	return fmt.Errorf("%w\n\nNothing was changed. A cluster with the usual ports needs all of this:\n\n%s\n%s",
+	return fmt.Errorf("%w\n\nNothing was changed. A cluster with a witness and the usual ports needs all of this:\n\n%s\n%s",
 		err, witness, strings.TrimSpace(balancersAdvice(usualMeshPort)))
 }
 
@@ -118,8 +117,8 @@ func (j joiner) meshBlockage(to config.Member, protocol firewall.Protocol) block
 
 // testIncoming has the witness's host send to the mesh port here.
 func (j joiner) testIncoming(ctx context.Context) (found []blockage) {
-	if j.opt.Ticket != nil {
-		return nil // a bucket sends nothing
+	if j.opt.Ticket != nil || j.founds {
+		return nil // a bucket sends nothing, and the first node of a pair has nobody to ask
 	}
 	id := enrol.Identity{CA: j.got.CA, Cert: j.got.Cert, Key: j.got.Key}
 	tcp, udp, err := enrol.CallBack(ctx, j.opt.Token.Server, id, j.meshAddr(j.self))
@@ -195,13 +194,6 @@ func (j joiner) testPeer(ctx context.Context, peer config.Member) []blockage {
 
 // answersOnLink reports whether a station answers ARP or neighbour discovery for the address, as it does behind a closed firewall.
 func answersOnLink(ctx context.Context, iface string, addr netip.Addr) bool {
-	kernel, err := vip.Open()
-	if err != nil {
-		return false
-	}
-	defer kernel.Close()
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	stations, _ := kernel.Probe(ctx, iface, addr) // without an answer it is not known to run
+	stations, _ := stationsOf(ctx, iface, addr) // without an answer it is not known to run
 	return len(stations) > 0
 }

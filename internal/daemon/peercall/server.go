@@ -100,14 +100,17 @@ func (s *Server) handle(ctx context.Context, r arbiter.Request) (reply, error) {
 	return reply{}, fmt.Errorf("its release does not know the request %.32q", c.Method)
 }
 
-// explanation returns what `explain` and `fence why` print of a claim. Problems and the results of checks stay on this host.
+// explanation returns what `explain` and `fence why` print of a claim. Problems and what checks have printed stay on this host.
 func explanation(s status.Snapshot, name string) (reply, error) {
 	i := slices.IndexFunc(s.Claims, func(c status.Claim) bool { return c.Name == name })
 	if i < 0 {
 		return reply{}, fmt.Errorf("it has no instance or sync group %q", name)
 	}
 	claim := s.Claims[i]
-	claim.Checks = nil
+	claim.Checks = slices.Clone(claim.Checks)
+	for i := range claim.Checks {
+		claim.Checks[i].Why = ""
+	}
 	part := status.Snapshot{
 		Node: s.Node, Mode: s.Mode, ModeInWords: s.ModeInWords, Witness: s.Witness, Claims: []status.Claim{claim},
 	}

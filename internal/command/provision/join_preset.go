@@ -1,0 +1,135 @@
+package provision
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/preset"
+)
+
+// This file gives a host that joins the VIPs and the check of `init --vip`.
+
+const presetHead = "# This file is yours to edit. Change it on each node, and then run `solovip reload --all` on one.\n\n" +
+	"include cluster.conf\n"
+
+// draftPreset adds the blocks of the preset to the draft of solovip.conf. j.cfg is the configuration without them.
+func (j joiner) draftPreset(ctx context.Context, files drafts) error {
+	if _, err := shownCheck(j.got.Offer.Preset); err != nil {
+		return j.wrongPreset(err)
+	}
+	blocks, err := j.presetBlocks(ctx)
+	if err != nil || blocks == "" {
+		return err
+	}
+	text, drafted := files[j.conf()]
+	if !drafted {
+		if text, _, err = j.readConf(); err != nil {
+			return err
+		}
+	}
+	if string(text) == noAddress {
+		text = []byte(presetHead)
+	}
+	files[j.conf()] = fmt.Appendf(bytes.TrimRight(text, "\n"), "\n%s", blocks)
+	return nil
+}
+
+func (j joiner) presetBlocks(ctx context.Context) (string, error) {
+	offer := j.got.Offer
+	if len(j.cfg.Instances) > 0 {
+		return j.besideOwnInstances()
+	}
+	if offer.Change != preset.Unchanged {
+		return "", j.outdatedPreset(offer.Peer, offer.Change)
+	}
+	instances, err := offer.Place(localNetworks(), j.self.Addr)
+	if err != nil {
+		return "", j.wrongPreset(err)
+	}
+	if offer.Peer != "" { // it runs with these values, so whoever answers for them is no stranger
+		return offer.Blocks(instances), nil
+	}
+	seen, err := surveyLinks(ctx, instances, j.cfg.Cluster.Nodes)
+	if err != nil {
+		return "", fmt.Errorf("nothing was changed: this host cannot tell whether the VIPs are free. Fix this, and run it again: %w", err)
+	}
+	if node, found := seen.nodeWithOtherID(offer.Preset); found {
+		return "", j.outdatedPreset(node.String(), preset.OtherRouterID)
+	}
+	if err := seen.checkStrangers(offer.Preset); err != nil {
+		return "", j.wrongPreset(err)
+	}
+	return offer.Blocks(instances), nil
+}
+
+// besideOwnInstances returns what the preset adds to a host that has instances: at most the check, at its first join.
+func (j joiner) besideOwnInstances() (string, error) {
+	offer := j.got.Offer
+	file := j.cfg.Instances[0].Pos.File
+	present, _ := config.Load(j.conf(), config.Options{})
+	isOutdated := offer.Change == preset.OtherVIPs || offer.Change == preset.OtherCheck
+	if present.Cluster != nil || isOutdated {
+		j.progress("This host keeps the VIPs and checks of its own files. It does not use those of `solovip init`.")
+		return "", nil
+	}
+	if offer.Change == preset.Untold {
+		return "", j.outdatedPreset(offer.Peer, offer.Change)
+	}
+	for _, vip := range offer.Addrs() {
+		if instanceWith(j.cfg, vip) == "" {
+			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and they lack the VIP %v: "+
+				"add it there on each node, move that file away, or leave out --vip", file, vip))
+		}
+	}
+	j.progress("This host keeps its own instances in %s.", file)
+	shown, _ := shownCheck(offer.Preset) // draftPreset has validated it
+	if shown == "" || slices.Contains(shownChecks(j.cfg), shown) {
+		return "", nil
+	}
+	if len(j.cfg.Guards)+len(j.cfg.HealthChecks) > 0 {
+		j.progress("It has guards of its own, so --check was not added: docs/tasks/health.md says how to.")
+		return "", nil
+	}
+	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr)), nil
+}
+
+// instanceWith returns the name of the instance that has the VIP; empty: none has.
+func instanceWith(cfg *config.Config, vip netip.Addr) string {
+	for _, in := range cfg.Instances {
+		if slices.ContainsFunc(slices.Concat(in.Addresses, in.Excluded), func(a config.Address) bool { return a.Prefix.Addr() == vip }) {
+			return in.Name
+		}
+	}
+	return ""
+}
+
+// wrongPreset returns the error for a value that this host cannot use.
+func (j joiner) wrongPreset(err error) error {
+	if j.founds || j.got.Offer.Peer != "" {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	return fmt.Errorf("nothing was changed: %w.\nTo change a value, run `solovip init` again where you ran it, and use its new token", err)
+}
+
+// outdatedPreset returns the error for values that a running node does not have.
+func (j joiner) outdatedPreset(node string, change preset.Change) error {
+	what := "other values"
+	switch change {
+	case preset.Untold:
+		return fmt.Errorf("nothing was changed: %s runs, but has not said which VIPs it has. "+
+			"See `solovip status` there, and run this again", node)
+	case preset.OtherVIPs:
+		what = "other VIPs"
+	case preset.OtherCheck:
+		what = "other checks"
+	case preset.OtherRouterID:
+		what = "another router ID"
+	case preset.Unchanged:
+	}
+	return fmt.Errorf("nothing was changed: %s has %s than `solovip init` was given. "+
+		"Copy %s from there, with any keepalived.conf and scripts, and run this again", node, what, j.conf())
+}

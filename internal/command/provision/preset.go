@@ -1,0 +1,200 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/preset"
+	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/status"
+)
+
+// This file keeps the values of `init --vip` on the host that invites, and offers them to the hosts that join.
+
+func (d Dir) presetFile(cluster string) string {
+	return filepath.Join(string(d), "init-"+cluster+".json")
+}
+
+// storePreset replaces the preset of a cluster. One that is not set removes it.
+func (d Dir) storePreset(cluster string, p preset.Preset) error {
+	if !p.IsSet() {
+		return os.RemoveAll(d.presetFile(cluster))
+	}
+	return durable.WriteJSON(d.presetFile(cluster), p, 0o600)
+}
+
+func (d Dir) loadPreset(cluster string) (p preset.Preset, err error) {
+	text, err := os.ReadFile(d.presetFile(cluster))
+	if errors.Is(err, fs.ErrNotExist) {
+		return p, nil
+	}
+	if err == nil {
+		err = format.Decode(text, &p)
+	}
+	if err != nil {
+		return p, fmt.Errorf("%s cannot be read: remove it, and give the new node the solovip.conf of another: %w",
+			d.presetFile(cluster), err)
+	}
+	return p, nil
+}
+
+// shownCheck returns the URL of a preset as the status shows it, or an error if a node could not load it.
+func shownCheck(p preset.Preset) (string, error) {
+	if err := p.Validate(); err != nil || p.Check == "" {
+		return "", err
+	}
+	const file = "/check.conf"
+	sample := preset.Preset{RouterID: 1, Check: p.Check}
+	anywhere := preset.Instance{Interface: "eth0", VIPs: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}}
+	cfg, report := config.Load(file, config.Options{FS: drafts{file: []byte(sample.Blocks([]preset.Instance{anywhere}))}})
+	if report.HasErrors() {
+		first := report.Errors()[0]
+		return "", fmt.Errorf("--check: %s: %s", first.Text, first.Remedy)
+	}
+	return strings.Join(shownChecks(cfg), " "), nil
+}
+
+// shownChecks returns what the guards without a service ask, as the status shows it.
+func shownChecks(cfg *config.Config) (all []string) {
+	for _, checks := range cfg.HealthChecks {
+		for _, check := range checks {
+			if !check.TriesVIP() {
+				all = append(all, check.Endpoint.Shown)
+			}
+		}
+	}
+	return all
+}
+
+// completePreset checks the preset as far as this host can, and picks its router ID. This host may be far from the VIPs' network.
+func (opt InitOptions) completePreset(ctx context.Context) (preset.Preset, error) {
+	p := opt.Preset
+	if !p.IsSet() {
+		return p, nil
+	}
+	if _, err := shownCheck(p); err != nil {
+		return p, UsageError{err}
+	}
+	isNode := slices.ContainsFunc(opt.Nodes, func(n config.Member) bool { return isLocal(n.Addr) })
+	for _, vip := range p.Addrs() {
+		ofNode := slices.ContainsFunc(opt.Nodes, func(n config.Member) bool { return n.Addr == vip })
+		ofWitness := isLocal(vip) && !isNode
+		if ofNode || ofWitness {
+			return p, UsageError{fmt.Errorf("--vip %v is the address of a member: name a free address", vip)}
+		}
+	}
+	instances, _ := p.Place(localNetworks(), netip.Addr{}) // each node looks for itself, too
+	seen, _ := surveyLinks(ctx, instances, opt.Nodes)
+	if p.RouterID == 0 {
+		p.RouterID = p.PickRouterID(seen.routerIDs())
+	}
+	if p.RouterID == 0 {
+		return p, errors.New("nothing was changed: all 255 router IDs are in use: name a VIP on another network")
+	}
+	if err := seen.checkStrangers(p); err != nil {
+		return p, fmt.Errorf("nothing was changed: %w", err)
+	}
+	return p, nil
+}
+
+// witnessOffer returns the preset of a witness's cluster, compared with a node that runs. state is nil if the witness does not answer.
+func (h Host) witnessOffer(ctx context.Context, c *config.Cluster, state *control.WitnessCluster) (preset.Offer, error) {
+	p, err := h.loadPreset(c.Name)
+	offer := preset.Offer{Preset: p, Peer: runningNode(c, state)}
+	if err != nil || !p.IsSet() || offer.Peer == "" {
+		return offer, err
+	}
+	offer.Change = preset.OtherVIPs
+	if len(state.Claims) != 1 {
+		return offer, nil
+	}
+	var told status.Snapshot
+	client, err := control.DialWitness(h.RunDir)
+	if err == nil {
+		told, err = client.Explain(ctx, *state, state.Claims[0].Name)
+	}
+	offer.Change = preset.Untold
+	if err == nil {
+		offer = offerBeside(p, told)
+	}
+	return offer, nil
+}
+
+// runningNode returns a node that the witness hears; empty: there is none.
+func runningNode(c *config.Cluster, state *control.WitnessCluster) string {
+	if state == nil {
+		return ""
+	}
+	for _, m := range state.Members {
+		isWitness := slices.ContainsFunc(c.Witnesses, func(w config.Member) bool { return w.Name == m.Name })
+		if m.Alive && !isWitness {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// offerBeside compares a preset with the status of a node.
+func offerBeside(p preset.Preset, node status.Snapshot) preset.Offer {
+	var vips []netip.Addr
+	var checks []string
+	var instances []status.Instance
+	for _, c := range node.Claims {
+		vips = append(vips, c.VIPs...)
+		instances = append(instances, c.Instances...)
+		for _, check := range c.Checks {
+			if !check.VIP {
+				checks = append(checks, check.Target)
+			}
+		}
+	}
+	var wanted []string
+	if shown, _ := shownCheck(p); shown != "" { // the host that joins refuses a URL that is not valid
+		wanted = []string{shown}
+	}
+	sorted := func(all []netip.Addr) []netip.Addr { return slices.SortedFunc(slices.Values(all), netip.Addr.Compare) }
+	offer := preset.Offer{Preset: p, Peer: node.Node}
+	switch {
+	case len(node.Claims) != 1, !slices.Equal(sorted(vips), sorted(p.Addrs())):
+		offer.Change = preset.OtherVIPs
+	case !slices.Equal(checks, wanted):
+		offer.Change = preset.OtherCheck
+	case slices.ContainsFunc(instances, func(in status.Instance) bool { return in.VRID != p.RouterID }):
+		offer.Change = preset.OtherRouterID
+	}
+	return offer
+}
+
+// correctsPreset reports whether init is run again for a cluster of this witness, with the same options except for the preset.
+func (d Dir) correctsPreset(site *config.Site, opt InitOptions) bool {
+	c := clusterNamed(site, opt.Cluster)
+	if c == nil {
+		return false
+	}
+	_, err := os.Stat(d.presetFile(c.Name))
+	hasPreset := err == nil || opt.Preset.IsSet()
+	isFast := site.Witness != nil && site.Witness.Timing.Name == "fast"
+	otherMode := (opt.Quorum && site.Witness != nil) || (opt.Fast && !isFast)
+	return hasPreset && !otherMode && c.MeshPort == opt.meshPort() && slices.EqualFunc(c.Nodes, opt.Nodes, sameMember)
+}
+
+// correctPreset replaces the preset of a cluster in which no node runs.
+func (h Host) correctPreset(ctx context.Context, c *config.Cluster, p preset.Preset) error {
+	now, _ := h.witnessStatus(ctx) // without an answer the next join still compares the values
+	if node := runningNode(c, clusterStatus(now, c)); node != "" {
+		return fmt.Errorf("nothing was changed: %s runs in the cluster %s already. To change a VIP or a check, edit %s on each node, "+
+			"and run `solovip reload --all`. For another join token run `solovip invite`", node, c.Name, h.conf())
+	}
+	h.progress("The cluster %s has these values now, in place of the former ones.", c.Name)
+	return h.storePreset(c.Name, p)
+}

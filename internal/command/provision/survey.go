@@ -1,0 +1,169 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/preset"
+	"github.com/solovip/solovip/vrrp/vip"
+)
+
+// This file finds out who uses the VIPs and the router ID of a preset already.
+
+// localNetworks returns the networks on which this host could hold a VIP.
+func localNetworks() (all []preset.Network) {
+	links, _ := net.Interfaces() // without a list none is found
+	for _, link := range links {
+		if link.Flags&net.FlagUp == 0 || link.Flags&net.FlagLoopback != 0 {
+			continue
+		}
+		addrs, _ := link.Addrs()
+		for _, a := range addrs {
+			prefix, err := netip.ParsePrefix(a.String())
+			if err == nil && prefix.Addr().IsGlobalUnicast() {
+				all = append(all, preset.Network{Interface: link.Name, Prefix: prefix})
+			}
+		}
+	}
+	return all
+}
+
+// linkSurvey is what was seen on the link of one instance.
+type linkSurvey struct {
+	preset.Instance
+
+	nodes    []config.Member
+	adverts  []advert
+	stations map[netip.Addr][]vip.MAC // who has answered for the VIPs, the nodes and the sources of adverts
+}
+
+type survey []linkSurvey
+
+// surveyLinks listens and asks on the links of all instances at once. It takes some seconds.
+func surveyLinks(ctx context.Context, instances []preset.Instance, nodes []config.Member) (survey, error) {
+	all := make(survey, len(instances))
+	errs := make([]error, len(instances))
+	var running sync.WaitGroup
+	for i, in := range instances {
+		all[i] = linkSurvey{Instance: in, nodes: nodes}
+		running.Go(func() { errs[i] = all[i].look(ctx) })
+	}
+	running.Wait()
+	return all, errors.Join(errs...)
+}
+
+func (l *linkSurvey) look(ctx context.Context) (err error) {
+	l.adverts, err = hearAdverts(ctx, l.Instance)
+	if err != nil {
+		return err
+	}
+	var addrs []netip.Addr
+	for _, v := range l.VIPs {
+		addrs = append(addrs, v.Addr())
+	}
+	for _, n := range l.nodes {
+		addrs = append(addrs, n.Addr)
+	}
+	for _, a := range l.adverts {
+		addrs = append(addrs, a.source)
+	}
+	l.stations, err = stationsOf(ctx, l.Interface, addrs...)
+	return err
+}
+
+// stationsOf asks a link who has the addresses, by ARP and neighbour discovery.
+func stationsOf(ctx context.Context, iface string, addrs ...netip.Addr) (map[netip.Addr][]vip.MAC, error) {
+	kernel, err := vip.Open()
+	if err != nil {
+		return nil, err
+	}
+	defer kernel.Close()
+	addrs = slices.Compact(slices.SortedFunc(slices.Values(addrs), netip.Addr.Compare))
+	all := map[netip.Addr][]vip.MAC{}
+	for _, isOther := range []func(netip.Addr) bool{netip.Addr.Is6, netip.Addr.Is4} {
+		family := slices.DeleteFunc(slices.Clone(addrs), isOther)
+		for some := range slices.Chunk(family, vip.ProbeAtOnce) {
+			asking, cancel := context.WithTimeout(ctx, time.Second)
+			found, err := kernel.Probe(asking, iface, some...)
+			cancel()
+			maps.Copy(all, found)
+			if err != nil {
+				return all, err
+			}
+		}
+	}
+	return all, ctx.Err()
+}
+
+// isNode reports whether a station is one of the listed nodes.
+func (l *linkSurvey) isNode(station vip.MAC) bool {
+	return slices.ContainsFunc(l.nodes, func(n config.Member) bool { return slices.Contains(l.stations[n.Addr], station) })
+}
+
+func (l *linkSurvey) sentByNode(a advert) bool {
+	listed := slices.ContainsFunc(l.nodes, func(n config.Member) bool { return n.Addr == a.source })
+	return listed || slices.ContainsFunc(l.stations[a.source], l.isNode)
+}
+
+// nodeAdvert returns the advert in which a listed node announces the VIP.
+func (l *linkSurvey) nodeAdvert(addr netip.Addr) (found advert, ok bool) {
+	for _, a := range l.adverts {
+		if l.sentByNode(a) && slices.Contains(a.vips, addr) {
+			return a, true
+		}
+	}
+	return found, false
+}
+
+// routerIDs returns those that strangers use.
+func (s survey) routerIDs() (used []uint8) {
+	for _, l := range s {
+		for _, a := range l.adverts {
+			if !l.sentByNode(a) {
+				used = append(used, a.routerID)
+			}
+		}
+	}
+	return used
+}
+
+// checkStrangers returns an error if a host that is no listed node uses a VIP or the router ID.
+func (s survey) checkStrangers(p preset.Preset) error {
+	for _, l := range s {
+		for _, v := range l.VIPs {
+			_, isAnnounced := l.nodeAdvert(v.Addr()) // then it may have a virtual MAC address
+			strangers := slices.DeleteFunc(slices.Clone(l.stations[v.Addr()]), l.isNode)
+			if len(strangers) > 0 && !isAnnounced {
+				return fmt.Errorf("the VIP %v is in use: the device %v on %s answers for it. Free it, or name another address by --vip",
+					v.Addr(), strangers[0], l.Interface)
+			}
+		}
+		for _, a := range l.adverts {
+			if a.routerID == p.RouterID && !l.sentByNode(a) {
+				return fmt.Errorf("the router ID %d is in use: %v sends adverts with it on %s. Name a free one, as by --router-id %d",
+					a.routerID, a.source, l.Interface, p.PickRouterID(s.routerIDs()))
+			}
+		}
+	}
+	return nil
+}
+
+// nodeWithOtherID returns the source of a listed node's adverts that have one of the VIPs under another router ID.
+func (s survey) nodeWithOtherID(p preset.Preset) (source netip.Addr, found bool) {
+	for _, l := range s {
+		for _, v := range l.VIPs {
+			if a, ok := l.nodeAdvert(v.Addr()); ok && a.routerID != p.RouterID {
+				return a.source, true
+			}
+		}
+	}
+	return source, false
+}

@@ -1,0 +1,90 @@
+package preset
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Network is an address of a host, with the length of its prefix.
+type Network struct {
+	Interface string
+	Prefix    netip.Prefix
+}
+
+// Instance has the VIPs of one family on one interface.
+type Instance struct {
+	Interface string
+	VIPs      []netip.Prefix
+}
+
+// Is6 reports whether the VIPs are IPv6 addresses.
+func (in Instance) Is6() bool { return in.VIPs[0].Addr().Is6() }
+
+// Place finds the interface of each VIP among the networks of a host. self is the host's address in the cluster.
+func (p Preset) Place(networks []Network, self netip.Addr) (all []Instance, err error) {
+	for _, v := range p.VIPs {
+		network, err := networkOf(v.Addr, networks, self)
+		if err != nil {
+			return nil, err
+		}
+		prefix, err := v.within(network)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(all, func(in Instance) bool { return in.Interface == network.Interface && in.Is6() == v.Addr.Is6() })
+		if i < 0 {
+			i = len(all)
+			all = append(all, Instance{Interface: network.Interface})
+		}
+		all[i].VIPs = append(all[i].VIPs, prefix)
+	}
+	return all, nil
+}
+
+// networkOf returns the smallest network that contains the VIP. If two interfaces have it, the one with self counts.
+func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, error) {
+	var fitting []Network
+	var shown []string
+	for _, n := range networks {
+		if n.Prefix.Addr() == vip {
+			return n, fmt.Errorf("this host has the VIP %v on %s already: remove it there, and from the network's settings",
+				vip, n.Interface)
+		}
+		if n.Prefix.Contains(vip) {
+			fitting = append(fitting, n)
+		}
+		shown = append(shown, fmt.Sprintf("%v on %s", n.Prefix, n.Interface))
+	}
+	if len(fitting) == 0 {
+		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (it has %s): give one an address there",
+			vip, strings.Join(shown, ", "))
+	}
+	best := slices.MaxFunc(fitting, func(a, b Network) int { return a.Prefix.Bits() - b.Prefix.Bits() })
+	fitting = slices.DeleteFunc(fitting, func(n Network) bool { return n.Prefix.Bits() < best.Prefix.Bits() })
+	if i := slices.IndexFunc(fitting, func(n Network) bool { return n.Prefix.Addr() == self }); i >= 0 {
+		return fitting[i], nil
+	}
+	if i := slices.IndexFunc(fitting, func(n Network) bool { return n.Interface != best.Interface }); i >= 0 {
+		return best, fmt.Errorf("both %s and %s are in the network of the VIP %v: write a vrrp_instance with the right one on each node",
+			best.Interface, fitting[i].Interface, vip)
+	}
+	return best, nil
+}
+
+// within returns the VIP with its prefix. Another length than that of the network would change the holder's routes.
+func (v VIP) within(n Network) (netip.Prefix, error) {
+	network := n.Prefix.Masked()
+	isBroadcast := v.Addr.Is4() && !network.Contains(v.Addr.Next())
+	if v.Addr == network.Addr() || isBroadcast {
+		return network, fmt.Errorf("the VIP %v is reserved in the network %v", v.Addr, network)
+	}
+	switch v.Bits {
+	case 0, network.Bits():
+		return netip.PrefixFrom(v.Addr, network.Bits()), nil
+	case v.Addr.BitLen():
+		return netip.PrefixFrom(v.Addr, v.Bits), nil
+	}
+	return network, fmt.Errorf("the VIP %v/%d does not fit the network %v on %s: leave out /%[2]d", v.Addr, v.Bits, network, n.Interface)
+}
