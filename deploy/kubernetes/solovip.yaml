@@ -16,12 +16,11 @@ data:
         key_file /etc/solovip/mesh.key
     }
 
-    # Fails if the API server of this host does not answer with 2xx. The image has no shell and no curl.
-    vrrp_script api_server {
-        script "/usr/bin/solovip genhash --fail -S -s 127.0.0.1 -p 6443 -u /livez -t 2"
-        interval 3
-        fall 2
-        rise 2
+    # The address moves away from an API server that is not ready. If none is, it stays.
+    # A server that wants a login answers 401. That passes, and shows only that the server answers.
+    guard api {
+        health https://127.0.0.1:6443/readyz status_code 200-401
+        health_timeout 3
     }
 
     vrrp_instance VI_1 {
@@ -33,9 +32,6 @@ data:
         advert_int 1
         virtual_ipaddress {
             10.0.0.100/24            # <- controlPlaneEndpoint
-        }
-        track_script {
-            api_server
         }
     }
 ---
@@ -67,7 +63,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: solovip
-          image: registry.example.com/solovip:1   # <- made from container/Containerfile
+          image: registry.example.com/solovip:1   # <- the release's image, in your registry
           args: [node]
           securityContext:
             runAsUser: 0

@@ -78,6 +78,15 @@ func TestControlPlane(t *testing.T) {
 			t.Errorf("one host is down, and the holder's probe %v says %d: %s", probe, code, out)
 		}
 	}
+	for _, m := range all {
+		if m != second && m != first {
+			m.kill()
+		}
+	}
+	b.await(await.Patience, "the remedy names the sample's mesh port", func() bool {
+		out, _ := second.inContainer("status")
+		return strings.Contains(oneLine(out), "mesh_port (7950)")
+	}, second)
 }
 
 // image returns a directory with the files of the container, which are the program and the configuration from the manifest, and the
@@ -114,7 +123,7 @@ func (b *bench) image(t *testing.T) (image string, probes [][]string) {
 	return image, probes
 }
 
-// apiServer starts what answers on a host of the control plane.
+// apiServer starts what answers on a host of the control plane. It answers as one with --anonymous-auth=false does.
 func (m *machine) apiServer() (l net.Listener) {
 	m.b.t.Helper()
 	var err error
@@ -125,8 +134,9 @@ func (m *machine) apiServer() (l net.Listener) {
 		m.b.t.Fatal(err)
 	}
 	m.b.t.Cleanup(func() { _ = l.Close() })
+	wantLogin := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }
 	go func() { // it ends with the listener
-		_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok")) })) //nolint:gosec // only this test asks
+		_ = http.Serve(l, http.HandlerFunc(wantLogin)) //nolint:gosec // only this test asks
 	}()
 	return l
 }
