@@ -1,4 +1,4 @@
-# A tag such as v1.2.0 becomes a release with the packages, what is in them, and checksums.
+# A tag such as v1.2.0 becomes a release with the packages, what is in them, the image, and checksums.
 # The program has to have that version, and the tests have to pass.
 name: release
 
@@ -39,6 +39,15 @@ jobs:
         with:
           go-version-file: go.mod
       - run: make vuln release
-      - run: gh release create "$GITHUB_REF_NAME" --generate-notes dist/*.deb dist/*.rpm dist/*.json dist/SHA256SUMS
+      - name: Build the image, and see that it runs
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          docker build -t "solovip:$version" -f deploy/container/Containerfile .
+          docker run --rm --network none "solovip:$version" --version
+          cd dist
+          docker save -o "solovip-image_${version}_amd64.tar" "solovip:$version"
+          gzip -n solovip-image_*.tar
+          sha256sum solovip-image_*.tar.gz >>SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --generate-notes dist/*.deb dist/*.rpm dist/*.json dist/*.tar.gz dist/SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
