@@ -13,5 +13,6 @@ balancers:
 all:
   vars:
     solovip_package: ../../dist/solovip_1.0.0_amd64.deb   # made by `make package`
+    # Balancers with a keepalived.conf keep it, and need neither these two nor a priority.
     solovip_interface: eth0
     solovip_addresses: [10.0.0.100/24]

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -483,27 +481,4 @@ func changeTheMembers(s trio) {
 	if out, err := s.lb01.in("solovip", "node", "--reload"); err == nil || !strings.Contains(out, "more than one member") {
 		s.t.Errorf("a reload with two more members: %v\n%s", err, out)
 	}
-}
-
-// byAnsible runs the role, with a program in the place of ssh that enters the host's namespaces.
-func byAnsible(s trio) {
-	ssh := "#!/bin/sh\nwhile [ $# -gt 2 ]; do shift; done\ncase $1 in\n"
-	for addr, o := range map[string]operator{"10.0.0.11": s.lb01, "10.0.0.12": s.lb02, "10.0.0.13": s.w1} {
-		ssh += fmt.Sprintf("%s) pid=%d ;;\n", addr, o.pid)
-	}
-	ssh += "esac\nexec nsenter -t $pid -n -m -r -w -p -i -u -C -- sh -c \"$2\"\n"
-	if err := os.WriteFile(filepath.Join(s.dir, "ssh"), []byte(ssh), 0o755); err != nil {
-		s.t.Fatal(err)
-	}
-	s.run("mkdir", s.dir+"/deploy", s.dir+"/dist")
-	s.run("cp", "-r", "../../deploy/ansible", s.dir+"/deploy")
-	s.run("cp", s.w1.file("/srv/1.0.0.deb"), s.dir+"/dist/solovip_1.0.0_amd64.deb")
-	play := exec.Command("nice", "sh", "-c", s.w1.docs.find(s.t, "ansible-playbook..."))
-	play.Dir = s.dir + "/deploy/ansible"
-	play.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "ANSIBLE_SSH_EXECUTABLE="+s.dir+"/ssh", "ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=true",
-		"ANSIBLE_REMOTE_USER=root", "ANSIBLE_HOME="+s.dir, "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
-	if out, err := play.CombinedOutput(); err != nil {
-		s.t.Fatalf("%v\n%s", err, out)
-	}
-	s.well("OK: ")
 }

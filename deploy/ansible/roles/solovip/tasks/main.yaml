@@ -1,55 +1,30 @@
-- name: Copy the package
-  ansible.builtin.copy:
-    src: "{{ solovip_package }}"
-    dest: /var/cache/solovip.deb
-    mode: "0644"
+- name: Set up or change the cluster
+  any_errors_fatal: true # what one host refuses, no host gets
+  block:
+    - name: Install the package
+      ansible.builtin.import_tasks: package.yaml
 
-# One host after the other. An upgrade keeps what a balancer holds.
-- name: Install the package
-  ansible.builtin.apt:
-    deb: /var/cache/solovip.deb
-  throttle: 1
+    - name: See what the hosts have
+      ansible.builtin.import_tasks: survey.yaml
 
-- name: Write the configuration of the balancers
-  ansible.builtin.template:
-    src: solovip.conf.j2
-    dest: /etc/solovip/solovip.conf
-    mode: "0644"
-  when: inventory_hostname in groups.balancers
-  notify: Reload solovip
+    - name: Give new hosts their keys
+      ansible.builtin.import_tasks: enrol.yaml
 
-- name: Make the cluster
-  ansible.builtin.command:
-    cmd: solovip init {% for name in groups.balancers %} {{ name }}={{ hostvars[name].ansible_host }}{% endfor %}
-    creates: /etc/systemd/system/multi-user.target.wants/solovip-witness.service
-  when: inventory_hostname in groups.witness
+    - name: Configure the balancers
+      ansible.builtin.import_tasks: configure.yaml
+      when: inventory_hostname in groups.balancers
 
-- name: See which balancers have joined
-  ansible.builtin.stat:
-    path: /etc/systemd/system/multi-user.target.wants/solovip.service
-  register: solovip_joined
+    # The first join has failed on a host whose keepalived holds a VIP. So that one comes last, when another can take over.
+    - name: Start the new balancers, one at a time
+      ansible.builtin.include_tasks: start.yaml
+      loop: "{{ solovip_joiners | map('extract', hostvars) | sort(attribute='solovip_enrolled.rc') | map(attribute='inventory_hostname') }}"
+      loop_control:
+        loop_var: solovip_next
 
-- name: Make a token
-  ansible.builtin.command: solovip invite
-  register: solovip_invitation
-  changed_when: false
-  run_once: true
-  delegate_to: "{{ groups.witness | first }}"
-  when: groups.balancers | map('extract', hostvars) | rejectattr('solovip_joined.stat.exists') | list | length > 0
+    - name: Load the changes
+      ansible.builtin.import_tasks: reload.yaml
+      when: not ansible_check_mode
+      tags: solovip_reload
 
-# keepalived may run on them. Whoever holds an address stops it only when another balancer can take over.
-- name: See which balancers hold an address
-  ansible.builtin.group_by:
-    key: solovip_{{ 'later' if solovip_addresses | map('split', '/') | map('first') | intersect(ansible_all_ipv4_addresses + ansible_all_ipv6_addresses) else 'first' }}
-  changed_when: false
-
-- name: Let the balancers join
-  ansible.builtin.command:
-    cmd: solovip join --yes -
-    stdin: >-
-      {{ solovip_invitation.stdout | regex_search('solovip join (\S+)', '\1') | first }}
-    creates: /etc/systemd/system/multi-user.target.wants/solovip.service
-  loop: "{{ (groups.solovip_first | default([]) + groups.solovip_later | default([])) | select('in', groups.balancers) | list }}"
-  delegate_to: "{{ item }}"
-  run_once: true
-  when: solovip_invitation is not skipped
+    - name: Verify the result
+      ansible.builtin.import_tasks: verify.yaml
