@@ -11,7 +11,7 @@
   changed_when: true
   run_once: true
   delegate_to: "{{ groups.witness | first }}"
-  when: solovip_joiners | length > 0 or solovip_hosts | rejectattr('runs') | list | length > 0
+  when: solovip_needs_start
 
 # With that file, join would not go on with keepalived.conf.
 - name: Remove a generated file that has never been used
@@ -25,9 +25,15 @@
 - name: Fetch the keys, and go on with keepalived.conf
   ansible.builtin.shell:
     cmd: solovip join - || { test -e /etc/solovip/cluster.conf && exit 75; }
-    stdin: "{{ '' if ansible_check_mode else solovip_token }}"
+    stdin: "{{ solovip_token }}"
   register: solovip_enrolled
   changed_when: true
   failed_when: solovip_enrolled.rc not in [0, 75]
   throttle: 1
   when: inventory_hostname in solovip_joiners
+
+- name: Report what --check leaves out
+  ansible.builtin.debug:
+    msg: solovip would start here, as a member of the cluster.
+  changed_when: true
+  when: ansible_check_mode and (inventory_hostname in solovip_joiners or not solovip_host.runs)

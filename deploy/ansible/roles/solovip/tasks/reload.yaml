@@ -1,6 +1,5 @@
 - name: Reload the balancers that ran already
   vars:
-    solovip_rewritten: "{{ solovip_members | map('extract', hostvars, 'solovip_written') | select('changed') | list | length > 0 }}"
     solovip_singly: "{{ solovip_balancers | selectattr('member') | selectattr('lacks_reload_all') | list | length > 0 }}"
     solovip_reloads_here: "{{ solovip_singly or inventory_hostname == solovip_members | first }}"
     # --yes accepts the loss of a VIP that was taken out of the inventory. An edit on a host is not enough for that.

@@ -1,6 +1,6 @@
 - name: Start solovip on {{ solovip_next }}
   ansible.builtin.command:
     cmd: solovip join --yes -
-    stdin: "{{ '' if ansible_check_mode else solovip_token }}"
+    stdin: "{{ solovip_token }}"
   changed_when: true
   when: inventory_hostname == solovip_next

@@ -1,12 +1,8 @@
 # With --check the status counts only if a real run would leave the cluster as it is.
 - name: Verify the result
   vars:
-    solovip_changes:
-      - "{{ solovip_invitation.changed }}"
-      - "{{ solovip_joiners | length > 0 }}"
-      - "{{ solovip_hosts | selectattr('new_package') | list | length > 0 }}"
-      - "{{ solovip_members | map('extract', hostvars, 'solovip_written') | select('changed') | list | length > 0 }}"
-  when: not (ansible_check_mode and solovip_changes is any)
+    solovip_upgrades: "{{ solovip_hosts | selectattr('new_package') | list | length > 0 }}"
+  when: not (ansible_check_mode and (solovip_needs_start or solovip_rewritten or solovip_upgrades))
   check_mode: false
   block:
     - name: Wait until the status is OK
