@@ -171,6 +171,8 @@ const (
 	reportEvery = grant.ReportEvery
 	// askFor is how long to wait for the first answer of a peer that has never been heard.
 	askFor = 1500 * time.Millisecond
+	// meetWithin is how long after the start the mesh has reached each peer that runs.
+	meetWithin = 5 * time.Second
 	// askEvery is how often an unanswered question is repeated. takeEvery is the same while only the answers delay a
 	// take: much less than the 195 ms by which the master-down intervals of usual priorities differ.
 	askEvery  = 200 * time.Millisecond

@@ -161,7 +161,7 @@ func (s sight) peer(p *peer) arbiter.Peer {
 	switch {
 	case fresh, p.alive == arbiter.Yes && !asked:
 		e.Alive = arbiter.Yes
-	case left, p.alive == arbiter.No, asked:
+	case left, p.alive == arbiter.No, asked, seen.IsZero() && s.givesUpOnUnmet():
 		e.Alive = arbiter.No
 	}
 	if ok {
@@ -178,6 +178,13 @@ func (s sight) peer(p *peer) arbiter.Peer {
 		e.Holds = arbiter.No
 	}
 	return e
+}
+
+// givesUpOnUnmet reports whether a peer that the mesh has not reached since the start counts as unreachable, like one that it has lost.
+// Otherwise a new pair would wait askFor when its second node stops keepalived. No node is switched off on this evidence.
+func (s sight) givesUpOnUnmet() bool {
+	takesWhenIsolated := s.n.cfg.Mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationClaim
+	return takesWhenIsolated && s.now.Sub(s.n.started) > meetWithin
 }
 
 // want says whether this node would like to have the claim, and why.

@@ -137,7 +137,7 @@ func TestWrongValuesOfInit(t *testing.T) {
 // A pair with keepalived becomes one in mode veto, whichever node begins. Clients lose at most 2 s.
 func TestPairFromKeepalived(t *testing.T) {
 	load.Take(t, load.Exclusive)
-	for _, order := range load.Variants([2]string{"n1", "n2"}, [2]string{"n2", "n1"}) {
+	for _, order := range load.Variants([2]string{"n2", "n1"}, [2]string{"n1", "n2"}) {
 		t.Run(order[0]+" first", func(t *testing.T) {
 			s := freshSite(t)
 			for i, name := range siteNodes {
