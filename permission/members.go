@@ -156,7 +156,8 @@ const otherKey = " has another mesh key than this node, or another name of the c
 // heard or not. Only its arrival here ends that, or an operator's word that it is off.
 func (k *Keeper) separate() string {
 	if apart := k.Apart(); len(apart) > 0 {
-		return apart[0] + otherKey + "run `solovip join` there; if it is off permanently: `solovip member remove " + apart[0] + "`, or `solovip take GROUP` here"
+		return apart[0] + otherKey + "run `solovip join` there; " +
+			"if it is off permanently: `solovip member remove " + apart[0] + "`, or `solovip take GROUP` here"
 	}
 	return ""
 }

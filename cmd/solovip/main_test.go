@@ -73,7 +73,10 @@ func TestUsage(t *testing.T) {
 		{"unknown flag", "status --fly", 2, "", "solovip: flag provided but not defined: -fly: 'solovip status --help' lists the flags\n"},
 		{"unknown word", "status all", 2, "", "solovip: \"all\" is not understood: 'solovip status --help' shows the usage\n"},
 		{"two files", "config check a b", 2, "", "solovip: say 'solovip config check [FILE]'\n"},
-		{"too many claims", "fence why a b", 2, "", "solovip: say 'solovip fence why [GROUP]': 'solovip status' shows the resource groups\n"},
+		{
+			"too many claims", "fence why a b", 2, "",
+			"solovip: say 'solovip fence why [GROUP]': 'solovip status' shows the resource groups\n",
+		},
 		{"too few balancers", "init lb01=10.0.0.11", 2, "", "solovip: say 'solovip init NAME=ADDRESS NAME=ADDRESS...': for instance lb01=10.0.0.11 lb02=10.0.0.12\n"},
 		{"a word that no command reads", "trust-witness w1 --yes", 2, "", "solovip: \"w1\" is not understood: 'solovip trust-witness --help' shows the usage\n"},
 		{"keepalived's flags", "node -t -nlD -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},

@@ -144,7 +144,8 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 	}
 	text := "Write the same into the cluster block of every member" + also + "."
 	if !witness && c.String("run-dir") == launch.DefaultRunDir && keepsBlock() {
-		text = "The cluster blocks follow by themselves: on the other nodes now, on the witness's host within some hours. Where the members were written or edited by hand, write the same there."
+		text = "The cluster blocks follow by themselves: on the other nodes now, on the witness's host within some hours. " +
+			"Where the members were written or edited by hand, write the same there."
 		if gone := wanted[0].Remove; gone != "" && last.Add.Name != "" && last.Add.Name != gone {
 			text += fmt.Sprintf("\nThe host at %v gets the name %s, with a certificate for it, by `solovip invite` on the witness's host and then `solovip join` on itself.", last.Add.Address, last.Add.Name)
 		}

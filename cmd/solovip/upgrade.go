@@ -24,9 +24,15 @@ func upgradeCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Flags: []cli.Flag{
 			launch.ConfigIDFlag(),
-			&cli.StringSliceFlag{Name: "node", Usage: "a node, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)"},
+			&cli.StringSliceFlag{
+				Name:  "node",
+				Usage: "a node, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)",
+			},
 			&cli.StringFlag{Name: "witness", Usage: "a third host that decides who holds, as `NAME=ADDRESS`"},
-			&cli.BoolFlag{Name: "quorum", Usage: "with --witness: a majority of the nodes and the witness decides (mode quorum), which needs no certificates"},
+			&cli.BoolFlag{
+				Name:  "quorum",
+				Usage: "with --witness: a majority of the nodes and the witness decides (mode quorum), which needs no certificates",
+			},
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 		},
 		Action: upgradeConfig,
@@ -54,7 +60,8 @@ func upgradeConfig(c *cli.Context) error {
 		}
 		opt.Witness = &m
 	}
-	if opt.Nodes, err = nodesOf(c.Context, cfg, c.StringSlice("node")); err != nil {
+	opt.Nodes, err = nodesOf(c.Context, cfg, c.StringSlice("node"))
+	if err != nil {
 		return cli.Exit(err, exitUsage)
 	}
 	text, err := upgrade.Write(cfg, opt)
@@ -104,7 +111,8 @@ func nodesOf(ctx context.Context, cfg *config.Config, named []string) ([]config.
 		}
 	}
 	if len(nodes) < 2 {
-		return nil, fmt.Errorf("the file does not name the other node, because it uses multicast: name it with --node, for instance --node lb02=10.0.0.12")
+		return nil, fmt.Errorf("the file does not name the other node, because it uses multicast: " +
+			"name it with --node, for instance --node lb02=10.0.0.12")
 	}
 	return nodes, nil
 }
@@ -122,7 +130,8 @@ func thisHost(cfg *config.Config) (self config.Member, err error) {
 			return self, nil
 		}
 	}
-	return self, fmt.Errorf("none of the file's interfaces has an address on this host: run this on a node, or name both: --node lb01=10.0.0.11 --node lb02=10.0.0.12")
+	return self, fmt.Errorf("none of the file's interfaces has an address on this host: " +
+		"run this on a node, or name both: --node lb01=10.0.0.11 --node lb02=10.0.0.12")
 }
 
 // addressOn returns the first address on the instance's interface that is not virtual.

@@ -247,7 +247,8 @@ func (pl *Placer) Conflict(instance string) string {
 	defer p.mu.Unlock()
 	for _, a := range p.of[instance] {
 		if at := p.all[a.Place()]; at != nil && at.host.IsValid() && !at.there {
-			return fmt.Sprintf("the host has lost %v, its own address: add it again, or run `solovip reload` if it is not the host's any more", a)
+			return fmt.Sprintf("the host has lost %v, its own address: "+
+				"add it again, or run `solovip reload` if it is not the host's any more", a)
 		}
 	}
 	return ""
