@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
-	"net/netip"
 	"net/url"
 	"os"
 	"os/signal"
@@ -53,15 +51,15 @@ func splitCommand() *cli.Command {
 			if c.Bool("end") {
 				return endSplit(c)
 			}
-			cut, err := cutOf(c)
+			d, err := drillOf(c)
 			if err != nil {
 				return cli.Exit(err, exitUsage)
 			}
 			if c.Bool("dry-run") {
-				_, err := fmt.Fprint(c.App.Writer, cut.Text())
-				return err
+				_, err := fmt.Fprint(c.App.Writer, d.cut.Text())
+				return errors.Join(err, d.printWarnings(c.App.ErrWriter))
 			}
-			return performSplit(c, cut)
+			return performSplit(c, d)
 		},
 	}
 }
@@ -82,7 +80,7 @@ func endSplit(c *cli.Context) error {
 	return err
 }
 
-// cutOf turns the command line into a cut that keeps the operator's SSH session alive.
+// cutOf returns as much of a cut as the flags alone tell.
 func cutOf(c *cli.Context) (split.Cut, error) {
 	cut := split.Cut{Way: split.Way(c.String("direction")), For: c.Duration("for")}
 	for kind := range strings.SplitSeq(c.String("block"), ",") {
@@ -100,56 +98,39 @@ func cutOf(c *cli.Context) (split.Cut, error) {
 	case cut.For > split.LongAfter && !c.Bool("long"):
 		return cut, fmt.Errorf("%v is a long time: add --long if you mean it", cut.For)
 	}
+	return cut, nil
+}
+
+// drillOf turns the command line into a drill that keeps the operator's SSH session alive.
+func drillOf(c *cli.Context) (*drill, error) {
+	cut, err := cutOf(c)
+	if err != nil {
+		return nil, err
+	}
 	cfg, err := splitConfig(c)
 	if err != nil {
-		return cut, err
-	}
-	cut.MeshPort, cut.WitnessPorts = splitPorts(cfg)
-	var peers []netip.Addr // with zones
-	for _, word := range c.StringSlice("peer") {
-		found, err := peerAddrs(c.Context, cfg, word)
-		if err != nil {
-			return cut, err
-		}
-		peers = append(peers, found...)
-	}
-	for _, p := range peers {
-		more, err := split.OtherFamily(p)
-		if err != nil {
-			return cut, err
-		}
-		cut.Peers = append(cut.Peers, p.WithZone(""))
-		cut.Peers = append(cut.Peers, slices.DeleteFunc(more, func(a netip.Addr) bool { return mayBeVirtual(cfg, a) })...)
-	}
-	slices.SortFunc(cut.Peers, netip.Addr.Compare)
-	cut.Peers = slices.Compact(cut.Peers)
-	if slices.Contains(cut.Block, split.ARP) || slices.Contains(cut.Block, split.All) {
-		if cut.Links, err = split.LinksTo(peers); err != nil {
-			return cut, err
-		}
+		return nil, err
 	}
 	ssh, err := split.FindSSH(os.Getenv("SSH_CONNECTION"))
 	if err != nil {
-		return cut, err
+		return nil, err
 	}
 	cut.SSH = ssh.Ports
-	if err := cut.Validate(); err != nil {
-		return cut, err
+	cut.MeshPort, cut.WitnessPorts = splitPorts(cfg)
+	d := &drill{cut: cut, cfg: cfg}
+	if cfg != nil && cfg.Cluster != nil {
+		d.cluster = *cfg.Cluster
 	}
-	return cut, ssh.Survives(cut)
-}
-
-// mayBeVirtual reports whether an address of the peer may move to this host, which must not be cut off from it.
-func mayBeVirtual(cfg *config.Config, addr netip.Addr) bool {
-	if cfg == nil {
-		return !addr.IsLinkLocalUnicast()
+	d.warnOfTwoHolders(drillMode(c, cfg))
+	if err := d.findPeers(c.Context, c.StringSlice("peer")); err != nil {
+		return nil, err
 	}
-	for _, in := range cfg.Instances {
-		if slices.ContainsFunc(slices.Concat(in.Addresses, in.Excluded), func(a config.Address) bool { return a.Prefix.Addr() == addr }) {
-			return true
-		}
+	if err := d.cut.Validate(); err != nil {
+		return nil, err
 	}
-	return false
+	d.warnOfTheWitness(c.Context)
+	d.warnOfOpenPaths()
+	return d, ssh.Survives(d.cut)
 }
 
 // splitConfig returns the configuration; nil if the default file does not exist, as on a host that runs keepalived.
@@ -186,48 +167,9 @@ func splitPorts(cfg *config.Config) (mesh uint16, witness []uint16) {
 	return mesh, witness
 }
 
-// peerAddrs returns the addresses of another host. It returns an error if they belong to this host.
-func peerAddrs(ctx context.Context, cfg *config.Config, word string) ([]netip.Addr, error) {
-	addrs, err := hostAddrs(ctx, cfg, word)
-	if err != nil {
-		return nil, err
-	}
-	own, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil, fmt.Errorf("list this host's addresses: %w", err)
-	}
-	for _, a := range own {
-		prefix, err := netip.ParsePrefix(a.String())
-		if err == nil && slices.ContainsFunc(addrs, func(p netip.Addr) bool { return p.WithZone("") == prefix.Addr() }) {
-			return nil, fmt.Errorf("--peer %s is this host itself", word)
-		}
-	}
-	return addrs, nil
-}
-
-func hostAddrs(ctx context.Context, cfg *config.Config, word string) ([]netip.Addr, error) {
-	if a, err := netip.ParseAddr(word); err == nil {
-		return []netip.Addr{a.Unmap()}, nil
-	}
-	if cfg != nil && cfg.Cluster != nil {
-		for _, m := range slices.Concat(cfg.Cluster.Nodes, cfg.Cluster.Witnesses) {
-			if m.Name == word {
-				return []netip.Addr{m.Addr}, nil
-			}
-		}
-	}
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", word)
-	if err != nil {
-		return nil, fmt.Errorf("--peer %s is no address, no name of the configuration, and: %w", word, err)
-	}
-	for i := range found {
-		found[i] = found[i].Unmap()
-	}
-	return found, nil
-}
-
 // performSplit asks for confirmation, cuts, and follows the node until the cut is over and the node has recovered.
-func performSplit(c *cli.Context, cut split.Cut) error {
+func performSplit(c *cli.Context, d *drill) error {
+	cut := d.cut
 	ctx, stop := signal.NotifyContext(c.Context, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	f := follower{c: c}
@@ -235,6 +177,9 @@ func performSplit(c *cli.Context, cut split.Cut) error {
 		return err
 	}
 	before := f.last
+	if err := d.printWarnings(c.App.ErrWriter); err != nil {
+		return err
+	}
 	ports := make([]string, len(cut.SSH))
 	for i, p := range cut.SSH {
 		ports[i] = strconv.Itoa(int(p))
@@ -275,7 +220,7 @@ func performSplit(c *cli.Context, cut split.Cut) error {
 	if err := f.say("after"); err != nil || before == "" {
 		return err
 	}
-	_, err = fmt.Fprint(c.App.Writer, f.course.summary(time.Now(), f.last == before))
+	_, err = fmt.Fprint(c.App.Writer, f.course.summary(time.Now(), f.last == before), d.blindSpot())
 	return err
 }
 

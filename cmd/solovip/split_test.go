@@ -140,7 +140,8 @@ witness {
 	}
 }
 `
-	if code != 0 || errOut != "" || out != want {
+	const warning = "warning: --block witness cuts nothing, because no --peer is the witness: add --peer 192.0.2.3 --peer 192.0.2.4\n"
+	if code != 0 || errOut != warning || out != want {
 		t.Errorf("exit code %d, stderr %q, stdout:\n%s", code, errOut, out)
 	}
 	if left, err := split.InForce(); left != 0 || err != nil {
@@ -228,8 +229,11 @@ func TestSplitSummary(t *testing.T) {
 	}
 }
 
-// Adverts over IPv6 come from a link-local address, which the operator does not name.
-func TestSplitCutsBothFamilies(t *testing.T) {
+const neighbourMAC = "02:00:00:00:00:02"
+
+// besideNeighbour is as alone, with a host that has 192.0.2.2, 192.0.2.254 and fe80::77. This host then runs the commands of ip.
+func besideNeighbour(t *testing.T, commands string) {
+	t.Helper()
 	alone(t)
 	here, err := netns.Get()
 	if err != nil {
@@ -240,7 +244,7 @@ func TestSplitCutsBothFamilies(t *testing.T) {
 	if err = errors.Join(err, netns.Set(here)); err != nil {
 		t.Fatal(err)
 	}
-	defer there.Close()
+	t.Cleanup(func() { _ = there.Close() })
 	ip := func(in netns.NsHandle, commands string) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "ip", "-batch", "-")
@@ -253,8 +257,18 @@ func TestSplitCutsBothFamilies(t *testing.T) {
 		}
 	}
 	ip(here, fmt.Sprintf("link set far netns /proc/%d/fd/%d\naddress add fe80::1/64 dev eth0 nodad\n", os.Getpid(), int(there)))
+	ip(there, "link set far address "+neighbourMAC+"\naddress add 192.0.2.254/32 dev far\n")
 	ip(there, "link set far addrgenmode none\nlink set far up\naddress add 192.0.2.2/24 dev far\naddress add fe80::77/64 dev far nodad\n")
-	ip(here, "")
+	ip(here, commands)
+	await.That(t, "the link is up", func() bool {
+		mac, _ := split.MACOf(netip.MustParseAddr("192.0.2.2"))
+		return mac != nil
+	})
+}
+
+// Adverts over IPv6 come from a link-local address, which the operator does not name.
+func TestSplitCutsBothFamilies(t *testing.T) {
+	besideNeighbour(t, "")
 	await.That(t, "the link is up, and the cut has both addresses", func() bool {
 		_, out, _ := solovip(t, strings.Fields("split --block vrrp --peer 192.0.2.2 --for 5s --dry-run")...)
 		return strings.Contains(out, " 192.0.2.2 timeout 5s") && strings.Contains(out, " fe80::77 timeout 5s")

@@ -3,6 +3,7 @@ package split
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -54,6 +55,12 @@ type Cut struct {
 	WitnessPorts []uint16
 	SSH          []uint16 // TCP ports that are never dropped, see FindSSH
 	Links        []string // the interfaces to the peers that are reached without a router, see LinksTo; for ARP
+
+	// MACs are those of the peers, see MACOf. Only they tell that a packet with a VIP, or a probe without a source, is a peer's.
+	// None may be a router's, which would cut off all hosts behind it: see RouterMACs.
+	MACs        []net.HardwareAddr
+	Groups      []netip.Addr // where adverts go, besides the two multicast groups of VRRP
+	KeepAdverts bool         // multicast adverts still go out, because no peer listens to them
 }
 
 // Validate reports the first mistake in a cut, with the remedy.
@@ -75,6 +82,11 @@ func (c Cut) Validate() error {
 	for _, p := range c.Peers {
 		if !p.IsGlobalUnicast() && !p.IsLinkLocalUnicast() || p.Zone() != "" || p.Is4In6() {
 			return fmt.Errorf("%s is not the address of another host", p)
+		}
+	}
+	for _, mac := range c.MACs {
+		if len(mac) != macLength {
+			return fmt.Errorf("%q is no Ethernet address", mac)
 		}
 	}
 	if c.drops(ARP) && len(c.Links) == 0 {
@@ -102,6 +114,9 @@ func (c Cut) String() string {
 	peers := make([]string, len(c.Peers))
 	for i, p := range c.Peers {
 		peers[i] = p.String()
+	}
+	for _, mac := range c.MACs {
+		peers = append(peers, mac.String())
 	}
 	return fmt.Sprintf("for %v this host drops %s %s %s", c.For, list(c.Block), way, strings.Join(peers, ", "))
 }

@@ -48,11 +48,8 @@ func OtherFamily(peer netip.Addr) ([]netip.Addr, error) {
 // meet fills the kernel's table of neighbours: it sends one datagram to the peer, and one IPv6 echo request to the link. Errors only mean
 // that the table stays as it is.
 func meet(peer netip.Addr, link int) {
-	const discard, echoRequest = 9, 128
-	if conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(peer, discard))); err == nil {
-		_, _ = conn.Write(nil)
-		_ = conn.Close()
-	}
+	const echoRequest = 128
+	neighbour{peer, link}.solicit()
 	conn, err := net.ListenIP("ip6:ipv6-icmp", nil)
 	if err != nil {
 		return

@@ -43,7 +43,7 @@ func (c Cut) Apply() error {
 			}
 			var elements []nftables.SetElement
 			for _, a := range s.addrs {
-				elements = append(elements, nftables.SetElement{Key: a.AsSlice(), Timeout: c.For})
+				elements = append(elements, nftables.SetElement{Key: a.key, Timeout: c.For})
 			}
 			if err := conn.SetAddElements(s.Set, elements); err != nil {
 				return fmt.Errorf("add addresses to the set %s: %w", s.Name, err)

@@ -23,6 +23,8 @@ const (
 	ip4Source, ip4Dest   = 12, 16 // RFC 791 section 3.1
 	ip6Source, ip6Dest   = 8, 24  // RFC 8200 section 3
 	arpSender, arpTarget = 14, 24 // RFC 826, with addresses of 6 and 4 bytes
+	arpTargetMAC         = 18
+	etherSource          = 6
 	ndFirst, ndLast      = 133, 137
 )
 
@@ -57,7 +59,13 @@ type table struct {
 type set struct {
 	*nftables.Set
 	typ   string
-	addrs []netip.Addr
+	addrs []element
+}
+
+// element is an address, both as nft writes it and as the kernel needs it.
+type element struct {
+	text string
+	key  []byte
 }
 
 type chain struct {
@@ -71,21 +79,28 @@ type end struct {
 	name     string // part of the names of the sets
 	ip4, ip6 term
 	arp      term
+	byMAC    []term // the rules at the link layer for the MAC addresses
 }
 
 func ends() map[Way]end {
+	isARP := term{"meta protocol arp", protocol(unix.ETH_P_ARP)}
+	isIP6 := term{exprs: protocol(unix.ETH_P_IPV6)} // nft writes no text for this
+	arpToMAC := term{"arp daddr ether @tomac", append(protocol(unix.ETH_P_ARP), inSet(arpTargetMAC, macLength, "tomac")...)}
 	return map[Way]end{
 		In: {
 			"from",
 			address("ip saddr @from4", unix.NFPROTO_IPV4, ip4Source, 4, "from4"),
 			address("ip6 saddr @from6", unix.NFPROTO_IPV6, ip6Source, 16, "from6"),
 			arp("arp saddr ip @from4", arpSender, "from4"),
+			[]term{rule(expr.VerdictDrop, isARP, fromMAC()), rule(expr.VerdictDrop, isIP6, neighbours(), fromMAC())},
 		},
 		Out: {
 			"to",
 			address("ip daddr @to4", unix.NFPROTO_IPV4, ip4Dest, 4, "to4"),
 			address("ip6 daddr @to6", unix.NFPROTO_IPV6, ip6Dest, 16, "to6"),
 			arp("arp daddr ip @to4", arpTarget, "to4"),
+			// Not by the Ethernet header: nft 1.0 lists such a rule at egress in a form that it cannot load again.
+			[]term{rule(expr.VerdictDrop, arpToMAC)},
 		},
 	}
 }
@@ -105,11 +120,19 @@ func (c Cut) tables() []table {
 		}
 		e := ends()[way]
 		inet.sets = append(inet.sets, sets(inet.Table, e.name, c.ipPeers(way))...)
-		inet.add(names[way][0], hooks[way][0], "", c.ipRules(e))
+		peers := []term{e.ip4, e.ip6}
+		if way == In && len(c.MACs) > 0 { // an outgoing packet has no Ethernet header yet
+			inet.sets = append(inet.sets, c.macSet(inet.Table, e.name))
+			peers = append(peers, fromMAC())
+		}
+		inet.add(names[way][0], hooks[way][0], "", c.ipRules(peers))
 		if !c.drops(ARP) {
 			continue
 		}
 		link.sets = append(link.sets, sets(link.Table, e.name, c.linkPeers(way))...)
+		if len(c.MACs) > 0 {
+			link.sets = append(link.sets, c.macSet(link.Table, e.name))
+		}
 		for _, device := range c.Links {
 			link.add(names[way][1], hooks[way][1], device, c.linkRules(e))
 		}
@@ -151,9 +174,11 @@ func clean(device string) string {
 // ones can only be dropped for all receivers.
 func (c Cut) ipPeers(way Way) []netip.Addr {
 	addrs := slices.Clone(c.Peers)
-	if way == Out && (c.drops(VRRP) || c.drops(IP)) {
+	dropsAdverts := c.drops(VRRP) || c.drops(IP)
+	if way == Out && dropsAdverts && !c.KeepAdverts {
 		// RFC 9568 section 5.1.
 		addrs = append(addrs, netip.AddrFrom4([4]byte{224, 0, 0, 18}), netip.MustParseAddr("ff02::12"))
+		addrs = append(addrs, c.Groups...)
 	}
 	return addrs
 }
@@ -173,7 +198,7 @@ func (c Cut) linkPeers(way Way) []netip.Addr {
 }
 
 // ipRules returns the rules of one direction at the IP layer. The verdict accept only ends our own chain.
-func (c Cut) ipRules(e end) []term {
+func (c Cut) ipRules(peers []term) []term {
 	var rules []term
 	for _, p := range c.SSH {
 		rules = append(rules, rule(expr.VerdictAccept, port(unix.IPPROTO_TCP, 2, p)), rule(expr.VerdictAccept, port(unix.IPPROTO_TCP, 0, p)))
@@ -193,13 +218,16 @@ func (c Cut) ipRules(e end) []term {
 		}
 	}
 	for _, w := range what {
-		rules = append(rules, rule(expr.VerdictDrop, e.ip4, w), rule(expr.VerdictDrop, e.ip6, w))
+		for _, peer := range peers {
+			rules = append(rules, rule(expr.VerdictDrop, peer, w))
+		}
 	}
 	if c.drops(IP) {
-		rules = append(rules,
-			rule(expr.VerdictDrop, e.ip4),
-			rule(expr.VerdictAccept, e.ip6, neighbours()),
-			rule(expr.VerdictDrop, e.ip6))
+		isIP6 := term{exprs: family(unix.NFPROTO_IPV6)} // nft writes no text for this
+		rules = append(rules, rule(expr.VerdictAccept, isIP6, neighbours()))
+		for _, peer := range peers {
+			rules = append(rules, rule(expr.VerdictDrop, peer))
+		}
 	}
 	return rules
 }
@@ -209,9 +237,28 @@ func (c Cut) ipRules(e end) []term {
 func (c Cut) linkRules(e end) []term {
 	isIP6 := term{exprs: protocol(unix.ETH_P_IPV6)} // nft writes no text for this
 	onLink := term{e.ip6.text, e.ip6.exprs[2:]}     // without the check of the family, which does not exist here
-	return []term{
+	rules := []term{
 		rule(expr.VerdictDrop, e.arp),
 		rule(expr.VerdictDrop, isIP6, neighbours(), onLink),
+	}
+	if len(c.MACs) > 0 {
+		rules = append(rules, e.byMAC...)
+	}
+	return rules
+}
+
+// macSet returns the set of MAC addresses of one direction.
+func (c Cut) macSet(t *nftables.Table, name string) set {
+	macs := set{&nftables.Set{Table: t, Name: name + "mac", KeyType: nftables.TypeEtherAddr, HasTimeout: true}, "ether_addr", nil}
+	for _, mac := range c.MACs {
+		macs.add(element{mac.String(), mac})
+	}
+	return macs
+}
+
+func (s *set) add(e element) {
+	if !slices.ContainsFunc(s.addrs, func(other element) bool { return other.text == e.text }) {
+		s.addrs = append(s.addrs, e)
 	}
 }
 
@@ -221,17 +268,31 @@ func sets(t *nftables.Table, name string, addrs []netip.Addr) []set {
 	six := set{&nftables.Set{Table: t, Name: name + "6", KeyType: nftables.TypeIP6Addr, HasTimeout: true}, "ipv6_addr", nil}
 	for _, a := range addrs {
 		if a.Is4() {
-			four.addrs = append(four.addrs, a)
+			four.add(element{a.String(), a.AsSlice()})
 		} else {
-			six.addrs = append(six.addrs, a)
+			six.add(element{a.String(), a.AsSlice()})
 		}
 	}
 	return []set{four, six}
 }
 
 // address matches packets of a family whose address at this offset is in a set.
-func address(text string, family byte, offset, length uint32, set string) term {
-	return term{text, append([]expr.Any{&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1}, equals(family)}, inSet(offset, length, set)...)}
+func address(text string, proto byte, offset, length uint32, set string) term {
+	return term{text, append(family(proto), inSet(offset, length, set)...)}
+}
+
+func family(proto byte) []expr.Any {
+	return []expr.Any{&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1}, equals(proto)}
+}
+
+// fromMAC matches incoming frames from one of the cut's MAC addresses.
+func fromMAC() term {
+	return term{"ether saddr @frommac", []expr.Any{
+		&expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: 1},
+		equals(binary.NativeEndian.AppendUint16(nil, unix.ARPHRD_ETHER)...),
+		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseLLHeader, Offset: etherSource, Len: macLength},
+		&expr.Lookup{SourceRegister: 1, SetName: "frommac"},
+	}}
 }
 
 func arp(text string, offset uint32, set string) term {
@@ -310,7 +371,7 @@ func (s set) elements(c Cut) string {
 	}
 	words := make([]string, len(s.addrs))
 	for i, a := range s.addrs {
-		words[i] = fmt.Sprintf("%s timeout %s", a, span(c.For))
+		words[i] = fmt.Sprintf("%s timeout %s", a.text, span(c.For))
 	}
 	return "\t\telements = { " + strings.Join(words, ",\n\t\t\t     ") + " }\n"
 }

@@ -3,6 +3,7 @@ package split
 import (
 	"bufio"
 	"errors"
+	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -74,6 +75,42 @@ func TestNeighboursAreFoundWithoutIP(t *testing.T) {
 	l.wantShut("ssh tcp", "ssh tcp6")
 }
 
+// Only its MAC address tells that a VIP is on the peer.
+func TestCutsThePeersVIPs(t *testing.T) {
+	l := newLink(t)
+	l.wantOpen("web tcp", "web tcp6")
+	l.forgetNeighbours()
+	mac, err := MACOf(peerAddr)
+	check(t, err)
+	byMAC := func(way Way, block Traffic) Cut {
+		c := cut(time.Minute, way, block)
+		c.Peers = []netip.Addr{peerAddr.Next()} // so the addresses that the link tries are as VIPs
+		c.MACs = []net.HardwareAddr{mac}
+		return c
+	}
+	check(t, byMAC(Both, IP).Apply())
+	l.wantShut("web tcp", "web tcp6", "vrrp6 in")
+	l.wantOpen("ssh tcp", "ssh tcp6")
+	for way, hidden := range map[Way][]netip.Addr{In: {nodeAddr, nodeAddr6}, Out: {nodeAddr}} {
+		check(t, End())
+		check(t, byMAC(way, ARP).Apply())
+		l.forgetNeighbours()
+		l.inPeer(func() {
+			for _, addr := range hidden {
+				if found, err := MACOf(addr); found != nil || err != nil {
+					t.Errorf("direction %s: the peer finds %s at %s (%v)", way, addr, found, err)
+				}
+			}
+		})
+	}
+	check(t, End())
+	l.wantOpen("ssh tcp")
+	session := SSH{Remotes: []netip.Addr{peerAddr}}
+	if session.Survives(byMAC(Both, All)) == nil {
+		t.Error("a session from the peer's VIP would be cut")
+	}
+}
+
 func needNft(t *testing.T) {
 	t.Helper()
 	_, err := exec.LookPath("nft")
@@ -86,6 +123,10 @@ func TestTextIsWhatTheKernelHas(t *testing.T) {
 	for _, c := range []Cut{
 		cut(time.Minute, Both, VRRP), cut(90*time.Second, In, Mesh, Witness), cut(time.Hour, Out, IP), cut(30*time.Second, Both, All),
 	} {
+		if c.Way == Both {
+			c.MACs = []net.HardwareAddr{{2, 0, 0, 0, 0, 2}, {0, 0, 0x5e, 0, 1, 51}}
+			c.Groups = []netip.Addr{netip.MustParseAddr("224.0.0.18"), netip.MustParseAddr("224.0.0.81")}
+		}
 		newLink(t)
 		check(t, c.Apply())
 		want := normal(c.Text())

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -164,7 +165,12 @@ func (s *SSH) Survives(c Cut) error {
 		if err != nil {
 			return err
 		}
-		if slices.Contains(c.Peers, hop) {
+		mac, err := MACOf(hop)
+		if err != nil {
+			return err
+		}
+		hasPeersMAC := slices.ContainsFunc(c.MACs, func(m net.HardwareAddr) bool { return slices.Equal(m, mac) })
+		if hasPeersMAC || slices.Contains(c.Peers, hop) {
 			return fmt.Errorf("the SSH session from %s reaches this host through %s: without ARP it would end; "+
 				"leave arp out, say ip in place of all, or work from the console", remote, hop)
 		}

@@ -379,10 +379,12 @@ func moveTheAddress(s trio) {
 }
 
 func cutTheNodes(s trio) {
-	s.lb01.sees("10.0.0.13", "solovip split --block all...")
-	for _, c := range []string{"solovip split --block vrrp,mesh,witness...", "solovip split --block vrrp --direction..."} {
-		s.lb01.types(c, "30s", "2s")
+	s.lb01.sees("ether saddr", "solovip split --block all...")
+	// On the backup, because a holder would stay fenced for long. TestSplitOnARealNode cuts one off.
+	if out := s.lb02.types("solovip split --block vrrp,mesh,witness...", "30s", "2s", "lb02", "lb01"); strings.Contains(out, "warning:") {
+		s.t.Errorf("the manual's first drill gets a warning:\n%s", out)
 	}
+	s.lb01.types("solovip split --block vrrp --direction...", "30s", "2s")
 	s.lb01.types("solovip split --end")
 	s.well("OK: ")
 }
