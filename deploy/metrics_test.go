@@ -65,23 +65,28 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// TestDashboard: Prometheus understands each query of the dashboard.
-func TestDashboard(t *testing.T) {
-	var board struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Expr string }
-		}
-	}
+type panel struct {
+	Title   string
+	Targets []struct{ Expr string }
+}
+
+func panels(t *testing.T) []panel {
+	t.Helper()
+	var board struct{ Panels []panel }
 	if err := json.Unmarshal([]byte(text(t, "grafana/solovip.json")), &board); err != nil {
 		t.Fatal(err)
 	}
+	return board.Panels
+}
+
+// TestDashboard: Prometheus understands each query of the dashboard.
+func TestDashboard(t *testing.T) {
 	type rule struct {
 		Record string `json:"record"`
 		Expr   string `json:"expr"`
 	}
 	var queries []rule
-	for _, p := range board.Panels {
+	for _, p := range panels(t) {
 		for _, q := range p.Targets {
 			queries = append(queries, rule{"query:" + strings.Repeat("i", len(queries)+1), q.Expr})
 		}

@@ -29,6 +29,8 @@ const keepEvents = 2 * time.Second
 type Source struct {
 	// Cluster is the name of the node's cluster. It is a label of all its metrics.
 	Cluster string
+	// Identity returns the ID of that cluster, and the members in its block. It must not block; nil: they are not known.
+	Identity func() (id string, members []status.Member)
 	// Node returns the status of the node; nil: this is a witness. While it blocks, scrapes do without it.
 	Node func() status.Snapshot
 	// Events returns what the daemon has recorded, oldest first; nil: nothing is recorded.
@@ -43,13 +45,14 @@ type Source struct {
 
 // collector turns snapshots into metrics.
 type collector struct {
-	cluster string
-	log     *slog.Logger
-	node    func(context.Context) (status.Snapshot, error) // nil: a witness
-	lvs     func(context.Context) (virtual, error)
-	gate    func(context.Context) (map[netip.Addr]time.Duration, error) // nil: no gate
-	events  func(context.Context) ([]status.Event, error)               // nil: none are recorded
-	witness func(context.Context) (control.WitnessSnapshot, error)      // nil: a node
+	cluster  string
+	identity func() (string, []status.Member)
+	log      *slog.Logger
+	node     func(context.Context) (status.Snapshot, error) // nil: a witness
+	lvs      func(context.Context) (virtual, error)
+	gate     func(context.Context) (map[netip.Addr]time.Duration, error) // nil: no gate
+	events   func(context.Context) ([]status.Event, error)               // nil: none are recorded
+	witness  func(context.Context) (control.WitnessSnapshot, error)      // nil: a node
 }
 
 // virtual is the answer of the worker for virtual servers.
@@ -59,7 +62,7 @@ type virtual struct {
 }
 
 func newCollector(from Source, log *slog.Logger) *collector {
-	c := &collector{cluster: from.Cluster, log: log}
+	c := &collector{cluster: from.Cluster, identity: from.Identity, log: log}
 	if from.Node != nil {
 		c.node = control.Shared(from.Node, keepFor)
 		c.lvs = control.Shared(func() virtual { return askLVS(from.RunDir) }, keepFor)
@@ -151,6 +154,10 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	responding(one(err == nil), "vrrp")
 	if err == nil {
 		s.node(snap)
+	}
+	if c.identity != nil {
+		id, members := c.identity()
+		s.identity(id, members, snap.Members)
 	}
 	beside.Wait()
 	margin := s.gauge("solovip_gate_margin_seconds", "How long before the end of the permission the kernel silences the address, as read back from the kernel. Below 0: too late.", "address")

@@ -140,6 +140,7 @@ func balancer(t *testing.T, snapshot func() lvs.Snapshot) string {
 // TestExposition scrapes a node and a witness that have everything. The alert rules and the dashboard are tested against
 // the same files, and promtool checks names and help texts.
 func TestExposition(t *testing.T) {
+	members := []status.Member{{Address: "10.0.0.12"}, {Address: "10.0.0.11"}, {Address: "10.0.0.13", Witness: true}}
 	for file, from := range map[string]Source{
 		"node": {Cluster: "edge", Node: everything, RunDir: balancer(t, balanced), Gate: func() (map[netip.Addr]time.Duration, error) {
 			return map[netip.Addr]time.Duration{netip.MustParseAddr("10.0.0.100"): 12 * time.Millisecond}, nil
@@ -148,13 +149,14 @@ func TestExposition(t *testing.T) {
 			return control.WitnessSnapshot{Problems: []string{"one"}, Certificates: everything().Certificates, Clusters: []control.WitnessCluster{
 				{
 					Name: "edge", ID: "1f", Members: []control.WitnessMember{{Name: "lb01", Alive: true}, {Name: "lb02"}},
-					Failover: &status.Failover{Why: "lb02 is unreachable"},
+					Failover: &status.Failover{Why: "lb02 is unreachable"}, Agreed: members,
 				},
 				{Name: "core", ID: "2e", Trouble: "the port is in use"},
 			}}
 		}},
 	} {
 		t.Run(file, func(t *testing.T) {
+			from.Identity = func() (string, []status.Member) { return "1f", members }
 			_, at := serve(t, from)
 			text := firstScrape(t, at)
 			golden.File(t, "testdata/"+file+".txt", text)

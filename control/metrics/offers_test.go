@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/testing/release"
+	"github.com/solovip/solovip/status"
 )
 
 // TestOffersMetrics scrapes a node and a witness that have something to say for every metric.
@@ -26,6 +27,7 @@ func TestOffersMetrics(t *testing.T) {
 			}}
 		}},
 	} {
+		from.Identity = func() (string, []status.Member) { return "1f", nil }
 		_, at := serve(t, from)
 		for _, f := range family.FindAllStringSubmatch(firstScrape(t, at), -1) {
 			o.Add(who+" "+f[1], f[2])

@@ -6,6 +6,7 @@ import "github.com/solovip/solovip/control"
 func (s scrape) site(w control.WitnessSnapshot) {
 	s.gauge("solovip_witness_problems", "Number of parts of the witness's configuration that are not in effect.")(float64(len(w.Problems)))
 	s.certificates(w.Certificates)
+	s.identities(w.Clusters)
 	served := s.gauge("solovip_witness_cluster_served", "Whether the witness takes part in the cluster: 1 or 0.", "cluster", "id")
 	alive := s.gauge("solovip_witness_member_alive", "Whether the witness finds the member of the cluster alive: 1 or 0.", "cluster", "id", "member")
 	judged := s.judgements("cluster", "id")

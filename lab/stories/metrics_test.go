@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -131,6 +132,12 @@ func TestMetrics(t *testing.T) {
 		`solovip_real_server_up{cluster="edge",real_server="10.98.0.12:80",virtual_server="`,
 	)
 	shows(w1, n1, 9650, `solovip_witness_cluster_served{cluster="edge",id="`, `solovip_certificate_end_timestamp_seconds{file="`)
+
+	identity := regexp.MustCompile(`_cluster_info\{cluster="edge",id="\w+",nodes="10.98.0.11 10.98.0.12"\} 1`)
+	ofNode, ofWitness := identity.FindString(n1.scrape(w1, 9650)), identity.FindString(w1.scrape(n1, 9650))
+	if ofNode == "" || ofNode != ofWitness {
+		t.Errorf("the node knows the cluster as %q, and the witness as %q", ofNode, ofWitness)
+	}
 
 	n1.answers(w1, "/v1/holder/VI_1", "n1 holds VI_1\n200")
 	w1.answers(n1, "/v1/holder/VI_1", "n1 holds VI_1 of cluster edge\n503")

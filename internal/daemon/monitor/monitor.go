@@ -3,6 +3,7 @@ package monitor
 import (
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -56,6 +57,7 @@ type Monitor struct {
 	opt       member.Options
 	cleared   map[string]vrrp.Counters // by instance: see ClearStats
 	metrics   *ports.Server
+	nodes     atomic.Pointer[[]status.Member] // of the cluster block, for scrapes
 	api       *remote.Server
 	alerts    member.Alerts
 	balancing balancing
@@ -71,6 +73,7 @@ func Start(bg *background.Group, claims *executor.Claims, opt member.Options, pa
 	from.Events = func() ([]status.Event, error) { return history.Read(opt.StateDir) }
 	if c := m.claims.Settings().Config.Cluster; c != nil {
 		from.Cluster = c.Name
+		from.Identity = func() (string, []status.Member) { return m.Cluster.ID, *m.nodes.Load() }
 	}
 	if m.Host.Gate != nil {
 		from.Gate = m.Host.Gate.Margins
@@ -89,6 +92,13 @@ func (m *Monitor) Configure() {
 	s := m.claims.Settings()
 	m.alerts.Use(s.Config)
 	m.causes.Watch(m.bg.Ctx, s)
+	if c := s.Config.Cluster; c != nil {
+		var nodes []status.Member
+		for _, n := range c.Nodes {
+			nodes = append(nodes, status.Member{Name: n.Name, Address: n.Addr.String()})
+		}
+		m.nodes.Store(&nodes)
+	}
 	m.metrics.Keep(member.MetricsAt(s.Config.Cluster, s.Self))
 	m.api.Use(s.Config.API, s.Self.Addr)
 }
