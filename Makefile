@@ -51,6 +51,7 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and sol
 	$(DOCUMENT) manual | gzip -9n >$(DIST)/solovip.8.gz
 	$(DOCUMENT) manual-conf docs/reference/configuration.md | gzip -9n >$(DIST)/solovip.conf.5.gz
 	$(DOCUMENT) fish >$(DIST)/solovip.fish
+	gzip -9n <CHANGELOG.md >$(DIST)/changelog.gz
 	mkdir -p $(DIST)/doc/deploy && cp -r README.md README.zh.md docs $(DIST)/doc && cp -r deploy/README.md deploy/alerts deploy/examples deploy/prometheus deploy/grafana $(DIST)/doc/deploy
 	chmod -R u=rwX,go=rX $(DIST)/doc && find $(DIST)/doc -exec touch -d @$(SOURCE_DATE_EPOCH) {} +
 	$(INSTALL_NFPM)
@@ -61,7 +62,7 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and sol
 	    DIST=$(DIST) ARCH=$$arch VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/nfpm.yaml -p $$kind -t $(DIST) || exit 1; \
 	  done; \
 	done
-	VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/keepalived/nfpm.yaml -p deb -t $(DIST)
+	DIST=$(DIST) VERSION=$(PACKAGE_VERSION) bin/nfpm package -f deploy/package/keepalived/nfpm.yaml -p deb -t $(DIST)
 	if command -v rpmbuild >/dev/null; then \
 	  rpmbuild --quiet -bb -D 'package_version $(PACKAGE_VERSION)' -D '_sourcedir $(CURDIR)' -D '_topdir $(abspath $(DIST))/rpmbuild' \
 	    deploy/package/keepalived/rpm.spec && mv $(DIST)/rpmbuild/RPMS/noarch/*.rpm $(DIST) && rm -r $(DIST)/rpmbuild; \
@@ -112,7 +113,7 @@ test-all: deps lint api ## what a release has to pass: lint, api, and every kind
 	@$(TIERS) all $(TESTFLAGS)
 
 .PHONY: search
-search: deps ## look for new faults: each variant of a story once, and fresh seeds until SEARCHTIME (60m) has passed
+search: deps ## look for new faults: each variant of a story once, light tests on arm64, lintian, and fresh seeds until SEARCHTIME (60m) has passed
 	sh lab/vm/kernel.sh oldest
 	@$(TIERS) -budget $(SEARCHTIME) search $(TESTFLAGS)
 

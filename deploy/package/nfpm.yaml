@@ -47,7 +47,10 @@ contents:
   - {src: deploy/postgresql/*.sh, dst: /usr/share/solovip/postgresql/}
   - {src: deploy/postgresql/*.conf, dst: /usr/share/solovip/postgresql/}
   - {src: deploy/systemd/solovip-postgresql-pair@.service, dst: /usr/lib/systemd/system/solovip-postgresql-pair@.service}
-  - {src: LICENSE, dst: /usr/share/doc/solovip/copyright}
+  - {src: LICENSE, dst: /usr/share/doc/solovip/copyright, packager: rpm}
+  - {src: deploy/package/copyright, dst: /usr/share/doc/solovip/copyright, packager: deb}
+  - {src: "${DIST}/changelog.gz", dst: /usr/share/doc/solovip/changelog.gz, expand: true}
+  - {src: deploy/package/lintian-overrides, dst: /usr/share/lintian/overrides/solovip, packager: deb}
   - {src: "${DIST}/doc", dst: /usr/share/doc/solovip, type: tree, expand: true}
 
 scripts:

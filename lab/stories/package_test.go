@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/internal/testing/needs"
 )
 
 // installScript starts a host with an interface of its own.
@@ -113,6 +114,18 @@ func TestPackageIsReproducible(t *testing.T) {
 		if !bytes.Equal(text, first[name]) {
 			t.Errorf("two builds of %s differ", name)
 		}
+	}
+}
+
+// TestLintian: Debian's checker finds no error in the packages, but those that they override with a reason.
+func TestLintian(t *testing.T) {
+	t.Parallel()
+	load.SearchOnly(t, load.Build)
+	needs.Programs(t, "lintian")
+	check := exec.CommandContext(t.Context(), "lintian", "--allow-root", "--fail-on", "error", "1.0.0.deb", "1.0.0-keepalived.deb")
+	check.Dir = withPackages(t)
+	if out, err := check.CombinedOutput(); err != nil {
+		t.Errorf("lintian: %v\n%s", err, out)
 	}
 }
 

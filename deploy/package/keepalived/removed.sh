@@ -1,13 +1,14 @@
 #!/bin/sh
 # After the files of the package are removed: the way back. dpkg also calls it when it undoes something, and at an upgrade.
 set -e
-undivert() { dpkg-divert --package solovip-keepalived "$1" --divert /usr/sbin/keepalived.distrib --remove /usr/sbin/keepalived; }
 case "$1" in
-remove | abort-install) undivert --rename ;;
+remove | abort-install)
+    dpkg-divert --package solovip-keepalived --rename --divert /usr/sbin/keepalived.distrib --remove /usr/sbin/keepalived
+    ;;
 0) ;; # rpm.spec has put the program back
 upgrade | abort-upgrade) # $2 is the version that stays. Release 0.3.0 knows of no diversion
     if dpkg --compare-versions "$2" lt '0.4.0~'; then
-        undivert --no-rename
+        dpkg-divert --package solovip-keepalived --no-rename --divert /usr/sbin/keepalived.distrib --remove /usr/sbin/keepalived
         rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
     fi
     exit 0
