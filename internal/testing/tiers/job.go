@@ -54,6 +54,7 @@ func stageOf(class load.Class, raced bool) stage {
 type kind struct {
 	pkg   string
 	raced bool
+	arm64 bool // built for arm64, and run by qemu-user
 	stage stage
 }
 
@@ -64,6 +65,9 @@ func (k kind) String() string {
 	}
 	if k.raced {
 		text += " -race"
+	}
+	if k.arm64 {
+		text += " on arm64"
 	}
 	return text
 }
@@ -95,7 +99,7 @@ type workshop struct {
 func (w workshop) races() string { return filepath.Join(w.shared, "race") }
 
 func (w workshop) program(j job) string {
-	return filepath.Join(w.shared, fmt.Sprint("raced-", j.raced), j.pkg+".test")
+	return filepath.Join(w.shared, fmt.Sprint("raced-", j.raced, "-arm64-", j.arm64), j.pkg+".test")
 }
 
 func (w workshop) command(ctx context.Context, k kind, args ...string) *exec.Cmd {
@@ -119,22 +123,32 @@ func (w workshop) command(ctx context.Context, k kind, args ...string) *exec.Cmd
 	return cmd
 }
 
+// compiler returns a command of Go that builds tests. What an emulated test builds itself is for this host, which has to start it.
+func (w workshop) compiler(ctx context.Context, k kind, args ...string) *exec.Cmd {
+	cmd := w.command(ctx, k, append([]string{"nice", "go"}, args...)...)
+	if k.arm64 {
+		cmd.Env = append(cmd.Env, "GOARCH=arm64", "CGO_ENABLED=0")
+	}
+	return cmd
+}
+
 // compile fills Go's build cache, and gives way to the tests that run already. Jobs that run at the same time would otherwise
 // each compile the same packages.
 func (w workshop) compile(ctx context.Context, jobs []job) {
-	packages := map[bool][]string{}
+	packages := map[kind][]string{}
 	for _, j := range jobs {
-		packages[j.raced] = append(packages[j.raced], "./"+j.pkg)
+		build := kind{raced: j.raced, arm64: j.arm64}
+		packages[build] = append(packages[build], "./"+j.pkg)
 	}
-	for raced, folders := range packages {
-		args := append([]string{"nice", "go", "list", "-export", "-test"}, folders...)
-		_ = w.command(ctx, kind{raced: raced}, args...).Run() // link says why a package does not compile
+	for build, folders := range packages {
+		args := append([]string{"list", "-export", "-test"}, folders...)
+		_ = w.compiler(ctx, build, args...).Run() // link says why a package does not compile
 	}
 }
 
 // link makes the program of a job. `make lint` vets all packages at once.
 func (w workshop) link(ctx context.Context, j job) error {
-	said, err := w.command(ctx, j.kind, "nice", "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", w.program(j)).CombinedOutput()
+	said, err := w.compiler(ctx, j.kind, "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", w.program(j)).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%sgo test -c: %w", said, err)
 	}
@@ -142,7 +156,11 @@ func (w workshop) link(ctx context.Context, j job) error {
 }
 
 func (w workshop) arguments(j job) []string {
-	args := []string{"go", "tool", "test2json", "-t", w.program(j), "-test.v=test2json", "-test.paniconexit0"}
+	args := []string{"go", "tool", "test2json", "-t"}
+	if j.arm64 {
+		args = append(args, "qemu-aarch64")
+	}
+	args = append(args, w.program(j), "-test.v=test2json", "-test.paniconexit0")
 	args = append(args, "-test.run=^("+strings.Join(j.tests, "|")+")$")
 	cores := runtime.GOMAXPROCS(0)
 	switch j.stage {

@@ -13,6 +13,7 @@ type tag string
 
 const (
 	tagQuick  tag = "quick"
+	tagARM64  tag = "arm64"
 	tagMain   tag = "main"
 	tagLate   tag = "late"
 	tagRace   tag = "race"
@@ -64,7 +65,7 @@ func parseTable(text string) (table, error) {
 
 func parsePatterns(of tag, words []string) (patterns []test, err error) {
 	switch of {
-	case tagQuick:
+	case tagQuick, tagARM64:
 		for _, pkg := range words {
 			patterns = append(patterns, test{pkg: pkg, name: "*"})
 		}
@@ -76,7 +77,7 @@ func parsePatterns(of tag, words []string) (patterns []test, err error) {
 			patterns = append(patterns, test{pkg: words[0], name: name})
 		}
 	default:
-		return nil, fmt.Errorf("%q is no tag: write quick, main, late, race, raced or search", of)
+		return nil, fmt.Errorf("%q is no tag: write quick, arm64, main, late, race, raced or search", of)
 	}
 	return patterns, nil
 }

@@ -88,11 +88,20 @@ func (s selection) lightJobs() (jobs []job) {
 			}
 		}
 	}
+	for _, t := range s.source.tests {
+		isPortable := s.rules.has(t, tagQuick) || s.rules.has(t, tagARM64)
+		if s.target == targetSearch && isPortable {
+			jobs = withTest(jobs, kind{pkg: t.pkg, arm64: true}, t.name)
+		}
+	}
 	return jobs
 }
 
 // heavyJobs returns the jobs for the tests that have skipped in a job of the first stage, and those tests that no target runs.
 func (s selection) heavyJobs(light outcome) (jobs []job, orphans []test) {
+	if light.job.arm64 {
+		return nil, nil
+	}
 	for _, name := range light.job.tests {
 		t := test{pkg: light.job.pkg, name: name}
 		heavy, hasSkipped := light.heavy[name]

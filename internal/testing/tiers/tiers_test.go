@@ -47,6 +47,23 @@ search lab TestStory
 	}
 }
 
+func TestOnlyASearchEmulatesARM64(t *testing.T) {
+	rules, err := parseTable("quick a\narm64 b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := module{tests: []test{{"a", "TestA"}, {"b", "TestB"}, {"c", "TestC"}}}
+	for which, want := range map[target]string{targetSearch: "a on arm64, b on arm64", targetAll: "a, b, c"} {
+		var jobs []string
+		for _, j := range (selection{target: which, rules: rules, source: source}).lightJobs() {
+			jobs = append(jobs, j.String())
+		}
+		if got := strings.Join(jobs, ", "); got != want {
+			t.Errorf("%s: got %q, want %q", which, got, want)
+		}
+	}
+}
+
 func TestMistakesInTheTable(t *testing.T) {
 	for text, want := range map[string]string{
 		"late b TestGap TestGone": "tiers.txt:1: b has no test TestGone",
