@@ -89,7 +89,8 @@ func (d *drill) warnOfTheWitness(ctx context.Context) {
 			d.warn("%s, because no --peer is the witness: add --peer %s", nothing, strings.Join(hosts, " --peer "))
 		}
 	case len(d.cluster.Witnesses) > 0:
-		d.warn("%s in mode quorum, where the witness votes by the mesh: --block mesh --peer %s cuts it off", nothing, d.cluster.Witnesses[0].Name)
+		d.warn("%s in mode quorum, where the witness votes by the mesh: --block mesh --peer %s cuts it off",
+			nothing, d.cluster.Witnesses[0].Name)
 	case d.cfg.Bucket != nil:
 		d.warn("%s, because this cluster has a bucket: use --block ip, with the bucket's host as a --peer", nothing)
 	default:

@@ -91,7 +91,8 @@ func TestTotalSplitInModeVeto(t *testing.T) {
 			}
 			said := make(chan cluster.Answer, 1)
 			go func() {
-				said <- here.Solovip("split", "--yes", "--block", "all", "--peer", peer.Name, "--for", "20s", "-f", here.Path(cluster.ConfFile))
+				said <- here.Solovip("split", "--yes", "--block", "all", "--peer", peer.Name, "--for", "20s",
+					"-f", here.Path(cluster.ConfFile))
 			}()
 			lan.Await("both hold it", func() bool { return holds(n1) && holds(n2) })
 			lan.Never(4*time.Second, "one gives way", func() bool { return !holds(n1) || !holds(n2) })
