@@ -91,7 +91,7 @@ func byAnsible(s trio) {
 	}
 	newPlaybook(s).succeeds(moreGuard)
 	s.well("OK: ")
-	s.well("web")
+	s.well("answers at tcp://127.0.0.1:80")
 	s.lb01.must("touch", "/run/down")
 	s.heldBy(s.lb02, s.lb01)
 }
