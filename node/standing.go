@@ -40,13 +40,13 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 
 // servesInPart reports whether a holder fails one health check or VIP, and passes another.
 func servesInPart(holder readiness.Node) bool {
-	if holder.Has(readiness.HealthFails) {
+	switch {
+	case holder.Has(readiness.ServiceFails), holder.Has(readiness.DeadLink):
+		return false
+	case holder.Has(readiness.HealthFails):
 		return len(holder.Checks.Marked(readiness.Passes)) > 0
 	}
-	oneVIPOfSeveral := len(holder.VIPs.Marked(readiness.Down)) > 0 && len(holder.VIPs.Marked(readiness.Passes)) > 0
-	outage := holder.Outage().Code
-	stillTried := outage == "" || outage == readiness.VIPFails
-	return oneVIPOfSeveral && stillTried
+	return len(holder.VIPs.Marked(readiness.Down)) > 0 && len(holder.VIPs.Marked(readiness.Passes)) > 0
 }
 
 // isDown reports whether clients get nothing.

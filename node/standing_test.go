@@ -10,9 +10,11 @@ import (
 func TestAVIPThatPassedDoesNotHideAnOutage(t *testing.T) {
 	vips := readiness.Results("").With("a", readiness.Down).With("b", readiness.Passes)
 	for code, want := range map[readiness.Code]bool{
-		readiness.VIPFails:     true,
-		readiness.HealthFails:  false,
-		readiness.ServiceFails: false,
+		readiness.VIPFails:       true,
+		readiness.HealthRecovers: true,
+		readiness.DeadLink:       false,
+		readiness.HealthFails:    false,
+		readiness.ServiceFails:   false,
 	} {
 		holder := readiness.Node{VIPs: vips, Findings: []readiness.Finding{readiness.Found(code)}}
 		if got := servesInPart(holder); got != want {
