@@ -25,7 +25,7 @@ func help(t *testing.T, words ...string) string {
 }
 
 // notOnFirstPage are the commands that a new user need not know.
-var notOnFirstPage = []string{"node", "witness", "enrolment", "renew", "keygen", "genhash"}
+var notOnFirstPage = []string{"enrolment", "renew", "keygen", "genhash"}
 
 // TestHelp: each other command is listed in one line, and the help of any has all its flags and a valid example.
 func TestHelp(t *testing.T) {

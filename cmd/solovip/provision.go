@@ -51,7 +51,7 @@ func initCommand() *cli.Command {
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "with --no-witness: stop keepalived without asking"},
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
-			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the balancers reach this host (default: the one from which it reaches them)"},
+			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the nodes reach this host (default: its source towards them)"},
 			&cli.BoolFlag{Name: "quorum", Usage: "a majority of all hosts decides who holds (mode quorum), instead of a lease of this host"},
 			&cli.BoolFlag{Name: "fast", Usage: "fail over in 0.7 s (timing fast); a stall of a second then moves the VIP, too"},
 			&cli.Uint64Flag{Name: "mesh-port", Usage: "the TCP and UDP `PORT` of the mesh, if another program has the usual one", DefaultText: "7946"},
@@ -145,7 +145,9 @@ func inviteCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "invite",
 		ArgsUsage: "[NAME=ADDRESS]",
-		Flags:     []cli.Flag{&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster that gets the balancer, if this witness serves several"}},
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster that gets the node, if this witness serves several"},
+		},
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
 			if !c.Args().Present() {
 				return h.Invite(c.Context, "")
@@ -234,7 +236,7 @@ func leaveCommand() *cli.Command {
 		Name: "leave",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), yesFlag(),
-			&cli.BoolFlag{Name: "to-keepalived", Usage: "run keepalived in place of solovip; do so on all balancers"},
+			&cli.BoolFlag{Name: "to-keepalived", Usage: "run keepalived in place of solovip; do so on all nodes"},
 			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --to-keepalived: its `FILE`"},
 		},
 		Action: provisioning(leave),

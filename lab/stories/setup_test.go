@@ -122,6 +122,7 @@ func TestWrongValuesOfInit(t *testing.T) {
 	s.refuses("n1", "the router ID 77 is in use", "join", "--yes", token)
 
 	token = tokenIn(s.must("w1", s.initWith(values)...))
+	s.shell("n1", "echo n | solovip join "+token+"; test ! -e /etc/solovip/cluster.conf")
 	s.must("n1", "join", "--yes", token)
 	s.refuses("w1", "n1 runs in the cluster", s.initWith(values+" --router-id 9")...)
 	s.shell("n1", "sed -i 's|127.0.0.1/|127.0.0.1:80/|' /etc/solovip/solovip.conf; solovip reload")

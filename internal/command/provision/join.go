@@ -90,18 +90,19 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 			return j.joinFirstOfPair(ctx, now, strings.Join(peers, " and "), install)
 		}
 	}
+	if j.got.Offer.IsSet() && standalone { // blocks that are written count as the operator's, so a second join could not correct them
+		j.showConf(files, "will be")
+		return j.start(ctx, func() error { return j.install(meshKey, files, "") })
+	}
 	if err := install(); err != nil {
 		return err
 	}
 	if len(j.cfg.Instances) == 0 {
 		return h.report("%s", j.copyAdvice())
 	}
-	if others := j.inOtherCluster(ctx); !j.runs && len(others) > 0 {
-		return fmt.Errorf("nothing was started: the mesh port %d answers on %s, which is not reachable in this cluster. If solovip has just started there, run this again in some seconds. Else it may hold an address for another cluster: run this there first, then again here", j.cfg.Cluster.MeshPort, strings.Join(others, " and "))
-	}
 	switch {
 	case standalone:
-		return j.start(ctx)
+		return j.start(ctx, func() error { return nil })
 	case moves:
 		h.progress("solovip restarts in the new cluster. Run the same join command on the other balancers at once, unless they have joined: they may lose their VIPs.")
 		return systemctl(ctx, "restart", unitname.Unit())
@@ -241,7 +242,14 @@ const (
 )
 
 // start runs solovip as a member of the cluster, in place of keepalived or of a solovip in mode vrrp or veto.
-func (j joiner) start(ctx context.Context) error {
+// install writes the files that wait for the operator's yes.
+func (j joiner) start(ctx context.Context, install func() error) error {
+	if others := j.inOtherCluster(ctx); !j.runs && len(others) > 0 {
+		return fmt.Errorf("nothing was started: the mesh port %d answers on %s, which is not reachable in this cluster. "+
+			"If solovip has just started there, run this again in some seconds. "+
+			"Else it may hold an address for another cluster: run this there first, then again here",
+			j.cfg.Cluster.MeshPort, strings.Join(others, " and "))
+	}
 	if err := j.checkTraffic(ctx); err != nil {
 		return err
 	}
@@ -250,6 +258,9 @@ func (j joiner) start(ctx context.Context) error {
 	}
 	if !j.opt.Confirm(j.startQuestion()) {
 		return j.report("Nothing was started. To start later, run this again.")
+	}
+	if err := install(); err != nil {
+		return err
 	}
 	if err := j.switchUnits(ctx); err != nil || !hasSystemd() {
 		return err

@@ -41,6 +41,11 @@ func (j joiner) draft(ctx context.Context) (next joiner, files drafts, change st
 	if i := slices.IndexFunc(j.cfg.Cluster.Nodes, func(m config.Member) bool { return m.Name == j.got.Name }); i >= 0 {
 		j.self = j.cfg.Cluster.Nodes[i]
 	}
+	if own := j.vetoCluster(); own != nil && j.cfg.Permits() {
+		if err := checkKeepsPair(own, j.cfg.Cluster, "correct it, and run this again"); err != nil {
+			return j, nil, "", err
+		}
+	}
 	if !j.got.Offer.IsSet() {
 		return j, files, change, nil
 	}
@@ -153,7 +158,7 @@ func (j joiner) validate(files drafts) (*config.Config, error) {
 	return nil, fmt.Errorf("nothing was changed: solovip could not start with %s and the blocks of the cluster:\n%s", j.conf(), text.String())
 }
 
-// install writes the keys and the configuration. change is from draftConfig.
+// install writes the keys and the configuration. change is from draftConfig; empty: the operator has seen the file.
 func (j joiner) install(meshKey []byte, files drafts, change string) error {
 	if err := j.backUpClusterConf(files[j.cluster()]); err != nil {
 		return err
@@ -166,11 +171,23 @@ func (j joiner) install(meshKey []byte, files drafts, change string) error {
 	if err := files.write(j.cluster(), j.conf()); err != nil {
 		return err
 	}
+	if pair := j.vetoCluster(); pair != nil { // either node may invite a machine that replaces the other
+		if err := j.storePreset(pair.Name, j.got.Offer.Preset); err != nil {
+			return err
+		}
+	}
 	j.progress("This host has joined as %s.", j.got.Name)
+	if change != "" {
+		j.showConf(files, change)
+	}
+	return nil
+}
+
+// showConf prints solovip.conf if it changes.
+func (j joiner) showConf(files drafts, change string) {
 	if text, ok := files[j.conf()]; ok {
 		j.progress("\n%s %s:\n\n    %s\n", j.conf(), change, strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", "\n    "))
 	}
-	return nil
 }
 
 // backUpClusterConf keeps a copy of cluster.conf if next differs from it.

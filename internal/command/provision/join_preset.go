@@ -57,8 +57,8 @@ func (j joiner) presetBlocks(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("nothing was changed: this host cannot tell whether the VIPs are free. Fix this, and run it again: %w", err)
 	}
-	if node, found := seen.nodeWithOtherID(offer.Preset); found {
-		return "", j.outdatedPreset(node.String(), preset.OtherRouterID)
+	if node, change := seen.nodeChange(offer.Preset); change != preset.Unchanged {
+		return "", j.outdatedPreset(node.String(), change)
 	}
 	if err := seen.checkStrangers(offer.Preset); err != nil {
 		return "", j.wrongPreset(err)
@@ -80,9 +80,15 @@ func (j joiner) besideOwnInstances() (string, error) {
 		return "", j.outdatedPreset(offer.Peer, offer.Change)
 	}
 	for _, vip := range offer.Addrs() {
-		if instanceWith(j.cfg, vip) == "" {
+		own := instanceWith(j.cfg, vip)
+		if own.Name == "" {
 			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and they lack the VIP %v: "+
 				"add it there on each node, move that file away, or leave out --vip", file, vip))
+		}
+		peerHasPreset := offer.Peer != "" && offer.Change == preset.Unchanged
+		if peerHasPreset && own.VRID != offer.RouterID {
+			return "", fmt.Errorf("nothing was changed: %s has the VIP %v with the router ID %d, and %s with %d. "+
+				"Give both nodes the same instances, or move that file away", offer.Peer, vip, offer.RouterID, file, own.VRID)
 		}
 	}
 	j.progress("This host keeps its own instances in %s.", file)
@@ -94,17 +100,17 @@ func (j joiner) besideOwnInstances() (string, error) {
 		j.progress("It has guards of its own, so --check was not added: docs/tasks/health.md says how to.")
 		return "", nil
 	}
-	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr)), nil
+	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr).Name), nil
 }
 
-// instanceWith returns the name of the instance that has the VIP; empty: none has.
-func instanceWith(cfg *config.Config, vip netip.Addr) string {
+// instanceWith returns the instance that has the VIP; zero: none has.
+func instanceWith(cfg *config.Config, vip netip.Addr) config.Instance {
 	for _, in := range cfg.Instances {
 		if slices.ContainsFunc(slices.Concat(in.Addresses, in.Excluded), func(a config.Address) bool { return a.Prefix.Addr() == vip }) {
-			return in.Name
+			return in
 		}
 	}
-	return ""
+	return config.Instance{}
 }
 
 // wrongPreset returns the error for a value that this host cannot use.

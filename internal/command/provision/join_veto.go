@@ -30,11 +30,8 @@ func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Clust
 	if sent.Cluster == nil || sent.Cluster.Name != own.Name {
 		return nil // validate refuses that
 	}
-	for _, n := range own.Nodes {
-		if !slices.ContainsFunc(sent.Cluster.Nodes, func(m config.Member) bool { return m.Addr == n.Addr }) {
-			return fmt.Errorf("nothing was changed: the cluster block in %s has the node %v, and the new cluster lacks it. "+
-				"Invite it; or if that block is outdated, %s", own.Pos.File, n.Addr, byHand)
-		}
+	if err := checkKeepsPair(own, sent.Cluster, byHand); err != nil {
+		return err
 	}
 	old, _ := syntax.Parse(j.conf(), syntax.Options{FS: files})
 	i := slices.IndexFunc(old.Nodes, func(n *syntax.Node) bool {
@@ -52,6 +49,17 @@ func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Clust
 	kept := slices.DeleteFunc(block.Children, func(n *syntax.Node) bool { return slices.Contains(decided, n.Keyword()) })
 	next, _ := syntax.Parse(j.cluster(), syntax.Options{FS: files})
 	files[j.cluster()] = config.Keep([]byte(withSettings(next.Nodes, kept)))
+	return nil
+}
+
+// checkKeepsPair returns an error if the next cluster lacks a node of the pair, which would go on alone with the same VIPs.
+func checkKeepsPair(pair, next *config.Cluster, ifOutdated string) error {
+	for _, n := range pair.Nodes {
+		if !slices.ContainsFunc(next.Nodes, func(m config.Member) bool { return m.Addr == n.Addr }) {
+			return fmt.Errorf("nothing was changed: the cluster block in %s has the node %v, and the new cluster lacks it. "+
+				"Invite it; or if that block is outdated, %s", pair.Pos.File, n.Addr, ifOutdated)
+		}
+	}
 	return nil
 }
 

@@ -5,23 +5,15 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
-	"net/netip"
-	"os"
 	"slices"
-	"time"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
-	"github.com/solovip/solovip/internal/command/firewall"
 	"github.com/solovip/solovip/internal/core/preset"
-	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
-	"github.com/solovip/solovip/status"
 )
 
-// This file sets up a pair in mode veto. Its first node runs the enrolment service until the second one has joined.
+// This file sets up the first node of a pair in mode veto.
 
 const vetoRisk = "Without a witness this pair runs in mode veto. Lost adverts cause no split brain there, but two faults still can:\n" +
 	"if the nodes lose every path to each other, or the holder's daemon freezes, both may hold the VIP and run a guarded service.\n" +
@@ -38,23 +30,23 @@ func (h Host) InitWithoutWitness(ctx context.Context, opt InitOptions, how JoinO
 	if _, report := h.site(drafts{h.conf(): conf}); report.HasErrors() {
 		return UsageError{errors.New(report.Errors()[0].Text)}
 	}
-	if err := h.checkNoMember(); err != nil {
+	if err := h.checkNoMember(ctx); err != nil {
 		return err
 	}
 	opt.Preset, err = opt.completePreset(ctx)
 	if err != nil {
 		return err
 	}
-	key, err := mesh.NewKey(rand.Reader)
+	key, err := h.pairKey()
 	if err != nil {
 		return err
 	}
 	j := joiner{Host: h, opt: how, founds: true}
-	j.got = enrol.Host{Name: self.Name, Conf: conf, MeshKey: mesh.OneKey(key).Text(), Offer: preset.Offer{Preset: opt.Preset}}
+	j.got = enrol.Host{Name: self.Name, Conf: conf, MeshKey: key, Offer: preset.Offer{Preset: opt.Preset}}
 	if err := j.found(ctx); err != nil {
 		return err
 	}
-	return h.invitePeer(ctx, h.vetoCluster())
+	return h.Invite(ctx, "")
 }
 
 // pairRoles returns which node of a pair this host is, and the other one.
@@ -73,20 +65,36 @@ func pairRoles(c *config.Cluster) (self, peer config.Member, err error) {
 	return second, first, nil
 }
 
-// checkNoMember returns an error if this host belongs to a cluster.
-func (d Dir) checkNoMember() error {
-	cfg, _ := config.Load(d.conf(), config.Options{})
+// checkNoMember returns an error if this host belongs to a cluster. A pair whose node does not run can be set up again, as after an
+// interrupted init or a return to keepalived.
+func (h Host) checkNoMember(ctx context.Context) error {
+	cfg, _ := config.Load(h.conf(), config.Options{})
+	now, _ := h.nodeStatus(ctx) // a daemon that hangs is restarted only after a question
 	switch {
 	case cfg.Cluster == nil:
 		return nil
 	case cfg.Permits():
-		return d.checkKeepsGuarantee()
+		return h.checkKeepsGuarantee()
 	case !cfg.Cluster.Veto:
 		return fmt.Errorf("nothing was changed: this host is in a pair already. To accept its mode, write `mode veto` into "+
 			"the cluster block in %s on both nodes, and run `solovip reload --all`", cfg.Cluster.Pos.File)
+	case now.Node == "":
+		return nil
 	}
 	return fmt.Errorf("nothing was changed: this host is in a pair already. For another join token run `solovip invite`. "+
-		"If a value was wrong, and the other node has not joined, run `systemctl stop solovip`, remove %s, and run this again", d.conf())
+		"If a value was wrong, and the other node has not joined, run `systemctl stop solovip`, remove %s, and run this again", h.conf())
+}
+
+// pairKey returns the mesh key for a pair. One that is set up again keeps its key: the other node may have it.
+func (d Dir) pairKey() ([]byte, error) {
+	if keys, err := mesh.LoadKeys(d.meshKey()); err == nil && d.vetoCluster() != nil {
+		return keys.Text(), nil
+	}
+	key, err := mesh.NewKey(rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	return mesh.OneKey(key).Text(), nil
 }
 
 // checkKeepsGuarantee returns an error if mode veto would replace a mode that prevents split brain.
@@ -104,7 +112,7 @@ func (j joiner) found(ctx context.Context) error {
 	if err := checkKeepalivedArgs(keepalivedArgs(ctx), j.opt.KeepalivedConf, j.opt.ConfChosen); err != nil {
 		return err
 	}
-	j, files, change, err := j.draft(ctx)
+	j, files, _, err := j.draft(ctx)
 	if err != nil {
 		return err
 	}
@@ -123,23 +131,40 @@ func (j joiner) found(ctx context.Context) error {
 			"and here the `solovip join` that it prints. If another program has that port, add --mesh-port",
 			peer.Name, j.cfg.Cluster.MeshPort)
 	}
+	j.showConf(files, "will be")
 	j.progress(vetoRisk, j.cluster())
+	if slices.ContainsFunc(vipsOf(j.cfg), func(a config.Address) bool { return isLocal(a.Prefix.Addr()) }) {
+		j.progress("This host holds a VIP now. If the other node cannot take it, it is down for some seconds. It is safer to begin there.")
+	}
 	mayMoveVIP := j.runs || keepalivedRuns(ctx)
 	if mayMoveVIP && !j.opt.Confirm(j.startQuestion()) {
 		return errors.New("nothing was changed: answer y, or add --yes")
 	}
-	if err := j.install(j.got.MeshKey, files, change); err != nil {
+	if err := j.install(j.got.MeshKey, files, ""); err != nil {
 		return err
 	}
-	if err := j.storePreset(j.cfg.Cluster.Name, j.got.Offer.Preset); err != nil {
+	if err := j.startFirst(ctx); err != nil {
+		return fmt.Errorf("%w.\nOnce that is mended, `solovip invite` prints the token for the other node. "+
+			"`solovip leave --to-keepalived` is the way back", err)
+	}
+	return nil
+}
+
+// startFirst starts the first node. It returns an error if that could not take over while the other node stops keepalived.
+func (j joiner) startFirst(ctx context.Context) error {
+	if err := j.switchUnits(ctx); err != nil || !hasSystemd() {
 		return err
 	}
-	var now status.Snapshot
-	if err = j.switchUnits(ctx); err == nil && hasSystemd() {
-		now, err = j.awaitReady(ctx)
-	}
+	now, err := j.awaitReady(ctx)
 	if err != nil {
-		return fmt.Errorf("%w. Once solovip runs, `solovip invite` prints the token for the other node", err)
+		return err
+	}
+	for _, c := range now.Claims {
+		for _, in := range c.Instances {
+			if in.Fault != "" {
+				return fmt.Errorf("solovip runs, but %s is in the state FAULT here: %s", in.Name, in.Fault)
+			}
+		}
 	}
 	if advice := j.checkAdvice(now); advice != "" {
 		j.progress("%s\n", advice)
@@ -153,96 +178,4 @@ func (d Dir) vetoCluster() *config.Cluster {
 		return cfg.Cluster
 	}
 	return nil
-}
-
-// pairAuthority is the directory of a CA that serves one token. No member trusts it later, and a reboot removes it.
-func (h Host) pairAuthority() string { return h.RunDir + "-enrolment" }
-
-// invitePeer starts the enrolment service for the other node of the pair, and prints its token.
-func (h Host) invitePeer(ctx context.Context, c *config.Cluster) error {
-	self, peer, err := pairRoles(c)
-	if err != nil {
-		return err
-	}
-	if now, _ := h.nodeStatus(ctx); reachable(now, peer.Name) {
-		return fmt.Errorf("%s runs in this pair already, so nobody is left to invite", peer.Name)
-	}
-	if err := os.RemoveAll(h.pairAuthority()); err != nil {
-		return err
-	}
-	a, err := enrol.NewAuthority(h.pairAuthority(), c.Name, time.Now())
-	if err != nil {
-		return err
-	}
-	at := netip.AddrPortFrom(self.Addr, enrol.Port)
-	token, err := a.Invite(at, time.Now(), tokenLifetime, peer.Addr)
-	if err != nil {
-		return err
-	}
-	if !hasSystemd() {
-		h.progress("There is no systemd here. Run `solovip enrolment`: it ends when %s has joined.", peer.Name)
-	} else if err := systemctl(ctx, "restart", "solovip-enrolment.service"); err != nil {
-		return err
-	}
-	if err := awaitEnrolment(ctx, at); err != nil {
-		return err
-	}
-	flows := slices.Concat(firewall.ToBalancer(c.MeshPort), []firewall.Flow{{Protocol: firewall.TCP, Port: enrol.Port}})
-	h.progress("solovip changes no firewall. If there are any, open them now. TCP %d is only for the join.\n\n%s",
-		enrol.Port, firewall.Advice("both nodes", flows, firewall.Running(ctx, interfaceOf(self.Addr))))
-	return h.report("Within an hour, run this on %s:\n\n  solovip join %s", peer.Name, token)
-}
-
-// servePeer runs the enrolment service of a pair until the other node is heard, or the token has expired.
-func (h Host) servePeer(ctx context.Context, c *config.Cluster, logger *slog.Logger) error {
-	self, peer, err := pairRoles(c)
-	if err != nil {
-		return err
-	}
-	a, err := enrol.OpenAuthority(h.pairAuthority())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // nobody is invited
-	}
-	if err != nil {
-		return err
-	}
-	if len(a.Guests(time.Now(), nil)) == 0 {
-		return nil
-	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	go func() {
-		h.awaitEndOfInvitation(ctx, a, peer.Name)
-		stop()
-	}()
-	s := enrol.Service{Dir: h.pairAuthority(), Addr: netip.AddrPortFrom(self.Addr, enrol.Port), Logger: logger}
-	s.Clusters = func() ([]enrol.Cluster, error) { return h.pairForPeer(c, peer) }
-	return s.Run(ctx)
-}
-
-// awaitEndOfInvitation waits until the peer is heard, or its token has expired.
-func (h Host) awaitEndOfInvitation(ctx context.Context, a *enrol.Authority, peer string) {
-	for len(a.Guests(time.Now(), nil)) > 0 {
-		now, _ := h.nodeStatus(ctx) // without an answer the peer is not known to have joined
-		if reachable(now, peer) || !wait.Pause(ctx, time.Second) {
-			return
-		}
-	}
-}
-
-// pairForPeer returns what the other node gets.
-func (h Host) pairForPeer(c *config.Cluster, peer config.Member) ([]enrol.Cluster, error) {
-	key, err := os.ReadFile(c.KeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("the mesh key: %w", err)
-	}
-	offer := func(ctx context.Context) (preset.Offer, error) {
-		p, err := h.loadPreset(c.Name)
-		if now, _ := h.nodeStatus(ctx); now.Node != "" {
-			return offerBeside(p, now), err
-		}
-		return preset.Offer{Preset: p}, err
-	}
-	guest := enrol.Member{Name: peer.Name, Addr: peer.Addr}
-	return []enrol.Cluster{{Members: []enrol.Member{guest}, Conf: h.pairConf(c, nil), MeshKey: key, Offer: offer}}, nil
 }

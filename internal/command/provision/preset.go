@@ -195,6 +195,10 @@ func (h Host) correctPreset(ctx context.Context, c *config.Cluster, p preset.Pre
 		return fmt.Errorf("nothing was changed: %s runs in the cluster %s already. To change a VIP or a check, edit %s on each node, "+
 			"and run `solovip reload --all`. For another join token run `solovip invite`", node, c.Name, h.conf())
 	}
-	h.progress("The cluster %s has these values now, in place of the former ones.", c.Name)
+	if p.IsSet() {
+		h.progress("The nodes of %s now get the VIPs %v with the router ID %d.", c.Name, p.Addrs(), p.RouterID)
+	} else {
+		h.progress("The nodes of %s now get no VIP and no check from here: each needs its own keepalived.conf.", c.Name)
+	}
 	return h.storePreset(c.Name, p)
 }

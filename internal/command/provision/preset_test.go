@@ -75,6 +75,7 @@ func TestOwnInstancesStay(t *testing.T) {
 	t.Parallel()
 	for want, offer := range map[string]preset.Offer{
 		"1 with ID 51, 1 guards":        {Preset: samplePreset("192.0.2.100")},
+		"with the router ID 100":        {Preset: samplePreset("192.0.2.100"), Peer: "lb02"},
 		"they lack the VIP 192.0.2.101": {Preset: samplePreset("192.0.2.101")},
 		"1 with ID 51, 0 guards":        {Preset: samplePreset("192.0.2.100"), Peer: "lb02", Change: preset.OtherCheck},
 		"with ID 51, 0 guards":          {Preset: samplePreset("192.0.2.101"), Peer: "lb02", Change: preset.OtherVIPs},
@@ -164,5 +165,15 @@ func TestEnrolmentOfAPairEndsWithItsToken(t *testing.T) {
 	}
 	if err := h.servePeer(t.Context(), pair, slog.New(slog.DiscardHandler)); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestWitnessMustKnowBothNodesOfAPair(t *testing.T) {
+	t.Parallel()
+	pair := strings.Replace(mainCluster, "witness w1 192.0.2.13", "mode veto", 1)
+	here := install(t, map[string]string{"solovip.conf": "include cluster.conf\n" + oldConf, "cluster.conf": pair})
+	mistyped := strings.NewReplacer("DIR", string(here), "192.0.2.12", "192.0.2.21").Replace(mainCluster + witnessBlock)
+	if _, _, _, err := joining(here, []byte(mistyped)).draft(t.Context()); !strings.Contains(fmt.Sprint(err), "the new cluster lacks it") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -36,6 +36,10 @@ func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
 		return UsageError{errors.New("a pair with a bucket has no certificate, and its mesh key is changed by hand: " +
 			"see docs/reference/bucket.md")}
 	}
+	if h.vetoCluster() != nil {
+		return UsageError{errors.New("a pair without a witness has no certificate, and its mesh key is changed by hand: " +
+			"see docs/reference/members.md")}
+	}
 	cert, certErr := os.ReadFile(h.cert())
 	ca, caErr := os.ReadFile(h.ca())
 	key, keyErr := os.ReadFile(h.key())

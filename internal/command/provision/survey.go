@@ -156,14 +156,24 @@ func (s survey) checkStrangers(p preset.Preset) error {
 	return nil
 }
 
-// nodeWithOtherID returns the source of a listed node's adverts that have one of the VIPs under another router ID.
-func (s survey) nodeWithOtherID(p preset.Preset) (source netip.Addr, found bool) {
+// nodeChange returns how the adverts of a listed node differ from the preset, and their source.
+func (s survey) nodeChange(p preset.Preset) (source netip.Addr, change preset.Change) {
 	for _, l := range s {
-		for _, v := range l.VIPs {
-			if a, ok := l.nodeAdvert(v.Addr()); ok && a.routerID != p.RouterID {
-				return a.source, true
+		for _, a := range l.adverts {
+			shared := 0
+			for _, v := range l.VIPs {
+				if slices.Contains(a.vips, v.Addr()) {
+					shared++
+				}
+			}
+			switch {
+			case !l.sentByNode(a):
+			case a.routerID != p.RouterID && shared > 0:
+				return a.source, preset.OtherRouterID
+			case a.routerID == p.RouterID && shared < len(l.VIPs):
+				return a.source, preset.OtherVIPs
 			}
 		}
 	}
-	return source, false
+	return source, preset.Unchanged
 }
