@@ -170,7 +170,9 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	}
 	c, m, ok := find(all, func(m Member) bool { return m.Addr == from.Addr().Unmap() })
 	if !ok {
-		return nil, fmt.Errorf("no member of a cluster here has the address %v: run `solovip invite NAME=%[1]v` on the witness's host", from.Addr().Unmap())
+		return nil, fmt.Errorf("no member of a cluster here has the address %v. If `solovip init` was given a wrong one, "+
+			"run that again with the right one. For a further node run `solovip invite NAME=%[1]v` on the witness's host",
+			from.Addr().Unmap())
 	}
 	if m.Witness {
 		return nil, errors.New("this host is the cluster's witness: balancers join, not the witness")

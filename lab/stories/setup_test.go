@@ -135,6 +135,23 @@ func TestWrongValuesOfInit(t *testing.T) {
 	s.await("both VIPs have moved", func() bool { return s.node("n2").holds() && s.node("n2").has("fd00:7::100") })
 }
 
+// A second init corrects the peer's address, and a second join does no harm.
+func TestPairWithAMistypedPeer(t *testing.T) {
+	t.Parallel()
+	s := freshSite(t)
+	const flags = "--no-witness --yes --vip " + siteVIP
+	mistyped := s.initWith(flags)
+	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".21"
+	s.refuses("n2", "run that again with the right one", "join", "--yes", tokenIn(s.must("n1", mistyped...)))
+	token := tokenIn(s.must("n1", s.initWith(flags)...))
+	s.must("n2", "join", "--yes", token)
+	s.awaitReady()
+	if said := s.must("n2", "join", "--yes", token); !strings.Contains(said, "in the pair with n1 already") {
+		t.Errorf("a second join says:\n%s", said)
+	}
+	s.refuses("n1", "in a pair already", mistyped...)
+}
+
 // A pair with keepalived becomes one in mode veto, whichever node begins. Clients lose at most 2 s.
 func TestPairFromKeepalived(t *testing.T) {
 	load.Take(t, load.Exclusive)

@@ -52,6 +52,9 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	if err := checkKeepalivedArgs(keepalivedArgs(ctx), opt.KeepalivedConf, opt.ConfChosen); err != nil {
 		return err
 	}
+	if peer := h.pairedWith(ctx, opt.Token.Server.Addr()); peer != "" {
+		return h.report("This host runs in the pair with %s already. `solovip status` shows who holds what.", peer)
+	}
 	j := joiner{Host: h, opt: opt}
 	if j.got, j.secrets, err = j.fetch(ctx); err != nil {
 		return err

@@ -30,7 +30,7 @@ func (h Host) InitWithoutWitness(ctx context.Context, opt InitOptions, how JoinO
 	if _, report := h.site(drafts{h.conf(): conf}); report.HasErrors() {
 		return UsageError{errors.New(report.Errors()[0].Text)}
 	}
-	if err := h.checkNoMember(ctx); err != nil {
+	if err := h.checkNoMember(ctx, opt.Nodes); err != nil {
 		return err
 	}
 	opt.Preset, err = opt.completePreset(ctx)
@@ -66,8 +66,8 @@ func pairRoles(c *config.Cluster) (self, peer config.Member, err error) {
 }
 
 // checkNoMember returns an error if this host belongs to a cluster. A pair whose node does not run can be set up again, as after an
-// interrupted init or a return to keepalived.
-func (h Host) checkNoMember(ctx context.Context) error {
+// interrupted init or a return to keepalived. So can one whose peer is not heard, to correct its address.
+func (h Host) checkNoMember(ctx context.Context, nodes []config.Member) error {
 	cfg, _ := config.Load(h.conf(), config.Options{})
 	now, _ := h.nodeStatus(ctx) // a daemon that hangs is restarted only after a question
 	switch {
@@ -79,6 +79,8 @@ func (h Host) checkNoMember(ctx context.Context) error {
 		return fmt.Errorf("nothing was changed: this host is in a pair already. To accept its mode, write `mode veto` into "+
 			"the cluster block in %s on both nodes, and run `solovip reload --all`", cfg.Cluster.Pos.File)
 	case now.Node == "":
+		return nil
+	case isolated(now) && !slices.EqualFunc(cfg.Cluster.Nodes, nodes, sameMember):
 		return nil
 	}
 	return fmt.Errorf("nothing was changed: this host is in a pair already. For another join token run `solovip invite`. "+

@@ -116,3 +116,18 @@ func (h Host) pairForPeer(c *config.Cluster, peer config.Member) ([]enrol.Cluste
 	guest := enrol.Member{Name: peer.Name, Addr: peer.Addr}
 	return []enrol.Cluster{{Members: []enrol.Member{guest}, Conf: h.pairConf(c, nil), MeshKey: key, Offer: offer}}, nil
 }
+
+// pairedWith returns the name of the node at the address, if this host hears it as its peer in mode veto.
+func (h Host) pairedWith(ctx context.Context, addr netip.Addr) string {
+	c := h.vetoCluster()
+	if c == nil {
+		return ""
+	}
+	now, _ := h.nodeStatus(ctx) // without an answer no peer is heard
+	for _, n := range c.Nodes {
+		if n.Addr == addr && reachable(now, n.Name) {
+			return n.Name
+		}
+	}
+	return ""
+}

@@ -122,6 +122,9 @@ func (j joiner) testIncoming(ctx context.Context) (found []blockage) {
 	}
 	id := enrol.Identity{CA: j.got.CA, Cert: j.got.Cert, Key: j.got.Key}
 	tcp, udp, err := enrol.CallBack(ctx, j.opt.Token.Server, id, j.meshAddr(j.self))
+	if j.runs && errors.Is(err, syscall.EADDRINUSE) {
+		return nil // the node of a pair has that port
+	}
 	if err != nil {
 		j.progress("The firewall of this host was not tested: %v", err)
 		return nil
@@ -186,7 +189,7 @@ func (j joiner) testPeer(ctx context.Context, peer config.Member) []blockage {
 	}
 	b := j.meshBlockage(peer, firewall.TCP)
 	if j.got.Guest || !answersOnLink(ctx, interfaceOf(j.self.Addr), peer.Addr) { // a guest may have come to replace it
-		b.text += ", unless that host is off"
+		b.text += ", unless that host is off or does not have the address " + peer.Addr.String()
 		b.fatal = false
 	}
 	return []blockage{b}

@@ -58,7 +58,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 		shown = append(shown, fmt.Sprintf("%v on %s", n.Prefix, n.Interface))
 	}
 	if len(fitting) == 0 {
-		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (it has %s): give one an address there",
+		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (it has %s): "+
+			"correct the VIP, or give an interface an address there",
 			vip, strings.Join(shown, ", "))
 	}
 	best := slices.MaxFunc(fitting, func(a, b Network) int { return a.Prefix.Bits() - b.Prefix.Bits() })
