@@ -106,9 +106,10 @@ func TestConflictWhileHeld(t *testing.T) {
 			b := newBench(t, "10.97.0")
 			n1, n2, x1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("x1", 50)
 			n1.solovip(n1.write("a.conf", fmt.Sprintf(c.conf, 150), 0o644))
-			n2.solovip(n2.write("a.conf", fmt.Sprintf(c.conf, 100), 0o644))
 			heard := x1.announcements(n1.mac())
-			b.await(await.Patience, "n1 has it", func() bool { return n1.has(contested, "") }, n1, n2)
+			b.await(await.Patience, "n1 has it", func() bool { return n1.has(contested, "") }, n1)
+			// If both start together, their timers can end together. Then both are master for a moment, and n1 announces again.
+			n2.solovip(n2.write("a.conf", fmt.Sprintf(c.conf, 100), 0o644))
 			b.await(20*time.Second, "n1 announces when it takes, and 5 s later", func() bool { return heard.Load() >= 10 }, n1, n2)
 
 			const window = 20 * time.Second
