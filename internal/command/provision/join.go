@@ -84,7 +84,8 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		}
 	}
 	install := func() error { return j.install(meshKey, files, change) }
-	if mode == arbiter.ModeVeto.String() && !j.cfg.Cluster.Veto {
+	leavesVeto := mode == arbiter.ModeVeto.String() && !j.cfg.Cluster.Veto
+	if leavesVeto {
 		now, err := opt.Status(ctx)
 		if err != nil {
 			return err

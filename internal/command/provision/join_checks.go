@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
@@ -159,11 +158,6 @@ func (j joiner) checkPeerCanHold(ctx context.Context) error {
 
 // heldElsewhere reports whether another station answers for the first VIP of some instance.
 func heldElsewhere(ctx context.Context, cfg *config.Config) bool {
-	kernel, err := vip.Open()
-	if err != nil {
-		return false
-	}
-	defer kernel.Close()
 	type link struct {
 		name string
 		six  bool
@@ -177,9 +171,9 @@ func heldElsewhere(ctx context.Context, cfg *config.Config) bool {
 		}
 	}
 	for on, addrs := range firsts {
-		asking, cancel := context.WithTimeout(ctx, time.Second)
-		stations, _ := kernel.Probe(asking, on.name, addrs[:min(len(addrs), vip.ProbeAtOnce)]...) // without an answer nobody is known to hold it
-		if cancel(); len(stations) > 0 {
+		some := addrs[:min(len(addrs), vip.ProbeAtOnce)]
+		stations, _ := stationsOf(ctx, on.name, some...) // without an answer nobody is known to hold it
+		if len(stations) > 0 {
 			return true
 		}
 	}

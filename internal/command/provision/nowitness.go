@@ -128,10 +128,10 @@ func (j joiner) found(ctx context.Context) error {
 	if err := j.checkTraffic(ctx); err != nil {
 		return err
 	}
-	if _, peer, _ := pairRoles(j.cfg.Cluster); Probe(ctx, j.meshAddr(peer).String(), probeTimeout) == nil {
+	if up, _ := j.probePeers(ctx); len(up) > 0 {
 		return fmt.Errorf("nothing was changed: %s answers at the mesh port %d. If solovip runs there, run `solovip invite` there, "+
 			"and here the `solovip join` that it prints. If another program has that port, add --mesh-port",
-			peer.Name, j.cfg.Cluster.MeshPort)
+			up[0], j.cfg.Cluster.MeshPort)
 	}
 	j.showConf(files, "will be")
 	j.progress(vetoRisk, j.cluster())
