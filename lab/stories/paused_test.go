@@ -7,7 +7,6 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -115,14 +114,13 @@ func (g *guest) run(command string) (out string) {
 	return out
 }
 
-func (g *guest) holds() bool { return strings.Contains(g.run("ip addr show dev eth0"), pausedVIP) }
-
 // duel is n1 and n2 with one of the programs, and a client that asks for the address all the time.
 type duel struct {
 	b          *bench
 	n1         *guest
 	n2, w1, c1 *machine
 	answers    *answers
+	coarse     bool // the client always asks seldom. Otherwise its packets take much of the emulated CPU
 }
 
 func newDuel(tb testing.TB) *duel {
@@ -146,24 +144,27 @@ func newDuel(tb testing.TB) *duel {
 	return d
 }
 
-// start starts a program on both nodes: solovip or keepalived. Then n1 holds the address.
+// guestAnswers reports whether n1 answers for the address. A program that looked inside would take the emulated CPU from the daemon.
+func (d *duel) guestAnswers() bool { return d.answers.speaks(d.n1.mac.String()) }
+
+// start starts a program on both nodes: solovip or keepalived. n1 gets the address from n2, so the two know each other before the
+// pause. Their first meeting keeps the emulated CPU busy for seconds.
 func (d *duel) start(program string) {
 	d.b.t.Helper()
-	if program == "keepalived" {
-		d.n1.run("keepalived -n -l -P -f /lab/keepalived.conf >/lab/log 2>&1 &")
-	} else {
-		url := "http://" + d.w1.addr + ":2379"
-		d.w1.start("etcd", "--data-dir", filepath.Join(d.w1.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
-		// On a host that is busy the kernel there may take too long for the first answer. systemd would try again, too.
-		d.n1.run("until /lab/solovip node -f /lab/solovip.conf --run-dir /run/n --state-dir /lab/n; do sleep 1; done >/lab/log 2>&1 &")
-	}
-	d.b.await(60*time.Second, "n1 holds the address", d.n1.holds)
+	d.answers.seldom.Store(true)
+	inGuest := "keepalived -n -l -P -f /lab/keepalived.conf"
 	if program == "keepalived" {
 		d.n2.keepalived(d.n2.write("k.conf", fmt.Sprintf(pausedNode, 100), 0o644))
 	} else {
+		url := "http://" + d.w1.addr + ":2379"
+		d.w1.start("etcd", "--data-dir", filepath.Join(d.w1.dir, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url)
 		d.n2.solovip(d.n2.write("a.conf", pausedCluster+fmt.Sprintf(pausedNode, 100), 0o644))
+		// On a host that is busy the kernel there may take too long for the first answer. systemd would try again, too.
+		inGuest = "until /lab/solovip node -f /lab/solovip.conf --run-dir /run/n --state-dir /lab/n; do sleep 1; done"
 	}
-	d.b.await(20*time.Second, "n2 is a backup", func() bool { return d.n2.told("Entering BACKUP STATE") > 0 }, d.n2)
+	d.b.await(20*time.Second, "n2 holds the address", func() bool { return d.n2.has(pausedVIP, "") }, d.n2)
+	d.n1.run(inGuest + " >/lab/log 2>&1 &")
+	d.b.await(60*time.Second, "n1 holds the address", d.guestAnswers, d.n2)
 }
 
 // stop stops the program on both nodes.
@@ -176,14 +177,14 @@ func (d *duel) stop() {
 // one that falls silent. On a busy link, packets pile up for n1 meanwhile until there is no room for more.
 func (d *duel) pause(busy bool) (both time.Duration, silent string) {
 	d.b.t.Helper()
-	d.b.await(60*time.Second, "n1 holds the address", func() bool { return d.n1.holds() && !d.n2.has(pausedVIP, "") }, d.n2)
+	d.b.await(60*time.Second, "n1 holds the address", func() bool { return d.guestAnswers() && !d.n2.has(pausedVIP, "") }, d.n2)
 	d.answers.seldom.Store(!busy)
 	if _, err := d.n1.Pause(); err != nil {
 		d.b.t.Fatal(err)
 	}
 	d.b.await(30*time.Second, "n2 takes the address", func() bool { return d.n2.has(pausedVIP, "") }, d.n2)
 	d.b.await(await.Patience, "n2 answers", func() bool { return d.answers.speaks(d.n2.mac()) }, d.n2)
-	d.answers.seldom.Store(false)
+	d.answers.seldom.Store(d.coarse)
 	on, err := d.n1.Continue()
 	if err != nil {
 		d.b.t.Fatal(err)
@@ -371,7 +372,9 @@ func putChecksum(b []byte, at int) {
 func TestPausedHolder(t *testing.T) {
 	load.Take(t, load.Exclusive)
 	d := newDuel(t)
+	d.coarse = true
 	d.start("solovip")
+	d.b.await(await.Patience, "n2 knows that n1 holds", func() bool { return d.n2.told("holder=n1") > 0 }, d.n2)
 	both, silent := d.pause(false)
 	t.Logf("two answered for %v", both.Round(time.Millisecond))
 	if silent != d.n1.mac.String() {
