@@ -107,6 +107,7 @@ type Mesh struct {
 	book     *fresh.Book
 	own      *passedOn             // as published; nil: nothing yet
 	given    []arbiter.ClaimReport // its claims as Publish got them
+	series   series                // of its long lists of claims
 	ownAt    time.Time             // when it was published
 	seq      uint64                // of the last report that was sent
 	floor    uint64                // the lowest incarnation that the peers will accept as new
@@ -237,6 +238,7 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 	if err := checkReport(next.Report); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
+	isNewList := false
 	if same {
 		next.Claims = last.Claims // they were checked
 	} else {
@@ -245,11 +247,13 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 		if n > maxMessage-overhead {
 			return fmt.Errorf("publish: report of %d bytes; at most %d", n, maxMessage-overhead)
 		}
-		if n > maxPacket && len(next.Claims) > 0 {
-			next.List = randomNumber()
-		}
+		isNewList = n > maxPacket && len(next.Claims) > 0
 	}
 	m.mu.Lock()
+	if isNewList {
+		m.series = m.series.next(next.Claims)
+		next.List = m.series.last
+	}
 	m.own, m.given, m.ownAt = next, r.Claims, boottime.Now()
 	m.mu.Unlock()
 	m.announceNow()

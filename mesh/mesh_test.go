@@ -432,7 +432,7 @@ func TestLongListOfClaimsIsSentOnce(t *testing.T) {
 	known := func() bool { // by both others
 		lb01.Mesh.mu.Lock()
 		defer lb01.Mesh.mu.Unlock()
-		return !slices.ContainsFunc(*lb01.peers.Load(), func(p *peer) bool { return !slices.Contains(p.lists, lb01.own.List) })
+		return !slices.ContainsFunc(*lb01.peers.Load(), func(p *peer) bool { return !slices.Contains(p.lists.numbers, lb01.own.List) })
 	}
 	publish(t, lb01, 1, claims...)
 	await.That(t, "the list is known", known)

@@ -48,20 +48,20 @@ type peer struct {
 	leaves     bool      // that report says that it leaves
 	since      time.Time
 	heard      time.Time
-	left       bool      // it said that it leaves when it was last heard
-	joining    bool      // memberlist is joining it now
-	joined     time.Time // when that was last tried
-	failures   int       // failed joins since alive last changed
-	sending    int       // streams to it in progress
-	doubted    time.Time // since when none of its messages was proven to be new; zero: the last one was
-	doubtful   bool      // that was logged
-	other      time.Time // when OtherCluster or OtherRelease was last delivered for it
-	bundles    uint64    // its run that has said that it reads bundles
-	lists      []uint64  // the lists of claims that it knows, by its last message
-	misses     names     // the members that it does not hear directly, by its last message
-	selective  bool      // it needs only the reports of those
-	lossyUntil time.Time // until when it counts as missed, after a report of it was late
-	refused    time.Time // when a stream to it last failed; zero: not since it started
+	left       bool       // it said that it leaves when it was last heard
+	joining    bool       // memberlist is joining it now
+	joined     time.Time  // when that was last tried
+	failures   int        // failed joins since alive last changed
+	sending    int        // streams to it in progress
+	doubted    time.Time  // since when none of its messages was proven to be new; zero: the last one was
+	doubtful   bool       // that was logged
+	other      time.Time  // when OtherCluster or OtherRelease was last delivered for it
+	bundles    uint64     // its run that has said that it reads bundles
+	lists      knownLists // the lists of claims that it knows, by its last message
+	misses     names      // the members that it does not hear directly, by its last message
+	selective  bool       // it needs only the reports of those
+	lossyUntil time.Time  // until when it counts as missed, after a report of it was late
+	refused    time.Time  // when a stream to it last failed; zero: not since it started
 }
 
 // busy reports whether a long report would be lost now: another one is on its way, or the peer does not run. The caller

@@ -116,7 +116,7 @@ func (m *Mesh) judge(from *peer, proof fresh.Proof) fresh.Verdict {
 	answer := m.book.Greeting(proof, now)
 	tell := from.doubt(v.Proven, now)
 	if v.News {
-		from.lists, from.refused = nil, time.Time{}
+		from.lists, from.refused = knownLists{}, time.Time{}
 		from.selective = false
 		from.bases.named = 0
 		m.forgetSilence(from) // memberlist may not have noticed the end of its former run
@@ -261,7 +261,8 @@ func (m *Mesh) receiveReports(from *peer, msg message, made fresh.Stamp, v fresh
 	}
 	from.selective = msg.Selective
 	from.bases.named = msg.Base
-	from.lists, from.misses = msg.Lists, msg.Misses
+	from.lists = knownLists{numbers: msg.Lists, patches: msg.Patches}
+	from.misses = msg.Misses
 	if msg.Bundles {
 		from.bundles = made.Run
 	}

@@ -176,8 +176,9 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	}
 	lists, misses, wanted := m.reports.lists(), m.misses(now), make([]names, len(peers))
 	selective := m.selective()
+	ownLists := m.series
 	received := make([]baseID, len(peers))
-	yours, known, busy := make([]*stamp, len(peers)), make([][]uint64, len(peers)), make([]bool, len(peers))
+	yours, known, busy := make([]*stamp, len(peers)), make([]knownLists, len(peers)), make([]bool, len(peers))
 	for i, p := range peers {
 		yours[i], known[i], busy[i], wanted[i] = m.reports.newest(p.Name), p.lists, p.busy(now), m.wanted(p, now)
 		received[i] = p.bases.received.id
@@ -185,9 +186,11 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	m.mu.Unlock()
 
 	encoded := encodeReports(reports)
+	encoded.own = ownLists
 	for i, p := range peers {
 		head := outgoing{
 			From: m.cfg.Name, Base: received[i], Yours: yours[i], Lists: lists, Misses: misses, Selective: selective, Bundles: true,
+			Patches: len(lists) > 0,
 		}
 		packets, streams := packReports(head, encoded.to(p.Name, wanted[i], known[i], busy[i]))
 		also := m.detour(letter{to: p})

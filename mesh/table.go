@@ -102,11 +102,14 @@ func (t *table) complete(r *passedOn) bool {
 		return true
 	}
 	o := t.origins[r.Node]
-	if o == nil || o.list != r.List {
-		return false
+	switch {
+	case o == nil:
+	case o.list == r.List:
+		r.Claims = o.claims
+	case r.Patch != nil:
+		r.Claims = r.Patch.apply(o.claims, o.list, r.List)
 	}
-	r.Claims = o.claims
-	return true
+	return len(r.Claims) > 0
 }
 
 // lists returns the numbers of the long lists of claims that complete can add.

@@ -74,6 +74,9 @@ type message struct {
 	// Lists has the numbers of the long lists of claims that the sender knows. It need not be sent them again.
 	Lists []uint64 `json:"lists,omitempty"`
 
+	// Patches says that the sender can apply a patch to those lists: see patch.go.
+	Patches bool `json:"patches,omitempty"`
+
 	// Misses has the members that the sender does not hear directly. Selective says that it needs no other reports passed on,
 	// even in a small cluster: see relay.go.
 	Misses    names `json:"misses,omitempty"`
@@ -100,6 +103,9 @@ type passedOn struct {
 	// List is the number of the list of claims, if the report is too long for a packet. A member that knows the
 	// list gets the report without the claims. No other list has the same number.
 	List uint64 `json:"list,omitempty"`
+
+	// Patch stands for the claims, if the member knows an earlier list.
+	Patch *patch `json:"patch,omitempty"`
 }
 
 // stamp gives the order of a member's reports.
@@ -176,7 +182,7 @@ func (m *message) check() error {
 			return fmt.Errorf("%d reports and %d lists in a message; at most %d", len(m.Reports), len(m.Lists), maxMembers)
 		}
 		for _, r := range m.Reports {
-			if err := checkReport(r.Report); err != nil {
+			if err := errors.Join(checkReport(r.Report), r.Patch.check(r.Node)); err != nil {
 				return err
 			}
 		}
@@ -331,6 +337,7 @@ type outgoing struct {
 	Base      baseID   `json:"base,omitempty"`
 	Yours     *stamp   `json:"yours,omitempty"`
 	Lists     []uint64 `json:"lists,omitempty"`
+	Patches   bool     `json:"patches,omitempty"`
 	Misses    names    `json:"misses,omitempty"`
 	Selective bool     `json:"only,omitempty"`
 	Bundles   bool     `json:"bundles,omitempty"`
@@ -341,6 +348,7 @@ type encoded struct {
 	reports      []passedOn
 	whole, brief []json.RawMessage // nil: not needed yet
 	origins      []names
+	own          series // only this member's own report can be a patch
 }
 
 func encodeReports(reports []passedOn) encoded {
@@ -351,17 +359,30 @@ func encodeReports(reports []passedOn) encoded {
 	return e
 }
 
+// knownLists is what a peer has said of the long lists of claims.
+type knownLists struct {
+	numbers []uint64
+	patches bool
+}
+
 // to returns the wanted reports for a peer that knows these lists of claims. It leaves out the peer's own report, and those
 // that would need a stream while the peer is busy with another one.
-func (e encoded) to(peer string, wanted names, lists []uint64, busy bool) []json.RawMessage {
+func (e encoded) to(peer string, wanted names, lists knownLists, busy bool) []json.RawMessage {
 	var news []json.RawMessage
 	for i, r := range e.reports {
-		form, known := e.whole, slices.Contains(lists, r.List)
+		form, known := e.whole, slices.Contains(lists.numbers, r.List)
 		switch {
 		case r.Node == peer || wanted&e.origins[i] == 0 || r.List != 0 && !known && busy:
 			continue
 		case r.List != 0 && known:
 			form, r.Claims = e.brief, nil
+		case lists.patches && r.List == e.own.last:
+			r.Patch = e.own.patchFor(lists.numbers)
+		}
+		if r.Patch != nil { // only for this peer
+			r.Claims = nil
+			news = append(news, appendJSON(kindReports, r)[1:])
+			continue
 		}
 		if form[i] == nil {
 			form[i] = appendJSON(kindReports, r)[1:]

@@ -23,6 +23,7 @@ func sampleMessages() []message {
 			{
 				Report: arbiter.Report{Node: "w1", Incarnation: 1, Seq: 1, Witness: true, Leaving: true},
 				Made:   fresh.Stamp{Run: 1<<64 - 1, At: 1}, Age: 7, List: 1<<64 - 1,
+				Patch: &patch{Since: 5, Claims: map[int]arbiter.ClaimReport{3: {Claim: "VI_4", State: "BACKUP"}}},
 			},
 		}},
 		{kind: kindRequest, From: "w1", Run: 1<<64 - 1, Age: 3, Request: &arbiter.Request{
@@ -123,7 +124,8 @@ func TestPackReportsKeepsPacketsSmall(t *testing.T) {
 			for i, n := range row.claims {
 				reports = append(reports, reportOf(fmt.Sprintf("lb%02d", i), n))
 			}
-			packets, streams := packReports(outgoing{From: "lb00", Yours: &stamp{1, 2}}, encodeReports(reports).to("", everybody, nil, false))
+			whole := encodeReports(reports).to("", everybody, knownLists{}, false)
+			packets, streams := packReports(outgoing{From: "lb00", Yours: &stamp{1, 2}}, whole)
 			if len(packets) != row.wantPacks || len(streams) != row.wantStrms {
 				t.Errorf("got %d packets and %d streams, want %d and %d", len(packets), len(streams), row.wantPacks, row.wantStrms)
 			}
@@ -172,7 +174,7 @@ func TestKnownClaimsAreNotSentAgain(t *testing.T) {
 		{"w1", nil, true, maxPacket, []int{2}},
 		{"lb02", []uint64{7}, false, maxPacket, []int{0}},
 	} {
-		packets, streams := packReports(outgoing{From: "lb01"}, reports.to(row.to, everybody, row.knows, row.busy))
+		packets, streams := packReports(outgoing{From: "lb01"}, reports.to(row.to, everybody, knownLists{numbers: row.knows}, row.busy))
 		var claims []int
 		length := 0
 		for _, b := range append(streams, packets...) {
@@ -199,7 +201,8 @@ func TestPackReportsAtEverySize(t *testing.T) {
 			r.Claims[i].Address = strings.Repeat("a", size/2)
 			r.Claims[i].State = strings.Repeat("s", size-size/2)
 		}
-		packets, streams := packReports(outgoing{From: "lb01"}, encodeReports([]passedOn{r, reportOf("lb02", 1)}).to("", everybody, nil, false))
+		whole := encodeReports([]passedOn{r, reportOf("lb02", 1)}).to("", everybody, knownLists{}, false)
+		packets, streams := packReports(outgoing{From: "lb01"}, whole)
 		for _, b := range packets {
 			if len(b) > maxPacket {
 				t.Fatalf("size %d: packet of %d bytes", size, len(b))
