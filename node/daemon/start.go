@@ -178,11 +178,16 @@ func (d *daemon) start(socket net.Listener) {
 	d.tuneMemory()
 }
 
-// tuneMemory trades processor time for memory, unless the node may have to move many claims in a cluster.
-func (d *daemon) tuneMemory() {
+// movesMany reports whether the node may have to move many claims in a cluster.
+func (d *daemon) movesMany() bool {
 	const few = 16
 	s := d.claims.Settings()
-	if s.Node.Mode.Consults() && len(s.Claims) > few {
+	return s.Node.Mode.Consults() && len(s.Claims) > few
+}
+
+// tuneMemory trades processor time for memory, unless the node may have to move many claims.
+func (d *daemon) tuneMemory() {
+	if d.movesMany() {
 		own.EndThrift()
 	} else {
 		own.Thrift()

@@ -32,6 +32,9 @@ func (w *timers) next(deadline time.Time, turn time.Duration) time.Time {
 	return deadline
 }
 
+// shortOfTime is how late a Tick has to end to show that this host has no CPU time to spare.
+const shortOfTime = 100 * time.Millisecond
+
 // woken does what is due when the timer has fired.
 func (d *daemon) woken() {
 	now := boottime.Now()
@@ -43,6 +46,9 @@ func (d *daemon) woken() {
 	if deadline := d.node.Deadline(); !deadline.IsZero() && !now.Before(deadline) {
 		d.tick()
 		d.timers.ticked = boottime.Now()
+		if d.movesMany() && d.timers.ticked.Sub(deadline) > shortOfTime {
+			d.records.Shared.Yield()
+		}
 	}
 	if look && !d.exec.Stopped() {
 		d.housekeep()

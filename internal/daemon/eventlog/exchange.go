@@ -29,6 +29,9 @@ const (
 	maxTries     = 3               // of a fetch; after that the member has to offer its entries again
 	idleEvery    = 5 * time.Second // how often an idle log looks at the clock and the members
 	forgetAfter  = time.Minute     // without a fetch, entries are only on the disk after that time
+
+	yieldFor    = 2 * time.Second  // after the daemon was late
+	yieldAtMost = 10 * time.Second // a daemon that stays late still shares its history that often
 )
 
 // Mesh is the part of [mesh.Mesh] that a Log needs.
@@ -68,6 +71,7 @@ type exchange struct {
 	fetching *fetch                   // nil: none is under way
 	round    time.Time                // when the next one may begin
 	used     time.Time                // when a member last asked for entries
+	spoke    time.Time                // when it last announced and fetched what was due
 	whole    bool                     // memory has all that the files have
 }
 
@@ -147,8 +151,28 @@ func (x *exchange) run(leaving, ended <-chan struct{}) {
 		case <-timer.C:
 			x.tidy()
 		}
+		stays := leaving != nil
+		if pause := x.pause(); pause > 0 && stays {
+			timer.Reset(pause)
+			continue
+		}
+		x.spoke = time.Now()
 		timer.Reset(min(x.fetchMissing(), x.announce()))
 	}
+}
+
+// Yield puts off the sharing of entries, because the daemon is late. Each message is a TCP connection, and renewals need the CPU more.
+func (l *Log) Yield() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lateAt = time.Now()
+}
+
+// pause returns for how long this member still announces and fetches nothing. It answers the others all the same.
+func (x *exchange) pause() time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return min(time.Until(x.lateAt.Add(yieldFor)), time.Until(x.spoke.Add(yieldAtMost)))
 }
 
 // tidy looks at the clock, and frees the memory of entries that nobody asks for.

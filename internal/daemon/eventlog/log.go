@@ -54,6 +54,7 @@ type Log struct {
 	recent    []timeline.Entry // the latest entries: what other members are likely to ask for
 	unwritten []timeline.Entry
 	horizon   time.Time // older entries would push newer ones out of the files; zero: the files have room
+	lateAt    time.Time // see Yield
 	booted    time.Time // when the host has booted, by the present setting of the wall clock
 }
 
