@@ -59,11 +59,18 @@ func (h *held) settle(now time.Time, c *claim) {
 	if others := c.shares(now); h.extends(now, c) || others {
 		h.extend(now, c)
 	}
+	if !c.awaitsLease(now) {
+		h.renew(now, c)
+	}
+	c.link.settle(now)
+}
+
+// renew asks for what the permission needs, and stores a newer token.
+func (h *held) renew(now time.Time, c *claim) {
 	if token := c.permission.Renew(now, c.token, c.priority()); token > max(c.token, h.storing) {
 		h.storing = token
 		c.permission.Store(token)
 	}
-	c.link.settle(now)
 }
 
 // renewBy returns when a held claim has to be settled if its permission is not renewed.

@@ -76,7 +76,7 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 			a.failedSwaps = 0
 		}
 	}
-	ownDelay := len(n.claims) > fewClaims && a.window.Pressed(now) && a.failedSwaps <= 1 // a stall of this process fails one, too
+	ownDelay := n.isSwamped(now) && a.failedSwaps <= 1 // a stall of this process fails one, too
 	if !ownDelay || !passed(now, a.renewal.at) {
 		return
 	}
@@ -87,6 +87,21 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 			c.turn.renewal = again.at
 		}
 	}
+}
+
+// awaitsLease reports whether a held claim that is settled for another reason does without votes, too. A change of the timing settles
+// all claims just when the loop is latest.
+func (c *claim) awaitsLease(now time.Time) bool {
+	if !c.n.isSwamped(now) || c.n.agenda.failedSwaps > 0 {
+		return false
+	}
+	g := c.permission.Grant(now)
+	return g.By == arbiter.ByLease && g.Token == c.token && !c.permission.Vouched(now)
+}
+
+// isSwamped reports whether the loop is late, and has too many claims to ask for votes for each.
+func (n *Node) isSwamped(now time.Time) bool {
+	return len(n.claims) > fewClaims && n.agenda.window.Pressed(now)
 }
 
 // goesByReports reports whether this node does not ask about each claim whose adverts are late. The reports say the same, no take

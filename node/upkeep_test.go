@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -23,5 +24,30 @@ func TestUpkeepSchedulesWhatItHasServed(t *testing.T) {
 		if listed := w.node.agenda.waiting[c.turn.place].due; !listed.Equal(c.due()) {
 			t.Fatalf("%s is due after %v, but scheduled after %v", c.cfg.Name, c.due().Sub(began), listed.Sub(began))
 		}
+	}
+}
+
+// An event that settles all claims finds their lease overdue, because the loop was late.
+func TestLateLoopAsksForVotesOnlyIfTheWitnessFails(t *testing.T) {
+	for name, row := range map[string]struct {
+		claims, failedSwaps int
+		wantVotes           bool
+	}{
+		"many claims":          {claims: 2 * fewClaims},
+		"few claims":           {claims: fewClaims, wantVotes: true},
+		"a request has failed": {claims: 2 * fewClaims, failedSwaps: 1, wantVotes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newSteady(t, row.claims, true).node
+			n.agenda.failedSwaps = row.failedSwaps
+			overdue := n.inOrder()[0].verdict.Until.Add(-n.cfg.Timing.Renew)
+			asks := slices.ContainsFunc(n.Step(overdue, Neighbours{}), func(a Action) bool {
+				_, is := a.(Question)
+				return is
+			})
+			if asks != row.wantVotes {
+				t.Errorf("asks for votes: %v, want %v", asks, row.wantVotes)
+			}
+		})
 	}
 }
