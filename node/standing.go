@@ -41,7 +41,7 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 // servesInPart reports whether a holder fails one health check or VIP, and passes another.
 func servesInPart(holder readiness.Node) bool {
 	switch {
-	case holder.Has(readiness.ServiceFails), holder.Has(readiness.DeadLink):
+	case holder.Has(readiness.ServiceFails), holder.Has(readiness.DeadLink), holder.Has(readiness.DeafLink):
 		return false
 	case holder.Has(readiness.HealthFails):
 		return len(holder.Checks.Marked(readiness.Passes)) > 0

@@ -13,6 +13,7 @@ func TestAVIPThatPassedDoesNotHideAnOutage(t *testing.T) {
 		readiness.VIPFails:       true,
 		readiness.HealthRecovers: true,
 		readiness.DeadLink:       false,
+		readiness.DeafLink:       false,
 		readiness.HealthFails:    false,
 		readiness.ServiceFails:   false,
 	} {
