@@ -34,6 +34,7 @@ type agenda struct {
 	window      pacing.Window
 	behindSince time.Time // since when events have kept a Tick waiting; zero: they do not
 	failedSwaps int       // requests in a row that have renewed nothing at the witness
+	swappedAt   time.Time // when the answer to the last one before those was handled
 }
 
 // turn is a claim's place in the agenda.

@@ -59,7 +59,7 @@ func (h *held) settle(now time.Time, c *claim) {
 	if others := c.shares(now); h.extends(now, c) || others {
 		h.extend(now, c)
 	}
-	if !c.awaitsLease(now) {
+	if !c.skipsVotes(now) {
 		h.renew(now, c)
 	}
 	c.link.settle(now)
@@ -77,6 +77,11 @@ func (h *held) renew(now time.Time, c *claim) {
 func renewBy(now time.Time, c *claim) time.Time {
 	by := earliest{c.verdict.Until}
 	by.add(c.permission.RenewAt(now, c.verdict.Until))
+	renew := c.n.cfg.Timing.Renew
+	overdue := c.verdict.Until.Sub(now) < 2*renew
+	if overdue && c.skipsVotes(now) {
+		by.add(now.Add(renew / 4)) // votes still have time then
+	}
 	return by.at
 }
 

@@ -74,6 +74,7 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 		a.failedSwaps++
 		if done.Err == nil && done.Outcome.Done {
 			a.failedSwaps = 0
+			a.swappedAt = now
 		}
 	}
 	ownDelay := n.isSwamped(now) && a.failedSwaps <= 1 // a stall of this process fails one, too
@@ -89,10 +90,12 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	}
 }
 
-// awaitsLease reports whether a held claim that is settled for another reason does without votes, too. A change of the timing settles
-// all claims just when the loop is latest.
-func (c *claim) awaitsLease(now time.Time) bool {
-	if !c.n.isSwamped(now) || c.n.agenda.failedSwaps > 0 {
+// skipsVotes reports whether a held claim relies on its lease, though little of that is left. A change of the timing settles all claims
+// just when the loop is latest. A settle may be their last chance for votes, so the witness must have answered just now.
+func (c *claim) skipsVotes(now time.Time) bool {
+	a := &c.n.agenda
+	witnessAnswers := a.failedSwaps == 0 && now.Sub(a.swappedAt) < c.n.cfg.Timing.Renew
+	if !witnessAnswers || !c.n.isSwamped(now) {
 		return false
 	}
 	g := c.permission.Grant(now)

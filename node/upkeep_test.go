@@ -31,22 +31,28 @@ func TestUpkeepSchedulesWhatItHasServed(t *testing.T) {
 func TestLateLoopAsksForVotesOnlyIfTheWitnessFails(t *testing.T) {
 	for name, row := range map[string]struct {
 		claims, failedSwaps int
+		silence             time.Duration
 		wantVotes           bool
 	}{
 		"many claims":          {claims: 2 * fewClaims},
 		"few claims":           {claims: fewClaims, wantVotes: true},
+		"no recent answer":     {claims: 2 * fewClaims, silence: time.Second, wantVotes: true},
 		"a request has failed": {claims: 2 * fewClaims, failedSwaps: 1, wantVotes: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newSteady(t, row.claims, true).node
 			n.agenda.failedSwaps = row.failedSwaps
 			overdue := n.inOrder()[0].verdict.Until.Add(-n.cfg.Timing.Renew)
+			n.agenda.swappedAt = overdue.Add(-row.silence)
 			asks := slices.ContainsFunc(n.Step(overdue, Neighbours{}), func(a Action) bool {
 				_, is := a.(Question)
 				return is
 			})
 			if asks != row.wantVotes {
 				t.Errorf("asks for votes: %v, want %v", asks, row.wantVotes)
+			}
+			if again := renewBy(overdue, n.inOrder()[0]).Sub(overdue); !asks && again > n.cfg.Timing.Renew/2 {
+				t.Errorf("the claim is settled again after %v, which is too late for votes", again)
 			}
 		})
 	}
