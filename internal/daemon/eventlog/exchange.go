@@ -31,7 +31,7 @@ const (
 	forgetAfter  = time.Minute     // without a fetch, entries are only on the disk after that time
 
 	yieldFor    = 2 * time.Second  // after the daemon was late
-	yieldAtMost = 10 * time.Second // a daemon that stays late still shares its history that often
+	yieldAtMost = 10 * time.Second // a daemon that stays late still announces, and fetches a piece, that often
 )
 
 // Mesh is the part of [mesh.Mesh] that a Log needs.
@@ -49,6 +49,8 @@ type message struct {
 	Fetch  []timeline.Head `json:"fetch,omitempty"`
 	Piece  *piece          `json:"piece,omitempty"`
 	Asked  time.Time       `json:"asked,omitzero"` // when the fetch was sent; its piece repeats that
+
+	Stopping bool `json:"stopping,omitempty"` // with a digest: its entries cannot be fetched later
 
 	received time.Time
 }
@@ -78,6 +80,7 @@ type exchange struct {
 type offer struct {
 	digest []timeline.Head
 	tries  int
+	urgent bool // the member stops
 }
 
 type fetch struct {
@@ -106,9 +109,9 @@ func (l *Log) RunMesh(ctx context.Context, m Mesh) error {
 
 func (l *Log) digest() []byte {
 	l.mu.Lock()
-	heads := l.heads.Digest(l.run)
+	m := message{Digest: l.heads.Digest(l.run), Stopping: l.stopping}
 	l.mu.Unlock()
-	return l.encode(message{Digest: heads})
+	return l.encode(m)
 }
 
 func (l *Log) encode(m message) []byte {
@@ -151,8 +154,7 @@ func (x *exchange) run(leaving, ended <-chan struct{}) {
 		case <-timer.C:
 			x.tidy()
 		}
-		stays := leaving != nil
-		if pause := x.pause(); pause > 0 && stays {
+		if pause := x.pause(); pause > 0 {
 			timer.Reset(pause)
 			continue
 		}
@@ -170,8 +172,16 @@ func (l *Log) Yield() {
 
 // pause returns for how long this member still announces and fetches nothing. It answers the others all the same.
 func (x *exchange) pause() time.Duration {
+	for _, o := range x.offers {
+		if o.urgent {
+			return 0
+		}
+	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if x.stopping {
+		return 0
+	}
 	return min(time.Until(x.lateAt.Add(yieldFor)), time.Until(x.spoke.Add(yieldAtMost)))
 }
 
@@ -195,7 +205,7 @@ func (x *exchange) handle(m message) {
 	case len(m.Fetch) > 0:
 		x.answer(m)
 	default:
-		x.offers[m.From] = &offer{digest: m.Digest}
+		x.offers[m.From] = &offer{digest: m.Digest, urgent: m.Stopping}
 	}
 }
 

@@ -55,6 +55,7 @@ type Log struct {
 	unwritten []timeline.Entry
 	horizon   time.Time // older entries would push newer ones out of the files; zero: the files have room
 	lateAt    time.Time // see Yield
+	stopping  bool
 	booted    time.Time // when the host has booted, by the present setting of the wall clock
 }
 
@@ -94,10 +95,12 @@ func (l *Log) Note(entries ...timeline.Entry) {
 			e.Time = at
 		}
 		e.Time = e.Time.Round(0) // it is compared with times from files, which have no monotonic part
+		stops := e.What == status.Stopping && e.Member == l.self
 		l.mu.Lock()
 		l.addOwn(e)
+		l.stopping = l.stopping || stops
 		l.mu.Unlock()
-		if e.What == status.Stopping && e.Member == l.self {
+		if stops {
 			wait.Wake(l.stops)
 		}
 	}

@@ -21,7 +21,6 @@ func (timedMesh) Share(func() []byte, func([]byte)) {}
 
 func (timedMesh) Run(ctx context.Context) error {
 	<-ctx.Done()
-	passSecond() // the goodbye
 	return nil
 }
 
@@ -33,26 +32,27 @@ func (m timedMesh) SendReliable(string, []byte) error {
 func TestALateDaemonSharesItsHistoryLater(t *testing.T) {
 	for name, row := range map[string]struct {
 		lateSeconds int
-		leaves      bool
+		stops       string
 		want        time.Duration
 	}{
-		"on time":           {want: roundEach},
-		"late once":         {lateSeconds: 1, want: 2 * time.Second},
-		"late all the time": {lateSeconds: 30, want: 10 * time.Second},
-		"late, and leaving": {lateSeconds: 1, leaves: true, want: time.Second},
+		"on time":                  {want: roundEach},
+		"late once":                {lateSeconds: 1, want: 2 * time.Second},
+		"late all the time":        {lateSeconds: 30, want: 10 * time.Second},
+		"late, and it stops":       {lateSeconds: 1, stops: "a", want: time.Second},
+		"late, and its peer stops": {lateSeconds: 1, stops: "b", want: time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				if got := sharedAfter(t, row.lateSeconds, row.leaves); got != row.want {
-					t.Errorf("the entry was announced after %v, want %v", got, row.want)
+				if got := sharedAfter(t, row.lateSeconds, row.stops); got != row.want {
+					t.Errorf("the next message was sent after %v, want %v", got, row.want)
 				}
 			})
 		})
 	}
 }
 
-// sharedAfter returns how long a new entry waits, by the clock of package synctest.
-func sharedAfter(t *testing.T, lateSeconds int, leaves bool) time.Duration {
+// sharedAfter returns how long the member a sends nothing after a new entry, by the clock of package synctest.
+func sharedAfter(t *testing.T, lateSeconds int, stops string) time.Duration {
 	t.Helper()
 	log := New("a", t.TempDir(), quiet())
 	sent := make(timedMesh, 16)
@@ -80,8 +80,13 @@ func sharedAfter(t *testing.T, lateSeconds int, leaves bool) time.Duration {
 		log.Yield()
 		passSecond()
 	}
-	if leaves {
-		leave()
+	switch stops {
+	case "a":
+		log.tell(status.Stopping, "", "")
+	case "b":
+		peer := New("b", t.TempDir(), quiet())
+		peer.tell(status.Stopping, "", "")
+		log.receive(peer.digest())
 	}
 	return (<-sent).Sub(begin)
 }
