@@ -107,7 +107,7 @@ type Mesh struct {
 	book     *fresh.Book
 	own      *passedOn             // as published; nil: nothing yet
 	given    []arbiter.ClaimReport // its claims as Publish got them
-	series   series                // of its long lists of claims
+	series   series                // of this member's long lists of claims
 	ownAt    time.Time             // when it was published
 	seq      uint64                // of the last report that was sent
 	floor    uint64                // the lowest incarnation that the peers will accept as new

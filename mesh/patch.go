@@ -8,8 +8,8 @@ import (
 )
 
 // While many claims move, each report differs from the last one in a few of them. To send and to read all of them each time would
-// take the time that a slow host needs for its renewals. So a member numbers its long lists of claims in a row, and a peer that knows
-// an earlier one gets a patch.
+// take the time that a slow host needs for its renewals. So a member numbers its long lists of claims consecutively, and a peer that
+// knows an earlier one gets a patch.
 
 // patch has each claim that has changed in any list after Since. So it also fits the later lists that the peer may have got meanwhile.
 type patch struct {
@@ -17,7 +17,7 @@ type patch struct {
 	Claims map[int]arbiter.ClaimReport `json:"claims"` // by their index
 }
 
-// series is a row of this member's lists that have the same length. Nobody changes a series. The zero series has no list.
+// series is a sequence of this member's lists that have the same length. It is immutable. The zero series has no list.
 type series struct {
 	first, last uint64
 	claims      []arbiter.ClaimReport // of the last list
@@ -57,7 +57,7 @@ func (s series) patchFor(lists []uint64) *patch {
 	return p
 }
 
-// apply returns the claims of the list to, given those of the list from; nil: the patch does not fit.
+// apply turns the claims of one list into those of a later one, given the numbers of both; nil: the patch does not fit.
 func (p *patch) apply(claims []arbiter.ClaimReport, from, to uint64) []arbiter.ClaimReport {
 	if from < p.Since || from > to {
 		return nil
