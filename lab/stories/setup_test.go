@@ -143,7 +143,10 @@ func TestPairWithAMistypedPeer(t *testing.T) {
 	mistyped := s.initWith(flags)
 	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".21"
 	s.refuses("n2", "run that again with the right one", "join", "--yes", tokenIn(s.must("n1", mistyped...)))
-	token := tokenIn(s.must("n1", s.initWith(flags)...))
+	s.refuses("n1", "If a value was wrong", s.initWith(flags+" --check http://127.0.0.1/")...)
+	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".22"
+	s.must("n1", mistyped...)
+	token := tokenIn(s.must("n1", s.initWith("--no-witness --yes")...)) // the peer still gets the VIP
 	s.must("n2", "join", "--yes", token)
 	s.awaitReady()
 	if said := s.must("n2", "join", "--yes", token); !strings.Contains(said, "in the pair with n1 already") {

@@ -204,7 +204,7 @@ func (j joiner) probePeers(ctx context.Context) (up, down []string) {
 	for _, n := range j.cfg.Cluster.Nodes {
 		switch {
 		case n.Name == j.self.Name:
-		case Probe(ctx, netip.AddrPortFrom(n.Addr, j.cfg.Cluster.MeshPort).String(), time.Second) == nil:
+		case Probe(ctx, netip.AddrPortFrom(n.Addr, j.cfg.Cluster.MeshPort).String(), probeTimeout) == nil:
 			up = append(up, n.Name)
 		default:
 			down = append(down, n.Name)

@@ -33,7 +33,7 @@ func (h Host) InitWithoutWitness(ctx context.Context, opt InitOptions, how JoinO
 	if err := h.checkNoMember(ctx, opt.Nodes); err != nil {
 		return err
 	}
-	opt.Preset, err = opt.completePreset(ctx)
+	opt.Preset, err = h.pairPreset(ctx, opt)
 	if err != nil {
 		return err
 	}
@@ -83,8 +83,32 @@ func (h Host) checkNoMember(ctx context.Context, nodes []config.Member) error {
 	case isolated(now) && !slices.EqualFunc(cfg.Cluster.Nodes, nodes, sameMember):
 		return nil
 	}
+	return h.pairedAlready()
+}
+
+func (h Host) pairedAlready() error {
 	return fmt.Errorf("nothing was changed: this host is in a pair already. For another join token run `solovip invite`. "+
 		"If a value was wrong, and the other node has not joined, run `systemctl stop solovip`, remove %s, and run this again", h.conf())
+}
+
+// pairPreset returns the preset for a pair. A node that runs keeps its blocks, so its peer has to get the same values as before.
+func (h Host) pairPreset(ctx context.Context, opt InitOptions) (preset.Preset, error) {
+	pair := h.vetoCluster()
+	now, _ := h.nodeStatus(ctx) // as in checkNoMember
+	if pair == nil || now.Node == "" {
+		return opt.completePreset(ctx)
+	}
+	stored, err := h.loadPreset(pair.Name)
+	given := opt.Preset
+	if err != nil || !given.IsSet() {
+		return stored, err
+	}
+	sameID := given.RouterID == 0 || given.RouterID == stored.RouterID
+	same := sameID && given.Check == stored.Check && slices.Equal(given.VIPs, stored.VIPs)
+	if !same {
+		return stored, h.pairedAlready()
+	}
+	return stored, nil
 }
 
 // pairKey returns the mesh key for a pair. One that is set up again keeps its key: the other node may have it.
