@@ -437,7 +437,11 @@ func TestScriptWithoutExecuteBit(t *testing.T) {
 	if err := os.Chmod(script, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, report := Load("x.conf", opt); len(report.Findings) != 0 {
-		t.Errorf("after chmod: %+v", report.Findings)
+	_, report := Load("x.conf", opt)
+	for _, f := range report.Findings {
+		ownerIsNotRoot := os.Getuid() != 0 && strings.HasPrefix(f.Remedy, "make root the owner")
+		if !ownerIsNotRoot {
+			t.Errorf("after chmod: %+v", f)
+		}
 	}
 }
