@@ -130,7 +130,7 @@ func (s WitnessSnapshot) Sum() status.Judgement {
 		if c.Trouble != "" {
 			all = append(all, health.Problem{Kind: health.Witness, Level: health.Degraded, Text: "cluster " + c.Name + " has no witness (" + c.Trouble + ")", Next: "journalctl -u solovip-witness"})
 		}
-		for _, p := range c.Problems {
+		for _, p := range slices.Concat(c.Problems, c.Warnings) {
 			if len(s.Clusters) > 1 {
 				p.Text += " (cluster " + c.Name + ")"
 			}

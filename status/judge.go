@@ -20,11 +20,22 @@ type Judgement struct {
 	// Safety says whether two holders are possible: "unsafe", or "degraded" if there is another problem, or "safe".
 	Safety    string `json:"safety"`
 	SafetyWhy string `json:"safety_why"`
+	// Warnings name the units that would not start at boot. That may be meant, so they do not change the verdict.
+	Warnings []health.Problem `json:"warnings,omitempty"`
+}
+
+func isWarning(p health.Problem) bool {
+	return p.Level == health.OK && (p.Kind == health.Program || p.Kind == health.Certificate)
 }
 
 // Judge adds problems to the snapshot and derives its verdict from all of them. well says why the verdict is OK if there
 // are none.
 func (s *Judgement) Judge(more []health.Problem, well string) {
+	for _, p := range more {
+		if isWarning(p) && !slices.Contains(s.Warnings, p) {
+			s.Warnings = append(slices.Clip(s.Warnings), p)
+		}
+	}
 	s.Problems = health.Rank(slices.Concat(s.Problems, more))
 	keepOff(s.Problems)
 	s.Verdict, s.Why = health.Worst(s.Problems), well

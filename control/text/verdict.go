@@ -22,6 +22,7 @@ func (p *page) verdict(s status.Snapshot) {
 			p.line("  link  ", "a dead port shows only if the default router, or a reference in the fencing block, answers on that network")
 		}
 	}
+	p.warnings(s.Judgement, s.Node)
 	p.gap()
 }
 
@@ -45,6 +46,7 @@ func (p *page) judge(j status.Judgement, here string) {
 func Verdict(j status.Judgement, here string, width int) string {
 	p := newPage(width)
 	p.judge(j, here)
+	p.warnings(j, here)
 	return p.out.String()
 }
 
@@ -60,14 +62,25 @@ func (p *page) problems(all []health.Problem, here string) {
 			p.line("", fmt.Sprintf("%d more problems: 'solovip status --json' has all", len(all)-i))
 			return
 		}
-		p.line(strings.ToUpper(one.Level.String())+": ", one.String())
-		next := one.Next
-		if next != "" && one.Member != "" && one.Member != here {
-			next = "on " + one.Member + ": " + next
-		}
-		if next != "" {
-			p.line("  next  ", next)
-		}
+		p.problem(strings.ToUpper(one.Level.String()), one, here)
+	}
+}
+
+// problem writes one problem and its remedy.
+func (p *page) problem(label string, one health.Problem, here string) {
+	p.line(label+": ", one.String())
+	next := one.Next
+	if next != "" && one.Member != "" && one.Member != here {
+		next = "on " + one.Member + ": " + next
+	}
+	if next != "" {
+		p.line("  next  ", next)
+	}
+}
+
+func (p *page) warnings(j status.Judgement, here string) {
+	for _, one := range j.Warnings {
+		p.problem("warning", one, here)
 	}
 }
 

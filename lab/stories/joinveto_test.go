@@ -53,10 +53,19 @@ func TestVetoPairGetsAWitness(t *testing.T) {
 
 			s.shell("w1", "systemctl disable solovip-witness")
 			s.shell("n2", "systemctl disable solovip-renew.timer")
-			s.awaitSaying("n1", "solovip-witness.service is not enabled")
-			s.awaitSaying("n1", "solovip-renew.timer is not enabled")
+			s.awaitWarning("n1", "solovip-witness.service is not enabled")
+			s.awaitWarning("n1", "solovip-renew.timer is not enabled")
+			if said := s.must("n1", "status"); !strings.Contains(said, "on n2: systemctl enable --now solovip-renew") {
+				t.Errorf("the status lacks the remedy:\n%s", said)
+			}
 		})
 	}
+}
+
+// awaitWarning waits until a node's status has a warning with the text.
+func (s *bootedSite) awaitWarning(name, text string) {
+	s.t.Helper()
+	s.await(name+" warns: "+text, func() bool { return strings.Contains(fmt.Sprint(s.snapshot(name).Warnings), text) })
 }
 
 // vetoSite returns a pair in mode veto with a guard. n1 holds, and no unit is enabled.
@@ -85,7 +94,7 @@ func vetoSite(t *testing.T, dropsVRRP, mayOverlap bool) *bootedSite {
 		next := claimIn(s.snapshot("n1"), "VI_1").Next
 		return s.node("n1").holds() && len(next) > 0 && next[0].Barred == ""
 	})
-	s.awaitSaying("n1", "solovip.service is not enabled")
+	s.awaitWarning("n1", "solovip.service is not enabled")
 	return s
 }
 

@@ -410,12 +410,12 @@ var (
 		"add it again; to give the node another address, see Members in docs/tasks/cluster.md",
 	}
 	notAtBoot = Row{
-		health.Program, health.Degraded,
+		health.Program, health.OK,
 		"{about} is not enabled, so it would not start at boot",
 		"systemctl enable --now {1}",
 	}
 	notRenewed = Row{
-		health.Certificate, health.Degraded,
+		health.Certificate, health.OK,
 		"{about} is not enabled, so the certificate would expire",
 		"systemctl enable --now {about}",
 	}

@@ -14,7 +14,7 @@ func AcceptVeto(j status.Judgement, f *status.Failover) status.Judgement {
 	if !slices.ContainsFunc(j.Problems, isOwnMode) {
 		return j
 	}
-	var accepted status.Judgement
+	accepted := status.Judgement{Warnings: j.Warnings}
 	others := slices.DeleteFunc(slices.Clone(j.Problems), isOwnMode)
 	accepted.Judge(others, "both nodes are reachable; without a witness a total cut can leave a VIP on both")
 	accepted = WithFailover(accepted, f)
