@@ -95,7 +95,8 @@ func TestCauseCutOff(t *testing.T) {
 	c.Start()
 	c.N1.Shell(wall + "iif eth0 drop; nft add chain inet wall out '{ type filter hook output priority 0; policy drop; }'")
 	c.AwaitHolder(c.N2)
-	advice := advised(t, c.Network, c.N1, `^DOWN: .* reaches no other member, and cannot tell next .*: (nft list ruleset).*`)
+	// The wall lets ARP through. n1 says that it cannot tell only until n2 has answered for the VIP.
+	advice := advised(t, c.Network, c.N1, `^DOWN: .* This node reaches no other member next .*: (nft list ruleset).*`)
 	if strings.Count(advice[0], "solovip take") > 1 {
 		t.Error("the forced takeover is offered more than once")
 	}

@@ -93,7 +93,12 @@ var states = []state{
 	{what: "the web server was stopped during a pause", does: []string{"lb01: solovip guard pause web --for 10m; systemctl stop nginx"}, undo: []string{"lb01: solovip guard resume web"}},
 	{what: "an upgrade was installed during a pause", does: []string{"lb01: solovip guard pause web --for 10m; dpkg -i /srv/1.1.0.deb"}, undo: []string{"lb01: solovip guard resume web; solovip node --take-over"}},
 	{what: "all balancers are in standby", does: []string{"lb02: solovip standby on --yes", "lb01: solovip standby on --yes"}, undo: []string{"lb01: solovip standby off", "lb02: solovip standby off"}},
-	{what: "a balancer was fenced", does: []string{"lb01: solovip fence now web --yes"}, undo: []string{"lb01: solovip fence clear web"}},
+	{
+		what: "a balancer was fenced",
+		does: []string{"lb01: solovip fence now web --yes"},
+		// lb01 may still remember a failed start of the state before: its service has had no time to prove itself.
+		undo: []string{"lb01: solovip fence clear web", "lb01: solovip guard resume web"},
+	},
 	{what: "another host has the address", does: []string{"c1: ip address add 10.97.0.30/24 dev eth0; curl -s -m 2 --interface 10.97.0.30 http://10.97.0.12:9650/ >/dev/null"}, undo: []string{"c1: ip address del 10.97.0.30/24 dev eth0"}},
 	{
 		what: "a balancer runs keepalived again", does: []string{"lb02: " + saved + "sed -i 's/priority 100/priority 200/' " + conf + "; systemctl disable --now solovip; mv /etc/solovip/mesh.key /run; systemctl start keepalived"},
