@@ -345,6 +345,8 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, seen holderSign) {
 		deaf := holder != h.n.cfg.Name && began.Equal(now) && now.Sub(t.gone) > c.instances[0].machine.MasterDownInterval() // it may have held for longer
 		between := token > t.token+1 && t.token != 0 && (t.told || began.Sub(t.gone) > time.Second)                         // another node may have held with a token in between
 		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || undated || !t.toldAt.IsZero() || between, t.how == endedInOrder || t.how == endedByStop
+		mayPrecedeStart := t.sign.IsZero() && holder != h.n.cfg.Name && began.Equal(now) // an advert does not date the take
+		e.Unsure = e.Unsure || mayPrecedeStart
 	case here && t.vague && longer > 0 && !undated:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}

@@ -166,3 +166,25 @@ func TestHistoryIsLimited(t *testing.T) {
 		t.Errorf("%d events in the first minute, %d in the next", first, again)
 	}
 }
+
+// An advert does not say since when its sender holds. It may have served all the time while this node was off.
+func TestGapBeforeTheFirstAdvertAfterAStartIsUnsure(t *testing.T) {
+	cfg := defaultConfig()
+	if err := settings(&cfg, []string{"mode=lease", "peers=n2"}); err != nil {
+		t.Fatal(err)
+	}
+	cfg.Holders = map[string]status.Event{"VI_1": {What: status.Nobody, Former: "n1", At: testStart.Add(-time.Second)}}
+	w, err := newWorld(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := scriptRun{w: w}
+	if err := s.command("start"); err != nil {
+		t.Fatal(err)
+	}
+	w.step(w.advertOf(200))
+	events := w.node.Events(w.now)
+	if last := events[len(events)-1]; last.What != status.Holds || !last.Unsure {
+		t.Errorf("got %+v, want a new holder after an unsure gap", last)
+	}
+}
