@@ -21,6 +21,9 @@ type Claim struct {
 	Until    time.Time      // when the latest permission of this holding ends; zero: it needs none
 	Without  []netip.Addr   // its addresses that another node has in another claim
 
+	// Generation tells the running claim from earlier ones with the same name.
+	Generation Generation
+
 	config  node.ClaimConfig
 	from    *settings.Settings // that have Settings and config
 	retired bool               // a reload has removed or changed it: it keeps its settings until it ends
@@ -70,7 +73,8 @@ type Claims struct {
 	byName    map[string]*Claim
 	names     []string // sorted
 	instances map[string]instance
-	waiting   bool // claims of the present settings wait until others have ended
+	waiting   bool   // claims of the present settings wait until others have ended
+	begun     uint64 // how many claims have begun, which numbers their generations
 }
 
 // NewClaims returns Claims without settings.
@@ -179,7 +183,11 @@ func (t *Claims) begin(a node.Begin) Scope {
 			s.Instances = append(s.Instances, Instance{name, t.Instance(name)})
 		}
 	}
-	s.Claim.Running = s.Claim.Running || s.Whole
+	if s.Whole {
+		t.begun++
+		s.Claim.Running = true
+		s.Claim.Generation = Generation{claim: a.Claim, number: t.begun}
+	}
 	return s
 }
 

@@ -117,6 +117,10 @@ func (x *Executor) Advance() {
 
 // decide passes an event to the node.
 func (x *Executor) decide(ev node.Event) {
+	if x.Claims.isOutdated(ev) {
+		return
+	}
+	ev = Unmarked(ev)
 	if t, is := ev.(node.Tracked); is {
 		x.trackers[t.Tracker] = t.Value
 	}

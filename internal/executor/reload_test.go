@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/testing/conftest"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -91,4 +92,34 @@ func TestGroupWaitsForItsNewMember(t *testing.T) {
 		t.Error("the group has its new address before the node knows of it")
 	}
 	has("afterwards", h.do(), 2)
+}
+
+// TestResultsEndWithTheirClaim replaces a claim by one of the same name while work for the old one is still running.
+func TestResultsEndWithTheirClaim(t *testing.T) {
+	h := newHost(conftest.Settings(t, "", "VI_1", "VI_2"))
+	arrives := func(of executor.Generation, ev node.Event) bool {
+		h.Post(of.Result(ev))
+		return slices.Contains(h.do(), ev)
+	}
+	stopped, rejoined := node.GuardsDone{Claim: "VI_1"}, node.RejoinDone{Claim: "VI_1"}
+	old, other := h.Claims.Claim("VI_1").Generation, h.Claims.Claim("VI_2").Generation
+	if !arrives(old, stopped) {
+		t.Error("a running claim does not get its result")
+	}
+
+	h.do(node.End{Claim: "VI_1"}, node.Begin{Claim: "VI_1"})
+	for _, ev := range []node.Event{stopped, rejoined} {
+		if arrives(old, ev) {
+			t.Errorf("the new claim gets the old claim's %T", ev)
+		}
+		if !arrives(h.Claims.Claim("VI_1").Generation, ev) {
+			t.Errorf("the new claim does not get its own %T", ev)
+		}
+	}
+	if !arrives(other, node.GuardsDone{Claim: "VI_2"}) {
+		t.Error("a claim that the reload has left alone does not get its result")
+	}
+	if arrives(executor.Generation{}, stopped) {
+		t.Error("the node gets the result of work that began before the claim")
+	}
 }

@@ -7,6 +7,7 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -69,7 +70,7 @@ func (d *daemon) loop(ctx context.Context, succeeds bool) error {
 
 // step passes an event to the node, and carries out all that follows from it at once.
 func (d *daemon) step(ev node.Event) {
-	switch ev := ev.(type) { //nolint:gochecksumtype // only those that a part has to know, too
+	switch ev := executor.Unmarked(ev).(type) { //nolint:gochecksumtype // only those that a part has to know, too
 	case node.Tracked:
 		d.trackers.Note(ev)
 	case node.PeerReport:

@@ -59,6 +59,9 @@ func (g *Group) Post(ev node.Event) {
 	Send(g.Ctx, queue, ev)
 }
 
+// PostResult is Post for the result of work for a claim. The node does not get the result if that claim has ended meanwhile.
+func (g *Group) PostResult(of executor.Generation, ev node.Event) { g.Post(of.Result(g.redact(ev))) }
+
 // Send sends a value, unless ctx ends first. It reports whether it has.
 func Send[T any](ctx context.Context, to chan<- T, value T) bool {
 	select {

@@ -37,7 +37,7 @@ func New(bg *background.Group, claims *executor.Claims, runDir string, record fu
 // Begin creates the drivers of a claim's services.
 func (gs *Guards) Begin(s executor.Scope) {
 	if c := s.Claim; s.Whole {
-		g := gs.open(c.Name, c.Settings)
+		g := gs.open(c.Name, c.Generation, c.Settings)
 		gs.watchStrays(c.Name, g)
 		gs.changes.Lock()
 		defer gs.changes.Unlock()
@@ -64,8 +64,11 @@ func (gs *Guards) Close() {
 
 // open creates the drivers of a claim's guarded services. They also take over services that a previous run of
 // the daemon started.
-func (gs *Guards) open(claim string, set settings.Claim) *services {
-	g := &services{only: guard.NewSet(), always: guard.NewSet(), off: true, cancel: map[bool]context.CancelCauseFunc{}, stops: map[bool]*orderlyStop{}}
+func (gs *Guards) open(claim string, generation executor.Generation, set settings.Claim) *services {
+	g := &services{
+		only: guard.NewSet(), always: guard.NewSet(), generation: generation, off: true,
+		cancel: map[bool]context.CancelCauseFunc{}, stops: map[bool]*orderlyStop{},
+	}
 	gs.grow(g, claim, set)
 	return g
 }
@@ -78,9 +81,9 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 			cfg.Exited = func(err error) {
 				err = fmt.Errorf("guard %s has ended (%w)", cfg.Name, cmp.Or(err, errEnded))
 				// Not in the guard's own goroutine: it must not wait for the loop.
-				go gs.bg.Post(node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
+				go gs.bg.PostResult(g.generation, node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
 			}
-			cfg.Doubted = func(err error) { gs.bg.Post(doubt(claim, always, err)) }
+			cfg.Doubted = func(err error) { gs.bg.PostResult(g.generation, doubt(claim, always, err)) }
 			if always || !cfg.Stateful.HasRoles() {
 				return guard.New(cfg)
 			}
@@ -139,21 +142,21 @@ func (gs *Guards) Start(a node.StartGuards) {
 		}
 		done := started(a, err)
 		done.Unseen = strings.Join(set.Unseen(), ", ")
-		gs.bg.Post(done)
+		gs.bg.PostResult(g.generation, done)
 		if broken != nil {
 			cancel(nil)
 			return
 		}
 		gs.bg.Go(func() {
 			defer cancel(nil)
-			gs.watchGuards(ctx, a, set, err == nil)
+			gs.watchGuards(ctx, g, a, set, err == nil)
 		})
 	})
 }
 
 // watchGuards reports when a service has ended or is ill, and when all of them run again. The node cancels ctx when it restarts
 // them. It does not during an operator's pause: then the operator starts them.
-func (gs *Guards) watchGuards(ctx context.Context, a node.StartGuards, set *guard.Set, run bool) {
+func (gs *Guards) watchGuards(ctx context.Context, g *services, a node.StartGuards, set *guard.Set, run bool) {
 	for ; ; run = !run {
 		wait := set.Await
 		if run {
@@ -163,7 +166,7 @@ func (gs *Guards) watchGuards(ctx context.Context, a node.StartGuards, set *guar
 		if ctx.Err() != nil {
 			return
 		}
-		gs.bg.Post(started(a, err))
+		gs.bg.PostResult(g.generation, started(a, err))
 	}
 }
 
@@ -200,7 +203,7 @@ func (gs *Guards) Stop(a node.StopGuards) {
 		g.mu.Lock()
 		g.off = g.off || err == nil && !a.Always && !a.After && g.turn == turn
 		g.mu.Unlock()
-		gs.bg.Post(node.GuardsDone{Claim: a.Claim, Always: a.Always, Err: err})
+		gs.bg.PostResult(g.generation, node.GuardsDone{Claim: a.Claim, Always: a.Always, Err: err})
 	})
 }
 

@@ -32,6 +32,6 @@ func (gs *Guards) Rejoin(a node.Rejoin) {
 				break
 			}
 		}
-		gs.bg.Post(node.RejoinDone{Claim: a.Claim, Err: err})
+		gs.bg.PostResult(g.generation, node.RejoinDone{Claim: a.Claim, Err: err})
 	})
 }

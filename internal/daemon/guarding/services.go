@@ -5,12 +5,14 @@ import (
 	"sync"
 
 	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/node"
 )
 
 // services is the guarded services of one claim. only has those with run_on master, always the others.
 type services struct {
 	only, always *guard.Set
+	generation   executor.Generation // of the claim; zero if it has not begun, so that the node gets no results
 
 	mu          sync.Mutex                       // guards the fields below
 	err         error                            // why a service could not be set up; then none can be started

@@ -9,6 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing/guard"
+	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
@@ -38,7 +39,7 @@ func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) 
 		g.mu.Unlock()
 		if !off {
 			if doubted { // that doubt may have reached the node after the start
-				gs.bg.Post(doubt(claim, false, nil))
+				gs.bg.PostResult(g.generation, doubt(claim, false, nil))
 			}
 			doubted = false
 			continue
@@ -59,14 +60,14 @@ func (gs *Guards) lookForStrays(ctx context.Context, claim string, g *services) 
 			if all := roles.Warnings(); len(all) > 0 {
 				seen.Warns = all[0].Guard
 			}
-			gs.bg.Post(seen)
+			gs.bg.PostResult(g.generation, seen)
 		}
 		if unknown = cmp.Or(unknown, noRole); unknown != nil || doubted {
 			doubted = unknown != nil
-			gs.bg.Post(doubt(claim, false, unknown))
+			gs.bg.PostResult(g.generation, doubt(claim, false, unknown))
 		}
 		if promoted == guard.Running || others == guard.Running {
-			gs.bg.Post(node.GuardsDone{Claim: claim, Stray: true})
+			gs.bg.PostResult(g.generation, node.GuardsDone{Claim: claim, Stray: true})
 		}
 	}
 }
@@ -82,7 +83,7 @@ func (gs *Guards) StopLooking() {
 
 // StopOthers stops the services of a claim that has not begun, in order. Any goroutine may call it.
 func (gs *Guards) StopOthers(ctx context.Context, claim string, set settings.Claim) error {
-	g := gs.open(claim, set)
+	g := gs.open(claim, executor.Generation{}, set)
 	defer g.close()
 	if err := g.broken(); err != nil {
 		return err
@@ -108,7 +109,7 @@ func (gs *Guards) KeepStopped(claims map[string]settings.Claim) (end func()) {
 }
 
 func (gs *Guards) stopWhileWaiting(ctx context.Context, claim string, set settings.Claim) {
-	g := gs.open(claim, set)
+	g := gs.open(claim, executor.Generation{}, set)
 	defer g.close()
 	for wait.Pause(ctx, strayEvery) {
 		if state, _ := g.only.Glance(ctx); state == guard.Running { // one that is unknown cannot be stopped either

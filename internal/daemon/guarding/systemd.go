@@ -2,6 +2,7 @@ package guarding
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -42,6 +43,8 @@ func SystemdUnits(ctx context.Context) (guard.Units, error) {
 	switch {
 	case err == nil:
 		return c, nil
+	case errors.Is(ctx.Err(), context.Canceled) && !errors.Is(context.Cause(ctx), errNoAnswer):
+		err = context.Cause(ctx) // the caller has lost interest, which says nothing about systemd
 	case ctx.Err() != nil:
 		err = fmt.Errorf("systemd does not answer: %w", context.Cause(ctx))
 	default:

@@ -48,6 +48,7 @@ type reply struct {
 // probing is what is asked for one claim.
 type probing struct {
 	claim   string
+	of      executor.Generation
 	addrs   []question
 	members []question // on the link of the first address
 	self    question   // this host's own address, if proxies have to be told from hosts
@@ -58,7 +59,7 @@ func (n *Prober) Probe(actions []node.ProbeAddresses) {
 	var all []probing
 	var questions []question
 	for _, a := range actions {
-		p := probing{claim: a.Claim}
+		p := probing{claim: a.Claim, of: n.claims.Claim(a.Claim).Generation}
 		for _, addr := range n.probeTargets(a.Claim) {
 			p.addrs = append(p.addrs, question{addr.Interface, addr.Prefix.Addr()})
 		}
@@ -74,7 +75,7 @@ func (n *Prober) Probe(actions []node.ProbeAddresses) {
 	n.bg.Go(func() {
 		replies := n.askLinks(questions)
 		for _, p := range all {
-			n.bg.Post(p.result(replies))
+			n.bg.PostResult(p.of, p.result(replies))
 		}
 	})
 }

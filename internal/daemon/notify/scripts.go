@@ -111,6 +111,7 @@ func (n *Notifier) AwaitScripts(of *node.Node) {
 		}
 		n.Scripts.waiting[c.Name] = true
 		told := slices.DeleteFunc(lastStates(c), func(a node.Notify) bool { return !hasScripts(n.scriptsOf(a)) })
+		generation := n.claims.Claim(c.Name).Generation
 		var left atomic.Int32
 		left.Store(int32(len(told)))
 		for _, a := range told {
@@ -124,7 +125,7 @@ func (n *Notifier) AwaitScripts(of *node.Node) {
 			}
 			ended := func() {
 				if left.Add(-1) == 0 {
-					n.bg.Post(node.AddressesDone{Claim: c.Name})
+					n.bg.PostResult(generation, node.AddressesDone{Claim: c.Name})
 				}
 			}
 			if !n.bg.Lanes.Run(notifyLane(a), func(context.Context) { ended() }) {

@@ -1,0 +1,41 @@
+package executor
+
+import "github.com/solovip/solovip/node"
+
+// Generation identifies one life of a claim, from its [node.Begin] to its [node.End]. The zero Generation belongs to no claim.
+//
+// A reload can end a claim and begin a new one with the same name, while work for the old claim is still running in the background.
+// The events of package node name only the claim. So the new claim would take the old one's cancelled start for a failure of its own
+// or, worse, the old one's "stopped" or "rejoined" for a fact about its own services. To prevent that, whoever begins background work
+// for a claim notes its Generation first, and posts each result through [Generation.Result].
+type Generation struct {
+	claim  string
+	number uint64
+}
+
+// Result marks an event as the outcome of work for this generation. The executor passes the event to the node only if the claim
+// has not ended by then.
+func (g Generation) Result(ev node.Event) node.Event { return result{Event: ev, of: g} }
+
+type result struct {
+	node.Event
+	of Generation
+}
+
+// Unmarked returns the event that was passed to [Generation.Result]. It returns any other event as it is.
+func Unmarked(ev node.Event) node.Event {
+	if r, isResult := ev.(result); isResult {
+		return r.Event
+	}
+	return ev
+}
+
+// isOutdated reports whether the event is a result for a claim that has ended.
+func (t *Claims) isOutdated(ev node.Event) bool {
+	r, isResult := ev.(result)
+	if !isResult {
+		return false
+	}
+	c := t.Claim(r.of.claim)
+	return !c.Running || c.Generation != r.of
+}
