@@ -135,7 +135,10 @@ func Overlooked(n *Node, now time.Time) string {
 			continue // it does nothing either way
 		}
 		otherDeadline := c.is(Held) && !v.Until.Equal(c.verdict.Until)
-		if v.Do != c.verdict.Do || in.Want != c.want || otherDeadline {
+		// While its own vote for the holder binds it, a backup refuses whether or not it has noticed that the holder's lease has expired.
+		boundToRefuse := v.Do == arbiter.Refuse && in.Bound.Node != ""
+		otherWant := in.Want != c.want && !boundToRefuse
+		if v.Do != c.verdict.Do || otherWant || otherDeadline {
 			return fmt.Sprintf("%s: %v until %v, not %v until %v", c.cfg.Name, v.Do, v.Until, c.verdict.Do, c.verdict.Until)
 		}
 	}

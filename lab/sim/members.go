@@ -416,9 +416,17 @@ func (w *World) astray() *Host {
 }
 
 // voterAstray reports the same for the mesh witness. Nodes that hear only the mesh witness are lost with it.
+// The witness is also astray if it follows a different list of the same epoch, because no member can then correct it.
 func (w *World) voterAstray() bool {
-	return w.voter != nil && w.voter.up && w.voter.mesh.list.Epoch < w.agreed().Epoch && !slices.ContainsFunc(w.Hosts, func(h *Host) bool {
-		return w.planned(h) && h.daemon != nil && h.daemon.mesh.list.Epoch > w.voter.mesh.list.Epoch && w.voter.mesh.knows(h.number)
+	if w.voter == nil || !w.voter.up {
+		return false
+	}
+	own, agreed := w.voter.mesh.list, w.agreed()
+	if own.Epoch >= agreed.Epoch {
+		return own.Epoch > 0 && !own.Same(agreed)
+	}
+	return !slices.ContainsFunc(w.Hosts, func(h *Host) bool {
+		return w.planned(h) && h.daemon != nil && h.daemon.mesh.list.Epoch > own.Epoch && w.voter.mesh.knows(h.number)
 	})
 }
 

@@ -20,7 +20,9 @@ func (all *History) Collect(w *World) {
 			e.By = h.Name
 			e.Run = timeline.Run(h.number + 1)
 			e.Seq = uint64(len(all.Entries) + 1)
-			e.Time = time.Unix(0, 0).Add(w.Now + e.At.Sub(h.boot()))
+			// The entry may be a minute old, and the host's clock has drifted in that time.
+			age := h.clock.length(h.boot().Sub(e.At))
+			e.Time = time.Unix(0, 0).Add(w.Now - age)
 			all.Entries = append(all.Entries, e)
 		}
 	}

@@ -334,7 +334,8 @@ func TestSimANewKindOfTroubleIsOneRow(t *testing.T) {
 func TestSimServingStories(t *testing.T) {
 	compute.Take(t)
 	kinds := []string{"a negative weight", "a masked unit", "standby mode", "a dead port", "a missing route", "a health URL"}
-	for _, seed := range compute.Seeds(t, 50) {
+	const clocksDriftApart = 32503106 // by more than a second between a move and the next look at the history
+	for _, seed := range append(compute.Seeds(t, 50), clocksDriftApart) {
 		passed := t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			network := clientNetwork{sim.Site{Router: true, MeshOnLink: seed&4 == 0, Fall: 1 + int(seed>>3&1)}, seed&16 == 0}
 			network.HealthURL = true
