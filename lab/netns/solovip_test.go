@@ -70,7 +70,10 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 		t.Fatal(err)
 	}
 	runs := map[scenario.System][]string{
-		scenario.Quorum: {"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover", "address-twice"},
+		scenario.Quorum: {
+			"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover",
+			"address-twice", "rolling-upgrade",
+		},
 		scenario.Veto:   {"vrrp-blocked", "vrrp-blocked-inbound", "power-off", "freeze", "handover", "isolation-hold", "isolation-hold-power-off", "isolation-fence", "isolation-fence-power-off"},
 		scenario.VRRP:   {"failover", "orderly-stop", "killed", "forged-advert"},
 	}
