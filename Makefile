@@ -113,9 +113,21 @@ test-all: deps lint api ## what a release has to pass: lint, api, and every kind
 	@$(TIERS) all $(TESTFLAGS)
 
 .PHONY: search
-search: deps ## look for new faults: each variant of a story once, light tests on arm64, lintian, and fresh seeds until SEARCHTIME (60m) has passed
+search: deps ## look for new faults: each variant of a story once, light tests on arm64, lintian, fresh seeds until SEARCHTIME (60m) has passed, and a shake of ten tests
 	sh lab/vm/kernel.sh oldest
 	@$(TIERS) -budget $(SEARCHTIME) search $(TESTFLAGS)
+	@$(SHAKE) -only '$(or $(ONLY),$(REAL_CLOCKS))' -sample 10 -rounds 3 shake $(TESTFLAGS)
+
+BASE ?= HEAD~1
+ROUNDS ?= 10
+# The packages from which `make search` draws the tests that it shakes.
+REAL_CLOCKS := ^(lab/stories|fencing/guard|node/guardian|mesh|vrrp/speaker|checks/runner)[[:space:]]
+# The pauses get a fresh seed unless the command line names one.
+SHAKE = $(TIERS) $(if $(filter command line,$(origin SEED)),-seed $(SEED))
+
+.PHONY: shake
+shake: deps ## look for flaky tests: run those that changed since BASE (HEAD~1), or ONLY, ROUNDS (10) times beside a busy core, with random pauses
+	@$(SHAKE) $(if $(ONLY),,-base '$(BASE)') -rounds $(ROUNDS) shake $(TESTFLAGS)
 
 .PHONY: race
 race: deps ## run the light tests of the packages that have goroutines, four scenarios and ten stories under the race detector

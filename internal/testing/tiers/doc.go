@@ -9,6 +9,9 @@
 //     clock of their own run beside them, at a lower priority.
 //  4. The tests that bound a time run, one at a time.
 //
+// The target shake looks for flaky tests. It repeats the tests that -only or -base chooses beside a busy core, and pauses each test
+// program at random moments while its daemons keep running. Tests of the class Exclusive are repeated, but never paused.
+//
 // tiers.txt has the exceptions to which target runs a test. No result comes from Go's cache, which does not know of the
 // programs that tests build and start.
 //

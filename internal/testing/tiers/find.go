@@ -60,11 +60,20 @@ func readModule(ctx context.Context, root string) (module, error) {
 
 func testsIn(source *ast.File) (names []string) {
 	for _, decl := range source.Decls {
-		if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && runnable.MatchString(f.Name.Name) && f.Name.Name != "TestMain" {
-			names = append(names, f.Name.Name)
+		if name, isTest := testName(decl); isTest {
+			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// testName returns the name of the test that a declaration is, if it is one.
+func testName(decl ast.Decl) (name string, isTest bool) {
+	f, isFunc := decl.(*ast.FuncDecl)
+	if !isFunc || f.Recv != nil {
+		return "", false
+	}
+	return f.Name.Name, runnable.MatchString(f.Name.Name) && f.Name.Name != "TestMain"
 }
 
 // isConcurrent reports whether a file has a go statement, or calls a method Go, AfterFunc or Lock.

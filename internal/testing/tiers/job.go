@@ -52,10 +52,11 @@ func stageOf(class load.Class, raced bool) stage {
 
 // kind is what the tests of a job have in common.
 type kind struct {
-	pkg   string
-	raced bool
-	arm64 bool // built for arm64, and run by qemu-user
-	stage stage
+	pkg        string
+	raced      bool
+	arm64      bool // built for arm64, and run by qemu-user
+	searchOnly bool // the tests skip unless the mode is load.Search
+	stage      stage
 }
 
 func (k kind) String() string {
@@ -93,7 +94,11 @@ type workshop struct {
 	shared string    // lasts for the run
 	mode   load.Mode // of the heavy tests
 	flags  []string  // as for go test
+	shaker *shaker   // nil unless the target is shake
 }
+
+// jobTimeout is how long a test program may run, unless it has a clock of its own.
+const jobTimeout = 40 * time.Minute
 
 // races is how the names of the race detector's reports begin.
 func (w workshop) races() string { return filepath.Join(w.shared, "race") }
@@ -104,8 +109,11 @@ func (w workshop) program(j job) string {
 
 func (w workshop) command(ctx context.Context, k kind, args ...string) *exec.Cmd {
 	mode := w.mode
-	if k.stage == stageLight {
+	switch {
+	case k.stage == stageLight:
 		mode = load.Light
+	case k.searchOnly:
+		mode = load.Search
 	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir = k.pkg
@@ -155,8 +163,9 @@ func (w workshop) link(ctx context.Context, j job) error {
 	return nil
 }
 
-func (w workshop) arguments(j job) []string {
-	args := []string{"go", "tool", "test2json", "-t"}
+// arguments returns the command line of a job. wrapper is a command that starts the test program; it may be empty.
+func (w workshop) arguments(j job, wrapper []string) []string {
+	args := append([]string{"go", "tool", "test2json", "-t"}, wrapper...)
 	if j.arm64 {
 		args = append(args, "qemu-aarch64")
 	}
@@ -167,9 +176,9 @@ func (w workshop) arguments(j job) []string {
 	case stageEmulators, stageComputations:
 		args = slices.Concat([]string{"nice"}, args, []string{"-test.timeout=2h"})
 	case stageDaemons, stageScenarios, stageRaced:
-		args = append(args, "-test.timeout=40m", fmt.Sprint("-test.parallel=", cores*load.ClustersPerCore))
+		args = append(args, fmt.Sprint("-test.timeout=", jobTimeout), fmt.Sprint("-test.parallel=", cores*load.ClustersPerCore))
 	case stageLight, stageBuilds, stageExclusive:
-		args = append(args, "-test.timeout=40m", fmt.Sprint("-test.parallel=", 2*cores))
+		args = append(args, fmt.Sprint("-test.timeout=", jobTimeout), fmt.Sprint("-test.parallel=", 2*cores))
 	}
 	for _, flag := range w.flags {
 		name, isName := strings.CutPrefix(flag, "-")
@@ -185,7 +194,15 @@ func (w workshop) arguments(j job) []string {
 
 // run runs a job whose program is linked, and tells each failure as it comes.
 func (w workshop) run(ctx context.Context, j job, tell func(remark)) outcome {
-	cmd := w.command(ctx, j.kind, w.arguments(j)...)
+	var wrapper []string
+	if w.shaker != nil && j.stage != stageExclusive { // a test that bounds a real time would only measure the pauses
+		pidFile := fmt.Sprint(w.program(j), "-", j.tests[0], "-", j.stage, ".pid")
+		wrapper = notingPID(pidFile)
+		running, ended := context.WithCancel(ctx)
+		defer ended()
+		go w.shaker.pause(running, pidFile)
+	}
+	cmd := w.command(ctx, j.kind, w.arguments(j, wrapper)...)
 	events, output := io.Pipe()
 	cmd.Stdout = output
 	cmd.Stderr = output

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -33,12 +34,31 @@ func run(ctx context.Context, tableText string, args []string, out io.Writer) (p
 	only := flags.String("only", "", "run only the tests whose \"PACKAGE NAME\" matches this `regexp`")
 	budget := flags.Duration("budget", 0, "repeat the computations until the run has lasted this long")
 	longest := flags.Int("longest", 10, "print the times of so many tests")
+	base := flags.String("base", "", "run only the tests that have changed since this `commit`")
+	sample := flags.Int("sample", 0, "shake only so many of the tests, drawn at random")
+	var shake shaker
+	flags.IntVar(&shake.rounds, "rounds", 10, "how often shake runs each test")
+	flags.Uint64Var(&shake.seed, "seed", rand.Uint64N(1e9), "the seed of shake's sample and pauses")
 	if err := flags.Parse(args); err != nil {
 		return false, err
 	}
 	chosen, err := selectHere(ctx, tableText, flags.Arg(0), *only)
 	if err != nil {
 		return false, err
+	}
+	if *base != "" {
+		changed, err := changedTests(ctx, *base)
+		if err != nil {
+			return false, err
+		}
+		chosen.source.tests = slices.DeleteFunc(chosen.source.tests, func(t test) bool { return !slices.Contains(changed, t) })
+		if len(chosen.source.tests) == 0 {
+			fmt.Fprintf(out, "No test has changed since %s. Name an earlier commit with BASE, or the tests with ONLY.\n", *base)
+			return true, nil
+		}
+	}
+	if *sample > 0 {
+		chosen.source.tests = shake.sample(chosen.source.tests, *sample)
 	}
 	shared, err := os.MkdirTemp("", "solovip-tests-")
 	if err != nil {
@@ -54,7 +74,11 @@ func run(ctx context.Context, tableText string, args []string, out io.Writer) (p
 		r.workshop.mode = load.Search
 	}
 	stop := r.report.remind(30 * time.Second)
-	r.runStages(ctx, *budget)
+	if chosen.target == targetShake {
+		r.runShaken(ctx, shake)
+	} else {
+		r.runStages(ctx, *budget)
+	}
 	stop()
 	r.report.addRaces(r.workshop.races() + ".*")
 	return r.report.finish(os.Getenv("CI") == "true"), nil

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -37,6 +39,22 @@ func (r runner) runStages(ctx context.Context, budget time.Duration) {
 		r.report.expect(len(round))
 		r.runTogether(ctx, round)
 	}
+}
+
+// runShaken runs the stages beside a busy core, and has the shaker repeat and pause the tests.
+func (r runner) runShaken(ctx context.Context, s shaker) {
+	r.report.say(fmt.Sprintf("shaking these tests with ROUNDS=%d SEED=%d:", s.rounds, s.seed))
+	jobs := r.chosen.lightJobs()
+	for _, j := range jobs {
+		r.report.say("  " + j.pkg + " " + strings.Join(j.tests, " "))
+	}
+	r.workshop.compile(ctx, jobs) // the compiler has a low priority, and would hardly run beside the busy core
+	r.workshop.shaker = &s
+	r.workshop.flags = append(s.flags(), r.workshop.flags...)
+	busy, done := context.WithCancel(ctx)
+	defer done()
+	go fillCore(busy)
+	r.runStages(ctx, 0)
 }
 
 // runLight runs the light tests while it compiles the next ones, and returns the jobs of the heavy tests.

@@ -16,12 +16,13 @@ const (
 	targetAll    target = "all"
 	targetRace   target = "race"
 	targetSearch target = "search"
+	targetShake  target = "shake"
 )
 
 func parseTarget(word string) (target, error) {
-	known := []target{targetQuick, targetTest, targetCheck, targetMore, targetAll, targetRace, targetSearch}
+	known := []target{targetQuick, targetTest, targetCheck, targetMore, targetAll, targetRace, targetSearch, targetShake}
 	if !slices.Contains(known, target(word)) {
-		return "", errors.New("name a target: quick, test, check, more, all, race or search")
+		return "", errors.New("name a target: quick, test, check, more, all, race, search or shake")
 	}
 	return target(word), nil
 }
@@ -67,7 +68,7 @@ func (s selection) of(t test, raced bool) choice {
 		return choose(is(tagMain), true)
 	case targetMore:
 		return choose(!is(tagLate), true)
-	case targetAll:
+	case targetAll, targetShake:
 		return always
 	case targetSearch:
 		return choose(is(tagSearch), false)
@@ -108,10 +109,11 @@ func (s selection) heavyJobs(light outcome) (jobs []job, orphans []test) {
 		switch {
 		case heavy.searchOnly && !s.rules.has(t, tagSearch):
 			orphans = append(orphans, t)
-		case heavy.searchOnly && s.target != targetSearch:
+		case heavy.searchOnly && s.target != targetSearch && s.target != targetShake:
 		case hasSkipped && s.of(t, light.job.raced) == always:
 			k := light.job.kind
 			k.stage = stageOf(heavy.class, k.raced)
+			k.searchOnly = heavy.searchOnly
 			jobs = withTest(jobs, k, name)
 		}
 	}

@@ -32,6 +32,7 @@ search lab TestStory
 		targetAll:    "AAAAA ----A ",
 		targetRace:   "----- -lA-A ",
 		targetSearch: "----A ----- ",
+		targetShake:  "AAAAA ----- ",
 	} {
 		chosen := selection{target: which, rules: rules, source: module{concurrent: map[string]bool{"mesh": true}}}
 		var got strings.Builder
@@ -133,16 +134,10 @@ func TestDies(t *testing.T) { t.Log("last words"); os.Exit(3) }
 		"--- FAIL: a TestChild\n", "the child says no", "0 passed, 1 failed, 0 skipped")
 }
 
-func TestStages(t *testing.T) {
-	files := map[string]string{"a/a_test.go": `package a_test
-import ("os"; "testing"; "small/load")
-func ran(word string) { was, _ := os.ReadFile("../ran"); os.WriteFile("../ran", append(was, word+" "...), 0o644) }
-func TestTimed(t *testing.T) { load.Take(t, load.Exclusive); ran("timed") }
-func TestStory(t *testing.T) { t.Run("part", func(t *testing.T) { load.Take(t, load.Cluster); ran("story") }) }
-func TestBuild(t *testing.T) { load.Take(t, load.Build); ran("build") }
-func TestLong(t *testing.T) { load.SearchOnly(t, load.Computation); ran("long") }
-func TestLight(t *testing.T) { ran("light") }
-`, "go.mod": "module small\ngo 1.25\n"}
+// withPackageLoad returns the files of a module whose package a has these tests, which may import small/load.
+func withPackageLoad(t *testing.T, tests string) map[string]string {
+	t.Helper()
+	files := map[string]string{"a/a_test.go": tests, "go.mod": "module small\ngo 1.25\n"}
 	for _, name := range []string{"load/load.go", "load/machine.go", "load/search.go"} {
 		text, err := os.ReadFile("../" + name)
 		if err != nil {
@@ -150,7 +145,19 @@ func TestLight(t *testing.T) { ran("light") }
 		}
 		files[name] = string(text)
 	}
-	smallModule(t, files)
+	return files
+}
+
+func TestStages(t *testing.T) {
+	smallModule(t, withPackageLoad(t, `package a_test
+import ("os"; "testing"; "small/load")
+func ran(word string) { was, _ := os.ReadFile("../ran"); os.WriteFile("../ran", append(was, word+" "...), 0o644) }
+func TestTimed(t *testing.T) { load.Take(t, load.Exclusive); ran("timed") }
+func TestStory(t *testing.T) { t.Run("part", func(t *testing.T) { load.Take(t, load.Cluster); ran("story") }) }
+func TestBuild(t *testing.T) { load.Take(t, load.Build); ran("build") }
+func TestLong(t *testing.T) { load.SearchOnly(t, load.Computation); ran("long") }
+func TestLight(t *testing.T) { ran("light") }
+`))
 	const table = "search a TestLong"
 	wantRun(t, table, "all", true, " s  a (daemons) TestStory\n", "5 passed, 0 failed, 0 skipped")
 	wantRun(t, table, "search", true, "1 passed, 0 failed, 0 skipped")
