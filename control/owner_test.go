@@ -97,7 +97,7 @@ func TestSocketIsRemoved(t *testing.T) {
 			if err == nil {
 				_, err = c.Snapshot(t.Context())
 			}
-			return err == nil
+			return await.Seen(t, err) == nil
 		})
 		if pid, err := Owner(dir); pid != os.Getpid() {
 			t.Errorf("the directory is that of process %d: %v", pid, err)

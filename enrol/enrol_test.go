@@ -57,7 +57,7 @@ func newStage(t *testing.T) *stage {
 		if err != nil {
 			return false
 		}
-		return c.Close() == nil
+		return await.Seen(t, c.Close()) == nil
 	})
 	return s
 }

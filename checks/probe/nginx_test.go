@@ -92,7 +92,7 @@ func nginx(t *testing.T) site {
 			if err == nil {
 				_ = conn.Close()
 			}
-			return err == nil
+			return await.Seen(t, err) == nil
 		})
 	}
 	return s

@@ -126,7 +126,10 @@ func TestPollerLeavesNothing(t *testing.T) {
 	for range attempts {
 		last = p.Start(time.Now(), silent, func(Outcome) { ended++ })
 	}
-	await.That(t, "all have asked", func() bool { p.Poll(time.Now()); return len(asked) == attempts })
+	await.That(t, "all have asked", func() bool {
+		p.Poll(time.Now())
+		return await.Seen(t, len(asked)) == attempts
+	})
 	p.Cancel(last)
 	if p.Cancel(last); ended != 1 {
 		t.Errorf("one attempt was cancelled, and %d have ended", ended)
@@ -134,7 +137,9 @@ func TestPollerLeavesNothing(t *testing.T) {
 	if p.Close(); ended != attempts {
 		t.Errorf("%d of %d attempts have ended", ended, attempts)
 	}
-	await.That(t, "nothing is left", func() bool { return open() <= files && runtime.NumGoroutine() <= goroutines })
+	await.That(t, "nothing is left", func() bool {
+		return await.Seen(t, open()) <= files && await.Seen(t, runtime.NumGoroutine()) <= goroutines
+	})
 }
 
 // A server cannot fill the log and the status with its answer.

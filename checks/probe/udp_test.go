@@ -125,7 +125,7 @@ func ownNetwork(t *testing.T, commands ...string) {
 			addr := netip.MustParsePrefix(words[2]).Addr().String()
 			await.That(t, "a route to "+addr, func() bool {
 				out, err := exec.Command(ip, "-6", "route", "get", addr).Output()
-				return err == nil && strings.HasPrefix(string(out), "local ")
+				return await.Seen(t, err) == nil && strings.HasPrefix(await.Seen(t, string(out)), "local ")
 			})
 		}
 	}

@@ -51,7 +51,7 @@ func TestARefusedStartRests(t *testing.T) {
 			second := start()
 			await.That(t, "the second one waits", func() bool {
 				info, err := os.Stat(mark)
-				return err == nil && info.ModTime().After(before)
+				return await.Seen(t, err) == nil && info.ModTime().After(before)
 			})
 			if err := second.Process.Signal(syscall.SIGTERM); err != nil {
 				t.Error("it does not wait: ", err)

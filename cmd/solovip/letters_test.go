@@ -42,8 +42,8 @@ func TestKeepalivedsCommandLine(t *testing.T) {
 			}
 			return strings.Join(all, " ")
 		}
-		await.That(t, flags+": "+want, func() bool { return running() == want })
-		await.That(t, "it serves", func() bool { return strings.Contains(log.String(), "started") })
+		await.That(t, flags+": "+want, func() bool { return await.Seen(t, running()) == want })
+		await.That(t, "it serves", func() bool { return strings.Contains(await.Seen(t, log.String()), "started") })
 		if is := running(); is != want {
 			t.Errorf("%s: %s, want %s", flags, is, want)
 		}

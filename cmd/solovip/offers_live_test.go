@@ -168,7 +168,7 @@ func TestOffersOfDaemons(t *testing.T) {
 			return len(runs)
 		}
 		before := count()
-		await.That(t, "a run of "+script, func() bool { return count() >= max(1, before+more) })
+		await.That(t, "a run of "+script, func() bool { return await.Seen(t, count()) >= max(1, before+more) })
 	}
 	awaitRuns("guard-health", 0)
 	awaitRuns("vrrp_script", 2) // the second one has begun while the claim was held
@@ -296,7 +296,7 @@ func (s liveServer) offerRoutes(t *testing.T, o release.Offers, paths []string, 
 		r.Header.Set("Authorization", "Bearer "+liveToken)
 		await.That(t, "an answer of the "+s.name, func() bool {
 			answer, err = client.Do(r)
-			return err == nil
+			return await.Seen(t, err) == nil
 		})
 		_ = answer.Body.Close() // the header says all
 		return answer

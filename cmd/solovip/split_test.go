@@ -271,6 +271,6 @@ func TestSplitCutsBothFamilies(t *testing.T) {
 	besideNeighbour(t, "")
 	await.That(t, "the link is up, and the cut has both addresses", func() bool {
 		_, out, _ := solovip(t, strings.Fields("split --block vrrp --peer 192.0.2.2 --for 5s --dry-run")...)
-		return strings.Contains(out, " 192.0.2.2 timeout 5s") && strings.Contains(out, " fe80::77 timeout 5s")
+		return strings.Contains(await.Seen(t, out), " 192.0.2.2 timeout 5s") && strings.Contains(await.Seen(t, out), " fe80::77 timeout 5s")
 	})
 }

@@ -228,15 +228,15 @@ func TestPorts(t *testing.T) {
 	other.Keep([]netip.AddrPort{first, second})
 	firstScrape(t, second)
 	await.That(t, "the port in use to be reported", func() bool {
-		return slices.ContainsFunc(other.Status(), func(m status.Port) bool {
+		return slices.ContainsFunc(await.Seen(t, other.Status()), func(m status.Port) bool {
 			return m.Address == first.String() && strings.Contains(m.Error, "address already in use")
 		})
 	})
 	s.Keep(nil)
-	await.That(t, "the first port to be free", func() bool { return len(s.Status()) == 0 })
+	await.That(t, "the first port to be free", func() bool { return await.Seen(t, len(s.Status())) == 0 })
 	if scraped(first) != "" {
 		t.Error("metrics are still served after they were switched off")
 	}
 	other.Keep([]netip.AddrPort{first})
-	await.That(t, "the metrics to move", func() bool { return scraped(first) != "" && scraped(second) == "" })
+	await.That(t, "the metrics to move", func() bool { return scraped(first) != "" && await.Seen(t, scraped(second)) == "" })
 }

@@ -222,7 +222,9 @@ func TestPageInABrowser(t *testing.T) {
 	_ = srv.Listener.Close() // as if the host had lost power
 	srv.CloseClientConnections()
 	b.Eval(nil, `const now = Date.now; Date.now = () => now() + 60000`)
-	await.That(t, "the page to say that it is old", func() bool { return strings.HasPrefix(title(), "NO ANSWER, was DOWN") })
+	await.That(t, "the page to say that it is old", func() bool {
+		return strings.HasPrefix(await.Seen(t, title()), "NO ANSWER, was DOWN")
+	})
 }
 
 // TestCardsAgreeWithTheVerdict: green means that clients are served, and a healthy page does not alarm.

@@ -59,7 +59,10 @@ func serve(t *testing.T, ca *authority.Authority, use func(*config.API)) (*confi
 		}
 	})
 	s.Use(api, netip.Addr{})
-	await.That(t, "the API to be served", func() bool { p := s.Status(); return len(p) == 1 && p[0].Error == "" })
+	await.That(t, "the API to be served", func() bool {
+		p := s.Status()
+		return await.Seen(t, len(p)) == 1 && await.Seen(t, p[0].Error) == ""
+	})
 	return api, log
 }
 

@@ -173,7 +173,7 @@ func TestHangs(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { _, err := a.call(ctx, "off"); ended <- err }()
-	await.That(t, "the agent and its child run", func() bool { return len(noted(file)) == 2 })
+	await.That(t, "the agent and its child run", func() bool { return await.Seen(t, len(noted(file))) == 2 })
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("ended with %v", err)

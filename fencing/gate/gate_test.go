@@ -222,7 +222,7 @@ func TestAStandbyReachesTheHolder(t *testing.T) {
 	nft(t, "add", "rule", "inet", "seen", "in", "ip", "saddr", clientAddr.String(), "counter")
 	l.talkTo(clientAddr)
 	await.That(t, "the holder's answers arrive", func() bool {
-		return !strings.Contains(nft(t, "list", "chain", "inet", "seen", "in"), "packets 0 ")
+		return !strings.Contains(await.Seen(t, nft(t, "list", "chain", "inet", "seen", "in")), "packets 0 ")
 	})
 }
 

@@ -57,7 +57,7 @@ func TestWatchRepairs(t *testing.T) {
 	}
 	for i, cmd := range damage {
 		nft(t, cmd...)
-		await.That(t, strings.Join(cmd, " ")+" is repaired", func() bool { return g.Mended() == i+1 })
+		await.That(t, strings.Join(cmd, " ")+" is repaired", func() bool { return await.Seen(t, g.Mended()) == i+1 })
 		check(t, g.Check())
 	}
 	nft(t, "add", "table", "inet", "theirs")
@@ -68,7 +68,7 @@ func TestWatchRepairs(t *testing.T) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		now, err := g.gen.now()
-		return err == nil && now == g.gen.checked+g.gen.own
+		return await.Seen(t, err) == nil && await.Seen(t, now) == g.gen.checked+g.gen.own
 	})
 	noSubscription(t)
 	if n := g.Mended(); n != len(damage) {

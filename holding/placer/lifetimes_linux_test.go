@@ -102,7 +102,7 @@ func TestPermanentAddressFollowsItsInterface(t *testing.T) {
 	await.That(t, "the VIP is off the renamed interface", func() bool {
 		h.takeIn()
 		there, err := h.kernel.Entries("wan0")
-		return err == nil && len(there) == 1
+		return await.Seen(t, err) == nil && await.Seen(t, len(there)) == 1
 	})
 	h.run("ip link set wan0 name veth0")
 	h.hold()

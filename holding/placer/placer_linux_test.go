@@ -125,7 +125,7 @@ func (h *host) until(want ...string) {
 			}
 			got = append(got, text)
 		}
-		return slices.Equal(got, want)
+		return slices.Equal(await.Seen(h.t, got), want)
 	})
 }
 
@@ -165,12 +165,12 @@ func (h *host) mark() {
 		h.takeIn()
 		there, err := h.kernel.Entries("lo")
 		must(h.t, err)
-		return slices.ContainsFunc(there, func(e holding.Entry) bool { return e.Prefix.String() == "127.0.0.9/32" })
+		return slices.ContainsFunc(await.Seen(h.t, there), func(e holding.Entry) bool { return e.Prefix.String() == "127.0.0.9/32" })
 	})
 	h.run("ip address delete 127.0.0.9/32 dev lo")
 	await.That(h.t, "the mark's end", func() bool {
 		h.takeIn()
-		return slices.ContainsFunc(h.gone, func(ev vip.Event) bool { return ev.(vip.AddressEvent).Interface == "lo" })
+		return slices.ContainsFunc(await.Seen(h.t, h.gone), func(ev vip.Event) bool { return ev.(vip.AddressEvent).Interface == "lo" })
 	})
 	h.gone = slices.DeleteFunc(h.gone, func(ev vip.Event) bool { return ev.(vip.AddressEvent).Interface == "lo" })
 }
@@ -392,7 +392,7 @@ func TestRenamedInterface(t *testing.T) {
 		h.takeIn()
 		there, err := h.kernel.Entries("wan0")
 		must(t, err)
-		return len(there) == 1 && there[0].Lifetime == 0
+		return await.Seen(t, len(there)) == 1 && await.Seen(t, there[0].Lifetime) == 0
 	})
 }
 
@@ -406,7 +406,7 @@ func TestRenamedAndLetGo(t *testing.T) {
 	must(t, err)
 	await.That(t, "the VIP is off before its lifetime ends", func() bool {
 		h.takeIn()
-		return h.placer.strays[netip.MustParsePrefix("10.9.0.100/24")] == ""
+		return await.Seen(t, h.placer.strays[netip.MustParsePrefix("10.9.0.100/24")]) == ""
 	})
 	if there, err := h.kernel.Entries("wan0"); err != nil || len(there) != 1 {
 		t.Errorf("wan0 has %v: %v", there, err)

@@ -121,7 +121,10 @@ func (h *host) until(what, want string) {
 			h.t.Logf("there is\n%s", got)
 		}
 	}()
-	await.That(h.t, what, func() bool { got = h.ours(); return got == want })
+	await.That(h.t, what, func() bool {
+		got = h.ours()
+		return await.Seen(h.t, got) == want
+	})
 }
 
 func via(to, gateway string) holding.Route {
@@ -158,7 +161,7 @@ func TestWhatOthersTakeOff(t *testing.T) {
 	}
 	h.ip("route replace 10.20.0.0/16 via 10.9.0.7")
 	await.That(t, "ours comes before what somebody put in its place", func() bool {
-		return strings.Contains(h.ip("route get 10.20.0.1"), "via 10.9.0.2")
+		return strings.Contains(await.Seen(t, h.ip("route get 10.20.0.1")), "via 10.9.0.2")
 	})
 	h.keeper.Drop("VI_1")
 	if left := h.ours(); left != "" || len(h.record) != 0 {
@@ -199,7 +202,7 @@ func TestWhatTheHostHas(t *testing.T) {
 			h.hold(Host, own)
 		} else {
 			h.ip("address del 10.9.0.5/32 dev veth0")
-			await.That(t, "the address is back", func() bool { return strings.Contains(h.ip("address"), "10.9.0.5/32") })
+			await.That(t, "the address is back", func() bool { return strings.Contains(await.Seen(t, h.ip("address")), "10.9.0.5/32") })
 		}
 		h.keeper.Drop(Host)
 		if after := h.ip("route") + h.ip("rule") + h.ip("address show dev veth0"); after != before {
@@ -309,7 +312,7 @@ func TestStaticAddressBesideTheHosts(t *testing.T) {
 	h.ip("address del 10.9.0.1/24 dev veth0")
 	await.That(t, "the static address is the first one", func() bool {
 		on := h.ip("-4 address show dev veth0")
-		return strings.Contains(on, "10.9.0.6/24") && !strings.Contains(on, "secondary")
+		return strings.Contains(await.Seen(t, on), "10.9.0.6/24") && !strings.Contains(await.Seen(t, on), "secondary")
 	})
 	for run := range 3 {
 		if !h.keeper.Beside("veth0", beside.Addr()) {
@@ -388,7 +391,9 @@ func TestHostSpeaksFromItsOwnAddress(t *testing.T) {
 	h.ip("address add 10.8.0.1/24 dev only0 valid_lft 600 preferred_lft 600")
 
 	h.ipAlone("address flush dev veth0") // ip fails if addresses keep coming back
-	await.That(t, "the static addresses are back", func() bool { return strings.Count(h.ip("-4 address show dev veth0"), "inet") == 2 })
+	await.That(t, "the static addresses are back", func() bool {
+		return strings.Count(await.Seen(t, h.ip("-4 address show dev veth0")), "inet") == 2
+	})
 	h.ip("address add 10.9.0.1/24 dev veth0")
 	await.That(t, "after a restart of the network", func() bool { return speaks("10.9.0.2", "10.9.0.1") })
 	if !speaks("10.8.0.2", "10.8.0.6") || h.keeper.Beside("only0", only.Prefix.Addr()) {
@@ -444,7 +449,9 @@ func TestStaticAddressExpires(t *testing.T) {
 	h := newHost(t, nil)
 	h.hold(Host, holding.Extras{Addresses: []holding.Address{{Prefix: netip.MustParsePrefix("10.9.0.6/24"), Interface: "veth0"}}})
 	h.ip("address change 10.9.0.6/24 dev veth0 valid_lft 1 preferred_lft 1")
-	await.That(t, "the address is back for ever", func() bool { return strings.Contains(h.ip("address show to 10.9.0.6"), "forever") })
+	await.That(t, "the address is back for ever", func() bool {
+		return strings.Contains(await.Seen(t, h.ip("address show to 10.9.0.6")), "forever")
+	})
 }
 
 // TestSubnetMovesToAnotherInterface: a route without dev follows its gateway, and nothing stays on the former interface.
@@ -473,7 +480,7 @@ func TestNameMovesToAnotherInterface(t *testing.T) {
 		h.ip(command)
 	}
 	await.That(t, "the address has moved", func() bool {
-		return h.ip("address show dev veth0 to 10.8.0.6") != "" && h.ip("address show dev old0 to 10.8.0.6") == ""
+		return h.ip("address show dev veth0 to 10.8.0.6") != "" && await.Seen(t, h.ip("address show dev old0 to 10.8.0.6")) == ""
 	})
 	if h.ip("address show dev old0 to 10.9.0.1") == "" {
 		t.Error("the host's own address was removed")

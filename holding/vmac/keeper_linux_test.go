@@ -153,7 +153,9 @@ func TestWhatOthersChange(t *testing.T) {
 		t.Error("arp_filter is reported, and is off")
 	}
 	cable.Run(t, "sysctl", "-qw", "net.ipv4.conf.all.arp_filter=1", "net.ipv4.conf.vrrp/51.arp_filter=1")
-	await.That(t, "arp_filter is reported, and off for the interface", func() bool { return h.keeper.Filtered() && setting("vrrp.51", "arp_filter") == 0 })
+	await.That(t, "arp_filter is reported, and off for the interface", func() bool {
+		return h.keeper.Filtered() && await.Seen(t, setting("vrrp.51", "arp_filter")) == 0
+	})
 }
 
 // TestIPv6FollowsTheBase: adverts are sent from the link-local address of the base, so the interface has that address and no other
@@ -185,7 +187,7 @@ func TestIPv6FollowsTheBase(t *testing.T) {
 		}
 		await.That(t, "the address of the base after "+act, func() bool {
 			base := addresses("veth0")
-			return len(base) == 1 && slices.Equal(addresses("vrrp.51"), base)
+			return await.Seen(t, len(base)) == 1 && slices.Equal(await.Seen(t, addresses("vrrp.51")), base)
 		})
 	}
 }
@@ -337,20 +339,22 @@ func TestStandbyIsSilent(t *testing.T) {
 		must(t, err)
 		defer func() { _ = joined.Close() }()
 	}
-	await.That(t, "veth0 tells of its group, twice", func() bool { return h.groups.Load() >= 2 })
+	await.That(t, "veth0 tells of its group, twice", func() bool { return await.Seen(t, h.groups.Load()) >= 2 })
 	if n := h.virtual.Load(); n > 0 {
 		t.Errorf("%d frames came from the virtual MAC", n)
 	}
 	host.ip("address add 10.9.0.100/24 dev vrrp.51")
 	speak(t, "10.9.0.100", "10.9.0.2")
-	await.That(t, "the other host is known", func() bool { return strings.Contains(host.ip("neigh"), "10.9.0.2 dev veth0 lladdr") })
+	await.That(t, "the other host is known", func() bool {
+		return strings.Contains(await.Seen(t, host.ip("neigh")), "10.9.0.2 dev veth0 lladdr")
+	})
 	if n := h.poison.Load(); n > 0 {
 		t.Errorf("%d questions say that the address is at veth0's own MAC", n)
 	}
 	far.Enter(t)
 	speak(t, "10.9.0.2", "10.9.0.100")
 	await.That(t, "the client has the virtual MAC", func() bool {
-		return strings.Contains(host.ip("neigh"), "10.9.0.100 dev veth0 lladdr "+mac)
+		return strings.Contains(await.Seen(t, host.ip("neigh")), "10.9.0.100 dev veth0 lladdr "+mac)
 	})
 	if n := h.poison.Load(); n > 0 {
 		t.Errorf("%d answers say that the address is at veth0's own MAC", n)
@@ -374,7 +378,9 @@ func TestStandbyIsSilentForItsOwnAddress(t *testing.T) {
 	near, far := cable.Pair6(t)
 	host := openHost(t, State{})
 	host.keeper.Keep([]holding.Link{{Name: "vrrp.51", Base: "veth0", MAC: mac, IPv6: true}})
-	await.That(t, "it has the address", func() bool { return strings.Contains(host.ip("address show dev vrrp.51"), "fe80::1/64") })
+	await.That(t, "it has the address", func() bool {
+		return strings.Contains(await.Seen(t, host.ip("address show dev vrrp.51")), "fe80::1/64")
+	})
 	far.Enter(t)
 	h := listen(t)
 	conn, veth0 := openICMPv6(t)
@@ -412,10 +418,12 @@ func TestRouterAdvertisement(t *testing.T) {
 		await.That(t, "the router has found "+to, func() bool {
 			far.Enter(t)
 			defer near.Enter(t)
-			return strings.Contains(host.ip("neigh show to "+to), "lladdr")
+			return strings.Contains(await.Seen(t, host.ip("neigh show to "+to)), "lladdr")
 		})
 	}
-	await.That(t, "the base has the route", func() bool { return strings.Contains(host.ip("-6 route show default"), "dev veth0") })
+	await.That(t, "the base has the route", func() bool {
+		return strings.Contains(await.Seen(t, host.ip("-6 route show default")), "dev veth0")
+	})
 	if routes := host.ip("-6 route show default"); strings.Contains(routes, "vrrp.51") {
 		t.Errorf("the routes are\n%s", routes)
 	}
@@ -445,7 +453,7 @@ func TestStandbyHearsTheMaster(t *testing.T) {
 				speak(t, "10.9.0.2", "224.0.0.18")
 				must(t, ear.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 				_, err := ear.Read(make([]byte, 10))
-				return err == nil
+				return await.Seen(t, err) == nil
 			})
 		})
 	}
@@ -486,7 +494,7 @@ func TestPermanentVIPIsNotTakenForALentAddress(t *testing.T) {
 	h.ip("address add fe80::100/64 dev vrrp.51 nodad preferred_lft 0")
 	for _, own := range []string{"fe80::7/64", "fe80::8/64"} { // the second shows that the first round is over
 		h.ip("address add " + own + " dev veth0 nodad")
-		await.That(t, own+" is lent", func() bool { return strings.Contains(h.ip("address show vrrp.51"), own) })
+		await.That(t, own+" is lent", func() bool { return strings.Contains(await.Seen(t, h.ip("address show vrrp.51")), own) })
 	}
 	if !strings.Contains(h.ip("address show vrrp.51"), "fe80::100/") {
 		t.Error("the VIP was removed")

@@ -12,16 +12,19 @@ import (
 // machine.
 const Patience = 20 * time.Second
 
-// That waits until a condition is true, and fails the test if it does not become true.
+// That waits until a condition is true, and fails the test if it does not become true. The message then shows the last values that
+// the condition has passed to [Seen].
 func That(tb testing.TB, what string, is func() bool) {
 	tb.Helper()
 	look, late := time.NewTicker(5*time.Millisecond), time.After(Patience)
 	defer look.Stop()
+	seen := Record(tb)
+	defer seen.Stop()
 	for !is() {
 		select {
 		case <-look.C:
 		case <-late:
-			tb.Fatalf("waited %v in vain: %s", Patience, what)
+			tb.Fatalf("waited %v in vain: %s%v", Patience, what, seen)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestReader(t *testing.T) {
 	p := newPipes(t)
 	p.Use(Config{Path: path, Reader: script.Script{Args: []string{program, "word"}}})
 	p.Tell("one")
-	await.That(t, "the first line is read", func() bool { return content(out) == "start word\none\n" })
+	await.That(t, "the first line is read", func() bool { return await.Seen(t, content(out)) == "start word\none\n" })
 	p.Tell("two")
 	p.Close()
 	if got := content(out); got != "start word\none\ntwo\nend\n" {
@@ -66,7 +66,7 @@ func TestReaderIsGone(t *testing.T) {
 	p := newPipes(t)
 	p.Use(Config{Path: filepath.Join(t.TempDir(), "pipe"), Reader: script.Script{Args: []string{program}}})
 	p.Tell("one")
-	await.That(t, "the first line is read", func() bool { return content(out) == "one\n" })
+	await.That(t, "the first line is read", func() bool { return await.Seen(t, content(out)) == "one\n" })
 	pid, err := strconv.Atoi(strings.TrimSpace(content(out + ".pid")))
 	if err != nil {
 		t.Fatal(err)
@@ -75,12 +75,15 @@ func TestReaderIsGone(t *testing.T) {
 	if err := errors.Join(os.WriteFile(out+".down", nil, 0o600), syscall.Kill(pid, syscall.SIGKILL)); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "its end is noticed", func() bool { s := p.Status(); return len(s) == 1 && strings.Contains(s[0].Trouble, "killed") })
+	await.That(t, "its end is noticed", func() bool {
+		s := p.Status()
+		return await.Seen(t, len(s)) == 1 && strings.Contains(await.Seen(t, s[0].Trouble), "killed")
+	})
 	p.Tell("two")
 	if err := os.Remove(out + ".down"); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "the second line is read", func() bool { return content(out) == "one\ntwo\n" })
+	await.That(t, "the second line is read", func() bool { return await.Seen(t, content(out)) == "one\ntwo\n" })
 	if s := p.Status(); len(s) != 0 {
 		t.Errorf("all is well again, but it says %+v", s)
 	}
@@ -93,7 +96,10 @@ func TestNobodyReads(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	p := newPipes(t)
 	p.Use(Config{Path: path})
-	await.That(t, "the pipe is there", func() bool { _, err := os.Stat(path); return err == nil })
+	await.That(t, "the pipe is there", func() bool {
+		_, err := os.Stat(path)
+		return await.Seen(t, err) == nil
+	})
 	const lines = 20000
 	begun := time.Now()
 	for i := range lines {
@@ -133,7 +139,9 @@ func TestUnreadLine(t *testing.T) {
 	p := newPipes(t)
 	p.Use(Config{Path: path})
 	p.Tell("one")
-	await.That(t, "the line is in the pipe", func() bool { return p.all[0].status(time.Now().Add(time.Minute)).Trouble == "nobody reads it" })
+	await.That(t, "the line is in the pipe", func() bool {
+		return await.Seen(t, p.all[0].status(time.Now().Add(time.Minute)).Trouble) == "nobody reads it"
+	})
 	if s := p.Status(); len(s) != 0 {
 		t.Errorf("at once it says %+v", s)
 	}
@@ -160,7 +168,7 @@ func TestReaderStalls(t *testing.T) {
 	program, out := reader(t, "trap '' TERM; echo up >$out; while :; do sleep 1; done\n")
 	p := newPipes(t)
 	p.Use(Config{Path: filepath.Join(t.TempDir(), "pipe"), Reader: script.Script{Args: []string{program}}})
-	await.That(t, "the reader runs", func() bool { return content(out) == "up\n" })
+	await.That(t, "the reader runs", func() bool { return await.Seen(t, content(out)) == "up\n" })
 	for range 20000 {
 		p.Tell("a line")
 	}
@@ -185,10 +193,14 @@ func TestUse(t *testing.T) {
 	p := newPipes(t)
 	p.Use(configs[0], configs[1], Config{}, configs[0])
 	p.Tell("one")
-	await.That(t, "both have read it", func() bool { return content(outs[0]) == "start\none\n" && content(outs[1]) == "start\none\n" })
+	await.That(t, "both have read it", func() bool {
+		return await.Seen(t, content(outs[0])) == "start\none\n" && await.Seen(t, content(outs[1])) == "start\none\n"
+	})
 	p.Use(configs[1], configs[2])
 	p.Tell("two")
-	await.That(t, "the others have read it", func() bool { return content(outs[1]) == "start\none\ntwo\n" && content(outs[2]) == "start\ntwo\n" })
+	await.That(t, "the others have read it", func() bool {
+		return await.Seen(t, content(outs[1])) == "start\none\ntwo\n" && await.Seen(t, content(outs[2])) == "start\ntwo\n"
+	})
 	if got := content(outs[0]); got != "start\none\n" {
 		t.Errorf("the one that is gone has read %q", got)
 	}
@@ -218,7 +230,7 @@ func TestPath(t *testing.T) {
 				wrong = append(wrong, s.Path)
 			}
 		}
-		return slices.Equal(wrong, []string{file, link})
+		return slices.Equal(await.Seen(t, wrong), []string{file, link})
 	})
 	var stat unix.Stat_t
 	if err := unix.Stat(made, &stat); err != nil || int(stat.Uid) != os.Geteuid() {
@@ -232,7 +244,7 @@ func TestPath(t *testing.T) {
 	}
 	await.That(t, "there is a pipe once the file has gone", func() bool {
 		info, err := os.Lstat(file)
-		return err == nil && info.Mode()&os.ModeNamedPipe != 0
+		return await.Seen(t, err) == nil && info.Mode()&os.ModeNamedPipe != 0
 	})
 }
 
@@ -241,7 +253,10 @@ func TestPipeMadeAnew(t *testing.T) {
 	t.Parallel()
 	p, path := newPipes(t), filepath.Join(t.TempDir(), "pipe")
 	p.Use(Config{Path: path})
-	await.That(t, "the pipe is there", func() bool { _, err := os.Stat(path); return err == nil })
+	await.That(t, "the pipe is there", func() bool {
+		_, err := os.Stat(path)
+		return await.Seen(t, err) == nil
+	})
 	for _, line := range []string{"one", "two"} {
 		pipe, err := os.OpenFile(path, os.O_RDWR, 0)
 		if err != nil {

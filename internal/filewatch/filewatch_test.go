@@ -52,7 +52,7 @@ func (c *content) is(t *testing.T, text string) {
 	await.That(t, "seen: "+text, func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.text == text
+		return await.Seen(t, c.text) == text
 	})
 }
 
@@ -113,7 +113,7 @@ func TestWatchIsAtOnce(t *testing.T) {
 	w.add(f)
 	defer w.remove(f)
 	put(t, path, "text")
-	await.That(t, "told by the kernel", func() bool { return len(f.changed) == 1 })
+	await.That(t, "told by the kernel", func() bool { return await.Seen(t, len(f.changed)) == 1 })
 }
 
 // TestWatchIsQuiet: other files in the directory, and other directories, cause no report.
@@ -170,6 +170,6 @@ func TestDirectoryDoesNotAnswer(t *testing.T) {
 	})
 	for _, text := range []string{"1", "2", "3"} {
 		put(t, path, text)
-		await.That(t, "seen: "+text, func() bool { return seen.Load() != nil && *seen.Load() == text })
+		await.That(t, "seen: "+text, func() bool { return seen.Load() != nil && await.Seen(t, *seen.Load()) == text })
 	}
 }

@@ -60,7 +60,7 @@ func TestNothingIsLost(t *testing.T) {
 	before := Open(file, log.Logger())
 	before.Use(relay(net.TCPAddrFromAddrPort(at), "ops@example.com", "root@example.com"))
 	before.Send("VRRP Instance VI_1 - Entering MASTER state", "=> a <=")
-	await.That(t, "the relay is tried", func() bool { return strings.Contains(log.String(), "mail alerts are waiting") })
+	await.That(t, "the relay is tried", func() bool { return strings.Contains(await.Seen(t, log.String()), "mail alerts are waiting") })
 	before.Send("VRRP Instance VI_1 - Entering BACKUP state", "=> b <=")
 	sent := time.Now()
 	before.Close(0)
@@ -77,7 +77,7 @@ func TestNothingIsLost(t *testing.T) {
 		"root@example.com: [lb01] VRRP Instance VI_1 - Entering BACKUP state: => b <=",
 		"ops@example.com: [lb01] VRRP Instance VI_1 - Entering FAULT state: => c <=",
 	}
-	await.That(t, "all arrive", func() bool { return len(box.Mails()) >= len(want) })
+	await.That(t, "all arrive", func() bool { return await.Seen(t, len(box.Mails())) >= len(want) })
 	if d := cmp.Diff(want, got(box)); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
@@ -89,7 +89,7 @@ func TestNothingIsLost(t *testing.T) {
 	}
 	await.That(t, "nothing is left on disk", func() bool {
 		text, err := os.ReadFile(file)
-		return err == nil && len(text) <= len("null")
+		return await.Seen(t, err) == nil && await.Seen(t, len(text)) <= len("null")
 	})
 }
 
@@ -102,7 +102,7 @@ func TestRefusedRecipient(t *testing.T) {
 	o.Use(relay(l.Addr(), "gone@example.com", "ops@example.com"))
 	o.Send("one", "=> 1 <=")
 	o.Send("two", "=> 2 <=")
-	await.That(t, "both arrive", func() bool { return len(box.Mails()) == 2 && o.left() == 0 })
+	await.That(t, "both arrive", func() bool { return await.Seen(t, len(box.Mails())) == 2 && await.Seen(t, o.left()) == 0 })
 	if n := strings.Count(log.String(), "level="); n != 1 || !strings.Contains(log.String(), "to=gone@example.com") {
 		t.Errorf("want one line about gone@example.com:\n%s", log)
 	}
@@ -151,7 +151,7 @@ func TestConnectTimeout(t *testing.T) {
 	begun := time.Now()
 	o.Use(cfg.Global.Mail)
 	o.Send("one", "")
-	await.That(t, "it is given up", func() bool { return strings.Contains(log.String(), "mail alerts are waiting") })
+	await.That(t, "it is given up", func() bool { return strings.Contains(await.Seen(t, log.String()), "mail alerts are waiting") })
 	if took := time.Since(begun); took > 5*time.Second {
 		t.Errorf("it was waited for %v", took)
 	}
@@ -198,10 +198,12 @@ func TestTLS(t *testing.T) {
 			o.Use(r)
 			o.Send("one", "=> 1 <=")
 			if tt.taken {
-				await.That(t, "it arrives", func() bool { return len(box.Mails()) == 1 })
+				await.That(t, "it arrives", func() bool { return await.Seen(t, len(box.Mails())) == 1 })
 				return
 			}
-			await.That(t, "the log says that it waits", func() bool { return strings.Contains(log.String(), "mail alerts are waiting") })
+			await.That(t, "the log says that it waits", func() bool {
+				return strings.Contains(await.Seen(t, log.String()), "mail alerts are waiting")
+			})
 			if len(box.Mails()) > 0 || o.left() != 1 || strings.Contains(log.String(), "secret") {
 				t.Errorf("%d taken, %d left:\n%s", len(box.Mails()), o.left(), log)
 			}

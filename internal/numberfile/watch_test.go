@@ -133,7 +133,7 @@ func TestErrorsKeepTheNumber(t *testing.T) {
 			w.next("1")
 			must(t, tt.spoil(path+".new"))
 			must(t, os.Rename(path+".new", path))
-			await.That(t, "a warning", func() bool { return strings.Contains(w.log.String(), tt.logged) })
+			await.That(t, "a warning", func() bool { return strings.Contains(await.Seen(t, w.log.String()), tt.logged) })
 			watch(t, new(Files), path).next(tt.atStart)
 			put(t, path+".new", "2\n")
 			must(t, os.Rename(path+".new", path))

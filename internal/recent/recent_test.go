@@ -81,7 +81,7 @@ func TestLastAddressesCount(t *testing.T) {
 	d := recent.NewDialer(&net.Dialer{Resolver: names.Resolver})
 	reach(t, d, port)
 	names.Give("127.0.0.3")
-	await.That(t, "the new address", func() bool { return reach(t, d, port) == "127.0.0.3" })
+	await.That(t, "the new address", func() bool { return await.Seen(t, reach(t, d, port)) == "127.0.0.3" })
 	names.Give()
 	reach(t, d, port)
 	names.Silent.Store(true)

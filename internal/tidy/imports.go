@@ -153,7 +153,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// Tools for tests and the lab.
 	{"internal/testing/", "arbiter config internal/executor/ internal/wait node node/settings witness " + // settings, releases, stores
-		"control health internal/authority internal/await internal/tidy status"}, // clusters of real daemons
+		"control control/text health internal/authority internal/await internal/tidy status"}, // clusters of real daemons
 	{"internal/deadfs", "internal/testing/"},
 
 	// The parts of the daemons. None knows the loop.

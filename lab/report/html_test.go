@@ -230,7 +230,7 @@ func unfolds(t *testing.T, b *browser.Browser) {
 	b.Eval(nil, `document.querySelector("table.compare a").click()`)
 	await.That(t, "the run's ruler has numbers", func() bool {
 		b.Eval(&after, look)
-		return after.Ticks > 5
+		return await.Seen(t, after.Ticks) > 5
 	})
 	if before.Open || before.Ticks > 0 || !after.Open {
 		t.Errorf("before %v, after %v", before, after)

@@ -223,7 +223,7 @@ func TestFindsTheOperatorsSession(t *testing.T) {
 		var err error
 		found, err = FindSSH("192.0.2.7 51000 10.9.0.1 2022")
 		check(t, err)
-		return slices.Contains(found.Remotes, peerAddr)
+		return slices.Contains(await.Seen(t, found.Remotes), peerAddr)
 	})
 	if want := []uint16{22, 2022, 2222}; !slices.Equal(found.Ports, want) {
 		t.Errorf("ports %d, want %d", found.Ports, want)

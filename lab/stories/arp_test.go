@@ -221,6 +221,7 @@ func (m *machine) status() (standing, bool) {
 	m.b.t.Helper()
 	var s standing
 	snapshot, answers := cluster.StatusAt(filepath.Join(m.dir, "run"))
+	await.Note(m.b.t, "the status of "+m.name, cluster.Screen(snapshot))
 	out, err := json.Marshal(snapshot)
 	if !answers || err != nil || json.Unmarshal(out, &s) != nil {
 		return s, false // it does not listen yet

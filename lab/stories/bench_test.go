@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
@@ -204,12 +205,14 @@ func (m *machine) has(addr, label string) bool {
 	if err != nil {
 		m.b.t.Errorf("addresses of %s: %v", m.name, err)
 	}
+	await.Note(m.b.t, m.name+" has "+addr, has)
 	return has
 }
 
 // get fetches a page from inside the machine.
 func (m *machine) get(url string) string {
 	out, err := exec.Command("ip", "netns", "exec", m.b.ns(m.name), os.Args[0], "-test.run", "^TestGetPage$", "-test.v", "-get", url).Output()
+	await.Note(m.b.t, m.name+" gets "+url, string(out))
 	if err != nil {
 		return ""
 	}
@@ -250,6 +253,8 @@ func looks(here, inMachine time.Duration) time.Duration {
 // await polls until the condition holds, because there is no event to wait for.
 func (b *bench) await(limit time.Duration, what string, holds func() bool, ms ...*machine) time.Duration {
 	b.t.Helper()
+	seen := await.Record(b.t)
+	defer seen.Stop()
 	begin := time.Now()
 	if b.happens(limit, 400*time.Millisecond, holds) {
 		return time.Since(begin)
@@ -257,7 +262,7 @@ func (b *bench) await(limit time.Duration, what string, holds func() bool, ms ..
 	for _, m := range ms {
 		b.t.Logf("log of %s:\n%s", m.name, m.tail())
 	}
-	b.t.Fatalf("%s: not within %v", what, limit)
+	b.t.Fatalf("%s: not within %v%v", what, limit, seen)
 	return 0
 }
 

@@ -35,6 +35,7 @@ func (m *machine) command(args ...string) (string, int) {
 		m.b.t.Fatal(err)
 	}
 	out, err := exec.Command(bin, append(args, "--run-dir", filepath.Join(m.dir, "run"))...).CombinedOutput()
+	await.Note(m.b.t, m.name+"$ solovip "+strings.Join(args, " "), string(out))
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		m.b.t.Fatal(err)

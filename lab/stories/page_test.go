@@ -72,7 +72,10 @@ func TestPageShowsAFailover(t *testing.T) {
 		t.Errorf("the first line does not say where to look: %s", first)
 	}
 	title := func() (s string) { b.Eval(&s, "return document.title"); return s }
-	await.That(t, "the page of n2", func() bool { b.Open("http://" + at); return strings.HasSuffix(title(), "seen by n2") })
+	await.That(t, "the page of n2", func() bool {
+		b.Open("http://" + at)
+		return strings.HasSuffix(await.Seen(t, title()), "seen by n2")
+	})
 	b.Eval(nil, remember)
 	if *pagePicture != "" {
 		takePicture(t, b)

@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/release"
@@ -287,13 +288,15 @@ func (s *mixedSite) awaitWithin(limit time.Duration, what string, is func() bool
 	s.t.Helper()
 	look := time.NewTicker(250 * time.Millisecond)
 	defer look.Stop()
+	seen := await.Record(s.t)
+	defer seen.Stop()
 	for end := time.Now().Add(limit); !is(); <-look.C {
 		if time.Now().After(end) {
 			for name, h := range s.hosts {
 				out, _ := h.solovip("status")
 				s.t.Logf("%s says:\n%s", name, out)
 			}
-			s.t.Fatalf("%s: not within %v", what, limit)
+			s.t.Fatalf("%s: not within %v%v", what, limit, seen)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
@@ -167,12 +168,14 @@ func controlGroup(tb testing.TB) *os.File {
 // has reports whether eth0 has the address. A host that is off has none.
 func (s *systemd) has(addr string) bool {
 	has, err := cluster.HasAddress(fmt.Sprintf("/proc/%d/ns/net", s.pid), addr, "")
+	await.Note(s.b.t, fmt.Sprintf("the host of systemd %d has %s", s.pid, addr), has)
 	return err == nil && has
 }
 
 // in runs a command in systemd's namespaces.
 func (s *systemd) in(args ...string) (string, error) {
 	out, err := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(s.pid), "-n", "-m", "-r", "-w", "-p", "-i", "-u", "-C", "--"}, args...)...).CombinedOutput()
+	await.Note(s.b.t, fmt.Sprintf("the host of systemd %d$ %s", s.pid, strings.Join(args, " ")), string(out))
 	return strings.TrimSpace(string(out)), err
 }
 

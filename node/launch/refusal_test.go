@@ -44,7 +44,7 @@ func TestARefusedServiceRests(t *testing.T) {
 	ended = rests()
 	await.That(t, "it waits", func() bool {
 		info, err := os.Stat(mark)
-		return err == nil && info.ModTime().After(before)
+		return await.Seen(t, err) == nil && info.ModTime().After(before)
 	})
 	write(included, "cluster main {\n")
 	select {

@@ -60,7 +60,11 @@ func TestEarsAreShared(t *testing.T) {
 	at[1].end()
 	e.Read() // waits for adverts that were being passed on already
 	before, after := count(1), count(7)
-	await.That(t, "the other one still hears", func() bool { say(1); say(7); return count(7) > after+1 })
+	await.That(t, "the other one still hears", func() bool {
+		say(1)
+		say(7)
+		return await.Seen(t, count(7)) > after+1
+	})
 	if count(1) != before {
 		t.Error("one that has ended hears adverts")
 	}
@@ -140,7 +144,7 @@ func TestJoinsADeadVoice(t *testing.T) {
 		e.Run(t.Context())
 	}()
 	p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second, Addresses: []netip.Addr{vip}}
-	await.That(t, "the second instance can send", func() bool { return second.Send(p) == nil })
+	await.That(t, "the second instance can send", func() bool { return await.Seen(t, second.Send(p)) == nil })
 }
 
 // line returns a speaker, the ears at the other end of its cable, and a channel with what is heard there. While nobody reads the
@@ -153,7 +157,7 @@ func line(t *testing.T, group string) (*Speaker, *Ears, <-chan vrrp.Packet) {
 	open := func(ns cable.Namespace) *Speaker {
 		ns.Enter(t)
 		ears := NewEars()
-		await.That(t, "an address to send from", func() bool { return ears.Ready(socket).Why == "" })
+		await.That(t, "an address to send from", func() bool { return await.Seen(t, ears.Ready(socket).Why) == "" })
 		s := Open(Config{
 			Socket: socket, Ears: ears, Log: slog.New(slog.DiscardHandler), Known: ears.Ready(socket), Conflict: func() string { return "" },
 			Heard: func(p vrrp.Packet, _ netip.Addr) {

@@ -28,7 +28,7 @@ func TestKeysChangeOnOpenSockets(t *testing.T) {
 	want := []vrrp.Trouble{{Source: netip.MustParseAddr("10.9.0.2"), Flaw: vrrp.FlawUnknownKey, Key: 2}}
 	await.That(t, "the missing key is named", func() bool {
 		_ = far.Send(vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second}) // sending may not be possible yet
-		return slices.Equal(near.Signer.Troubles(time.Hour), want)
+		return slices.Equal(await.Seen(t, near.Signer.Troubles(time.Hour)), want)
 	})
 	if n := near.from("10.9.0.2"); n > 0 {
 		t.Errorf("%d adverts were passed on", n)

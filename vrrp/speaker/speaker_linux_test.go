@@ -100,7 +100,7 @@ func talk(t *testing.T, near, far *peer, from, farFrom string) {
 	before, farBefore := far.from(from), near.from(farFrom)
 	await.That(t, "each hears the other", func() bool {
 		_, _ = near.Send(p), far.Send(p) // sending may not be possible yet
-		return far.from(from) > before && near.from(farFrom) > farBefore
+		return await.Seen(t, far.from(from)) > before && await.Seen(t, near.from(farFrom)) > farBefore
 	})
 }
 
@@ -169,7 +169,7 @@ func TestFollowsItsInterface(t *testing.T) {
 			}
 			do(c.steps)
 			if c.why != "" {
-				await.That(t, "it is told that "+c.why, func() bool { return strings.Contains(near.state().Why, c.why) })
+				await.That(t, "it is told that "+c.why, func() bool { return strings.Contains(await.Seen(t, near.state().Why), c.why) })
 				if n := near.mended(); n > 0 {
 					t.Errorf("%d connections are mended, and there is none", n)
 				}
@@ -181,7 +181,7 @@ func TestFollowsItsInterface(t *testing.T) {
 			}
 			await.That(t, "it is told that it sends from "+c.from, func() bool {
 				s := near.state()
-				return s.Why == "" && s.Source.String() == c.from
+				return await.Seen(t, s.Why) == "" && await.Seen(t, s.Source.String()) == c.from
 			})
 			if c.why == "" {
 				for _, s := range near.told {
@@ -221,7 +221,7 @@ func TestInterfaceReturnsWithItsIndex(t *testing.T) {
 			ns.Enter(t)
 			cable.Run(t, "sh", "-ec", "ip link set veth0 addrgenmode none; ip link set veth0 up; ip address add dev veth0 "+c.prefix)
 			near.Look()
-			await.That(t, "the repair is told", func() bool { return near.mended() == 1 })
+			await.That(t, "the repair is told", func() bool { return await.Seen(t, near.mended()) == 1 })
 			p := vrrp.Packet{Version: vrrp.V3, VRID: 51, Priority: 100, AdvertInterval: time.Second}
 			await.That(t, "each hears the other", func() bool {
 				_, _ = near.Send(p), far.Send(p) // the link may not be up yet
@@ -245,7 +245,9 @@ func TestUnicastReturnsToItsAddress(t *testing.T) {
 			for _, step := range []struct{ act, source string }{{"delete", other}, {"add", "10.9.0.1"}, {"delete", other}, {"add", "10.9.0.1"}} {
 				cable.Run(t, "ip", "address", step.act, "10.9.0.1/24", "dev", "veth0")
 				near.Look()
-				await.That(t, "it sends from "+step.source, func() bool { return near.state().Source.String() == step.source })
+				await.That(t, "it sends from "+step.source, func() bool {
+					return await.Seen(t, near.state().Source.String()) == step.source
+				})
 			}
 			talk(t, near, far, "10.9.0.1", "10.9.0.2")
 			socket := near.Socket
@@ -272,7 +274,9 @@ func TestUnicastLeavesAProvisionalAddress(t *testing.T) {
 			address("add", "10.9.0.1")
 			address("delete", other)
 			near.Look()
-			await.That(t, "it sends from its new address", func() bool { return near.state().Source.String() == "10.9.0.1" })
+			await.That(t, "it sends from its new address", func() bool {
+				return await.Seen(t, near.state().Source.String()) == "10.9.0.1"
+			})
 			if hears {
 				far := beginOn(t, farNS, nil, rawip.Config{Interface: "veth0", Peers: []netip.Addr{netip.MustParseAddr("10.9.0.1")}})
 				talk(t, near, far, "10.9.0.1", "10.9.0.2")
@@ -293,7 +297,7 @@ func TestConflictAndDoubt(t *testing.T) {
 	p.bars = "the host has the address by itself"
 	p.mu.Unlock()
 	p.Look()
-	await.That(t, "the conflict is told", func() bool { return p.state().Why == "the host has the address by itself" })
+	await.That(t, "the conflict is told", func() bool { return await.Seen(t, p.state().Why) == "the host has the address by itself" })
 	if err := p.Send(vrrp.Packet{Version: vrrp.V3}); err == nil {
 		t.Error("it speaks all the same")
 	}
@@ -301,7 +305,7 @@ func TestConflictAndDoubt(t *testing.T) {
 	p.bars = ""
 	p.mu.Unlock()
 	p.Look()
-	await.That(t, "its end is told", func() bool { return p.state().Why == "" })
+	await.That(t, "its end is told", func() bool { return await.Seen(t, p.state().Why) == "" })
 	p.mu.Lock()
 	told := len(p.told)
 	p.mu.Unlock()
@@ -309,7 +313,7 @@ func TestConflictAndDoubt(t *testing.T) {
 	await.That(t, "it is told again that it speaks", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return len(p.told) == told+1 && p.told[told].Why == ""
+		return await.Seen(t, len(p.told)) == told+1 && await.Seen(t, p.told[told].Why) == ""
 	})
 }
 
@@ -332,7 +336,7 @@ func TestGoodbye(t *testing.T) {
 	if err := near.Send(p); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "the goodbye is heard", func() bool { return far.from("10.9.0.1") == before+1 })
+	await.That(t, "the goodbye is heard", func() bool { return await.Seen(t, far.from("10.9.0.1")) == before+1 })
 }
 
 // TestFirewallDropsAdverts: once as many adverts as make backups take over are missing, the cause is known, until one can be sent.
@@ -369,7 +373,10 @@ func TestFirewallBesideAnotherMaster(t *testing.T) {
 	stranger.Addresses = []netip.Addr{vip.Next()}
 	ignores := func(what string, p vrrp.Packet) {
 		before := near.from("10.9.0.2")
-		await.That(t, "an advert arrives", func() bool { _ = far.Send(p); return near.from("10.9.0.2") > before }) // the link may not be up yet
+		await.That(t, "an advert arrives", func() bool {
+			_ = far.Send(p)
+			return await.Seen(t, near.from("10.9.0.2")) > before
+		}) // the link may not be up yet
 		if near.hasRival() {
 			t.Errorf("it yields %s", what)
 		}
@@ -444,7 +451,7 @@ func TestByAVirtualMAC(t *testing.T) {
 		near.Look()
 		await.That(t, "the state after "+step.act, func() bool {
 			s := near.state()
-			return strings.Contains(s.Why, step.why) && s.Source.IsValid() == (step.why == "")
+			return strings.Contains(await.Seen(t, s.Why), step.why) && await.Seen(t, s.Source.IsValid()) == (step.why == "")
 		})
 	}
 }

@@ -115,7 +115,7 @@ func TestIPv6AddressThatWasThere(t *testing.T) {
 	near.Enter(t)
 	cable.Run(t, "ip", "address", "add", "fd09::100/64", "dev", "veth0")
 	await.That(t, "the kernel finds it elsewhere", func() bool {
-		return strings.Contains(cable.Run(t, "ip", "address", "show", "dev", "veth0"), "dadfailed")
+		return strings.Contains(await.Seen(t, cable.Run(t, "ip", "address", "show", "dev", "veth0")), "dadfailed")
 	})
 	far.Enter(t)
 	cable.Run(t, "ip", "address", "delete", "fd09::100/64", "dev", "veth0")

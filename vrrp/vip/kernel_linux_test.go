@@ -335,7 +335,7 @@ func TestOwnIsTried(t *testing.T) {
 	s.awaitAddress(t, "veth0", "fe80::1/64", true) // it is reported when the host can use it
 	await.That(t, "it is there", func() bool {
 		own, err := Own("veth0", true, false, nil)
-		return err == nil && own[0].String() == "fe80::1"
+		return await.Seen(t, err) == nil && await.Seen(t, own[0].String()) == "fe80::1"
 	})
 }
 

@@ -54,6 +54,6 @@ func TestAddressesOfAVirtualMAC(t *testing.T) {
 	await.That(t, "all are gone after the end of their lifetime", func() bool {
 		on, err := k.Entries(iface)
 		must(t, err)
-		return len(on) == 0
+		return await.Seen(t, len(on)) == 0
 	})
 }

@@ -140,7 +140,7 @@ func TestFailOverInUse(t *testing.T) {
 	// The delayed request arrives late and must have no effect.
 	before := a.count()
 	thaw()
-	await.That(t, "the frozen endpoint gets more bytes", func() bool { return a.count() > before })
+	await.That(t, "the frozen endpoint gets more bytes", func() bool { return await.Seen(t, a.count()) > before })
 	if out := do(t, c, witness.Swap{}); out.Nodes["lb01"].Record.Beat != 3 {
 		t.Errorf("record %+v, want the one written last", out.Nodes["lb01"])
 	}

@@ -91,7 +91,7 @@ func TestMigrationWaitsForAHolder(t *testing.T) {
 	s.ofFormat1(1, false, 50*time.Millisecond) // its last renewal
 	await.That(t, "the records are migrated", func() bool {
 		out, err := c.Do(t.Context(), witness.Swap{})
-		return err == nil && out.Claims["VI_0"].Record.Holder == "lb02"
+		return await.Seen(t, err) == nil && await.Seen(t, out.Claims["VI_0"].Record.Holder) == "lb02"
 	})
 }
 

@@ -93,7 +93,7 @@ func TestTLS(t *testing.T) {
 			var err error
 			await.That(t, "the handshake has a result", func() bool { // it may take longer than one request waits
 				_, err = c.Do(t.Context(), witness.Swap{})
-				return err == nil || !strings.Contains(err.Error(), "no answer to connecting")
+				return await.Seen(t, err) == nil || !strings.Contains(await.Seen(t, err.Error()), "no answer to connecting")
 			})
 			if want, certain := causes[test.name]; certain && contact.CauseOf(err) != want {
 				t.Errorf("cause %d, want %d: %v", contact.CauseOf(err), want, err)

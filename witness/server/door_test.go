@@ -193,7 +193,9 @@ func TestProbeIsNoWarning(t *testing.T) {
 		_ = c.Close()
 	}
 	// The witness closes a connection before it logs why. A warning about the probe would hide this one as a repetition.
-	await.That(t, "the warning about what is not TLS", func() bool { return strings.Contains(l.String(), "does not look like a TLS handshake") })
+	await.That(t, "the warning about what is not TLS", func() bool {
+		return strings.Contains(await.Seen(t, l.String()), "does not look like a TLS handshake")
+	})
 	if n := strings.Count(l.String(), "without a valid certificate"); n != 1 {
 		t.Errorf("the log has %d warnings, want 1: %s", n, l)
 	}

@@ -68,7 +68,9 @@ func TestWaitsForItsAddress(t *testing.T) {
 	cfg := config(t, l)
 	cfg.ListenClient = []string{"http://10.0.0.13:2379"}
 	r := run(t, cfg)
-	await.That(t, "it says that it cannot listen", func() bool { return strings.Contains(l.String(), "cannot listen yet") })
+	await.That(t, "it says that it cannot listen", func() bool {
+		return strings.Contains(await.Seen(t, l.String()), "cannot listen yet")
+	})
 	if !strings.Contains(l.String(), "cannot assign requested address") {
 		t.Errorf("the log must say why:\n%s", l)
 	}

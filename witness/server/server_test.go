@@ -342,7 +342,9 @@ func TestWaitsForItsPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := run(t, cfg)
-	await.That(t, "it says that it cannot listen", func() bool { return strings.Contains(l.String(), "cannot listen yet") })
+	await.That(t, "it says that it cannot listen", func() bool {
+		return strings.Contains(await.Seen(t, l.String()), "cannot listen yet")
+	})
 	if !strings.Contains(l.String(), "address already in use") {
 		t.Errorf("the log must say why:\n%s", l)
 	}
@@ -359,7 +361,9 @@ func TestStopsWhileWaitingForItsPort(t *testing.T) {
 	}
 	defer func() { _ = other.Close() }()
 	r := run(t, cfg)
-	await.That(t, "it says that it cannot listen", func() bool { return strings.Contains(l.String(), "cannot listen yet") })
+	await.That(t, "it says that it cannot listen", func() bool {
+		return strings.Contains(await.Seen(t, l.String()), "cannot listen yet")
+	})
 	r.halt(t)
 }
 

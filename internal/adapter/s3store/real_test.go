@@ -69,7 +69,7 @@ func created(t *testing.T, at string) *s3store.Store {
 	await.That(t, "the store takes an object", func() bool {
 		_ = client.MakeBucket(t.Context(), "votes", minio.MakeBucketOptions{}) // an earlier try may have made it
 		_, err := s.Share(t.Context(), "first", []byte("x"), time.Minute)
-		return err == nil
+		return await.Seen(t, err) == nil
 	})
 	return s
 }
@@ -135,7 +135,7 @@ func TestRealGarageIgnoresConditions(t *testing.T) {
 		"[s3_api]\ns3_region = \"us-east-1\"\napi_bind_addr = %q\n", dir+"/meta", dir+"/data", rpc, secret, at))
 	garage := func(args ...string) *exec.Cmd { return program(t, "garage", append([]string{"-c", conf}, args...)...) }
 	serve(t, garage("server"))
-	await.That(t, "garage answers", func() bool { return garage("status").Run() == nil })
+	await.That(t, "garage answers", func() bool { return await.Seen(t, garage("status").Run()) == nil })
 	node, err := garage("node", "id", "-q").Output()
 	if err != nil {
 		t.Fatal(err)

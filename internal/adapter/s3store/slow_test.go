@@ -57,7 +57,7 @@ func TestRequestsWaitOnlyForTheStore(t *testing.T) {
 	stranger, read := named("other.test"), named("example.com") // the certificate has the latter
 	await.That(t, "another name is not trusted", func() bool {
 		err := stranger()
-		return err != nil && strings.Contains(err.Error(), "not trusted")
+		return err != nil && strings.Contains(await.Seen(t, err.Error()), "not trusted")
 	})
 	answers := func() bool { return read() == nil }
 	await.That(t, "an answer", answers)

@@ -68,7 +68,7 @@ func (s *siteUnderTest) shows(clusters string, problems int) {
 			got = now
 			s.t.Log(got)
 		}
-		return err == nil && strings.Join(all, " ") == clusters && len(snap.Problems) == problems
+		return await.Seen(s.t, err) == nil && await.Seen(s.t, strings.Join(all, " ")) == clusters && await.Seen(s.t, len(snap.Problems)) == problems
 	})
 }
 

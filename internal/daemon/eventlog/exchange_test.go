@@ -89,7 +89,7 @@ func (s *site) story(reader *Log, authors ...*Log) []status.Event {
 		await.That(s.t, reader.self+" has the entries of "+author.self, func() bool {
 			reader.mu.Lock()
 			defer reader.mu.Unlock()
-			return len(reader.heads.Missing(head)) == 0
+			return await.Seen(s.t, len(reader.heads.Missing(head))) == 0
 		})
 	}
 	reader.Flush()

@@ -36,7 +36,10 @@ func TestUnservedVirtualServers(t *testing.T) {
 	says := func(holds bool, level health.Verdict, text string) {
 		t.Helper()
 		var all []health.Problem
-		await.That(t, text, func() bool { all = problems(holds); return len(all) == 1 && all[0].Text == text })
+		await.That(t, text, func() bool {
+			all = problems(holds)
+			return await.Seen(t, len(all)) == 1 && await.Seen(t, all[0].Text) == text
+		})
 		if all[0].Level != level {
 			t.Errorf("%s: %v, want %v", text, all[0].Level, level)
 		}
@@ -51,7 +54,7 @@ func TestUnservedVirtualServers(t *testing.T) {
 	tell(lvs.Outage{Why: "the sorry server gets the connections", Servers: []string{"web"}, Partly: true})
 	says(true, health.Degraded, "virtual server web has lost its quorum: the sorry server gets the connections")
 	tell()
-	await.That(t, "the end of the problem", func() bool { return len(problems(true)) == 0 })
+	await.That(t, "the end of the problem", func() bool { return await.Seen(t, len(problems(true))) == 0 })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)

@@ -52,7 +52,7 @@ func TestTakeNeedsNoFreeBlock(t *testing.T) {
 	told := func(what string, failed bool) {
 		await.That(t, what, func() bool {
 			written, is := (<-rec.bg.Events).(node.FencingWritten)
-			return is && (written.Err != nil) == failed
+			return is && await.Seen(t, (written.Err != nil)) == failed
 		})
 	}
 	told("a warning", true)

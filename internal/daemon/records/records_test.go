@@ -87,7 +87,7 @@ func TestRunDirectoryFull(t *testing.T) {
 		}
 		// More tries may have failed before the file was removed.
 		await.That(t, fmt.Sprintf("mode %v, with room again: a try that succeeds", mode), func() bool {
-			return (<-d.bg.Events).(node.StoreTried).Err == nil
+			return await.Seen(t, (<-d.bg.Events).(node.StoreTried).Err) == nil
 		})
 		cancel()
 		if err := d.bg.Work.Wait(); err != nil {

@@ -44,7 +44,7 @@ func TestScriptThatCannotRunHasNoResult(t *testing.T) {
 	defer watching.Wait()
 	defer cancel()
 	watching.Go(func() { d.watchScript(ctx, tracker, hysteresis{rise: 1, fall: 1}, new(failedStarts)) })
-	await.That(t, "a warning", func() bool { return strings.Contains(log.String(), "a tracked script cannot be run") })
+	await.That(t, "a warning", func() bool { return strings.Contains(await.Seen(t, log.String()), "a tracked script cannot be run") })
 	if err := os.Symlink("/bin/false", program); err != nil {
 		t.Fatal(err)
 	}

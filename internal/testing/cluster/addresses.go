@@ -8,6 +8,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // Has reports whether eth0 has the address.
@@ -17,6 +19,7 @@ func (h *Host) Has(addr string) bool {
 	if err != nil {
 		h.tb.Fatalf("addresses of %s: %v", h.Name, err)
 	}
+	await.Note(h.tb, h.Name+" has "+addr, has)
 	return has
 }
 

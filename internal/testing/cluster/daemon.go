@@ -91,6 +91,7 @@ func (h *Host) KillSupervisor() {
 // Log returns all that the host's daemons have logged.
 func (h *Host) Log() string {
 	text, _ := os.ReadFile(h.Path("log")) // there is none before the first start
+	await.Note(h.tb, "the log of "+h.Name, string(text))
 	return string(text)
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/solovip/solovip/internal/await"
 )
 
 // ConfFile is the file in a host's directory that its daemon reads.
@@ -42,7 +44,9 @@ func (h *Host) Write(name, text string, mode os.FileMode) {
 // Shell runs a script on the host, in its directory, and returns its standard output. The script has to succeed.
 func (h *Host) Shell(script string) string {
 	h.tb.Helper()
-	return h.network.run(h.inside("sh", "-ec", `cd "$0"; `+script, h.Dir)...)
+	out := h.network.run(h.inside("sh", "-ec", `cd "$0"; `+script, h.Dir)...)
+	await.Note(h.tb, h.Name+"$ "+script, out)
+	return out
 }
 
 // PowerOff cuts the host off for good and kills its processes, so that nobody hears a last word. It has no address afterwards.

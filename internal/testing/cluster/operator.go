@@ -4,8 +4,11 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/status"
 )
 
@@ -26,7 +29,9 @@ func (h *Host) Solovip(args ...string) Answer {
 	if cmd.ProcessState == nil {
 		return Answer{Text: err.Error(), Code: -1}
 	}
-	return Answer{Text: string(out), Code: cmd.ProcessState.ExitCode()}
+	answer := Answer{Text: string(out), Code: cmd.ProcessState.ExitCode()}
+	await.Note(h.tb, h.Name+"$ solovip "+strings.Join(args, " "), answer)
+	return answer
 }
 
 // Must types a command that has to succeed, and returns what it has printed.
@@ -41,7 +46,21 @@ func (h *Host) Must(args ...string) string {
 
 // Status returns the status of the host's node, and whether the node has answered.
 func (h *Host) Status() (snapshot status.Snapshot, answers bool) {
-	return StatusAt(h.Path("run"))
+	snapshot, answers = StatusAt(h.Path("run"))
+	await.Note(h.tb, "the status of "+h.Name, Screen(snapshot))
+	return snapshot, answers
+}
+
+// Screen prints a snapshot for a failure message, as `solovip status` would show it.
+type Screen status.Snapshot
+
+const screenWidth = 120
+
+func (s Screen) String() string {
+	if s.Node == "" {
+		return "the daemon does not answer"
+	}
+	return text.Summary(status.Snapshot(s), time.Now(), screenWidth)
 }
 
 // StatusAt asks the node with this run directory through its socket. Starting the command would take 25 times the CPU.

@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"github.com/solovip/solovip/internal/await"
+)
 
 const (
 	// patience is how long a cluster may take for anything, also on a busy machine.
@@ -11,11 +15,14 @@ const (
 	longestRest = 200 * time.Millisecond
 )
 
-// Await waits until the condition holds. After 30 s it ends the test.
+// Await waits until the condition holds. After 30 s it ends the test, and shows the addresses, the status and the output of
+// commands as the condition last saw them. Pass anything else that the condition looks at through await.Seen.
 func (n *Network) Await(what string, holds func() bool) {
 	n.tb.Helper()
+	seen := await.Record(n.tb)
+	defer seen.Stop()
 	if !Happens(patience, holds) {
-		n.tb.Fatalf("waited %v in vain: %s", patience, what)
+		n.tb.Fatalf("waited %v in vain: %s%v", patience, what, seen)
 	}
 }
 
