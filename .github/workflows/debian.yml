@@ -7,6 +7,10 @@ on:
       command:
         type: string
         required: true
+      release:
+        description: The code name of the Debian release
+        type: string
+        default: bookworm
 
 permissions:
   contents: read
@@ -34,7 +38,8 @@ jobs:
       - name: ${{ inputs.command }}
         env:
           COMMAND: ${{ inputs.command }}
+          RELEASE: ${{ inputs.release }}
         run: >
           docker run --rm --privileged --init --cgroupns=host -e CI=true -e GOTOOLCHAIN=auto
           -v /tmp -v "$PWD:/src" -v "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" -w /src
-          golang:1.26-bookworm sh -c "git config --system --add safe.directory /src && $COMMAND"
+          "golang:1.26-$RELEASE" sh -c "git config --system --add safe.directory /src && $COMMAND"
