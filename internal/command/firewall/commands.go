@@ -17,8 +17,11 @@ type Firewall interface {
 
 // Usual returns each kind of firewall at its defaults, for a host that cannot be looked at.
 func Usual() []Firewall {
-	return []Firewall{firewalld{}, ufw{}, chain{Family: "inet", Table: "filter", Name: "input"}}
+	return []Firewall{firewalld{}, ufw{}, usualChain()}
 }
+
+// usualChain returns the input chain of the nftables.conf that distributions ship.
+func usualChain() chain { return chain{Family: "inet", Table: "filter", Name: "input"} }
 
 // Advice says what to let in on a host: in words, and as commands for each of the firewalls. It ends with a newline.
 func Advice(host string, flows []Flow, firewalls []Firewall) string {

@@ -3,37 +3,72 @@ package firewall
 import (
 	"context"
 	"encoding/json"
-	"os"
-	"os/exec"
+	"errors"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/solovip/solovip/internal/command/tool"
 )
 
+// answerTimeout is how long each firewall's program may take to answer.
+const answerTimeout = 20 * time.Second
+
 // Running returns the firewalls that filter what comes in by an interface of this host. It does not see plain iptables, nor a
-// firewall outside the host.
-func Running(ctx context.Context, iface string) (found []Firewall) {
-	if output(ctx, "firewall-cmd", "--state") == "running" {
-		found = append(found, firewalld{zone: output(ctx, "firewall-cmd", "--get-zone-of-interface="+iface)})
-	}
-	if strings.HasPrefix(output(ctx, "ufw", "status"), "Status: active") {
-		found = append(found, ufw{})
-	}
-	return append(found, closedChains(output(ctx, "nft", "--json", "--terse", "list", "ruleset"))...)
+// firewall outside the host. A firewall whose program times out may be active, so it is included with a note.
+func Running(ctx context.Context, iface string) []Firewall {
+	d := detector{timeout: answerTimeout}
+	return d.detect(ctx, iface)
 }
 
-// output returns what a program prints; empty: it is missing, or has failed.
-func output(ctx context.Context, program string, args ...string) string {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append(os.Environ(), "LC_ALL=C", "LANGUAGE=C")
-	out, err := cmd.Output()
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(out))
+// detector asks the programs of the firewalls, and collects what it finds.
+type detector struct {
+	timeout time.Duration
+	found   []Firewall
 }
+
+func (d *detector) detect(ctx context.Context, iface string) []Firewall {
+	if state, _ := d.ask(ctx, firewalld{}, "firewall-cmd", "--state"); state == "running" {
+		zone, timedOut := d.ask(ctx, firewalld{}, "firewall-cmd", "--get-zone-of-interface="+iface)
+		if !timedOut {
+			d.found = append(d.found, firewalld{zone: zone})
+		}
+	}
+	if status, _ := d.ask(ctx, ufw{}, "ufw", "status"); strings.HasPrefix(status, "Status: active") {
+		d.found = append(d.found, ufw{})
+	}
+	listing, _ := d.ask(ctx, usualChain(), "nft", "--json", "--terse", "list", "ruleset")
+	return append(d.found, closedChains(listing)...)
+}
+
+// ask returns what a firewall's program prints, or nothing if the program is missing or fails. After a timeout it
+// records the firewall with its default settings.
+func (d *detector) ask(ctx context.Context, atDefaults Firewall, args ...string) (output string, timedOut bool) {
+	call := tool.Call{
+		Args:    args,
+		Env:     []string{"LC_ALL=C", "LANGUAGE=C"},
+		Timeout: d.timeout,
+		Remedy:  "check yourself whether this firewall is active, and whether these commands fit its settings",
+	}
+	output, err := call.Output(ctx)
+	timedOut = errors.Is(err, tool.ErrTimeout)
+	if timedOut {
+		d.found = append(d.found, unanswered{Firewall: atDefaults, timeout: err})
+	}
+	if err != nil {
+		return "", timedOut
+	}
+	return strings.TrimSpace(output), false
+}
+
+// unanswered is a firewall whose program has timed out.
+type unanswered struct {
+	Firewall
+
+	timeout error
+}
+
+func (u unanswered) title() string { return u.Firewall.title() + "\n  # " + u.timeout.Error() }
 
 // ruleset is the part of libnftables-json(5) that tells which chains drop.
 type ruleset struct {

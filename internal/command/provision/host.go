@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -70,19 +69,6 @@ func (h Host) reloadWitness(ctx context.Context) error {
 		return h.report("There is no systemd here. Send SIGHUP to `solovip witness`.")
 	}
 	return systemctl(ctx, "try-reload-or-restart", "solovip-witness.service")
-}
-
-func hasSystemd() bool {
-	_, err := os.Stat("/run/systemd/system")
-	return err == nil
-}
-
-func systemctl(ctx context.Context, args ...string) error {
-	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
-	}
-	return nil
 }
 
 // Probe returns an error unless the TCP address accepts a connection in time.

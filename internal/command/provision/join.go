@@ -49,7 +49,7 @@ type joiner struct {
 // Join makes this host a balancer of the token's cluster, and starts solovip in place of keepalived. It writes nothing
 // unless solovip could start with the new configuration.
 func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
-	if err := checkKeepalivedArgs(keepalivedArgs(ctx), opt.KeepalivedConf, opt.ConfChosen); err != nil {
+	if err := checkRunningKeepalived(ctx, opt.KeepalivedConf, opt.ConfChosen); err != nil {
 		return err
 	}
 	if peer := h.pairedWith(ctx, opt.Token.Server.Addr()); peer != "" {
@@ -64,7 +64,10 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return err
 	}
 	meshKey, sameCluster := h.chooseMeshKey(j.got.MeshKey)
-	mode := j.runningMode(ctx)
+	mode, err := j.runningMode(ctx)
+	if err != nil {
+		return err
+	}
 	j.runs = mode != ""
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
 	if j.cfg.Cluster.Veto {
@@ -188,15 +191,19 @@ func differs(path string, text []byte) bool {
 }
 
 // runningMode returns the mode of the local daemon; empty: it does not run.
-func (j joiner) runningMode(ctx context.Context) string {
-	if systemctl(ctx, "--quiet", "is-active", unitname.Unit()) != nil {
-		return ""
+func (j joiner) runningMode(ctx context.Context) (string, error) {
+	active, err := unitIsActive(ctx, unitname.Unit())
+	if err != nil {
+		return "", fmt.Errorf("nothing was changed: %w", err)
+	}
+	if !active {
+		return "", nil
 	}
 	s, err := j.opt.Status(ctx)
 	if err != nil {
-		return "unknown"
+		s.Mode = "unknown"
 	}
-	return s.Mode
+	return s.Mode, nil
 }
 
 // probePeers returns the other balancers whose mesh port answers, and those whose port does not.
@@ -292,8 +299,8 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 			err = systemctl(ctx, "disable", g.Systemd)
 		}
 	}
-	if err == nil && unitname.Unit() != unitname.KeepalivedUnit && systemctl(ctx, "cat", unitname.KeepalivedUnit) == nil {
-		err = systemctl(ctx, "disable", "--now", "keepalived.service")
+	if err == nil && unitname.Unit() != unitname.KeepalivedUnit {
+		err = disableKeepalived(ctx)
 	}
 	units := []string{unitname.Unit()}
 	if j.cfg.Bucket == nil && !j.cfg.Cluster.Veto { // a pair without a witness has no certificate
@@ -306,6 +313,15 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 		err = systemctl(ctx, "restart", unitname.Unit())
 	}
 	return err
+}
+
+// disableKeepalived stops and disables keepalived's unit, if this host has one.
+func disableKeepalived(ctx context.Context) error {
+	installed, err := systemctlConfirms(ctx, "cat", unitname.KeepalivedUnit)
+	if err != nil || !installed {
+		return err
+	}
+	return systemctl(ctx, "disable", "--now", unitname.KeepalivedUnit)
 }
 
 // awaitReady returns the node's status once it could take over, is isolated, or stays ineligible. Only then may the next

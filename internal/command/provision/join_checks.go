@@ -21,8 +21,8 @@ import (
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-func keepalivedRuns(ctx context.Context) bool {
-	return systemctl(ctx, "--quiet", "is-active", "keepalived.service") == nil
+func keepalivedRuns(ctx context.Context) (bool, error) {
+	return unitIsActive(ctx, unitname.KeepalivedUnit)
 }
 
 // checkSwitch returns an error if the new configuration would cost a service that this host gives now. standalone is as in checkScripts.
@@ -68,7 +68,14 @@ func taken(ctx context.Context, at netip.AddrPort) bool {
 
 // checkNothingIsLost returns an error if the keepalived that a join would stop serves something that the new configuration lacks.
 func (j joiner) checkNothingIsLost(ctx context.Context) error {
-	if j.runs || !keepalivedRuns(ctx) {
+	if j.runs {
+		return nil
+	}
+	running, err := keepalivedRuns(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if !running {
 		return nil
 	}
 	old, _ := LoadForAnyHost(j.opt.KeepalivedConf, config.Options{}) // keepalived runs with what is sound in it
@@ -145,8 +152,14 @@ func vipsOf(cfg *config.Config) (all []config.Address) {
 func (j joiner) checkPeerCanHold(ctx context.Context) error {
 	vips := vipsOf(j.cfg)
 	held := slices.IndexFunc(vips, func(v config.Address) bool { return isLocal(v.Prefix.Addr()) })
-	if held < 0 || !j.runs && !keepalivedRuns(ctx) {
+	if held < 0 {
 		return nil
+	}
+	if !j.runs {
+		running, err := keepalivedRuns(ctx)
+		if err != nil || !running {
+			return err
+		}
 	}
 	_, others := j.probePeers(ctx)
 	if len(others) < len(j.cfg.Cluster.Nodes)-1 || heldElsewhere(ctx, j.cfg) {

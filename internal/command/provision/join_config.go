@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/internal/command/tool"
 	"github.com/solovip/solovip/internal/daemon/member"
 )
 
@@ -237,13 +237,18 @@ func LoadForAnyHost(file string, opt config.Options) (*config.Config, error) {
 	return cfg, nil
 }
 
-// keepalivedArgs returns the command line of the keepalived that systemd runs; nil: there is none.
-func keepalivedArgs(ctx context.Context) []string {
-	out, err := exec.CommandContext(ctx, "systemctl", "show", "--value", "-p", "MainPID", "keepalived.service").Output()
-	if err != nil {
-		return nil
+// checkRunningKeepalived applies checkKeepalivedArgs to the keepalived that systemd runs, if there is one.
+func checkRunningKeepalived(ctx context.Context, conf string, chosen bool) error {
+	mainPID, err := systemctlQuery("show", "--value", "-p", "MainPID", "keepalived.service").Output(ctx)
+	if errors.Is(err, tool.ErrTimeout) {
+		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	return checkKeepalivedArgs(commandLineOf(mainPID), conf, chosen)
+}
+
+// commandLineOf returns the command line of the process whose PID systemctl has printed, or nil if there is none.
+func commandLineOf(mainPID string) []string {
+	pid, err := strconv.Atoi(strings.TrimSpace(mainPID))
 	if err != nil {
 		return nil
 	}

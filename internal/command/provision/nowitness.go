@@ -135,7 +135,7 @@ func (d Dir) checkKeepsGuarantee() error {
 
 // found writes the files of the first node, and starts it.
 func (j joiner) found(ctx context.Context) error {
-	if err := checkKeepalivedArgs(keepalivedArgs(ctx), j.opt.KeepalivedConf, j.opt.ConfChosen); err != nil {
+	if err := checkRunningKeepalived(ctx, j.opt.KeepalivedConf, j.opt.ConfChosen); err != nil {
 		return err
 	}
 	j, files, _, err := j.draft(ctx)
@@ -145,7 +145,11 @@ func (j joiner) found(ctx context.Context) error {
 	if len(j.cfg.Instances) == 0 {
 		return UsageError{fmt.Errorf("nothing was changed: this host has no VIP in %s: name one by --vip ADDRESS", j.opt.KeepalivedConf)}
 	}
-	j.runs = j.runningMode(ctx) != ""
+	mode, err := j.runningMode(ctx)
+	if err != nil {
+		return err
+	}
+	j.runs = mode != ""
 	if err := j.checkSwitch(ctx, true); err != nil {
 		return err
 	}
@@ -162,7 +166,11 @@ func (j joiner) found(ctx context.Context) error {
 	if slices.ContainsFunc(vipsOf(j.cfg), func(a config.Address) bool { return isLocal(a.Prefix.Addr()) }) {
 		j.progress("This host holds a VIP now. If the other node cannot take it, it is down for some seconds. It is safer to begin there.")
 	}
-	mayMoveVIP := j.runs || keepalivedRuns(ctx)
+	replacesKeepalived, err := keepalivedRuns(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	mayMoveVIP := j.runs || replacesKeepalived
 	if mayMoveVIP && !j.opt.Confirm(j.startQuestion()) {
 		return errors.New("nothing was changed: answer y, or add --yes")
 	}

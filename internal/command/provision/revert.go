@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/command/tool"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
@@ -49,7 +50,11 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 	if err := checkRealKeepalived(ctx); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if keepalivedRuns(ctx) {
+	running, err := keepalivedRuns(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if running {
 		return h.report("keepalived runs here already.")
 	}
 	r := reverter{Host: h, opt: opt}
@@ -93,20 +98,31 @@ func (r reverter) switchOrUndo(ctx context.Context, awaited []peer) error {
 	defer stop()
 	lasting := context.WithoutCancel(ctx)
 	undo := [][]string{{"stop", unitname.KeepalivedUnit}, {"disable", unitname.KeepalivedUnit}}
-	if systemctl(lasting, "is-enabled", unitname.OwnUnit) == nil {
+	wasEnabled, err := systemctlConfirms(lasting, "is-enabled", unitname.OwnUnit)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	wasActive, err := unitIsActive(lasting, unitname.OwnUnit)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if wasEnabled {
 		undo = append(undo, []string{"enable", unitname.OwnUnit})
 	}
 	outcome := "solovip did not run here, and stays stopped"
-	if systemctl(lasting, "is-active", unitname.OwnUnit) == nil {
+	if wasActive {
 		undo = append(undo, []string{"start", unitname.OwnUnit})
 		outcome = "solovip runs here again. If another balancer runs keepalived, a failover can leave a VIP on two nodes: try again soon"
 	}
 	cause := r.switchUnits(ctx, awaited)
 	if cause == nil {
-		_ = systemctl(lasting, "disable", "--now", "solovip-renew.timer") // a host that was set up by hand has none
+		err = systemctl(lasting, "disable", "--now", "solovip-renew.timer")
+		if errors.Is(err, tool.ErrTimeout) { // other errors are expected: a host that was set up by hand has no timer
+			r.progress("solovip-renew.timer may still be enabled: %v.", err)
+		}
 		return nil
 	}
-	err := r.renameMeshKey(retiredKey, "")
+	err = r.renameMeshKey(retiredKey, "")
 	for _, args := range undo {
 		err = errors.Join(err, systemctl(lasting, args...))
 	}
@@ -138,7 +154,7 @@ func (r reverter) switchUnits(ctx context.Context, awaited []peer) error {
 	err := systemctl(lasting, "start", unitname.KeepalivedUnit)
 	for until := time.Now().Add(keepalivedTrial); err == nil && time.Now().Before(until); {
 		wait.Pause(lasting, keepalivedTrial/8)
-		err = systemctl(lasting, "is-active", unitname.KeepalivedUnit)
+		err = runSystemctl(lasting, systemctlQuery("is-active", unitname.KeepalivedUnit))
 	}
 	if err != nil {
 		return fmt.Errorf("keepalived does not start, and `journalctl -u keepalived` says why: %w", err)

@@ -11,9 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/command/tool"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/status"
 )
@@ -25,8 +27,12 @@ func checkRealKeepalived(ctx context.Context) error {
 	if !hasSystemd() {
 		return errors.New("there is no systemd here: " + wayBackByHand)
 	}
+	hasUnit, err := systemctlConfirms(ctx, "list-unit-files", unitname.KeepalivedUnit)
+	if err != nil {
+		return err
+	}
 	program, err := exec.LookPath("keepalived")
-	if err != nil || systemctl(ctx, "list-unit-files", unitname.KeepalivedUnit) != nil {
+	if err != nil || !hasUnit {
 		return errors.New("keepalived or its unit is missing here: install its package, and run this again")
 	}
 	program, _ = filepath.EvalSymlinks(program) // it has just been found
@@ -51,9 +57,8 @@ func (r reverter) checkConfig(ctx context.Context) error {
 	case r.cfg.Cluster != nil && r.cfg.Cluster.KeyFile == "":
 		return errors.New("this cluster has no mesh key: " + wayBackByHand)
 	}
-	said := keepalivedComplaints(ctx, file)
-	if said != "" && !r.opt.Insist(said+"\nkeepalived finds fault with "+file+". Go on?") {
-		return fmt.Errorf("correct the file until `keepalived -t -f %s` passes, or answer y; --yes does not answer this question", file)
+	if err := r.checkWithKeepalived(ctx, configTestTimeout); err != nil {
+		return err
 	}
 	guarded := strings.Join(guardedServices(r.cfg), ", ")
 	if guarded != "" && !r.opt.Insist("These guarded services stop with solovip: "+guarded+". Do keepalived's notify scripts start them?") {
@@ -62,15 +67,32 @@ func (r reverter) checkConfig(ctx context.Context) error {
 	return nil
 }
 
-// keepalivedComplaints returns what keepalived's own test finds in the file; empty: nothing that matters.
-func keepalivedComplaints(ctx context.Context, file string) string {
+// configTestTimeout is how long `keepalived -t` may take. Version 2.3.3 never finishes with some valid files.
+const configTestTimeout = 30 * time.Second
+
+// checkWithKeepalived returns an error unless the file passes keepalived's own test, or the operator goes on without that.
+// The operator is also asked after a timeout, because keepalived can need that long for tens of thousands of instances.
+func (r reverter) checkWithKeepalived(ctx context.Context, timeout time.Duration) error {
 	const noScriptSecurity = 6 // keepalived(8): there are scripts, and no enable_script_security. It runs all the same
-	test := exec.CommandContext(ctx, "keepalived", "-t", "-f", file)
-	said, err := test.CombinedOutput()
-	if err == nil || test.ProcessState.ExitCode() == noScriptSecurity {
-		return ""
+	file := r.opt.KeepalivedConf
+	test := tool.Call{
+		Args:    []string{"keepalived", "-t", "-f", file},
+		Timeout: timeout,
+		Remedy:  "run that command yourself. If it never ends, keepalived may hang on this file at its start too",
 	}
-	return string(said) + err.Error()
+	said, err := test.CombinedOutput(ctx)
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	switch {
+	case err == nil, exited && exit.ExitCode() == noScriptSecurity:
+		return nil
+	case errors.Is(err, tool.ErrTimeout):
+		if !r.opt.Insist(err.Error() + ".\nGo on although keepalived has not checked " + file + "?") {
+			return fmt.Errorf("%w. Correct the file, or answer y if the test passes; --yes does not answer this question", err)
+		}
+	case !r.opt.Insist(said + err.Error() + "\nkeepalived finds fault with " + file + ". Go on?"):
+		return fmt.Errorf("correct the file until `keepalived -t -f %s` passes, or answer y; --yes does not answer this question", file)
+	}
+	return nil
 }
 
 // guardedServices returns the names of the guards whose services stop with solovip.
