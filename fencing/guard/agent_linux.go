@@ -112,6 +112,7 @@ func (c agent) awaitStart(ctx context.Context) error {
 func describe(ctx context.Context, cfg Config) (ocf.Description, error) {
 	ask := exec.CommandContext(ctx, cfg.Start.Args[0], ocf.MetaData)
 	ask.Env = cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
+	ask.WaitDelay = time.Second // a child of the agent may keep the output open after the timeout
 	text, err := ask.Output()
 	if err != nil {
 		return ocf.Description{}, cfg.inWords(err)

@@ -81,7 +81,12 @@ func findFamily(ctx context.Context) (int, error) {
 	if errors.Is(err, syscall.ENOENT) {
 		ctx, cancel := context.WithTimeout(ctx, loadLimit)
 		defer cancel()
-		out, failed := exec.CommandContext(ctx, "modprobe", "ip_vs").CombinedOutput()
+		modprobe := exec.CommandContext(ctx, "modprobe", "ip_vs")
+		modprobe.WaitDelay = time.Second // an install command of modprobe.d may keep the output open after the timeout
+		out, failed := modprobe.CombinedOutput()
+		if failed != nil && ctx.Err() != nil {
+			failed = fmt.Errorf("modprobe did not finish within %v: %w", loadLimit, ctx.Err())
+		}
 		if family, err = askFamily(); err != nil && failed != nil {
 			return 0, fmt.Errorf("%w: %s", ErrNotLoaded, strings.TrimSuffix(failed.Error()+": "+strings.TrimSpace(string(out)), ": "))
 		}
