@@ -2,7 +2,6 @@ package config
 
 import (
 	"bufio"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/tooltest"
 )
 
 // TestKeepalivedAgrees runs the real keepalived with every file in testdata whose first line contains
@@ -18,20 +19,29 @@ import (
 //	clean      it finds nothing: we find no error
 //	complains  it reports something, but starts: we report something too
 //	exits      it does not start: we find an error
+//	spins      it loops forever
+//
+// Where keepalived 2.3 disagrees with 2.2, the line has both verdicts, as in "clean; since 2.3: complains". The installed
+// keepalived has to give the verdict of its version. solovip follows 2.2, whichever is installed.
 func TestKeepalivedAgrees(t *testing.T) {
 	program := keepalived(t)
 	inNetwork(t)
+	since23 := tooltest.KeepalivedIsAtLeast(t, program, 2, 3)
 	seen := make(map[string]int)
 	for _, file := range samples(t) {
-		want := verdict(t, file)
+		want, later, changed := strings.Cut(verdict(t, file), "; since 2.3: ")
 		if want == "" {
 			continue
 		}
 		seen[want]++
+		wantInstalled := want
+		if changed && since23 {
+			wantInstalled = later
+		}
 		got, out := judge(t, program, file) // not in a subtest, because that runs on another thread
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			if got != want {
-				t.Errorf("keepalived: %s, the first line says %s\n%s", got, want, out)
+			if got != wantInstalled {
+				t.Errorf("keepalived: %s, the first line says %s\n%s", got, wantInstalled, out)
 			}
 			_, report := Load(filepath.Base(file), testOptions())
 			switch {
@@ -112,25 +122,21 @@ func verdict(t *testing.T, file string) string {
 // does not use the file: 2 means a missing value, 255 some broken blocks.
 func judge(t *testing.T, program, file string) (verdict, output string) {
 	t.Helper()
-	cmd := exec.Command(program, "--config-test", "--config-id=node1", "--use-file="+file)
-	out, err := cmd.CombinedOutput()
-	code := 0
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		code = exit.ExitCode()
-	} else if err != nil {
-		t.Fatal(err)
-	}
+	answer, spins := tooltest.KeepalivedConfigTest(t, program, "--config-id=node1", "--use-file="+file)
+	code, out := answer.Code, answer.Output()
 	said := 0
-	for line := range strings.Lines(string(out)) {
+	for line := range strings.Lines(out) {
 		if !strings.HasPrefix(line, "SECURITY VIOLATION") {
 			said++
 		}
 	}
 	switch {
+	case spins:
+		return "spins", out
 	case code != 0 && code != 4 && code != 5 && code != 6:
-		return "exits", string(out)
+		return "exits", out
 	case code == 4 || code == 5 || said > 0:
-		return "complains", string(out)
+		return "complains", out
 	}
-	return "clean", string(out)
+	return "clean", out
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/internal/testing/tooltest"
 )
 
 // Parts of the files around the statements of testdata/config-test.txt.
@@ -79,14 +80,16 @@ func TestConfigTestAsKeepalived(t *testing.T) {
 // compareTests runs both tests. Exactly one of them has to fail if there is a reason for that, and else both or none.
 func compareTests(t *testing.T, what, reason string, args ...string) {
 	t.Helper()
-	args = append(args, "-t")
-	theirs := exec.CommandContext(t.Context(), "prlimit", append([]string{"--cpu=10", "--as=1000000000", "--core=0", "keepalived"}, args...)...)
-	theirs.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // after some mistakes it signals its process group
-	ours := child(t, "solovip", args...)
+	theirs, spins := tooltest.KeepalivedConfigTest(t, "keepalived", args...)
+	if spins {
+		t.Errorf("%s: keepalived loops forever", what)
+		return
+	}
+	ours := child(t, "solovip", append(args, "-t")...)
 	ours.Args[0] = "keepalived"
-	theySay, theirErr := theirs.CombinedOutput()
 	weSay, ourErr := ours.CombinedOutput()
-	if differ := (theirErr == nil) != (ourErr == nil); differ != (reason != "") {
-		t.Errorf("%s (reason to differ: %q)\nkeepalived: %v\n%s\nsolovip: %v\n%s", what, reason, theirErr, theySay, ourErr, weSay)
+	if differ := (theirs.Code == 0) != (ourErr == nil); differ != (reason != "") {
+		t.Errorf("%s (reason to differ: %q)\nkeepalived: exit code %d\n%s\nsolovip: %v\n%s",
+			what, reason, theirs.Code, theirs.Output(), ourErr, weSay)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/solovip/solovip/internal/testing/tooltest"
 )
 
 // TestGenhashPrintsWhatKeepalivesDoes compares genhash with keepalived's genhash, on pages that show the request.
@@ -46,12 +48,13 @@ func TestGenhashPrintsWhatKeepalivesDoes(t *testing.T) {
 		}
 		addr := netip.MustParseAddrPort(url[strings.LastIndex(url, "/")+1:])
 		args := append([]string{"-s", addr.Addr().String(), "--port", fmt.Sprint(addr.Port())}, strings.Fields(flags)...)
-		want, err := exec.Command(theirs, args...).Output()
-		if err != nil {
-			t.Fatal(args, err)
+		answer := tooltest.Run(t, append([]string{theirs}, args...)...)
+		if answer.Code != 0 {
+			t.Fatalf("%s: keepalived's genhash exits with %d: %s", flags, answer.Code, answer.Output())
 		}
+		want := answer.Stdout
 		var out, errOut bytes.Buffer
-		if code := run(t.Context(), append([]string{"solovip", "genhash"}, args...), &out, &errOut); code != 0 || out.String() != string(want) {
+		if code := run(t.Context(), append([]string{"solovip", "genhash"}, args...), &out, &errOut); code != 0 || out.String() != want {
 			t.Errorf("%s: exit %d, %q %q; keepalived: %q", flags, code, &out, &errOut, want)
 		}
 		seen[out.String()] = true

@@ -2,10 +2,11 @@ package stories_test
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/solovip/solovip/internal/testing/tooltest"
 )
 
 // BenchmarkAddresses measures the processor time of a master with many addresses in one instance, in percent of a core.
@@ -50,11 +51,12 @@ func BenchmarkCheck(b *testing.B) {
 		conf := m.write("a.conf", manyInstances(count, 100), 0o644)
 		for name, check := range map[string][]string{"keepalived": {"keepalived", "-t", "-f", conf}, "solovip": {bin, "config", "check", conf}} {
 			b.Run(fmt.Sprintf("%d/%s", count, name), func(b *testing.B) {
-				cmd := exec.CommandContext(b.Context(), "ip", append([]string{"netns", "exec", m.b.ns(m.name)}, check...)...)
-				if out, err := cmd.CombinedOutput(); err != nil {
-					b.Fatalf("%v: %.1000s", err, out)
+				const timeout = 10 * time.Minute // keepalived needs half a minute for the larger file on an idle machine
+				answer := tooltest.RunWithin(b, timeout, append([]string{"ip", "netns", "exec", m.b.ns(m.name)}, check...)...)
+				if answer.Code != 0 {
+					b.Fatalf("exit code %d: %.1000s", answer.Code, answer.Output())
 				}
-				b.ReportMetric((cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), "cpu-s")
+				b.ReportMetric(answer.CPU.Seconds(), "cpu-s")
 				b.ReportMetric(0, "ns/op")
 			})
 		}
