@@ -51,18 +51,32 @@ fi
 
 # Lists that are too old name a package that is no longer there.
 apt-get download -q "$package" || { apt-get update -q && apt-get download -q "$package"; }
-dpkg --fsys-tarfile "$package"_*.deb | tar -x --wildcards --no-wildcards-match-slash \
-  './boot/vmlinuz-*' './lib/modules/*/modules.*' './lib/modules/*/kernel/net' './lib/modules/*/kernel/lib' \
-  './lib/modules/*/kernel/crypto' './lib/modules/*/kernel/arch' './lib/modules/*/kernel/drivers/watchdog' \
-  './lib/modules/*/kernel/drivers/net/*.ko' './lib/modules/*/kernel/drivers/net/ipvlan' './lib/modules/*/kernel/drivers/virtio'
+
+# Up to Debian 12 the modules are in /lib/modules. Since Debian 13 they are in /usr/lib/modules, and compressed by xz.
+dpkg --fsys-tarfile "$package"_*.deb >package.tar
+modules=./lib/modules/$release
+if tar -tf package.tar "./usr/lib/modules/$release" >/dev/null 2>&1; then
+  modules=./usr/lib/modules/$release
+fi
+tar -xf package.tar --wildcards --no-wildcards-match-slash \
+  './boot/vmlinuz-*' "$modules/modules.*" "$modules/kernel/net" "$modules/kernel/lib" \
+  "$modules/kernel/crypto" "$modules/kernel/arch" "$modules/kernel/drivers/watchdog" \
+  "$modules/kernel/drivers/net/*.ko*" "$modules/kernel/drivers/net/ipvlan" "$modules/kernel/drivers/virtio"
+[ -d lib ] || mv usr/lib lib
+find lib -name '*.ko.xz' -exec xz -d {} + # once here, so that no emulated machine has to do it
 depmod -b "$work" "$release"
 
-# The kernel is packed twice, as a bzImage and in it by xz. Boot protocol, offsets 0x1f1
-# (sectors before the code), 0x248 and 0x24c (where in the code the payload is).
+# The kernel is a compressed payload inside a bzImage. See the boot protocol for the offsets 0x1f1 (sectors before the code),
+# 0x248 and 0x24c (where in the code the payload is). The last four bytes of the payload are its unpacked size.
 image=boot/vmlinuz-$release
 number() { od -A n -t "u$2" -j "$1" -N "$2" "$image" | tr -d ' '; }
 start=$((($(number 497 1) + 1) * 512 + $(number 584 4)))
-tail -c "+$((start + 1))" "$image" | head -c "$(number 588 4)" | xz -dc --single-stream >unpacked
+tail -c "+$((start + 1))" "$image" | head -c "$(($(number 588 4) - 4))" >payload
+case $(od -A n -t x1 -N 4 payload | tr -d ' ') in
+fd377a58) xz -dc payload >unpacked ;;   # up to Debian 12
+28b52ffd) zstd -dc payload >unpacked ;; # since Debian 13
+*) echo "kernel.sh: kernel $release is compressed neither by xz nor by zstd: add its format to this script" >&2; exit 1 ;;
+esac
 
 mkdir "$release"
 mv lib "$release/"
