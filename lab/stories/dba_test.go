@@ -13,14 +13,7 @@ import (
 
 // This file has what a DBA does to the pair of docs/tasks/postgresql.md.
 
-const (
-	pairTool    = "solovip-postgresql 15-main"
-	copyCommand = pairTool + " copy"
-	serverUnit  = "postgresql@15-main"
-	serverConf  = "/etc/postgresql/15/main"
-	serverData  = "/var/lib/postgresql/15/main"
-	startedAt   = "select pg_postmaster_start_time()"
-)
+const startedAt = "select pg_postmaster_start_time()"
 
 func (s *replicatedSite) sh(name, script string) string {
 	s.t.Helper()
@@ -95,7 +88,7 @@ func TestPostgreSQLIsReconfigured(t *testing.T) {
 	s := newReplicatedSite(t)
 	limit := func(value string) {
 		for _, name := range siteNodes {
-			s.sh(name, "pg_conftool 15 main set max_connections "+value)
+			s.sh(name, setSetting+"max_connections "+value)
 		}
 	}
 	has := func(value string) {
@@ -121,7 +114,7 @@ func TestPostgreSQLIsReconfigured(t *testing.T) {
 	has("70")
 
 	s.sh(s.standby(), "solovip guard pause db; systemctl stop "+serverUnit+"; cp -a "+serverData+` /var/lib/postgresql/moved
-pg_conftool 15 main set data_directory /var/lib/postgresql/moved; solovip guard resume db`)
+`+setSetting+`data_directory /var/lib/postgresql/moved; solovip guard resume db`)
 	for range 2 {
 		s.awaitReady()
 		s.handOver()
@@ -155,7 +148,7 @@ func TestPostgreSQLIsLeftAlone(t *testing.T) {
 		s.awaitSaying(name, "refuses the local login")
 	}
 	s.await("more logins are refused than health_fall allows", func() bool {
-		return strings.Count(s.sh("n1", "journalctl -u solovip-postgresql-pair@15-main"), "no password supplied") > 30
+		return strings.Count(s.sh("n1", "journalctl -u solovip-postgresql-pair@"+serverCluster), "no password supplied") > 30
 	})
 	s.writer.awaitWrite(siteWait)
 	for _, name := range siteNodes {
@@ -190,14 +183,14 @@ func TestPostgreSQLCannotCommit(t *testing.T) {
 	t.Parallel()
 	load.SearchOnly(t, load.BootedHosts)
 	s := newJoinedSite(t)
-	s.sh("n1", "systemctl stop "+serverUnit+`; truncate -s 200M /var/disk; mkfs.ext4 -q -d /var/lib/postgresql/15 /var/disk
-mount -o loop /var/disk /var/lib/postgresql/15; systemctl start `+serverUnit)
+	s.sh("n1", "systemctl stop "+serverUnit+`; truncate -s 200M /var/disk; mkfs.ext4 -q -d `+serverDisk+` /var/disk
+mount -o loop /var/disk `+serverDisk+`; systemctl start `+serverUnit)
 	s.setUp()
 	n1 := s.node("n1")
-	thaw := func() { _, _ = n1.in("fsfreeze", "--unfreeze", "/var/lib/postgresql/15") } // it fails if it is not frozen
+	thaw := func() { _, _ = n1.in("fsfreeze", "--unfreeze", serverDisk) } // it fails if it is not frozen
 	defer thaw()
 	s.fails("frozen storage", "n2", func() {
-		s.sh("n1", "fsfreeze --freeze /var/lib/postgresql/15")
+		s.sh("n1", "fsfreeze --freeze "+serverDisk)
 		s.await("n1 has released the VIP", func() bool { return !n1.holds() })
 		thaw()
 	})
@@ -230,7 +223,7 @@ func TestPostgreSQLSetUp(t *testing.T) {
 	s.serve()
 
 	s.sh("n2", "systemctl is-enabled solovip-renew.timer")
-	password := strings.TrimSpace(s.sh("n1", "sed 's/.*://' /var/lib/postgresql/.solovip-15-main.pgpass"))
+	password := strings.TrimSpace(s.sh("n1", "sed 's/.*://' /var/lib/postgresql/.solovip-"+serverCluster+".pgpass"))
 	if logs := said + s.sh("n1", "journalctl; cat /var/log/postgresql/*"); len(password) != 64 || strings.Contains(logs, password) {
 		t.Errorf("the password has %d characters, or is in a log", len(password))
 	}
@@ -255,7 +248,8 @@ func TestPostgreSQLOfARelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitDatabaseTurn(t)
-	sample := sampleSiteOf(t, filepath.Join(source, "deploy/examples/postgresql"), map[string]string{"n1": "db1", "n2": "db2", "w1": "w1"})
+	dir := sampleForInstalledPostgreSQL(t, filepath.Join(source, "deploy/examples/postgresql"))
+	sample := sampleSiteOf(t, dir, map[string]string{"n1": "db1", "n2": "db2", "w1": "w1"})
 	s := &replicatedSite{bootedSite: sample.bootedSite}
 	t.Cleanup(s.logServers)
 	blocks := commandsOf(t, filepath.Join(sample.dir, "README.md"), "Setting it up", 1+len(siteNodes))

@@ -53,7 +53,7 @@ func (s *pairSoak) fault() string {
 	drop := func(rule string) func() {
 		return lasting("nft 'add table inet soak; add chain inet soak in { type filter hook input priority 0; }; add rule inet soak in "+rule+" drop'", "nft delete table inet soak")
 	}
-	limit := fmt.Sprint("pg_conftool 15 main set max_connections ", 40+10*s.random.IntN(8))
+	limit := fmt.Sprint(setSetting+"max_connections ", 40+10*s.random.IntN(8))
 	all := []struct {
 		what string
 		play func()

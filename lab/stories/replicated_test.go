@@ -27,7 +27,7 @@ func (s *replicatedSite) freeze() {
 
 func (s *replicatedSite) killServer() {
 	from := s.primary
-	s.fails("a killed server", s.standby(), func() { s.node(from).must("systemctl", "kill", "--signal=KILL", "postgresql@15-main") })
+	s.fails("a killed server", s.standby(), func() { s.node(from).must("systemctl", "kill", "--signal=KILL", serverUnit) })
 	s.must(from, "guard", "resume", "db")
 }
 
@@ -156,7 +156,7 @@ func TestPostgreSQLAfterAnAcceptedLoss(t *testing.T) {
 	s.query("n1", "create table filler as select generate_series(1, 5000)") // WAL at the place of n2's checkpoint
 	s.powerOn("n2")
 	s.awaitSaying("n2", "may have rows that the primary lacks. Save them, then: "+copyCommand)
-	s.node("n2").must("sh", "-ec", "solovip guard pause db; systemctl restart postgresql@15-main") // a start needs its own WAL
+	s.node("n2").must("sh", "-ec", "solovip guard pause db; systemctl restart "+serverUnit) // a start needs its own WAL
 	s.await("n2 still has its own rows", func() bool {
 		said, _ := s.node("n2").in("setpriv", "--reuid=postgres", "psql", "-XAtc", "select word from only_here") // it may be starting
 		return strings.Contains(said, "kept")

@@ -21,14 +21,14 @@ type replicatedSite struct {
 }
 
 // aptInstall stands for `apt install postgresql`, and lets the client in.
-const aptInstall = `rm -rf /etc/postgresql/* /var/lib/postgresql/* /var/log/postgresql/*
-pg_createcluster --locale C 15 main -- --no-sync --wal-segsize=1
-cat >/etc/postgresql/15/main/conf.d/story.conf <<E
+var aptInstall = `rm -rf /etc/postgresql/* /var/lib/postgresql/* /var/log/postgresql/*
+pg_createcluster --locale C ` + serverVersion + ` main -- --no-sync --wal-segsize=1
+cat >` + serverConf + `/conf.d/story.conf <<E
 ssl = off
 shared_buffers = 8MB
 dynamic_shared_memory_type = sysv # /dev/shm is that of this machine
 E
-echo 'host postgres app 10.0.0.200/32 scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
+echo 'host postgres app 10.0.0.200/32 scram-sha-256' >>` + serverConf + `/pg_hba.conf
 systemctl daemon-reload; systemctl enable postgresql`
 
 // writableProbe is a program for startWriter. It asks each server at its own address whether it is a primary, and prints a line if so. The
@@ -55,13 +55,13 @@ threading.Thread(target=probe, args=(0, sys.argv[1])).start()
 probe(1, sys.argv[2])
 `
 
-// commandsOf returns the blocks of commands in a section of a page.
+// commandsOf returns the blocks of commands in a section of a page about PostgreSQL, adapted to the installed version.
 func commandsOf(tb testing.TB, page, heading string, want int) (blocks []string) {
 	tb.Helper()
 	_, section, _ := strings.Cut(textOf(tb, page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		blocks = append(blocks, block[1])
+		blocks = append(blocks, forInstalledPostgreSQL(block[1]))
 	}
 	if len(blocks) != want {
 		tb.Fatalf("%q in %s has %d blocks of commands, want %d", heading, page, len(blocks), want)
@@ -85,7 +85,7 @@ func awaitDatabaseTurn(tb testing.TB) {
 // newJoinedSite returns a cluster that init and join have made. Its nodes have PostgreSQL as its package leaves it, and n1 has a user.
 func newJoinedSite(tb testing.TB) *replicatedSite {
 	tb.Helper()
-	needs.Programs(tb, "/usr/lib/postgresql/15/bin/pg_rewind")
+	needs.Programs(tb, "/usr/lib/postgresql/"+serverVersion+"/bin/pg_rewind")
 	awaitDatabaseTurn(tb)
 	s := &replicatedSite{bootedSite: bootSite(tb, sampleNet, sampleVIP)}
 	tb.Cleanup(s.logServers)
@@ -97,7 +97,7 @@ func newJoinedSite(tb testing.TB) *replicatedSite {
 	}
 	for _, name := range siteNodes {
 		s.node(name).must("sh", "-ec", install+"solovip join --yes "+token[1]+"\n"+aptInstall+`
-systemctl start postgresql@15-main; printf 'fencing {\nclear_after 5\n}\n' >>/etc/solovip/solovip.conf`)
+systemctl start `+serverUnit+`; printf 'fencing {\nclear_after 5\n}\n' >>/etc/solovip/solovip.conf`)
 	}
 	s.query("n1", createApp)
 	return s
@@ -141,7 +141,7 @@ func (s *replicatedSite) serve() {
 func (s *replicatedSite) logServers() {
 	for _, name := range siteNodes {
 		if s.t.Failed() {
-			lines := strings.Split(s.written(name, "/var/log/postgresql/postgresql-15-main.log"), "\n")
+			lines := strings.Split(s.written(name, "/var/log/postgresql/postgresql-"+serverCluster+".log"), "\n")
 			s.t.Logf("the server on %s:\n%s", name, strings.Join(lines[max(0, len(lines)-40):], "\n"))
 		}
 	}
