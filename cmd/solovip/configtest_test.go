@@ -52,12 +52,18 @@ func TestConfigTestAsKeepalived(t *testing.T) {
 	if err != nil || len(samples) == 0 {
 		t.Fatal(samples, err)
 	}
+	since23 := tooltest.KeepalivedIsAtLeast(t, "keepalived", 2, 3)
 	for _, file := range samples {
 		if name := filepath.Base(file); name != "track.conf" { // on that one keepalived's test never ends
-			compareTests(t, name, "", "--config-id=node1", "-f", file)
+			want := expectation{spins: since23 && name == "virtual-servers.conf"}
+			compareTests(t, name, want, "--config-id=node1", "-f", file)
 		}
 	}
 
+	changedIn23, err := os.ReadFile("testdata/config-test-2.3.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	table, err := os.ReadFile("testdata/config-test.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -73,23 +79,34 @@ func TestConfigTestAsKeepalived(t *testing.T) {
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(strings.Replace(around[place], "@", statements, 1)+"|", "|", "\n")), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		compareTests(t, row, reason, append(strings.Fields(flags), "-f", file)...)
+		want := expectation{reason: reason, reversed: since23 && strings.Contains(string(changedIn23), "\n"+row+"\n")}
+		compareTests(t, row, want, append(strings.Fields(flags), "-f", file)...)
 	}
 }
 
-// compareTests runs both tests. Exactly one of them has to fail if there is a reason for that, and else both or none.
-func compareTests(t *testing.T, what, reason string, args ...string) {
+// expectation says how the installed keepalived's test compares with solovip's. The zero value means that both agree.
+type expectation struct {
+	reason   string // why solovip disagrees with keepalived 2.2
+	reversed bool   // the installed keepalived disagrees with 2.2
+	spins    bool   // the installed keepalived loops forever, on a file that 2.2 reads
+}
+
+// compareTests runs both tests, and checks that their verdicts compare as expected.
+func compareTests(t *testing.T, what string, want expectation, args ...string) {
 	t.Helper()
 	theirs, spins := tooltest.KeepalivedConfigTest(t, "keepalived", args...)
+	if spins != want.spins {
+		t.Errorf("%s: keepalived loops forever: %t, want %t", what, spins, want.spins)
+	}
 	if spins {
-		t.Errorf("%s: keepalived loops forever", what)
 		return
 	}
 	ours := child(t, "solovip", append(args, "-t")...)
 	ours.Args[0] = "keepalived"
 	weSay, ourErr := ours.CombinedOutput()
-	if differ := (theirs.Code == 0) != (ourErr == nil); differ != (reason != "") {
-		t.Errorf("%s (reason to differ: %q)\nkeepalived: exit code %d\n%s\nsolovip: %v\n%s",
-			what, reason, theirs.Code, theirs.Output(), ourErr, weSay)
+	passesIn22 := (theirs.Code == 0) != want.reversed
+	if differ := passesIn22 != (ourErr == nil); differ != (want.reason != "") {
+		t.Errorf("%s (expected: %+v)\nkeepalived: exit code %d\n%s\nsolovip: %v\n%s",
+			what, want, theirs.Code, theirs.Output(), ourErr, weSay)
 	}
 }
