@@ -32,6 +32,7 @@ type setup struct {
 	dir        string // the run's directory
 	report     string // the oracle's socket
 	keepalived string // path; only if keepalived is under test
+	hasBFD     bool   // that keepalived was built with BFD
 	etcd       string // path; only if an etcd is the witness
 	nginx      string // path; only if nginx is the guarded service
 }
@@ -47,6 +48,9 @@ func (s *setup) prepare() error {
 	if s.plays(scenario.Keepalived) {
 		var err error
 		if s.keepalived, err = KeepalivedPath(); err != nil {
+			return err
+		}
+		if s.hasBFD, err = keepalivedHasBFD(s.keepalived); err != nil {
 			return err
 		}
 	}
@@ -124,10 +128,14 @@ func (s *setup) write(h *host) error {
 func (s *setup) command(h *host) []string {
 	switch {
 	case h.Role == scenario.Node && h.system == scenario.Keepalived:
-		return []string{
+		argv := []string{
 			s.keepalived, "--use-file", s.configFile(h), "--dont-fork", "--log-console", "--no-syslog",
 			"--vrrp", "--pid", filepath.Join(h.dir, "keepalived.pid"), "--vrrp_pid", filepath.Join(h.dir, "vrrp.pid"),
 		}
+		if s.hasBFD { // keepalived 2.3 says "daemon is already running" if it cannot create this file in /run, even without BFD
+			argv = append(argv, "--bfd_pid", filepath.Join(h.dir, "bfd.pid"))
+		}
+		return argv
 	case h.Role == scenario.Node:
 		return s.solovip("node", h, s.configFile(h))
 	case h.Role == scenario.Witness && s.votes():
