@@ -16,8 +16,8 @@ import (
 const (
 	shortestPause = 200 * time.Millisecond
 	longestPause  = time.Second
-	// longestRun is the longest time for which a test runs between two pauses.
-	longestRun = 3 * time.Second
+	// longestRun is the longest time for which a test runs between two pauses. A test is therefore paused half of the time.
+	longestRun = time.Second
 )
 
 // shaker makes tests meet the stalls of a busy machine, which they would otherwise first meet in somebody else's long run.

@@ -39,7 +39,7 @@ func TestShakeTakesChangedTests(t *testing.T) {
 	}
 }
 
-// pausedTests learn of a pause by the signal that ends it. The exclusive one watches for as long as the first pause can take to come.
+// pausedTests learn of a pause by the signal that ends it. The exclusive one watches for longer than the first pause can take to come.
 const pausedTests = `package a_test
 import ("os"; "os/signal"; "syscall"; "testing"; "time"; "small/load")
 func isPausedWithin(limit time.Duration) bool {
@@ -61,7 +61,8 @@ func TestShakeRepeatsAndPauses(t *testing.T) {
 	var out strings.Builder
 	args := []string{"-only", "Story|Timed|Long", "-rounds", "2", "-seed", "7", "shake"}
 	passed, err := run(t.Context(), "search a TestLong", args, &out)
-	if err != nil || !passed || !strings.Contains(out.String(), "SEED=7") || !strings.HasSuffix(out.String(), "6 passed, 0 failed, 0 skipped\n") {
+	allRan := strings.HasSuffix(out.String(), "6 passed, 0 failed, 0 skipped\n")
+	if err != nil || !passed || !allRan || !strings.Contains(out.String(), "SEED=7") {
 		t.Errorf("passed %t: %v\n%s", passed, err, out.String())
 	}
 }
