@@ -68,7 +68,8 @@ func (s *siteUnderTest) shows(clusters string, problems int) {
 			got = now
 			s.t.Log(got)
 		}
-		return await.Seen(s.t, err) == nil && await.Seen(s.t, strings.Join(all, " ")) == clusters && await.Seen(s.t, len(snap.Problems)) == problems
+		served := await.Seen(s.t, strings.Join(all, " "))
+		return await.Seen(s.t, err) == nil && served == clusters && len(await.Seen(s.t, snap.Problems)) == problems
 	})
 }
 

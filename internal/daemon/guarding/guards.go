@@ -80,8 +80,9 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = gs.runDir, gs.bg.Log, SystemdUnits, always
 			cfg.Exited = func(err error) {
 				err = fmt.Errorf("guard %s has ended (%w)", cfg.Name, cmp.Or(err, errEnded))
+				ended := node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early}
 				// Not in the guard's own goroutine: it must not wait for the loop.
-				go gs.bg.PostResult(g.generation, node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early})
+				go gs.bg.PostResult(g.generation, ended)
 			}
 			cfg.Doubted = func(err error) { gs.bg.PostResult(g.generation, doubt(claim, always, err)) }
 			if always || !cfg.Stateful.HasRoles() {
