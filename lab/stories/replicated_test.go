@@ -78,6 +78,8 @@ func TestReplicatedPostgreSQL(t *testing.T) {
 	s.fillDisks()
 	s.handOver()
 	s.awaitReady()
+	s.stopStandbyWhileStarting()
+	s.awaitReady()
 	s.losePower()
 	s.awaitReady()
 }
