@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/internal/durable"
@@ -21,6 +22,7 @@ import (
 type cages struct {
 	file    string // the run file of the service
 	sweeper sweeper
+	known   atomic.Pointer[[]cgroup] // the cgroups in own, for a kill, which cannot wait for mu while a file is written
 
 	mu      sync.Mutex // guards the fields below
 	sources []containers
@@ -62,7 +64,19 @@ func newCages(file string, sources []containers) *cages {
 			c.own[id] = &cage{container: container{ID: id, Name: id}, group: group}
 		}
 	}
+	c.publish()
 	return c
+}
+
+// publish updates known. The caller holds mu, or nobody else has access yet.
+func (c *cages) publish() {
+	var all []cgroup
+	for _, one := range c.own {
+		if one.group != "" {
+			all = append(all, one.group)
+		}
+	}
+	c.known.Store(&all)
 }
 
 // use sets the commands that start the containers.
@@ -119,6 +133,7 @@ func (c *cages) scan() (running []string, unsure bool, err error) {
 		}
 	}
 	slices.Sort(running)
+	c.publish()
 	return running, unsure, errors.Join(err, c.save())
 }
 

@@ -46,15 +46,11 @@ func (c *cages) terminate() {
 	}
 }
 
-func (c *cages) groups() (all []cgroup) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, one := range c.own {
-		if one.group != "" {
-			all = append(all, one.group)
-		}
+func (c *cages) groups() []cgroup {
+	if all := c.known.Load(); all != nil {
+		return *all
 	}
-	return all
+	return nil
 }
 
 // rest ends the sweeping and the telling. It is called before a start.

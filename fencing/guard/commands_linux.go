@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/internal/wait"
@@ -39,6 +40,9 @@ type commands struct {
 	file  string
 	out   *output
 	cages *cages
+	known knownProcesses
+
+	ending atomic.Bool // a stop or kill is in progress, so the end of the service is expected
 
 	// mu guards the fields below.
 	mu         sync.Mutex
@@ -49,7 +53,6 @@ type commands struct {
 	searched   bool    // processes without a run file were searched for
 	pidFileErr error   // why the pid file was rejected; nil: it was not
 	awaited    bool    // a goroutine waits for the end of the process in rec
-	ending     bool    // a stop or kill is in progress, so the end of the service is expected
 	stopped    bool    // the last operation was a successful stop
 	closing    chan struct{}
 	closed     sync.Once
@@ -74,6 +77,20 @@ func (c *commands) remember(rec *record) {
 	if rec.MainPID != 0 {
 		c.pidFamily = &family{leader: rec.MainPID, ticks: rec.MainTicks, known: map[int]uint64{}}
 	}
+	c.publish()
+}
+
+// publish hands what the families know to the first signal of a kill, which cannot wait for mu. The caller holds mu.
+func (c *commands) publish() {
+	var group cgroup
+	if c.fam != nil {
+		group = c.fam.group
+	}
+	var listed []process
+	for _, f := range c.families() {
+		listed = append(listed, f.lastSeen()...)
+	}
+	c.known.set(group, listed)
 }
 
 func (c *commands) close() {
@@ -119,12 +136,16 @@ func (c *commands) look() (members, doubtful []process, at phase, err error) {
 		return nil, nil, "", err
 	}
 	c.follow()
+	defer c.publish()
 	for _, f := range c.families() {
 		more, unsure, err := f.look()
 		if err != nil {
 			return nil, nil, "", err
 		}
 		members, doubtful = append(members, more...), append(doubtful, unsure...)
+	}
+	if len(members) == 0 {
+		members = c.known.survivors()
 	}
 	if c.rec != nil {
 		at = c.rec.Phase
@@ -225,7 +246,7 @@ func stateBy(err error) (State, error) {
 }
 
 func (c *commands) start(ctx context.Context, env []string) error {
-	c.setEnding(false)
+	c.ending.Store(false)
 	rec, err := newRecord(c.cfg, env)
 	if err != nil {
 		return err
@@ -445,7 +466,7 @@ func (c *commands) leaderEnded(rec *record, how error, early bool) {
 		alive = how == nil && early && c.cfg.Stop.isSet()
 	}
 	c.mu.Lock()
-	if c.ending || c.rec != rec {
+	if c.ending.Load() || c.rec != rec {
 		c.mu.Unlock()
 		return // it was told to stop
 	}

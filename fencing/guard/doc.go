@@ -23,6 +23,8 @@
 //
 // A stop has two times. [Set.StopWhile] gives a service its Grace while the node has permission. Stop and Kill end within StopTimeout.
 //
+// A kill sends its first signal before it searches for anything: see signal_linux.go. [Targets] lets another process send that signal.
+//
 // The zero State is Unknown. Unknown is never treated as stopped. An error from Stop or Kill
 // means that the service may still run.
 //

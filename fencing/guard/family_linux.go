@@ -2,6 +2,7 @@ package guard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,15 @@ type family struct {
 	known  map[int]uint64 // the start times of members seen so far, by process ID
 	group  cgroup         // its processes are members too
 	strays []process      // descendants outside of both that a kill has found, such as the containers of Podman
+	seen   []process      // the members of the session and their descendants, at the last scan
+}
+
+// lastSeen returns the leader and the processes that the last scan has found. Some of them may have ended since.
+func (f *family) lastSeen() []process {
+	if f.leader <= 1 {
+		return nil
+	}
+	return append([]process{{pid: f.leader, ticks: f.ticks}}, f.seen...)
 }
 
 // look returns the living members, and the processes that may be members. After an error there may be more.
@@ -49,7 +59,7 @@ func (f *family) look() (members, doubtful []process, err error) {
 	session, doubtful, err := f.session()
 	f.strays = slices.DeleteFunc(f.strays, process.ended)
 	for _, p := range slices.Concat(session, f.strays) {
-		if !slices.ContainsFunc(members, func(o process) bool { return o.pid == p.pid }) {
+		if !p.isAmong(members) {
 			members = append(members, p)
 		}
 	}
@@ -86,6 +96,9 @@ func (f *family) session() (members, doubtful []process, err error) {
 	for _, p := range alive {
 		f.known[p.pid] = p.ticks
 	}
+	// A descendant that has left the session is remembered, because nothing leads to it once its parent has been killed.
+	f.seen = slices.Concat(alive, slices.DeleteFunc(f.seen, func(p process) bool { return p.session == f.leader || p.ended() }))
+	f.seen = append(f.seen, descendants(f.seen, all)...)
 	return alive, nil, nil
 }
 
@@ -112,29 +125,44 @@ func (f *family) grouped() ([]process, error) {
 	return nil, errors.New("look into the cgroup: its processes keep changing")
 }
 
-// kill sends SIGKILL repeatedly until no member is alive, but not longer than killLimit. If not all members can be listed, it
-// kills the others and goes on trying for that long.
+// kill sends SIGKILL repeatedly until no member is alive. It gives up killLimit after its first signal, and not after its beginning,
+// because a single scan can take longer than that. If not all members can be listed, it kills the others and goes on trying for that long.
 func (f *family) kill() error {
-	end := time.Now().Add(killLimit)
+	var end time.Time
+	var first []process // those that were sent the first signal
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+		late := !end.IsZero() && time.Now().After(end)
 		members, _, err := f.look()
-		switch late := time.Now().After(end); {
-		case err == nil && len(members) == 0, err != nil && late:
-			return err
-		case late:
-			return fmt.Errorf("process %d is still there %v after SIGKILL", members[0].pid, killLimit)
+		if err == nil && len(members) == 0 {
+			return nil
 		}
-		strays := descendants(members) // while their parents live
+		strays := slices.DeleteFunc(withDescendants(slices.Concat(members, f.seen)), func(p process) bool { return p.isAmong(members) })
 		f.strays = append(f.strays, strays...)
 		f.group.kill()
-		f.signal(append(members, strays...), unix.SIGKILL)
+		f.signal(slices.Concat(members, strays), unix.SIGKILL)
+		if late {
+			return cmp.Or(err, stillThere(first))
+		}
+		if end.IsZero() {
+			end = time.Now().Add(killLimit)
+			first = members
+		}
 		wait.Pause(context.Background(), pause)
 	}
 }
 
-// descendants returns the processes that descend from these, and are not among them.
-func descendants(of []process) (found []process) {
-	all, _ := processes() // an error shows again when the stop is verified
+// stillThere returns the error for a kill that has not ended all members. signalled were sent SIGKILL at least killLimit ago.
+func stillThere(signalled []process) error {
+	for _, p := range signalled {
+		if !p.ended() {
+			return fmt.Errorf("process %d is still there %v after SIGKILL", p.pid, killLimit)
+		}
+	}
+	return fmt.Errorf("new processes still appear %v after the first SIGKILL", killLimit)
+}
+
+// descendants returns those of all processes that descend from the given ones, and are not among them.
+func descendants(of, all []process) (found []process) {
 	is := map[int]bool{}
 	for _, p := range of {
 		is[p.pid] = true
@@ -178,6 +206,10 @@ func signalOne(p process, sig unix.Signal) {
 	if now, err := stat(p.pid); err == nil && now.ticks == p.ticks {
 		_ = found.Signal(sig)
 	}
+}
+
+func (p process) isAmong(all []process) bool {
+	return slices.ContainsFunc(all, func(o process) bool { return o.pid == p.pid })
 }
 
 // ended reports whether the process is shown to have ended. It is false if /proc cannot be read.

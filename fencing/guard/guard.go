@@ -110,12 +110,13 @@ const (
 	defaultFall   = 2
 )
 
-// driver is a way to run a service. Only state may be called concurrently with other methods. When the
+// driver is a way to run a service. Only state and signalKnown may be called concurrently with other methods. When the
 // context ends, a method has to finish quickly but still in an orderly way.
 type driver interface { //nolint:interfacebloat // everything that differs between the two kinds of services
 	start(ctx context.Context, env []string) error
 	stop(ctx context.Context, l limit) error
 	kill(ctx context.Context) error
+	signalKnown() // sends SIGKILL to what is known of the service, without waiting for anything: see signal_linux.go
 	state(ctx context.Context) (State, error)
 	env() []string // the environment for commands of this service
 	watched() bool // Exited reports the end of the service
@@ -353,15 +354,25 @@ func (g *Guard) Close() {
 	g.out.close()
 }
 
+// interrupt cancels a running operation of a lower rank. Before a kill it also sends the first signal, because that operation may be
+// waiting for a scan or for a disk.
+func (g *Guard) interrupt(r rank) {
+	g.mu.Lock()
+	before := g.current
+	if before != idle && before < r {
+		g.cut()
+	}
+	g.mu.Unlock()
+	if r == killing && before != killing { // a kill that is under way has sent the signal, and may be running the unit's stop commands
+		g.driver.signalKnown()
+	}
+}
+
 // begin waits until no other operation runs, and returns a context that an operation of a higher rank can
 // cancel. It interrupts a running operation of a lower rank. Only a start stops waiting when ctx ends. The
 // others have to be carried out, and the time of the operations before them is limited.
 func (g *Guard) begin(ctx context.Context, r rank) (context.Context, func(), error) {
-	g.mu.Lock()
-	if g.current != idle && g.current < r {
-		g.cut()
-	}
-	g.mu.Unlock()
+	g.interrupt(r)
 	if r == starting {
 		select {
 		case <-g.turn:

@@ -112,6 +112,7 @@ func (c *cages) note(found map[string]*cage, before map[string]cgroup) {
 	}
 	maps.DeleteFunc(c.own, func(_ string, one *cage) bool { return one.group == "" || one.group.empty() })
 	maps.Copy(c.own, found)
+	c.publish()
 	for id := range before {
 		c.foreign[id] = c.own[id] == nil
 	}

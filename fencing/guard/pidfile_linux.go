@@ -156,6 +156,7 @@ func (c *commands) follow() {
 	c.pidFileErr = nil
 	if c.pidFamily == nil || c.pidFamily.leader != p.pid || c.pidFamily.ticks != p.ticks {
 		c.pidFamily = &family{leader: p.pid, ticks: p.ticks, known: map[int]uint64{}}
+		c.publish()
 	}
 }
 

@@ -54,6 +54,12 @@ type record struct {
 	MainTicks uint64 `json:"main_ticks,omitempty"`
 }
 
+// leaders returns the start command and the main process, as far as they are known.
+func (r *record) leaders() []process {
+	all := []process{{pid: r.PID, ticks: r.Ticks}, {pid: r.MainPID, ticks: r.MainTicks}}
+	return slices.DeleteFunc(all, func(p process) bool { return p.pid <= 1 })
+}
+
 const (
 	filePrefix = "guard-"
 	fileSuffix = ".json"

@@ -265,6 +265,11 @@ func (r *role) kill(ctx context.Context) error {
 	return r.ended(r.service.Kill(ctx))
 }
 
+func (r *role) signalKnown() {
+	r.service.standing.Store(uint32(isExcused))
+	r.service.interrupt(killing)
+}
+
 // ended notes the result of stopping the whole service.
 func (r *role) ended(err error) error {
 	if err != nil {

@@ -165,6 +165,19 @@ func (s *Set) Kill(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// BeginKill is Kill for a caller that has to finish other work on the set first. It sends the first signals in the background, and
+// returns the function that completes the kill.
+func (s *Set) BeginKill() func(context.Context) error {
+	var signals sync.WaitGroup
+	for _, g := range s.all() {
+		signals.Go(func() { g.interrupt(killing) })
+	}
+	return func(ctx context.Context) error {
+		signals.Wait()
+		return s.Kill(ctx)
+	}
+}
+
 // Running returns the state of the set as it matters to other nodes: Stopped if every guard is verified to be
 // stopped, Running if at least one runs, else Unknown.
 func (s *Set) Running(ctx context.Context) (State, error) {

@@ -16,7 +16,9 @@ import (
 const leftoverLimit = 10 * time.Second
 
 func (c *commands) stop(ctx context.Context, l limit) error {
-	c.setEnding(true)
+	c.ending.Store(true)
+	// The stop may be in the middle of a scan when its permission or its time ends. The first signal does not wait for that.
+	defer onEnd(ctx, c.signalKnown)()
 	_, _, at, _ := c.look() // an error shows again when the stop is verified
 	commandDecides := l.time == NoLimit && !c.cfg.Status.isSet() && c.cfg.PIDFile == "" && at != phaseForeground
 	if l.time == NoLimit {
@@ -24,6 +26,7 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 	}
 	ctx, cancel := l.within(ctx)
 	defer cancel()
+	defer onEnd(ctx, c.signalKnown)()
 	if (at == "" || !c.cfg.isAgent()) && c.stoppedAlready(ctx) { // an agent cleans up after a resource that has ended
 		return c.finish()
 	}
@@ -149,7 +152,6 @@ func shown(c *commands, s State, err, stopErr error) bool {
 }
 
 func (c *commands) kill(ctx context.Context) error {
-	c.setEnding(true)
 	killErr := c.killFamily()
 	ctx, cancel := c.cfg.times.Load().toKill().within(ctx)
 	defer cancel()
@@ -173,7 +175,29 @@ func gone(ctx context.Context, c *commands) bool {
 	return s == Stopped
 }
 
+// onEnd calls do as soon as ctx ends. The returned function cancels that, and waits for a call that has begun.
+func onEnd(ctx context.Context, do func()) (cancel func()) {
+	done := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(done)
+		do()
+	})
+	return func() {
+		if !stop() {
+			<-done
+		}
+	}
+}
+
+func (c *commands) signalKnown() {
+	c.ending.Store(true)
+	c.known.kill()
+	c.cages.kill()
+}
+
+// killFamily kills the known processes, and then searches for the others.
 func (c *commands) killFamily() error {
+	c.signalKnown()
 	c.cages.strike()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -182,13 +206,9 @@ func (c *commands) killFamily() error {
 	for _, f := range c.families() {
 		errs = append(errs, f.kill())
 	}
+	signalled := family{strays: c.known.survivors()}
+	errs = append(errs, signalled.kill())
 	return errors.Join(errs...)
-}
-
-func (c *commands) setEnding(v bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.ending = v
 }
 
 // verify checks the state for the last time.
@@ -219,5 +239,6 @@ func (c *commands) finish() error {
 	}
 	c.rec, c.fam, c.pidFamily, c.child, c.awaited = nil, nil, nil, nil, false
 	c.stopped = true
+	c.known.forget()
 	return forget(c.file)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/solovip/solovip/internal/durable"
 )
@@ -36,11 +37,18 @@ func (all memberGroups) service() *service {
 	return s
 }
 
+// processes returns the living processes in the cgroups, for a kill.
+func (all memberGroups) processes() []process {
+	grouped, _ := all.service().grouped() // an error shows again when the stop is verified
+	return grouped
+}
+
 // unitGroups has the cgroups of a guarded unit's members, as systemd has last described them. While the service is started they are
 // also in a file beside the run file, because the next worker may get no answer from systemd.
 type unitGroups struct {
-	mu    sync.Mutex // guards the fields below
-	all   memberGroups
+	all atomic.Pointer[memberGroups] // a kill reads it, and cannot wait for mu while the file is written
+
+	mu    sync.Mutex // guards the field below
 	saved memberGroups
 }
 
@@ -54,9 +62,10 @@ type savedGroups struct {
 func groupsOf(file string) string { return strings.TrimSuffix(file, fileSuffix) + ".cgroups" }
 
 func (g *unitGroups) known() memberGroups {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.all
+	if all := g.all.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // note takes the cgroups from a survey, and saves them if the service has a run file. The cgroup of a mount or a socket has only
@@ -70,7 +79,7 @@ func (g *unitGroups) note(s *service, unit, file string) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.all = all
+	g.all.Store(&all)
 	if _, err := os.Stat(file); err != nil {
 		g.saved = nil
 	} else if !slices.Equal(all, g.saved) {
@@ -98,9 +107,9 @@ func (g *unitGroups) forget() {
 func (g *unitGroups) recall(unit, file string) {
 	var kept savedGroups
 	if text, err := durable.ReadFile(groupsOf(file)); err == nil && json.Unmarshal(text, &kept) == nil && kept.Unit == unit {
-		g.all = kept.Members
+		g.all.Store(&kept.Members)
 	} else if isService(unit) {
-		g.all = memberGroups{{unit, findGroup(unit), true}}
+		g.all.Store(&memberGroups{{unit, findGroup(unit), true}})
 	}
 }
 

@@ -28,23 +28,30 @@ type sweeper struct {
 	struck []string   // the members in which it has killed something since the last verified stop
 }
 
-// strike kills all known processes of the service, and goes on emptying its cgroups until the sweeper rests. It needs only the kernel.
-func (u *unit) strike() {
-	u.cages.strike()
+func (u *unit) signalKnown() {
 	groups := u.groups.known()
-	// The processes that have left the cgroups are found by their parents, so these have to live. But a read in /proc can hang.
-	looked, done := context.WithTimeout(context.Background(), u.cfg.times.Load().stop/4)
-	defer done()
-	found := make(chan []process, 1)
-	go func() {
-		all, _ := u.offspring.look(groups.service()) // an error shows again when the stop is verified
-		found <- all
-		done()
-	}()
-	<-looked.Done()
-	u.sweeper.sweep(groups, true)
+	_, listed := u.offspring.last.get()
+	find := func() []process { return slices.Concat(groups.processes(), listed) }
+	emptyGroups := func() {
+		u.cages.kill()
+		u.sweeper.sweep(groups, true)
+	}
+	u.offspring.last.killWith(find, emptyGroups, stopsAUnit)
+}
+
+// strike kills all known processes of the service, and goes on emptying its cgroups until the sweeper rests. It needs only the kernel.
+// Then it scans for the processes that have left the cgroups. The scan runs in the background, because systemd has to be told to stop
+// the unit however long the scan takes. The returned function waits for it.
+func (u *unit) strike() (await func()) {
+	u.signalKnown()
 	u.sweeper.begin(func() { u.sweeper.sweep(u.groups.known(), false) })
-	killAll(slices.DeleteFunc(<-found, stopsAUnit))
+	u.cages.strike()
+	var scan sync.WaitGroup
+	scan.Go(func() {
+		all, _ := u.offspring.look(u.groups.known().service()) // an error shows again when the stop is verified
+		killAll(slices.DeleteFunc(all, stopsAUnit))
+	})
+	return scan.Wait
 }
 
 // begin sweeps from now on.

@@ -61,6 +61,8 @@ func (s *service) sessionsSince(earlier *service) []int {
 // offspring follows the processes of a unit wherever they go, for example into a scope by systemd-run, or into a session by su.
 // It knows them by the ID of the unit's run, which systemd puts into their environment, and by their parents.
 type offspring struct {
+	last knownProcesses // what the last look has found, for a kill, which cannot wait for mu
+
 	mu    sync.Mutex     // guards the fields below
 	runs  [][]byte       // INVOCATION_ID=, for each run of a member that was seen
 	known map[int]uint64 // the start times of the processes seen so far, by process ID
@@ -70,6 +72,9 @@ type offspring struct {
 func (o *offspring) look(s *service, sessions ...int) ([]process, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.known == nil {
+		o.known = map[int]uint64{}
+	}
 	found, err := s.grouped()
 	if err != nil {
 		return nil, err
@@ -90,6 +95,9 @@ func (o *offspring) look(s *service, sessions ...int) ([]process, error) {
 		}
 	}
 	all = slices.DeleteFunc(all, func(p process) bool { return p.dead || p.pid == 1 || p.pid == os.Getpid() || is[p.pid] })
+	for _, p := range o.last.survivors() {
+		o.known[p.pid] = p.ticks
+	}
 	belongs := func(p process) bool {
 		return o.known[p.pid] == p.ticks && p.ticks != 0 || slices.Contains(mains, p.pid) || slices.Contains(sessions, p.session) || o.inRun(p.pid)
 	}
@@ -106,6 +114,7 @@ func (o *offspring) look(s *service, sessions ...int) ([]process, error) {
 	for _, p := range found {
 		o.known[p.pid] = p.ticks
 	}
+	o.last.set("", slices.Clone(found))
 	return found, nil
 }
 
@@ -158,6 +167,7 @@ func (o *offspring) forget() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.runs, o.known = nil, nil
+	o.last.forget()
 }
 
 // adopt makes a process a part of the service, and returns it.

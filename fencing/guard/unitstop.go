@@ -19,7 +19,8 @@ func (u *unit) stop(ctx context.Context, l limit) error {
 	struck := make(chan struct{})
 	spare := context.AfterFunc(ctx, func() {
 		defer close(struck)
-		u.strike()
+		awaitScan := u.strike()
+		awaitScan()
 	})
 	err := u.end(ctx, false)
 	if !spare() {
@@ -39,7 +40,8 @@ func (u *unit) kill(ctx context.Context) error {
 	l := u.cfg.times.Load().toKill()
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), l.time+killLimit, l)
 	defer cancel()
-	u.strike()
+	awaitScan := u.strike()
+	defer awaitScan()
 	if err := u.end(ctx, true); err != nil {
 		return fmt.Errorf("it cannot be shown to be stopped: %w", err)
 	}
@@ -99,8 +101,8 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 			e.cages.strike() // also those that the answer names: ExecStop= would wait for them
 		}
 	}
-	e.before, _ = e.look(ctx, c, e.s)     // the stop is tried anyway
-	processes, _ := e.offspring.look(e.s) // while their parents live; an error shows again when the stop is verified
+	e.before, _ = e.look(ctx, c, e.s) // the stop is tried anyway
+	processes := e.processes()
 	e.mu.Lock()
 	e.blind = e.s.hollow() && len(processes) == 0 && len(e.sweeper.hit()) == 0 && !e.signs.processes && !e.cfg.Status.isSet() && e.before != nil && !isStarting(e.before[0]) || e.signs.unseen
 	e.mu.Unlock()
@@ -118,6 +120,16 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 	}
 	e.killUnits(ctx, c) // in case one was restarted in between
 	return nil
+}
+
+// processes returns the processes of the service at the beginning of its stop. An orderly stop scans for them while their parents live.
+// A kill has already done without a scan, and its time could be over before systemd is told.
+func (e *ending) processes() []process {
+	if e.force {
+		return e.offspring.last.survivors()
+	}
+	all, _ := e.offspring.look(e.s) // an error shows again when the stop is verified
+	return all
 }
 
 // withoutEngine ends the containers if their engine hangs, and then the commands of the units, which wait for that engine.
@@ -157,12 +169,6 @@ func (e *ending) controls(p process) bool {
 	return slices.ContainsFunc(e.s.members, func(m member) bool {
 		return m.passive() && property[string](m.properties, "ActiveState") == "deactivating" && p.session == int(property[uint32](m.properties, "ControlPID"))
 	})
-}
-
-func killAll(all []process) {
-	for _, p := range all {
-		signalOne(p, unix.SIGKILL)
-	}
 }
 
 // units returns nil if all members are stopped. It stops those that the guarded unit has not taken along, or that were started again.

@@ -69,7 +69,7 @@ func (g *services) stopper(a node.StopGuards) func(context.Context) error {
 	}
 	switch {
 	case a.Kill:
-		return set.Kill
+		return set.BeginKill()
 	case !a.Permitted:
 		return set.Stop
 	}
