@@ -9,14 +9,21 @@ import (
 
 // The values of LoadState with which systemd does not start a unit.
 const (
-	loadNotFound = "not-found"
-	loadMasked   = "masked"
+	loadNotFound   = "not-found"
+	loadMasked     = "masked"
+	loadBadSetting = "bad-setting"
+	loadError      = "error"
 )
 
 func (m member) loadState() string { return property[string](m.properties, "LoadState") }
 
 // isAbsent reports whether systemd neither has a file for the unit nor runs it.
 func isAbsent(u dbus.UnitStatus) bool { return u.LoadState == loadNotFound && !isUp(u) }
+
+// isBroken reports whether systemd cannot load the unit's file, and does not run the unit. systemd refuses to stop such a unit.
+func isBroken(u dbus.UnitStatus) bool {
+	return (u.LoadState == loadBadSetting || u.LoadState == loadError) && !isUp(u)
+}
 
 // look asks for the states of the members. An absent unit that never ran is stopped: its name is mistyped, and the correction must not
 // wait for it. One that has run has lost its ExecStop= and its members with its file, so its state is unknown.
@@ -44,6 +51,9 @@ func unloadable(m member) []Doubt {
 		return []Doubt{{"systemd has no unit " + m.name + ", so it cannot start", "correct the name, or install the unit"}}
 	case loadMasked:
 		return []Doubt{{m.name + " is masked, so it cannot start", "systemctl unmask " + m.name}}
+	case loadBadSetting, loadError:
+		remedy := "correct what `systemctl status " + m.name + "` names, then run systemctl daemon-reload"
+		return []Doubt{{"systemd cannot load " + m.name + " (" + m.loadState() + "), so it cannot start", remedy}}
 	}
 	return nil
 }

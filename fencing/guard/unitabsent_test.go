@@ -40,8 +40,39 @@ func TestAbsentUnit(t *testing.T) {
 	})
 }
 
+func TestRefusedStopCountsOnlyForABrokenUnitThatIsDown(t *testing.T) {
+	for _, row := range []struct {
+		load, active string
+		stopped      bool
+	}{
+		{loadBadSetting, "inactive", true},
+		{loadBadSetting, "failed", true},
+		{loadError, "inactive", true},
+		{loadBadSetting, "active", false},
+		{loadNotFound, "inactive", false},
+		{"loaded", "inactive", false},
+	} {
+		pid1 := &systemd{active: "inactive", result: "done"}
+		g, err := New(Config{Name: "web", RunDir: t.TempDir(), Systemd: "web.service", Units: pid1.dial})
+		check(t, err)
+		t.Cleanup(g.Close)
+		check(t, g.Start(t.Context(), nil))
+		pid1.load = row.load
+		pid1.active = row.active
+		pid1.refuses = true
+		if err := g.driver.(*unit).end(t.Context(), false); (err == nil) != row.stopped {
+			t.Errorf("the stop of a unit that is %s and %s returns %v", row.load, row.active, err)
+		}
+	}
+}
+
 func TestInspectNamesAUnitThatCannotStart(t *testing.T) {
-	for load, want := range map[string]string{loadNotFound: "has no unit web.service", loadMasked: "web.service is masked"} {
+	for load, want := range map[string]string{
+		loadNotFound:   "has no unit web.service",
+		loadMasked:     "web.service is masked",
+		loadBadSetting: "cannot load web.service",
+		loadError:      "cannot load web.service",
+	} {
 		pid1 := &systemd{active: "inactive", load: load}
 		doubts, err := Inspect(t.Context(), Config{Systemd: "web.service", Units: pid1.dial})
 		check(t, err)

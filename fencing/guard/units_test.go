@@ -24,6 +24,8 @@ type systemd struct {
 	deaf   bool   // a stop job has no effect without SIGKILL
 	down   bool   // connections fail
 	open   int
+
+	refuses bool // a stop job is refused
 }
 
 func (s *systemd) dial(context.Context) (Units, error) {
@@ -60,6 +62,9 @@ func (s *systemd) StartUnitContext(_ context.Context, unit, _ string, result cha
 }
 
 func (s *systemd) StopUnitContext(_ context.Context, unit, _ string, _ chan<- string) (int, error) {
+	if s.refuses {
+		return 0, errors.New("unit not loaded")
+	}
 	s.call("stop", unit, func() {
 		if s.deaf {
 			s.active = "deactivating"
