@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/daemon/stoptime"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/guardian"
@@ -47,12 +48,15 @@ func runNode(c *cli.Context, opt launch.Options) error {
 func cleanUp(c *cli.Context, opt launch.Options) error {
 	serviceOver := os.Getenv("SERVICE_RESULT") != "" // systemd sets it for ExecStopPost= commands
 	if serviceOver {
-		state := fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (2 * cleanUpLimit).Microseconds())
-		go func() { // the kill must not wait for a systemd that hangs
-			if _, err := sd.SdNotify(false, state); err != nil {
-				opt.Logger.Warn("systemd cannot be notified", "state", state, "err", err)
-			}
-		}()
+		systemd := stoptime.New(func(state string) {
+			go func() { // the kill must not wait for a systemd that hangs
+				if _, err := sd.SdNotify(false, state); err != nil {
+					opt.Logger.Warn("systemd cannot be notified", "state", state, "err", err)
+				}
+			}()
+		}, opt.Logger)
+		defer systemd.Close()
+		systemd.Notify(stoptime.Extend(2 * cleanUpLimit))
 	}
 	if _, err := launch.EnterNetwork(opt); err != nil {
 		return err

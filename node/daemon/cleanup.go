@@ -9,6 +9,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/fencing/guard"
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/daemon/orphans"
 	"github.com/solovip/solovip/internal/daemon/runstate"
@@ -28,6 +29,11 @@ func CleanUp(ctx context.Context, opt Options, kill bool) error {
 			return err
 		}
 	}
+	ctx, done := context.WithCancel(ctx)
+	defer done()
+	if _, err := control.Owner(opt.RunDir); errors.Is(err, control.ErrUnreachable) { // no daemon is running
+		go killIfLate(ctx, opt)
+	}
 	socket, err := control.Listen(opt.RunDir)
 	if err != nil {
 		return err
@@ -36,6 +42,22 @@ func CleanUp(ctx context.Context, opt Options, kill bool) error {
 	d := newDaemon(ctx, opt)
 	defer d.host.Close()
 	return d.recovery.Finish(ctx, d.loader.Read)
+}
+
+// usualCleanUp is how long a clean-up takes to reach the guarded services if nothing hangs.
+const usualCleanUp = 200 * time.Millisecond
+
+// killIfLate kills the guarded services beside a clean-up that takes longer than usual. The clean-up writes to the run directory
+// before it reaches the services, so it would never kill them if that disk hangs.
+func killIfLate(ctx context.Context, opt Options) {
+	if wait.Pause(ctx, usualCleanUp) {
+		orphansOf(opt).KillUntil(ctx, guard.Targets{})
+	}
+}
+
+func orphansOf(opt Options) orphans.Services {
+	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
+	return orphans.Services{RunDir: opt.RunDir, Log: opt.Logger, File: opt.File, Options: by}
 }
 
 // endWorker deals with the worker that has the run directory. Without kill it leaves a living daemon alone.
@@ -54,8 +76,7 @@ func endWorker(ctx context.Context, opt Options, worker int, kill bool) error {
 	if !hasLock(opt.RunDir, worker) {
 		return nil
 	}
-	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
-	orphans.Services{RunDir: opt.RunDir, Log: opt.Logger, File: opt.File, Options: by}.Kill(ctx, worker)
+	orphansOf(opt).Kill(ctx, worker)
 	if kill {
 		awaitUnlock(ctx, opt.RunDir, worker)
 	}

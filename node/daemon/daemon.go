@@ -98,6 +98,8 @@ func Run(ctx context.Context, opt Options) error {
 	if err != nil {
 		return err
 	}
+	opt, endWatch := watchStop(ctx, opt)
+	defer endWatch()
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	d := newDaemon(work, opt)
 	end := make(chan error, 1)

@@ -1,8 +1,13 @@
 package daemon
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
+
+	"github.com/solovip/solovip/internal/daemon/stoptime"
+	"github.com/solovip/solovip/internal/wait"
 )
 
 // stopLimit is the longest time that an orderly stop may take, not counting guarded services that stop with permission. After that the
@@ -22,7 +27,7 @@ func (s *shutdown) begin() { s.look, s.end = time.Tick(time.Second), time.Now().
 func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	if services {
 		s.end = time.Now().Add(stopLimit)
-		notify(moreTime(stopLimit))
+		notify(stoptime.Extend(stopLimit))
 	}
 	if time.Now().After(s.end) {
 		return fmt.Errorf("the clean shutdown took more than %v: ending while VIPs are still held; the kernel removes them when their lifetimes end", stopLimit)
@@ -30,8 +35,37 @@ func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	return nil
 }
 
-// moreTime returns the state that asks systemd to wait for this long from now.
-func moreTime(d time.Duration) string { return fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", d.Microseconds()) }
+// silentStop is how long the loop may stand still during a stop before the worker kills its guarded services. The supervisor has the
+// same limit.
+const silentStop = 2 * time.Second
+
+// watchStop kills the guarded services if the loop hangs after stopping has ended, as it does when the disk under the run directory
+// hangs. The supervisor would do that, but its death may be the reason for the stop. watchStop returns the options with which the daemon
+// has to run, and the function that ends the watch.
+func watchStop(stopping context.Context, opt Options) (Options, context.CancelFunc) {
+	const every = 100 * time.Millisecond
+	var beats atomic.Uint64
+	watched := opt
+	watched.Beat = func() {
+		beats.Add(1)
+		opt.Beat()
+	}
+	ctx, end := context.WithCancel(context.WithoutCancel(stopping))
+	context.AfterFunc(stopping, func() {
+		// Only pauses that this goroutine has seen count, so that a machine that was suspended kills nothing.
+		var last uint64
+		for silent := time.Duration(0); wait.Pause(ctx, every); silent += every {
+			if now := beats.Load(); now != last || now == 0 { // before its first heartbeat the worker is still cleaning up
+				last, silent = now, 0
+			}
+			if silent >= silentStop {
+				orphansOf(opt).KillOwn(ctx)
+				return
+			}
+		}
+	})
+	return watched, end
+}
 
 // lastWords is how long a stopping daemon waits for its STOP scripts.
 const lastWords = 10 * time.Second
@@ -39,7 +73,7 @@ const lastWords = 10 * time.Second
 // finish lets the last scripts and messages complete after the node has stopped.
 func (d *daemon) finish() {
 	if script := d.claims.Settings().Config.Global.Shutdown; len(script.Args) > 0 {
-		d.opt.Notify(moreTime(stopLimit + script.Timeout))
+		d.opt.Notify(stoptime.Extend(stopLimit + script.Timeout))
 	}
 	d.host.Tidy()
 	d.watchdog.Close(d.node)

@@ -2,6 +2,7 @@ package guardian
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"log/slog"
 	"os"
@@ -19,6 +20,7 @@ const BeatEvery = 400 * time.Millisecond
 
 // How long a worker may be silent. Only ticks that the guardian has seen count: if the whole machine or all
 // processes stood still, that counts as one tick. So a worker does not look hung on a busy or suspended machine.
+// The next holder's wait for guarded services rests on these times: see guardLate in package settings.
 const (
 	tickEvery  = 100 * time.Millisecond
 	defaultMax = 2 * time.Second  // without a beat: longer than a slow answer of the kernel, shorter than a hold at advert_int 1
@@ -65,6 +67,9 @@ type Worker struct {
 	// of its threads waits for a disk. Its successor has to wait for that. After [Link.Again] it is called only when the process has
 	// been silent for Config.Limit. It may be nil.
 	Stuck func(pid int)
+	// Unattended is called, in a goroutine of its own, when a process that has sent heartbeats was killed or has died, and no successor has
+	// sent one 0.8 s after the last of them. A successor gets at least 0.1 s. The context ends with the next heartbeat. It may be nil.
+	Unattended func(context.Context)
 	// Later has no effect.
 	//
 	// Deprecated: all workers start at once.
@@ -132,6 +137,7 @@ func Run(cfg Config) (code int) {
 	}
 	for _, w := range g.workers {
 		g.start(w, 0)
+		defer w.attendance.close()
 	}
 	pace := 1
 	after(pace)
@@ -156,7 +162,7 @@ func Run(cfg Config) (code int) {
 // pace returns how many ticks can be counted in one without missing a deadline.
 func (g *guardian) pace() int {
 	for _, w := range g.workers {
-		if w.wait > 0 || w.leaving > 0 || w.awaitsEnd() {
+		if w.wait > 0 || w.leaving > 0 || w.awaitsEnd() || w.awaitsSuccessor() {
 			return 1
 		}
 	}
@@ -186,6 +192,9 @@ func (g *guardian) over() bool {
 // start starts the next process of a worker. The previous one is dead and has been reaped.
 func (g *guardian) start(w *worker, pause time.Duration) {
 	w.wait = 0
+	if w.awaitsSuccessor() {
+		w.awaitProgram(g.Program)
+	}
 	done := make(chan error)
 	g.starts <- func() { done <- w.start(g.Program, pause, g.Output, g.into) }
 	if err := <-done; err != nil {
@@ -210,6 +219,7 @@ func (g *guardian) hear(h heard) {
 		w.here = true
 	case wordBeat:
 		w.up = true
+		w.attendance.beat()
 	case wordFinal:
 		w.final = true
 	case wordAgain:
@@ -372,6 +382,7 @@ func (g *guardian) replace(w *worker, how string) {
 func (g *guardian) tick(n int) {
 	well := true
 	for _, w := range g.workers {
+		w.noticeUnattended(n)
 		if w.cmd == nil {
 			if w.wait == 1 {
 				g.start(w, 0)

@@ -40,6 +40,8 @@ type worker struct {
 
 	extra time.Duration // by how much its process may be silent for longer than Config.Limit
 
+	attendance attendance
+
 	ever    bool // one of its processes has been ready
 	crashes int  // consecutive crashes
 	wait    int  // without a process: ticks until the next start

@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/daemon/orphans"
+	"github.com/solovip/solovip/internal/daemon/stoptime"
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/smallpages"
 	"github.com/solovip/solovip/node/guardian"
@@ -42,9 +43,7 @@ func runGuardian(c *cli.Context, opt Options) error {
 	if c.Bool(snmpFlag) {
 		opt.Logger.Warn("there is no SNMP agent: use a metrics exporter, `solovip status --json` or a notify script")
 	}
-	holder := worker(c, opt, vrrpWorker)
-	holder.Stuck = func(pid int) { killOrphans(c.Context, opt, pid) }
-	workers := []guardian.Worker{holder}
+	workers := []guardian.Worker{holdingWorker(c, opt)}
 	if !c.Bool(onlyVRRPFlag) {
 		workers = append(workers, worker(c, opt, lvsWorker))
 	}
@@ -55,13 +54,14 @@ func runGuardian(c *cli.Context, opt Options) error {
 	if err != nil {
 		opt.Logger.Warn("the settings of the service manager's watchdog cannot be read: it gets no keepalive", "err", err)
 	}
-	notify := notifySystemd(opt.Logger)
+	systemd := stoptime.New(notifySystemd(opt.Logger), opt.Logger)
+	systemd.Restore(c.Context)
 	for {
 		signal.Notify(signals, nodeSignals()...)
 		code := guardian.Run(guardian.Config{
 			Workers:       workers,
 			Signals:       signals,
-			Notify:        notify,
+			Notify:        systemd.Notify,
 			Watchdog:      watchdog / 3,
 			WatchdogLimit: watchdog,
 			Logger:        opt.Logger,
@@ -84,11 +84,21 @@ func runGuardian(c *cli.Context, opt Options) error {
 	}
 }
 
-// killOrphans kills the guarded services of a worker that cannot end. The guardian's process does that itself, because its code is
-// locked in memory, and the start of a program may wait for the same disk.
-func killOrphans(ctx context.Context, opt Options, worker int) {
+// holdingWorker returns the worker for VRRP. If that worker cannot end, or its successor is late, the guardian's process kills the
+// guarded services itself. Its code is locked in memory, whereas the start of a program may wait for a disk that hangs.
+func holdingWorker(c *cli.Context, opt Options) guardian.Worker {
 	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
-	orphans.Services{RunDir: opt.RunDir, Log: opt.Logger, File: opt.File, Options: by}.Kill(ctx, worker)
+	services := orphans.Services{RunDir: opt.RunDir, Log: opt.Logger, File: opt.File, Options: by}
+	var known orphans.Watcher
+	go func() {
+		if err := known.Watch(c.Context, opt.RunDir); err != nil {
+			opt.Logger.Warn("the supervisor cannot watch the run directory: a kill will have to read it first", "err", err)
+		}
+	}()
+	w := worker(c, opt, vrrpWorker)
+	w.Stuck = func(pid int) { services.Kill(c.Context, pid) }
+	w.Unattended = func(ctx context.Context) { services.KillUntil(ctx, known.Targets()) }
+	return w
 }
 
 // EnterNetwork moves this process into the network namespace that the configuration names. For that the program may

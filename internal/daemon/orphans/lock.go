@@ -3,7 +3,6 @@ package orphans
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -14,17 +13,16 @@ import (
 // under way then must not hit what the next one starts.
 const lockFile = "kill.lock"
 
-// announce makes Await wait until the file is closed. It never waits itself.
+// announce makes Await wait until the file is closed. It never waits itself. It does not create the file, because that would wait for
+// a disk that hangs.
 func announce(runDir string) (*os.File, error) {
-	return lock(runDir, os.O_CREATE, unix.LOCK_SH|unix.LOCK_NB)
+	return lock(runDir, 0, unix.LOCK_SH|unix.LOCK_NB)
 }
 
-// Await waits until no kill is under way. The caller has the lock of the run directory, so no further one begins.
+// Await waits until no kill is under way. The caller has the lock of the run directory, so no further one begins. It creates
+// the file for the kills of this run.
 func Await(runDir string) error {
-	file, err := lock(runDir, 0, unix.LOCK_EX)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	file, err := lock(runDir, os.O_CREATE, unix.LOCK_EX)
 	if err != nil {
 		return err
 	}

@@ -36,17 +36,23 @@ type Services struct {
 // Kill kills the services that only a holder may run, and returns when that is verified, or the worker is gone, or ctx has ended.
 // It does nothing unless the worker with this process ID is ending, and no other one has the run directory.
 func (s Services) Kill(ctx context.Context, worker int) {
+	s.killWhile(ctx, func() bool { return s.orphanedBy(worker) })
+}
+
+// killWhile kills the services if they are orphaned, and repeats that for as long as they are and the kill is not verified.
+func (s Services) killWhile(ctx context.Context, orphaned func() bool) {
 	notice, err := announce(s.RunDir)
 	if err == nil { // else the kill matters more than the next worker's first start of a service
 		defer notice.Close()
 	}
-	if !s.orphanedBy(worker) {
+	if !orphaned() {
 		return
 	}
+	guard.ReadTargets(s.RunDir).Kill() // find may have to scan /proc, or to set a damaged file aside
 	guards := s.find()
 	var all sync.WaitGroup
 	for _, g := range guards {
-		all.Go(func() { s.insist(ctx, g, worker) })
+		all.Go(func() { s.insist(ctx, g, orphaned) })
 	}
 	if len(guards) > 0 {
 		if err := runstate.Disown(s.RunDir); err != nil {
@@ -62,9 +68,9 @@ func (s Services) orphanedBy(worker int) bool {
 	return noOtherOwner && processes.Ending(worker)
 }
 
-func (s Services) insist(ctx context.Context, g *guard.Guard, worker int) {
+func (s Services) insist(ctx context.Context, g *guard.Guard, orphaned func() bool) {
 	defer g.Close()
-	s.Log.Warn("a worker cannot end, perhaps because a disk hangs: killing its guarded service", "guard", g.Name(), "process", worker)
+	s.Log.Warn("no worker can stop a guarded service, perhaps because a disk hangs: killing the service", "guard", g.Name())
 	for {
 		err := g.Kill(ctx)
 		if err == nil {
@@ -74,7 +80,7 @@ func (s Services) insist(ctx context.Context, g *guard.Guard, worker int) {
 		if !wait.Pause(ctx, againAfter) {
 			return
 		}
-		if !s.orphanedBy(worker) {
+		if !orphaned() {
 			return
 		}
 	}
