@@ -27,9 +27,8 @@ func (s *Settings) timing() error {
 	}
 	s.Node.Timing, s.Node.ByLifetime = t, s.Config.Fencing.Gate == config.GateLifetime
 	for i := range s.Node.Claims {
-		// The gate may be measured to be on time, but services are stopped by the daemon, whose timer may be as late as ever.
-		if c := &s.Node.Claims[i]; c.Guarded && t.Quickens() {
-			c.GuardLate = t.Late
+		if c := &s.Node.Claims[i]; c.Guarded {
+			c.GuardLate = guardLate(t, c.GuardLimit)
 		}
 	}
 	return nil
