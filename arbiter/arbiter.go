@@ -140,6 +140,9 @@ type ClaimReport struct {
 	Role Role `json:"role,omitempty"`
 	// Services says whether its guarded services run, on its holder. A precaution of another node ends if they fail.
 	Services Condition `json:"services,omitempty"`
+	// Stopping says that the node is releasing the claim, and that its guarded services are still within their time to stop. It is
+	// set only in ModeVeto, and not for services that may overlap.
+	Stopping bool `json:"stopping,omitempty"`
 	// Lacks says that an address, route or rule of the claim is missing on the node, or would be if it took the claim.
 	Lacks bool `json:"lacks,omitempty"`
 	// Lowered says that a tracker lowers Priority.

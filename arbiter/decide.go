@@ -74,6 +74,7 @@ type Peer struct {
 	Alive    Tri           // whether any path reaches it
 	Holds    Tri           // by its own recent report or answer
 	Takes    bool          // it has just said that it is about to take the claim. ModeVeto only
+	Stopping bool          // it has just said that its guarded services are still stopping. ModeVeto only
 	Path     Path          // of that report or answer
 	Age      time.Duration // of that report or answer
 	Token    Token
@@ -214,6 +215,8 @@ func decideVeto(in Input) Verdict {
 		switch {
 		case p.Takes && p.Outranks(p.Token, in.Priority, in.Address):
 			return Verdict{Peer: p.Name, Code: ReasonHeld, Why: p.Name + " is about to take it too, and comes first"}
+		case p.Stopping:
+			return Verdict{Peer: p.Name, Code: ReasonHeld, Why: p.Name + " is still stopping its guarded services"}
 		case p.Holds == No:
 		case p.Alive == No:
 			gone = append(gone, p.Name)

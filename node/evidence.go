@@ -167,6 +167,7 @@ func (s sight) peer(p *peer) arbiter.Peer {
 	if ok {
 		e.Token, e.Priority, e.Address = cr.Token, cr.Priority, cr.Address
 	}
+	e.Stopping = s.awaitsStopOf(p)
 	switch {
 	case left:
 		e.Holds = arbiter.No

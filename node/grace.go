@@ -14,6 +14,8 @@ type grace struct {
 	began time.Time // zero: no such stop is under way
 	until time.Time // when it ends unless the permission is renewed; zero: the services have no use for it
 	cut   time.Time // when it ends at the latest, because this node must not hold the claim any more; zero: it may
+
+	repeated bool // an earlier stop has failed
 }
 
 // begin notes a stop. One that repeats a stop that has failed keeps the end of that one's grace, which the watchdog goes by.
@@ -22,6 +24,7 @@ func (g *grace) begin(now time.Time, permitted, repeats bool) {
 	if !repeats {
 		*g = grace{}
 	}
+	g.repeated = repeats
 	if permitted {
 		g.began = now
 	}

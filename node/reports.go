@@ -215,7 +215,7 @@ func (s sight) report() arbiter.ClaimReport {
 		Claim: s.cfg.Name, State: s.state().String(), Holds: s.holds(), Guards: s.services.Held.MayRun(),
 		Token: s.permission.Known(), Priority: s.priority(), Address: s.address, Barred: why.Text, BarredCode: why.Code, GuardLimit: s.cfg.guardLimit(),
 		Always: s.cfg.GuardedAlways, Role: s.services.roles.reported(s), Services: s.condition(),
-		Lacks: s.lacks(), Lowered: s.lowered(),
+		Stopping: s.stopsInTime(), Lacks: s.lacks(), Lowered: s.lowered(),
 		Findings: readiness.Encode(s.findings()), GoodStart: s.damping.Trial().GoodStart,
 		Checks: string(s.reportedChecks()), VIPs: string(s.damping.Trial().VIPs),
 		NoPreempt: !s.mayPreempt(), LastResort: s.lastResort(why),

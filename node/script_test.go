@@ -464,7 +464,7 @@ func (s *scriptRun) peerCommand(p *peerSim, command string, words []string) erro
 
 // peer sets what a peer reports: mode=MODE; silent; mute (answers requests only); alive, dead (according to the
 // mesh); witness; leaving, left; wait=D; via=NAME; promises=yes|no|nothing; takes; list=same|other (the list of members that
-// it uses); and about claim=NAME (VI_1): state, holds, held=D (for so long), guards, token, priority, barred, has=ADDRESS.
+// it uses); and about claim=NAME (VI_1): state, holds, held=D (for so long), guards, stopping, token, priority, barred, has=ADDRESS.
 func (s *scriptRun) peer(p *peerSim, words []string) error {
 	name := s.w.cfg.Claims[0].Name
 	for _, word := range words {
@@ -528,6 +528,8 @@ func (s *scriptRun) peer(p *peerSim, words []string) error {
 			p.report.Clock, p.claim(name).Since = d.Milliseconds()+1, 1
 		case "guards":
 			p.claim(name).Guards = is
+		case "stopping":
+			p.claim(name).Stopping = is
 		case "always":
 			p.claim(name).Always = is
 		case "token":

@@ -597,6 +597,9 @@ func describeReport(r arbiter.Report) string {
 		if c.Guards {
 			part += ", guards"
 		}
+		if c.Stopping {
+			part += ", stopping"
+		}
 		if c.Barred != "" {
 			part += ", barred"
 		}

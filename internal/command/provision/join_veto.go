@@ -102,8 +102,8 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, peers 
 		"If %[1]s fails before that, run `solovip standby off` here.", peers, j.self.Name)
 }
 
-// checkHandOver returns an error if this node holds a claim that the peers would not take, or not safely: a node in mode veto does not
-// wait for the end of a slow stop.
+// checkHandOver returns an error if this node holds a claim that the peers would not take, or not safely: in mode veto a peer with an
+// older release does not wait for the end of a slow stop.
 func (j joiner) checkHandOver(now status.Snapshot, peers string) error {
 	for _, c := range now.Claims {
 		hasTaker := slices.ContainsFunc(c.Next, func(next status.Candidate) bool { return next.Barred == "" })
