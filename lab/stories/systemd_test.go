@@ -36,11 +36,14 @@ mount --make-rprivate /
 `
 
 // bootScript prepares the namespaces, so that systemd finds nothing of the host to start.
-const bootScript = ownLink + `
+const bootScript = ownLink + startSystemd
+
+const startSystemd = `
 mount -t proc proc /proc
 mount -t tmpfs tmpfs /run
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
-exec env -i PATH="$PATH" container=lab SYSTEMD_UNIT_PATH="$1" SYSTEMD_LOG_TARGET=console /lib/systemd/systemd --system --unit=lab.target
+exec env -i PATH="$PATH" container=lab SYSTEMD_UNIT_PATH="$1:/run/systemd/system" SYSTEMD_LOG_TARGET=console \
+    /lib/systemd/systemd --system --unit=lab.target
 `
 
 const unitConf = `vrrp_instance VI_1 {

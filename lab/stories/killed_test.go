@@ -1,0 +1,161 @@
+package stories_test
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
+)
+
+// This file has the table of the situations in which a holder loses its VIP without a clean stop. killedsite_test.go plays a row.
+
+// holderFailure is what happens to the holder.
+type holderFailure string
+
+const (
+	holderCutOff     holderFailure = "cut"
+	workerKilled     holderFailure = "worker-killed"
+	workerHangs      holderFailure = "worker-hangs"
+	supervisorKilled holderFailure = "supervisor-killed"
+	supervisorStuck  holderFailure = "supervisor-stuck"
+	bothFrozen       holderFailure = "both-frozen"
+)
+
+// hostTrouble is the state of the holder's host at that moment.
+type hostTrouble string
+
+const (
+	stateStalled   hostTrouble = "state"
+	runDirStalled  hostTrouble = "run"
+	programStalled hostTrouble = "program"
+	hostStarved    hostTrouble = "starved"
+	systemdReloads hostTrouble = "reloads"
+)
+
+type killRow struct {
+	failure holderFailure
+	trouble hostTrouble
+	fast    bool // timing fast and a short kill_timeout, instead of the defaults
+	unit    bool // the guard has a unit, instead of a command
+}
+
+func (r killRow) String() string {
+	timing := map[bool]string{false: "default", true: "fast"}[r.fast]
+	guard := map[bool]string{false: "command", true: "unit"}[r.unit]
+	return fmt.Sprintf("%s,%s,%s,%s", r.failure, r.trouble, timing, guard)
+}
+
+// isStatedLimit reports whether only the clean-up could end the service, while its program cannot be started. docs/reference/limits.md
+// states these cases.
+func (r killRow) isStatedLimit() bool {
+	supervisorDead := r.failure == supervisorKilled || r.failure == supervisorStuck
+	needsCleanUp := r.failure == bothFrozen || (supervisorDead && r.unit)
+	return needsCleanUp && r.trouble == programStalled
+}
+
+// commonKills has a row for each process that can end the service: the supervisor, the clean-up and the worker.
+var commonKills = []killRow{
+	{failure: workerHangs, trouble: runDirStalled, fast: true},
+	{failure: bothFrozen, trouble: runDirStalled, unit: true},
+	{failure: holderCutOff, trouble: hostStarved},
+}
+
+var rarerKills = []killRow{
+	{failure: workerKilled, trouble: programStalled, unit: true},
+	{failure: workerKilled, trouble: runDirStalled, unit: true},
+	{failure: supervisorKilled, trouble: runDirStalled, unit: true},
+	{failure: supervisorStuck, trouble: runDirStalled},
+	{failure: supervisorKilled, trouble: stateStalled, fast: true, unit: true},
+	{failure: bothFrozen, trouble: systemdReloads, fast: true},
+	{failure: holderCutOff, trouble: hostStarved, unit: true},
+}
+
+// pairedKills returns rows in which each value of one dimension meets each value of the three others.
+func pairedKills() []killRow {
+	var rows []killRow
+	for f, failure := range []holderFailure{holderCutOff, workerKilled, workerHangs, supervisorKilled, supervisorStuck, bothFrozen} {
+		for h, trouble := range []hostTrouble{stateStalled, runDirStalled, programStalled, hostStarved, systemdReloads} {
+			row := killRow{failure: failure, trouble: trouble, fast: (f+h)%2 == 1, unit: (f/2+h)%2 == 0}
+			row.unit = row.unit && !row.isStatedLimit()
+			rows = append(rows, row)
+		}
+	}
+	return slices.DeleteFunc(rows, killRow.isStatedLimit)
+}
+
+// TestKillInTime shows that the holder's service has ended before the other node starts its own.
+// These tests have short names, because the name is part of the paths of their sockets.
+func TestKillInTime(t *testing.T) {
+	t.Parallel()
+	playKills(t, commonKills)
+}
+
+func TestKillRarer(t *testing.T) {
+	t.Parallel()
+	playKills(t, rarerKills)
+}
+
+func TestKillPairs(t *testing.T) {
+	t.Parallel()
+	load.SearchOnly(t, load.Cluster)
+	playKills(t, pairedKills())
+}
+
+func playKills(t *testing.T, rows []killRow) {
+	t.Helper()
+	for _, row := range rows {
+		t.Run(row.String(), func(t *testing.T) {
+			if row.trouble == hostStarved {
+				load.Take(t, load.Exclusive) // other tests would take away even the little CPU time that the host has
+			} else {
+				t.Parallel()
+			}
+			s := newKillSite(t, row)
+			s.begin(row.trouble)
+			s.fail(row.failure)
+			s.Await("the service starts again", func() bool { return s.starts() != "" })
+			if strings.Contains(s.starts(), "twice") {
+				t.Errorf("the service has noted %q", s.starts())
+			}
+		})
+	}
+}
+
+// TestReloadOfSystemdCutsNoStopShort reloads systemd in each part of a stop that can take longer than the unit's TimeoutStopSec=.
+// The next start has the unit's own time again.
+func TestReloadOfSystemdCutsNoStopShort(t *testing.T) {
+	t.Parallel()
+	const done = "/run/done" // each systemd has its own /run
+	const slow = `"/bin/sh -c 'for pause in 2 0.3 0.3 0.3; do sleep $pause; systemctl daemon-reload; done; sleep 0.3; touch ` + done + `'"`
+	const slowGuard = "guard slow {\nprotects VI_1\nstart /bin/true\nkill_timeout 20\nstop " + slow + "\n}\n"
+	for name, story := range map[string]struct{ conf, end string }{
+		"guarded service": {slowGuard, "systemctl stop solovip"},
+		"shutdown_script": {"global_defs {\nshutdown_script " + slow + "\nshutdown_script_timeout 20\n}\n", "systemctl stop solovip"},
+		"clean-up":        {slowGuard, "systemctl kill --signal=KILL solovip; systemctl stop solovip"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := bootSystemdWith(t, story.conf+unitConf)
+			s.must("systemctl", "start", "solovip")
+			s.awaitHeld(true)
+			own := s.property("TimeoutStopUSec")
+			// systemd keeps a stopped unit loaded, with its timeout, only if another unit refers to it.
+			s.must("systemd-run", "-p", "DefaultDependencies=no", "-p", "After=solovip.service", "sleep", "1000")
+			s.must("rm", "-f", done)
+			s.must("sh", "-c", story.end)
+			s.must("test", "-e", done)
+			if result := s.property("Result"); result == "timeout" {
+				t.Errorf("the stop has the result %q", result)
+			}
+			if left, _ := os.ReadDir(fmt.Sprintf("/proc/%d/root/run/systemd/system", s.pid)); len(left) > 0 {
+				t.Errorf("the stop has left %v", left)
+			}
+			s.must("systemctl", "start", "solovip")
+			s.b.await(await.Patience, "the unit has its own timeout again", func() bool { return s.property("TimeoutStopUSec") == own })
+		})
+	}
+}
