@@ -97,7 +97,8 @@ func (f *family) session() (members, doubtful []process, err error) {
 		f.known[p.pid] = p.ticks
 	}
 	// A descendant that has left the session is remembered, because nothing leads to it once its parent has been killed.
-	f.seen = slices.Concat(alive, slices.DeleteFunc(f.seen, func(p process) bool { return p.session == f.leader || p.ended() }))
+	outside := slices.DeleteFunc(f.seen, func(p process) bool { return p.isAmong(alive) || p.ended() })
+	f.seen = slices.Concat(alive, outside)
 	f.seen = append(f.seen, descendants(f.seen, all)...)
 	return alive, nil, nil
 }

@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/solovip/solovip/internal/await"
@@ -64,6 +65,23 @@ func TestKillRemembersAStrayWhoseParentHasEnded(t *testing.T) {
 	check(t, g.Kill(t.Context()))
 	if alive(main) || alive(stray) {
 		t.Errorf("after the kill the service is alive: %t; its stray child: %t", alive(main), alive(stray))
+	}
+}
+
+// A daemon that forks twice names a process in its pid file that does not lead a session. Each check scans for it again.
+func TestScansRememberEachProcessOnce(t *testing.T) {
+	daemon := exec.CommandContext(t.Context(), "sleep", "1000")
+	check(t, daemon.Start())
+	t.Cleanup(func() { _ = daemon.Wait() }) // the end of the test's context has killed it
+	main, err := stat(daemon.Process.Pid)
+	check(t, err)
+	f := &family{leader: main.pid, ticks: main.ticks, known: map[int]uint64{}}
+	for range 3 {
+		_, _, err := f.look()
+		check(t, err)
+	}
+	if len(f.seen) != 1 {
+		t.Errorf("after three scans of one process the family remembers %d", len(f.seen))
 	}
 }
 

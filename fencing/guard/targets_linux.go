@@ -48,7 +48,7 @@ func killerOf(rec *record, file string) func() {
 	groups.recall(rec.Systemd, file)
 	return func() {
 		// A worker may be stopping the unit at the same time, so its stop commands are spared. Recognising them reads the memory of each
-		// process, which can wait for a disk. In that case the whole cgroup is killed.
+		// process, which can wait for a disk. In that case the whole cgroup is killed, unless only its stop commands can end the unit.
 		var s sweeper
 		whole := time.AfterFunc(sparingLimit, func() { s.sweep(groups.known(), true) })
 		defer whole.Stop()

@@ -27,16 +27,17 @@ const (
 func (s Services) KillUntil(ctx context.Context, known guard.Targets) {
 	var now Watcher
 	now.latest.Store(&known)
+	targets := known // for the first signal, because a run directory that has failed lists nothing
 	go now.read(s.RunDir)
 	complete := time.AfterFunc(stopCommandsAfter, func() { s.killWhile(ctx, s.unclaimed) })
 	defer complete.Stop()
 	for logged := false; ctx.Err() == nil; wait.Pause(ctx, signalEvery) {
-		targets := now.Targets()
 		targets.Kill()
 		if !logged && !targets.Empty() {
 			logged = true
 			s.Log.Warn("the clean-up after a worker is late, perhaps because a disk hangs: killing what is left of its guarded services")
 		}
+		targets = now.Targets()
 	}
 }
 
