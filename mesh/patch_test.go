@@ -59,7 +59,7 @@ func playPatches(t *testing.T, seed uint64) {
 
 		got := sent[recent(len(sent))]
 		got.Seq = seq // an older list can replace a newer one, as it can by another path
-		if receiver.complete(&got) {
+		if receiver.complete(&got, "") {
 			if !slices.Equal(got.Claims, published[got.List]) {
 				t.Fatalf("seed %d, report %d: the claims differ from the published ones", seed, seq)
 			}
@@ -68,11 +68,58 @@ func playPatches(t *testing.T, seed uint64) {
 				applied++
 			}
 		}
-		named = append(named, receiver.lists())
+		named = append(named, receiver.lists("lb01"))
 	}
 	if applied < 50 {
 		t.Errorf("seed %d: only %d of 200 reports came as a patch", seed, applied)
 	}
+}
+
+// A relay of an older release drops the fields that it does not know, and keeps the number of the list.
+func TestFieldsThatARelayHasDroppedComeBack(t *testing.T) {
+	claims := reportOf("lb01", 24).Claims
+	for i := range claims {
+		claims[i].Checks = "+web"
+	}
+	sender := series{}.next(claims)
+	receiver := newTable()
+	var seq uint64
+	receive := func(r passedOn, via string) []arbiter.ClaimReport {
+		t.Helper()
+		seq++
+		r.Seq = seq
+		if !receiver.complete(&r, via) {
+			t.Fatalf("report %d could not be completed", seq)
+		}
+		receiver.see(r.Report, via, hearing{list: r.List})
+		return r.Claims
+	}
+	direct := func() []arbiter.ClaimReport {
+		return receive(sentTo(t, sender, knownLists{numbers: receiver.lists("lb01"), patches: true}), "")
+	}
+	relayed := func() []arbiter.ClaimReport {
+		r := sentTo(t, sender, knownLists{})
+		for i := range r.Claims {
+			r.Claims[i].Checks = ""
+		}
+		return receive(r, "w1")
+	}
+	wantAll := func(what string, got []arbiter.ClaimReport) {
+		t.Helper()
+		if !slices.Equal(got, sender.claims) {
+			t.Errorf("%s: the claims differ from the published ones", what)
+		}
+	}
+	relayed()
+	wantAll("the first direct report", direct())
+	wantAll("a relayed copy of the same list", relayed())
+	sender = sender.next(withFlipped(sender.claims, 1))
+	relayed()
+	wantAll("a list that the relay delivered first", direct())
+	sender = sender.next(withFlipped(sender.claims, 2))
+	relayed()
+	sender = sender.next(withFlipped(sender.claims, 3))
+	wantAll("a patch after a relayed list", direct())
 }
 
 func TestEarlierReleaseGetsNoPatch(t *testing.T) {

@@ -247,7 +247,7 @@ func (m *Mesh) receiveReports(from *peer, msg message, made fresh.Stamp, v fresh
 				continue
 			}
 		}
-		if !m.reports.complete(&r) {
+		if !m.reports.complete(&r, via) {
 			continue // the next one has its claims: this member does not say that it knows them
 		}
 		if m.reports.see(r.Report, via, h) {

@@ -174,7 +174,8 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	if own, ok := m.nextOwn(leaving); ok {
 		reports = slices.Insert(reports, 0, own)
 	}
-	lists, misses, wanted := m.reports.lists(), m.misses(now), make([]names, len(peers))
+	misses, wanted := m.misses(now), make([]names, len(peers))
+	lists := make([][]uint64, len(peers))
 	selective := m.selective()
 	ownLists := m.series
 	received := make([]baseID, len(peers))
@@ -182,6 +183,7 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	for i, p := range peers {
 		yours[i], known[i], busy[i], wanted[i] = m.reports.newest(p.Name), p.lists, p.busy(now), m.wanted(p, now)
 		received[i] = p.bases.received.id
+		lists[i] = m.reports.lists(p.Name)
 	}
 	m.mu.Unlock()
 
@@ -189,8 +191,8 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 	encoded.own = ownLists
 	for i, p := range peers {
 		head := outgoing{
-			From: m.cfg.Name, Base: received[i], Yours: yours[i], Lists: lists, Misses: misses, Selective: selective, Bundles: true,
-			Patches: len(lists) > 0,
+			From: m.cfg.Name, Base: received[i], Yours: yours[i], Lists: lists[i], Misses: misses, Selective: selective, Bundles: true,
+			Patches: len(lists[i]) > 0,
 		}
 		packets, streams := packReports(head, encoded.to(p.Name, wanted[i], known[i], busy[i]))
 		also := m.detour(letter{to: p})

@@ -23,7 +23,7 @@ type origin struct {
 	direct   arbiter.Report
 	directly hearing
 
-	// claims is the long list that came last, and list its number; 0: there was none.
+	// claims is the long list that came last by any path, and list its number; 0: there was none.
 	claims []arbiter.ClaimReport
 	list   uint64
 }
@@ -96,28 +96,38 @@ func (t *table) newest(node string) *stamp {
 	return newest
 }
 
-// complete adds the claims to a report that came without them. It returns false if this member does not know them.
-func (t *table) complete(r *passedOn) bool {
-	if r.List == 0 || len(r.Claims) > 0 {
-		return true
-	}
+// complete adds the claims to a report that came without them. It returns false if this member does not know them. An empty via
+// means that the report came directly.
+//
+// A relay of an older release drops the fields that it does not know, but keeps the number of the list. So a direct report is completed
+// only from the previous direct one. Otherwise the dropped fields would stay missing, because a patch has only the claims that change.
+func (t *table) complete(r *passedOn, via string) bool {
 	o := t.origins[r.Node]
 	switch {
+	case r.List == 0:
+		return true
 	case o == nil:
-	case o.list == r.List:
+	case o.directly.list == r.List:
+		r.Claims = o.direct.Claims
+	case len(r.Claims) > 0:
+	case via != "" && o.list == r.List:
 		r.Claims = o.claims
 	case r.Patch != nil:
-		r.Claims = r.Patch.apply(o.claims, o.list, r.List)
+		r.Claims = r.Patch.apply(o.direct.Claims, o.directly.list, r.List)
 	}
 	return len(r.Claims) > 0
 }
 
-// lists returns the numbers of the long lists of claims that complete can add.
-func (t *table) lists() []uint64 {
+// lists returns the numbers of the long lists of claims that complete can add to the reports which a peer sends.
+func (t *table) lists(peer string) []uint64 {
 	var all []uint64
-	for _, o := range t.origins {
-		if o.list != 0 {
-			all = append(all, o.list)
+	for name, o := range t.origins {
+		list := o.list
+		if name == peer {
+			list = o.directly.list
+		}
+		if list != 0 {
+			all = append(all, list)
 		}
 	}
 	return all
