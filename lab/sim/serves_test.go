@@ -44,6 +44,12 @@ func servingCluster(t *testing.T, seed uint64, shape sim.Shape, network clientNe
 	for _, h := range s.Hosts {
 		h.Start()
 	}
+	if shape.Claims[0].Equal { // any node may come first
+		s.once(20 * time.Second)
+		if first := s.Host(s.Holders(0)[0]); first.Name != "n1" {
+			first.HandOverTo("n1")
+		}
+	}
 	s.await(20*time.Second, "n1")
 	for _, from := range s.Hosts {
 		for _, to := range s.Hosts {

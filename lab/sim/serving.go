@@ -45,6 +45,11 @@ type impairments struct {
 	RefusesItself bool          // the VIP answers everybody but this host
 	Refuses       bool          // nothing listens at its URL
 	Overloaded    bool          // its URL times out while it has the clients, who are still served
+	Swamped       bool          // its URL times out while it has the clients, and they get nothing either
+	Hangs         bool          // its service answers nobody
+	BadGateway    bool          // its service answers everybody with status 502
+	Silent        bool          // a firewall drops all requests to the VIP, also those of this host
+	LosesRequests int           // so many percent of its requests to other hosts time out
 	Sick          bool          // its guarded service starts, but fails its health check
 	Activation    time.Duration // how long that service's unit needs to become active
 	WarmUp        time.Duration // for how long its health check fails after that
@@ -100,30 +105,59 @@ func (s *site) healthText() string {
 	return web
 }
 
+// runCheck makes a request, and returns its result. The result is nil if it comes only after the check's timeout.
+func (d *daemon) runCheck(run healthcheck.Run) node.Event {
+	done := node.CheckDone{Run: run.Number, Failure: d.host.ask(run)}
+	if done.Failure != timedOut() {
+		return done
+	}
+	d.after(run.Check.Timeout, func() { d.step(done) })
+	return nil
+}
+
+func timedOut() healthcheck.Failure {
+	return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no answer in time", Busy: true}
+}
+
 // ask returns the result of a request of this host.
 func (h *Host) ask(run healthcheck.Run) healthcheck.Failure {
-	check := run.Check
-	server := h
-	if check.TriesVIP() && !run.OnHolder {
-		reached := func(o *Host) bool {
-			return o.answers(0) && !o.impaired.Firewalled && h.world.portsWork(h.number, o.number, VRRP)
-		}
-		i := slices.IndexFunc(h.world.Hosts, reached)
-		if i < 0 {
-			return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no route to host"}
-		}
-		server = h.world.Hosts[i]
+	if !run.Check.TriesVIP() || run.OnHolder {
+		return h.answer(run)
 	}
+	if percent := h.impaired.LosesRequests; percent > 0 && h.world.Rand.IntN(100) < percent {
+		return timedOut()
+	}
+	reached := func(o *Host) bool {
+		return o.answers(0) && !o.impaired.Firewalled && h.world.portsWork(h.number, o.number, VRRP)
+	}
+	i := slices.IndexFunc(h.world.Hosts, reached)
+	if i < 0 {
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no route to host"}
+	}
+	return h.world.Hosts[i].answer(run)
+}
+
+// answer returns what this host's service does with a request that has reached the host.
+func (h *Host) answer(run healthcheck.Run) healthcheck.Failure {
+	check := run.Check
+	is := h.impaired
+	hasClients := h.answers(0) && !is.Silent
 	switch {
-	case check.Name == "api" && server.impaired.SecondFails:
+	case check.Name == "api" && is.SecondFails:
 		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "connection refused"}
 	case check.Name == "api":
-	case server.impaired.Refuses, server.impaired.Deaf && check.TriesVIP(), server.impaired.RefusesItself && run.OnHolder:
+	case is.Silent && check.TriesVIP():
+		return timedOut()
+	case is.Refuses, is.Deaf && check.TriesVIP(), is.RefusesItself && run.OnHolder:
 		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "connection refused"}
-	case server.impaired.URLFails:
-		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 503"}
-	case server.impaired.Overloaded && server.answers(0):
-		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no answer"}
+	case is.BadGateway:
+		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 502"}
+	case is.URLFails:
+		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 503", Busy: true}
+	case is.Hangs, is.Swamped && hasClients:
+		return timedOut()
+	case is.Overloaded && hasClients:
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no answer", Busy: true, ServesClients: true}
 	}
 	return healthcheck.Failure{}
 }
@@ -149,8 +183,9 @@ func (i impairments) startFails() bool { return i.StartFails || i.finds(readines
 
 // losesClients reports whether clients get nothing even from a service that runs.
 func (i impairments) losesClients() bool {
-	serviceFails := i.URLFails || i.Refuses || i.Sick || i.SecondFails || i.Deaf
-	return serviceFails || i.DeadPort || i.LacksRoute || i.Firewalled || i.finds(readiness.HandsOver)
+	serviceFails := i.URLFails || i.Refuses || i.Sick || i.SecondFails || i.Deaf || i.Swamped || i.Hangs || i.BadGateway
+	unreachable := i.DeadPort || i.LacksRoute || i.Firewalled || i.Silent
+	return serviceFails || unreachable || i.finds(readiness.HandsOver)
 }
 
 // testHost tells the node what the daemon's tests of its host find.

@@ -81,6 +81,7 @@ type ClaimShape struct {
 	Always  bool // has a service that runs on every node
 	Alone   bool // has no guarded service: such claims rest while nothing new is heard
 	Reverse bool // the last node has the highest priority
+	Equal   bool // all nodes have the same priority, as in the file that init writes
 	Weight  int  // of the tracked script; 0: its failure is a fault
 }
 
@@ -273,6 +274,9 @@ func (s Shape) claim(name string) int {
 
 // priority returns the claim's priority on the node with this number.
 func (s Shape) priority(claim, number int) uint8 {
+	if s.Claims[claim].Equal {
+		return 100
+	}
 	if s.Claims[claim].Reverse {
 		number = s.Nodes + s.Spare - 1 - number
 	}

@@ -57,7 +57,7 @@ func (d *daemon) Do(a node.Action) node.Event {
 	case node.ShootPeer:
 		return node.PeerShot{Peer: a.Peer, Err: errNoAgent}
 	case node.RunCheck:
-		return node.CheckDone{Run: a.Run.Number, Failure: d.host.ask(a.Run)}
+		return d.runCheck(a.Run)
 	case node.AskReference:
 		return node.ReferenceDone{Answers: true}
 	case node.Stopped:

@@ -101,4 +101,9 @@ type Failure struct {
 	Cause Cause
 	// Detail is as in "status 503" or "connection refused". It is sent to other members, so it never quotes the request or the answer.
 	Detail string
+	// Busy says that too much load could explain the failure: a timeout, a dropped connection, or the status 429, 503 or 504.
+	Busy bool
+	// ServesClients says that the service has done useful work since the previous run, although this run has failed. Either an earlier
+	// run got a good answer after its timeout, or data has flowed to clients of the VIP.
+	ServesClients bool
 }

@@ -9,7 +9,7 @@ var (
 	start   = time.Unix(1000, 0)
 	own     = Check{Name: "web", Interval: time.Second, Fall: 2}
 	vip     = Check{Name: "web", Interval: time.Second, Fall: 2, Claim: "VI_1"}
-	refused = Failure{Refused, "connection refused"}
+	refused = Failure{Cause: Refused, Detail: "connection refused"}
 )
 
 func after(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
