@@ -177,6 +177,7 @@ type offer struct {
 // offeredBy handles a peer's message that it has released the claim.
 func (c *claim) offeredBy(now time.Time, p *peer, r arbiter.Request) {
 	p.letGo(now, c.cfg.Name)
+	c.damping.NoteHolder(p.name)
 	if r.Ordered && r.For != c.n.cfg.Name {
 		c.damping.SetHandedOver(true)
 	}

@@ -107,7 +107,7 @@ func (s claimView) restraint() damping.Wait {
 // testable reports whether the claim would soon return to the holder if a failback failed.
 func (s claimView) testable(holder readiness.Node) bool {
 	if s.hasGuards() {
-		return s.cfg.Guarded && s.startLimit() > 0
+		return s.cfg.Guarded && s.usualLimit() > 0
 	}
 	silentHere := s.damping.Trial().VIPs.Marked(readiness.Down)
 	unprovenThere := func(vip string) bool { return holder.VIPs.Of(vip) != readiness.Passes }

@@ -38,13 +38,28 @@ func (s claimView) judgePeer(name string) readiness.Node {
 }
 
 // successor returns the best other node that would take the claim; empty: there is none.
-func (s claimView) successor() string { return s.peerRanking().Successor().Name }
+func (s claimView) successor() string { return s.nextHolder().Name }
+
+// nextHolder is successor for those who need more than the name. A node whose guarded services failed before this outage may have been
+// repaired since, so it gets its try before a node that has just failed gets a second one.
+func (s claimView) nextHolder() readiness.Node {
+	peers := s.peerRanking()
+	for _, n := range peers.Nodes {
+		if n.Takes() && n.Level != readiness.Broken && !s.damping.FailedInOutage(n) {
+			return n
+		}
+	}
+	return peers.Successor()
+}
 
 // watchFindings tells the record of moves how this node and the holder stand.
 func (c *claim) watchFindings(s claimView) {
 	starting := c.cfg.GuardedAlways && !c.services.Always.Serves()
 	findings := s.findings()
 	c.damping.WatchSelf(s.now, findings, starting)
+	if c.hasGuards() && c.n.cfg.Mode.Consults() {
+		s.watchServices()
+	}
 	var holder readiness.Node
 	if c.preemption.holder != "" {
 		holder = s.judgePeer(c.preemption.holder)

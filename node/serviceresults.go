@@ -49,6 +49,9 @@ func (ev GuardsDone) observation() service.Observation {
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
+	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).outlastedTrial() {
+		o = o.Final(s.rules())
+	}
 	switch {
 	case s.Excuses(now, m, o):
 		m.ObserveInPause(now, o)
@@ -152,7 +155,7 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 // lets go in an orderly way. In plain VRRP the time does not grow, because it is not known whether there is another node.
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, wording.GivingUp, wording.Verbatim(m.Why()))
-	next := s.c.at(now).peerRanking().Successor()
+	next := s.c.at(now).nextHolder()
 	s.c.damping.Fail(now, damping.Failure{Cause: damping.Service, Why: m.Why(), Next: next})
 	s.GiveUp()
 }

@@ -101,6 +101,9 @@ func (s *services) endWait(now time.Time, always bool) {
 	if m.State() != service.Starting || s.Paused(now) {
 		return
 	}
+	if !always && s.c.at(now).restartIsTrial() {
+		return
+	}
 	failure, at := m.Overdue(now, s.rules(), s.hasBackup(now))
 	s.c.again(at)
 	if failure != nil {

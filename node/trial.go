@@ -1,9 +1,12 @@
 package node
 
 import (
+	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/damping"
+	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/service"
 )
 
@@ -12,8 +15,8 @@ import (
 // onTrial returns the services by which a holding is judged.
 func (s *services) onTrial() *service.Machine { return s.Of(!s.c.cfg.Guarded) }
 
-// startLimit returns for how long their cold start may be up, but unhealthy; 0: as long as the driver allows.
-func (c *claim) startLimit() time.Duration {
+// usualLimit returns for how long their start may be up, but unhealthy; 0: as long as the driver allows.
+func (c *claim) usualLimit() time.Duration {
 	data := c.cfg.Stateful
 	mayRecover := data.Roles || data.Early || data.StayOut // that takes as long as it takes
 	configuredToWait := c.cfg.GuardTimed || c.cfg.GuardTries == 0
@@ -25,16 +28,50 @@ func (c *claim) startLimit() time.Duration {
 		said, _ := c.n.peers.by[name].report.Claim(c.cfg.Name)
 		elsewhere = max(elsewhere, said.GoodStart)
 	}
-	return c.damping.StartLimit(elsewhere)
+	return c.damping.UsualLimit(elsewhere)
+}
+
+// startLimit returns that limit for the present start. It is longer once the services have failed on every node.
+func (s claimView) startLimit() time.Duration {
+	if !s.cfg.Guarded { // services that run on every node show on a backup whether they work
+		return s.usualLimit()
+	}
+	return s.damping.StartLimit(s.usualLimit(), s.comparedPeers())
 }
 
 // trialEnds returns when the start that is under way has used up that limit; zero: never.
-func (c *claim) trialEnds() time.Time {
-	since := c.services.onTrial().UnhealthySince()
-	if since.IsZero() || !c.is(Held) || c.startLimit() == 0 {
+func (s claimView) trialEnds() time.Time {
+	since := s.services.onTrial().UnhealthySince()
+	if since.IsZero() || !s.is(Held) || s.usualLimit() == 0 {
 		return time.Time{}
 	}
-	return since.Add(c.startLimit())
+	return since.Add(s.startLimit())
+}
+
+// watchServices tells the record of moves on which node the guarded services run, or should run.
+func (s claimView) watchServices() {
+	holder := s.n.cfg.Name
+	if !s.is(Held) {
+		holder = s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds })
+	}
+	condition, _ := s.conditionOn(holder)
+	s.damping.WatchServices(s.now, holder, condition == arbiter.Serving)
+}
+
+// restartIsTrial reports whether a restart gets the limit of a trial instead of its own, which is much shorter. That is so if the services
+// have failed on each node that would take over: a move there will probably not help.
+func (s claimView) restartIsTrial() bool {
+	hasNotFailed := func(n readiness.Node) bool {
+		return n.Willing && n.Level != readiness.Broken && !n.Has(readiness.ServiceFailed)
+	}
+	return s.usualLimit() > 0 && !slices.ContainsFunc(s.comparedPeers().Nodes, hasNotFailed)
+}
+
+// outlastedTrial reports whether the start that is under way has been unhealthy for longer than the usual limit. If the driver then gives
+// it up, further starts on this node would only keep the clients waiting as long again.
+func (s claimView) outlastedTrial() bool {
+	since := s.services.onTrial().UnhealthySince()
+	return !s.trialEnds().IsZero() && s.now.Sub(since) >= s.usualLimit()
 }
 
 // trialHasFailed reports whether that time has come. The holder then reports a failure, for which other nodes end their waits.
@@ -43,12 +80,11 @@ func (s claimView) trialHasFailed() bool { return passed(s.now, s.trialEnds()) }
 // endTrial cuts a start short that has used up its limit, if another node would take over.
 func (s *services) endTrial(now time.Time) {
 	c := s.c
-	c.wakeAt(now, c.trialEnds())
+	c.wakeAt(now, c.at(now).trialEnds())
 	if !c.at(now).trialHasFailed() || s.Paused(now) || !s.hasBackup(now) {
 		return
 	}
-	failure := s.onTrial().CutShort(s.rules(), c.startLimit())
-	c.damping.Cut()
+	failure := s.onTrial().CutShort(s.rules(), c.at(now).startLimit())
 	s.observe(now, !c.cfg.Guarded, failure, false)
 	c.again(now)
 }

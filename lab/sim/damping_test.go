@@ -23,6 +23,7 @@ type setUp struct {
 	site    sim.Site
 	guarded bool
 	nodes   int
+	equal   bool // the priorities are equal
 }
 
 var (
@@ -44,6 +45,7 @@ func newMeter(t *testing.T, seed uint64, mode arbiter.Mode, with setUp) *meter {
 	t.Helper()
 	shape := weighted(mode, max(2, with.nodes), -60)
 	shape.Claims[0].Alone = !with.guarded
+	shape.Claims[0].Equal = with.equal
 	shape.ClearAfter = 5 * time.Minute
 	with.site.Router = true
 	s := servingCluster(t, seed, shape, clientNetwork{Site: with.site})
@@ -318,11 +320,48 @@ var trials = map[string]moveRow{
 		m.rebootsWith(func(i *sim.Impairments) { i.WarmUp = 22 * time.Second })
 		m.servesAfter(40*time.Second, m.n1)
 	}},
-	"the limit doubles": {byGuard, func(m *meter) {
-		m.rebootsWith(func(i *sim.Impairments) { i.WarmUp = 15 * time.Second })
-		m.servesAfter(30*time.Second, m.n2)
-		m.n1.Resume()
-		m.servesAfter(25*time.Second, m.n1)
+	"a start that has become slow on every node": {byGuard, func(m *meter) {
+		m.everywhere(func(i *sim.Impairments) { i.WarmUp = 35 * time.Second })
+		m.n1.HandOver()
+		m.servesAfter(65*time.Second, m.n2)
+		m.atMost(3, 61*time.Second)
+	}},
+	"a slow start without restarts": {setUp{site: sim.Site{GuardLines: " restart 0\n"}, guarded: true}, func(m *meter) {
+		m.everywhere(func(i *sim.Impairments) { i.WarmUp = 35 * time.Second })
+		m.n1.EndService()
+		m.servesAfter(52*time.Second, m.n1)
+	}},
+	"guard resume ends a long start on another node": {byGuard, func(m *meter) {
+		m.n2.SetSick(true)
+		m.n1.SetSick(true)
+		m.pass(50 * time.Second)
+		m.n2.SetSick(false)
+		m.steady(10*time.Second, "n1")
+		m.n2.Resume()
+		m.servesAfter(3*time.Second, m.n2)
+	}},
+	"a start that the driver gives up is not repeated": {byGuard, func(m *meter) {
+		m.n2.SetSick(true)
+		m.n1.SetSick(true)
+		m.pass(50 * time.Second)
+		m.n2.SetSick(false)
+		m.servesAfter(75*time.Second, m.n2)
+	}},
+	"a slow restart beside a node that has failed": {byGuard, func(m *meter) {
+		m.sickensN1()
+		m.pass(time.Minute)
+		m.atMost(1, 20*time.Second)
+		m.n2.Impair(func(i *sim.Impairments) { i.WarmUp = 4 * time.Second })
+		m.n2.EndService()
+		m.servesAfter(7*time.Second, m.n2)
+		m.atMost(0, 7*time.Second)
+	}},
+	"a service that crashes on every node moves seldom": {byGuard, func(m *meter) {
+		for range 100 {
+			m.Host(m.holder).EndService()
+			m.pass(3 * time.Second)
+		}
+		m.atMost(6, 5*time.Minute)
 	}},
 	"a unit that is still starting": {byGuard, func(m *meter) {
 		m.rebootsWith(func(i *sim.Impairments) { i.Activation = 40 * time.Second })
@@ -338,8 +377,10 @@ var trials = map[string]moveRow{
 		m.n1.Crash()
 		m.n1.Start()
 		m.n2.Start()
-		m.servesAfter(time.Minute, m.n1)
-		m.atMost(0, time.Minute)
+		m.pass(8 * time.Second)
+		m.atMost(2, 8*time.Second) // n2 may be the first to take the VIP
+		m.servesAfter(40*time.Second, m.n1)
+		m.atMost(0, 40*time.Second)
 	}},
 	"no other node could take over": {byGuard, func(m *meter) {
 		m.n2.Impair(func(i *sim.Impairments) { i.WarmUp = 40 * time.Second })

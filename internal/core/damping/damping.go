@@ -17,6 +17,7 @@ type Record struct {
 	overload overload
 	handover handover
 	distress distress
+	outage   outage
 }
 
 // Reason is why a claim does not move.
@@ -55,7 +56,7 @@ type Bid struct {
 	Self, Holder readiness.Node
 	Delay        time.Duration // VRRP's wait, with preempt_delay
 	LinkShown    bool          // something shows that clients reach this node
-	// Testable says that a failback is a cheap test of the guarded services: see StartLimit.
+	// Testable says that a failback is a cheap test of the guarded services: see UsualLimit.
 	Testable bool
 	// SteadyAt is when the services that run on every node will have run for long enough since their failure; zero: they had none.
 	SteadyAt time.Time
@@ -133,6 +134,13 @@ func (r *Record) Relieve(now time.Time, h Holding) Wait {
 
 func latest(a, b time.Time) time.Time {
 	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+func earliest(a, b time.Time) time.Time {
+	if a.Before(b) {
 		return a
 	}
 	return b

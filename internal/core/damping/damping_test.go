@@ -66,12 +66,6 @@ func followsTheVIP(formerFindings ...readiness.Code) fault {
 	}
 }
 
-func isCut(r *damping.Record, now time.Time) time.Time {
-	limit := r.StartLimit(4 * time.Second)
-	r.Cut()
-	return now.Add(limit)
-}
-
 func TestWaits(t *testing.T) {
 	take := damping.Failure{Cause: damping.Take}
 	early := damping.Failure{Cause: damping.EarlyGuard}
@@ -91,13 +85,12 @@ func TestWaits(t *testing.T) {
 		"an early guard":                 {failsBeside(readiness.Nobody, early), 0, []int{1, 1, 1, 2, 4}},
 		"services, alone":                {failsBeside(readiness.Nobody, everywhere), 0, []int{0, 0}},
 		"services that fail only here":   {failsBeside(readiness.Failing, service), 0, []int{2, 2, 2}},
-		"services that fail everywhere":  {failsBeside(readiness.Failing, everywhere), time.Hour, []int{30, 60, 120, 240, 300, 300}},
+		"services that fail everywhere":  {failsBeside(readiness.Failing, everywhere), time.Hour, []int{2, 30, 60, 120, 240, 300, 300}},
 		"services, beside a serving one": {failsBeside(readiness.Serving, service), 0, []int{30, 30}},
 		"a crash loop":                   {crashes, 9 * time.Minute, []int{3, 33, 63, 123, 243, 483, 603, 603}},
 		"calm forgets a crash":           {crashes, 11 * time.Minute, []int{3, 3, 3}},
 		"overload":                       {followsTheVIP(), time.Minute, []int{0, 0, 30, 60, 120, 240, 300, 300}},
 		"a failure without clients":      {followsTheVIP(readiness.HealthFails), time.Minute, []int{0, 0, 0, 0}},
-		"starts that are cut":            {isCut, 0, []int{12, 24, 48}},
 	} {
 		var r damping.Record
 		var got []int
@@ -139,17 +132,51 @@ func TestOneMoreTrial(t *testing.T) {
 	want("after a repair", tomorrow.Add(time.Hour), unproven, damping.Wait{})
 }
 
+// The services fail on one node after the other, and each start stays unhealthy until its limit.
+func TestStartsGetLongerOnceTheyHaveFailedEverywhere(t *testing.T) {
+	const usual = 10 * time.Second
+	var r damping.Record
+	failedPeer := readiness.Rank([]readiness.Node{node("n2", false, readiness.ServiceFailed)})
+	now := begin
+	r.WatchServices(now, "n1", true)
+	now = now.Add(time.Hour)
+	r.WatchServices(now, "n1", false)
+	want := func(what string, peers readiness.Ranking, limit time.Duration) {
+		t.Helper()
+		if got := r.StartLimit(usual, peers); got != limit {
+			t.Errorf("%s: the limit is %v, want %v", what, got, limit)
+		}
+	}
+	holds := func(name string, length time.Duration) {
+		now = now.Add(time.Second)
+		r.WatchServices(now, name, false)
+		now = now.Add(length)
+	}
+	want("n2 has failed only before this outage", failedPeer, usual)
+	r.Fail(now, damping.Failure{Cause: damping.Service, Why: "status 503"})
+	want("n2 has not had its try", failedPeer, usual)
+	holds("n2", usual)
+	holds("n1", 90*time.Second)
+	want("both have failed", failedPeer, 90*time.Second)
+	want("n2 was resumed", readiness.Rank([]readiness.Node{node("n2", false)}), usual)
+	holds("n2", 180*time.Second)
+	holds("n1", time.Second)
+	want("two long starts were cut", failedPeer, 360*time.Second)
+	r.WatchServices(now, "n1", true)
+	r.WatchServices(now.Add(5*time.Second), "n1", false)
+	want("the services have run", failedPeer, usual)
+}
+
 func TestASlowStartFades(t *testing.T) {
 	var r damping.Record
-	if got := r.StartLimit(-time.Second); got != 0 {
+	if got := r.UsualLimit(-time.Second); got != 0 {
 		t.Errorf("without a good start the limit is %v", got)
 	}
 	r.Started(16 * time.Second)
 	for _, want := range []time.Duration{48 * time.Second, 24 * time.Second, 12 * time.Second, 10 * time.Second} {
-		if got := r.StartLimit(0); got != want {
+		if got := r.UsualLimit(0); got != want {
 			t.Errorf("the limit is %v, want %v", got, want)
 		}
-		r.Cut()
 		r.Started(time.Millisecond)
 	}
 }

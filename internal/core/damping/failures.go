@@ -59,6 +59,9 @@ type failures struct {
 // Fail counts a failure.
 func (r *Record) Fail(now time.Time, failure Failure) {
 	f := &r.failures
+	if failure.Cause == Service { // with `restart 0` the services have run until this very moment
+		r.WatchServices(now, r.outage.holder, false)
+	}
 	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait.
 	proven := r.trial.Failed == ""
 	longAgo := now.Sub(latest(f.nextBid, f.retry)) > forgetAfter
@@ -79,7 +82,10 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		if !proven {
 			f.delayRescue(now)
 		}
-		f.delayTurn(now, failure.Next.Has(readiness.ServiceFailed))
+		// A failure of the next node before this outage counts only if this node keeps failing, too.
+		bothKeepFailing := !proven && failure.Next.Has(readiness.ServiceFailed)
+		f.delayTurn(now, bothKeepFailing || r.FailedInOutage(failure.Next))
+		r.outage.failedHere = true
 		f.stayOut = now.Add(afterService)
 		r.trial.fail(now, failure.Why)
 		r.GaveWay()
@@ -123,7 +129,7 @@ func (r *Record) LastFailure() Failure { return r.failures.last }
 func (r *Record) StaysOut(others readiness.Offer) time.Time {
 	until := r.failures.retry
 	if others >= readiness.Failing {
-		until = latest(until, r.failures.turn)
+		until = latest(until, r.outage.limitTurn(r.failures.turn))
 	}
 	if others >= readiness.Serving {
 		until = latest(until, r.failures.stayOut)
@@ -155,6 +161,7 @@ func (r *Record) Proven(now time.Time) {
 // Resume ends the waits after failures, because an operator says that this node is repaired.
 func (r *Record) Resume() {
 	r.failures = failures{}
+	r.outage.failedHere = false
 	r.trial.forgetFailures()
 	r.fitness.forget()
 }

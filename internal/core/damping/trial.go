@@ -26,7 +26,6 @@ type Trial struct {
 	Proven time.Time `json:"proven,omitzero"`  // when they had run well again
 
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
-	Cuts      int           `json:"cuts,omitempty"`       // starts in a row that were cut short
 
 	// VIPs says how those of try_vip have answered.
 	VIPs readiness.Results `json:"vips,omitempty"`
@@ -50,29 +49,33 @@ func (t *Trial) fail(now time.Time, why string) {
 	t.Failed = why
 }
 
-func (t *Trial) forgetFailures() { *t = Trial{GoodStart: t.GoodStart, Cuts: t.Cuts, VIPs: t.VIPs} }
+func (t *Trial) forgetFailures() { *t = Trial{GoodStart: t.GoodStart, VIPs: t.VIPs} }
 
 // Started notes how long a good start took, in whole seconds. A slower one counts for half as much after each start, because it
 // may only have waited for a back end.
 func (r *Record) Started(took time.Duration) {
 	longest := max(took, r.trial.GoodStart/2, time.Second)
 	r.trial.GoodStart = (longest + time.Second - 1).Truncate(time.Second)
-	r.trial.Cuts = 0
 }
 
 // ForgetStarts is for a claim that has got another service.
 func (r *Record) ForgetStarts() { r.trial.GoodStart = 0 }
 
-// Cut notes that a start was ended at its limit. The next one gets twice as long, so that a slow service comes up in the end.
-func (r *Record) Cut() { r.trial.Cuts++ }
-
-// StartLimit returns for how long a start may be up, but unhealthy, while another node could take over. elsewhere is the longest
+// UsualLimit returns for how long a start may be up, but unhealthy, while another node could take over. elsewhere is the longest
 // GoodStart of the other nodes. 0: no good start is known, so only the driver limits it.
-func (r *Record) StartLimit(elsewhere time.Duration) time.Duration {
+func (r *Record) UsualLimit(elsewhere time.Duration) time.Duration {
 	good := min(max(r.trial.GoodStart, elsewhere), longestStart)
 	if good <= 0 {
 		return 0
 	}
-	doublings := min(max(r.trial.Cuts, 0), mostCuts)
-	return max(startMargin*good, shortestLimit) << doublings
+	return max(startMargin*good, shortestLimit)
+}
+
+// StartLimit returns the limit of the start that is under way, given the usual one. Once the services have failed on every node, no
+// node is likely to do better, and the start may only be slow. Cutting it again would throw its progress away.
+func (r *Record) StartLimit(usual time.Duration, peers readiness.Ranking) time.Duration {
+	if usual == 0 || !r.failedEverywhere(peers) {
+		return usual
+	}
+	return max(usual, r.outage.longLimit())
 }

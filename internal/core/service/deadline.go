@@ -59,13 +59,20 @@ func (m *Machine) ColdStart() (took time.Duration, cold bool) {
 	return m.startedAt.Sub(m.lastStep.coldSince), !m.lastStep.coldSince.IsZero()
 }
 
-// UnhealthySince returns since when a cold start has been up, but unhealthy; zero: none is. A unit that is still starting is not up.
+// UnhealthySince returns since when a start or a restart has been up, but unhealthy; zero: none is. A unit that is still starting is
+// not up.
 func (m *Machine) UnhealthySince() time.Time {
-	startsCold := m.state == Starting && !m.lastStep.coldSince.IsZero()
-	if !startsCold || m.symptom.Sign != Doubt {
+	startsAnew := !m.lastStep.coldSince.IsZero() || m.recovering
+	if m.state != Starting || !startsAnew || m.symptom.Sign != Doubt {
 		return time.Time{}
 	}
 	return m.symptom.since
+}
+
+// Final returns a failure that the driver has seen as one that uses up all tries.
+func (o Observation) Final(rules Rules) Observation {
+	o.countsAs = rules.Tries
+	return o
 }
 
 // CutShort returns the failure of such a start at its limit, for Observe. It uses up all tries, because clients wait meanwhile.

@@ -91,7 +91,7 @@ type Observation struct {
 	Why    string // with a sign of trouble
 	Unseen string // with Up: the guards that cannot see their services
 
-	countsAs int // with overdue: the failures in a row are at least so many afterwards
+	countsAs int // with a failure: the failures in a row are at least so many afterwards
 }
 
 // Outcome is what an observation has changed.

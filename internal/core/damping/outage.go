@@ -1,0 +1,102 @@
+package damping
+
+import (
+	"slices"
+	"time"
+
+	"github.com/solovip/solovip/internal/core/readiness"
+)
+
+const (
+	// outageEndsAfter is how long guarded services have to run before their next failure begins a new outage. Without it, a service that
+	// exits just after each start would send the claim from node to node all the time.
+	outageEndsAfter = 5 * time.Second
+	// restartGrace is how long a holder's services may be down before a node that failed in an earlier outage offers to take over.
+	// A service that crashes on every node, but comes back at each restart, gains nothing from a move.
+	restartGrace = 5 * time.Second
+	// longStart is the first limit of a start after the services have failed on every node.
+	longStart = 90 * time.Second
+)
+
+// outage remembers which nodes have had the claim since its guarded services last ran well. Every node sees the same holders, so the
+// reports need no field for this.
+type outage struct {
+	holder  string    // the last one that was known
+	arrived time.Time // when it got the claim
+	upSince time.Time // since when its services have run; zero: they do not run
+	began   time.Time // when they last stopped running; zero: they run
+
+	holders    []string // all since the services last ran well, including the node on which they ran
+	failedHere bool     // this node has given the claim up in that time
+	longCuts   int      // how many of those holdings have used up the limit of a long start
+}
+
+// WatchServices takes the holder of a claim with guarded services, and whether they run there. The holder is empty during a move.
+// Call it before WatchHolder, because it needs to know how the holder stood until now.
+func (r *Record) WatchServices(now time.Time, holder string, running bool) {
+	o := &r.outage
+	if !o.upSince.IsZero() && now.Sub(o.upSince) >= outageEndsAfter {
+		r.endOutage()
+	}
+	if holder != "" && holder != o.holder {
+		neverRan := !o.began.IsZero() && o.began.Before(o.arrived)
+		if neverRan && now.Sub(o.arrived) >= o.longLimit() {
+			o.longCuts++
+		}
+		o.holder = holder
+		o.arrived = now
+		o.upSince = time.Time{}
+		r.NoteHolder(holder)
+	}
+	switch {
+	case running && o.upSince.IsZero():
+		o.upSince = now
+		o.began = time.Time{}
+	case !running && o.began.IsZero():
+		o.upSince = time.Time{}
+		o.began = now
+	}
+}
+
+func (r *Record) endOutage() {
+	o := &r.outage
+	o.holders = []string{o.holder}
+	o.failedHere = false
+	o.longCuts = 0
+	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before.
+	if r.distress.since.IsZero() && r.failures.last.Cause == Service {
+		r.failures.nextRescue = time.Time{}
+	}
+}
+
+// NoteHolder notes that a node has had the claim. A holding can be so short that only the message about its end shows it.
+func (r *Record) NoteHolder(name string) {
+	if o := &r.outage; !slices.Contains(o.holders, name) {
+		o.holders = append(slices.Clip(o.holders), name)
+	}
+}
+
+// FailedInOutage reports whether the guarded services have failed on another node during the present outage. That is no longer so
+// once an operator has run `guard resume` there.
+func (r *Record) FailedInOutage(n readiness.Node) bool {
+	return n.Has(readiness.ServiceFailed) && slices.Contains(r.outage.holders, n.Name)
+}
+
+// failedEverywhere reports whether the services have failed during the present outage here, and on each peer that could run them.
+func (r *Record) failedEverywhere(peers readiness.Ranking) bool {
+	deservesTry := func(n readiness.Node) bool {
+		available := n.Willing || n.LastResort
+		return available && n.Level != readiness.Broken && !r.FailedInOutage(n)
+	}
+	return r.outage.failedHere && !slices.ContainsFunc(peers.Nodes, deservesTry)
+}
+
+func (o *outage) longLimit() time.Duration { return longStart << min(o.longCuts, mostCuts) }
+
+// limitTurn shortens the time for which this node leaves the claim to others, if it has not failed in the present outage.
+func (o *outage) limitTurn(end time.Time) time.Time {
+	if o.failedHere || o.began.IsZero() {
+		return end
+	}
+	return earliest(end, o.began.Add(restartGrace))
+}
