@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -50,8 +51,22 @@ func (n *Node) runChecks(now time.Time) {
 	}
 	n.followHolders(now)
 	for _, run := range n.health.Start(now) {
+		if !run.Check.TriesVIP() && n.health.Of(run.Check).Failure.Busy {
+			run.Held = n.heldUnder(run.Check)
+		}
 		n.emit(RunCheck{Run: run})
 	}
+}
+
+// heldUnder returns the VIPs that this node holds, of the claims that have this check.
+func (n *Node) heldUnder(check healthcheck.Check) healthcheck.VIPs {
+	var held []netip.Addr
+	for _, c := range n.inOrder() {
+		if c.is(Held) && slices.Contains(c.cfg.Checks, check) {
+			held = append(held, c.cfg.vips()...)
+		}
+	}
+	return healthcheck.ListVIPs(held)
 }
 
 // checkDone handles the result of a run.

@@ -78,7 +78,7 @@ func (c *claim) watchFindings(s claimView) {
 
 // isDeadHere reports whether a check fails in a way that no load explains, and is not down on all other nodes, too.
 func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
-	if m.State != healthcheck.Down || m.Failure.Cause != healthcheck.Refused {
+	if m.State != healthcheck.Down || !m.Dead {
 		return false
 	}
 	return slices.ContainsFunc(s.judgePeers(), func(n readiness.Node) bool {
@@ -88,11 +88,22 @@ func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 
 // reliefWait says why this holder keeps the claim for now, although it is unfit.
 func (s claimView) reliefWait(better readiness.Node) damping.Wait {
-	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil}
+	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil, Served: s.lastServed(better)}
 	if target, dead := s.deadLink(); dead.Code != "" {
 		holding.LinkDue = later(target.Answered, s.since).Add(s.patience())
 	}
 	return s.damping.Relieve(s.now, holding)
+}
+
+// lastServed returns when this holder last showed that it serves clients, by the checks that are down here and not on another node.
+func (s claimView) lastServed(other readiness.Node) time.Time {
+	served := s.now
+	for _, m := range s.ownChecks() {
+		if m.State == healthcheck.Down && other.Checks.Of(m.Name) != readiness.Down && m.Served.Before(served) {
+			served = m.Served
+		}
+	}
+	return served
 }
 
 // lasts reports whether there is a wait, and notes its end as early does.
@@ -105,7 +116,10 @@ func (s claimView) relief() (to string, why readiness.Finding) {
 	}
 	ranking := s.ranking()
 	self := ranking.Of(s.n.cfg.Name)
-	better := ranking.Relief(self)
+	better := ranking.Relief(self, s.damping.TriedUnderLoad()...)
+	if better.Name == "" {
+		better = ranking.Relief(self)
+	}
 	if s.lasts(s.reliefWait(better)) || !s.mayHandOver() {
 		return "", why
 	}

@@ -125,5 +125,5 @@ func (s claimView) staysBusy(guard string) time.Duration {
 	if !s.is(Held) || wait.Reason != damping.Overloaded || next.Checks.Of(guard) == readiness.Down {
 		return 0
 	}
-	return timeLeft(s.now, wait)
+	return timeLeft(s.now, s.damping.Overload(s.now))
 }

@@ -83,9 +83,15 @@ func askHTTP(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) (r 
 	case page.Status == http.StatusMisdirectedRequest && !e.HasVirtualHost():
 		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: status + ", so the server wants virtualhost NAME"}
 	default:
-		r.Failure = healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: status}
+		r.Failure = healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: status, Busy: meansBusy(page.Status)}
 	}
+	r.Status = page.Status
 	return r
+}
+
+// meansBusy reports whether a server or its proxy gives this status when it has too much load. A proxy whose application is dead gives 502.
+func meansBusy(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout
 }
 
 // runHealthCommand passes on nothing of the command's words or output.
@@ -95,7 +101,7 @@ func runHealthCommand(ctx context.Context, e healthcheck.Endpoint) healthcheck.F
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	switch {
 	case ctx.Err() != nil:
-		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: errTimeout.Error()}
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: errTimeout.Error(), Busy: true}
 	case err == nil:
 		return healthcheck.Failure{}
 	case exited:
@@ -109,18 +115,18 @@ func failureOf(err error, e healthcheck.Endpoint) healthcheck.Failure {
 	errno, ofKernel := errors.AsType[syscall.Errno](err)
 	_, unmade := errors.AsType[unmadeError](err)
 	rcode, hasRcode := errors.AsType[rcodeError](err)
-	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errClosed)
+	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errClosed) || errors.Is(err, errNoHeader)
 	switch {
 	case err == nil:
 		return healthcheck.Failure{}
 	case errors.Is(err, errTimeout):
-		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: errTimeout.Error()}
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: errTimeout.Error(), Busy: true}
 	case ofKernel && unmade:
 		return healthcheck.Failure{Cause: healthcheck.NotAsked, Detail: errno.Error()}
 	case errno == syscall.ECONNREFUSED:
 		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: errno.Error()}
-	case errno == syscall.ECONNRESET, closed:
-		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: errClosed.Error()}
+	case errno == syscall.ECONNRESET, errno == syscall.EPIPE, closed:
+		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: errClosed.Error(), Busy: true}
 	case ofKernel:
 		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: errno.Error()}
 	case hasRcode:

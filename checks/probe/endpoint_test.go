@@ -21,6 +21,11 @@ func TestAskNamesTheErrorAndQuotesNothing(t *testing.T) {
 			http.Redirect(w, r, "/sick", http.StatusFound)
 		case r.URL.Path == "/sick":
 			w.WriteHeader(http.StatusServiceUnavailable)
+		case r.URL.Path == "/dead":
+			w.WriteHeader(http.StatusBadGateway)
+		case r.URL.Path == "/full":
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			_ = conn.Close()
 		case r.URL.Path == "/echo":
 			conn, _, _ := http.NewResponseController(w).Hijack()
 			_, _ = io.WriteString(conn, r.RequestURI+"\r\n\r\n")
@@ -43,6 +48,8 @@ func TestAskNamesTheErrorAndQuotesNothing(t *testing.T) {
 		{plain, healthcheck.TCP, "", 0, ""},
 		{plain, healthcheck.HTTP, "/moved", 0, ""},
 		{plain, healthcheck.HTTP, "/sick", healthcheck.WrongAnswer, "status 503"},
+		{plain, healthcheck.HTTP, "/dead", healthcheck.WrongAnswer, "status 502"},
+		{plain, healthcheck.HTTP, "/full", healthcheck.WrongAnswer, errClosed.Error()},
 		{plain, healthcheck.HTTP, "/echo", healthcheck.WrongAnswer, "no valid http answer"},
 		{plain, healthcheck.HTTPS, "/", healthcheck.WrongAnswer, "no valid https answer"},
 		{closed, healthcheck.HTTP, "/", healthcheck.Refused, "connection refused"},
@@ -52,7 +59,8 @@ func TestAskNamesTheErrorAndQuotesNothing(t *testing.T) {
 			Protocol: c.protocol, Address: netip.MustParseAddrPort(c.server.Listener.Addr().String()),
 			Request: c.path + "?x=hunter2", Host: "a.example", Authorization: "Basic dTpw", FirstStatus: 200, LastStatus: 399,
 		}
-		if got := Ask(t.Context(), e); got != (healthcheck.Failure{Cause: c.cause, Detail: c.detail}) {
+		busy := c.path == "/sick" || c.path == "/full"
+		if got := Ask(t.Context(), e); got != (healthcheck.Failure{Cause: c.cause, Detail: c.detail, Busy: busy}) {
 			t.Errorf("%s %s: %+v, want %q", c.protocol, c.path, got, c.detail)
 		}
 		expired, cancel := context.WithTimeout(t.Context(), 0)

@@ -14,7 +14,7 @@ func TestOnlyTheTimeoutOfACommandLooksLikeLoad(t *testing.T) {
 		"/bin/true":          {},
 		"/bin/false hunter2": {Cause: healthcheck.Refused, Detail: "exit status 1"},
 		"/no/such/program":   {Cause: healthcheck.Refused, Detail: "it cannot be started"},
-		"/bin/sleep 600":     {Cause: healthcheck.Unanswered, Detail: "no answer in time"},
+		"/bin/sleep 600":     {Cause: healthcheck.Unanswered, Detail: "no answer in time", Busy: true},
 	} {
 		check := healthcheck.Check{Endpoint: healthcheck.Command(strings.Fields(command)), Timeout: time.Minute}
 		if want.Cause == healthcheck.Unanswered {

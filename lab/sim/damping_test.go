@@ -399,6 +399,45 @@ var peaks = map[string]moveRow{
 		holder.Impair(func(i *sim.Impairments) { i.Refuses = true })
 		m.servesAfter(2*time.Second, backup)
 	}},
+	"a prompt 502 moves it": {byURL, func(m *meter) {
+		holder, backup := m.overloads()
+		holder.Impair(func(i *sim.Impairments) { i.BadGateway = true })
+		m.servesAfter(2*time.Second, backup)
+	}},
+	"502 between good answers is overload": {setUp{site: byURL.site, equal: true}, func(m *meter) {
+		m.everywhere(func(i *sim.Impairments) { i.QueueFull = true })
+		m.pass(5 * time.Minute)
+		m.atMost(20, 5*time.Second)
+		m.everywhere(func(i *sim.Impairments) { i.QueueFull = false })
+		m.Host(m.holder).Impair(func(i *sim.Impairments) { i.BadGateway = true })
+		m.pass(12 * time.Second)
+		m.servedIfPossible()
+	}},
+	"a hang after a long peak moves it within a minute": {byURL, func(m *meter) {
+		m.setPeak(true)
+		m.pass(8 * time.Minute)
+		m.atMost(7, 2*time.Second)
+		m.setPeak(false)
+		m.Host(m.holder).Impair(func(i *sim.Impairments) { i.Hangs = true })
+		m.pass(time.Minute)
+		m.atMost(1, 55*time.Second)
+		m.servedIfPossible()
+	}},
+	"failures in turn hold it only for a moment": {setUp{site: byURL.site, equal: true}, func(m *meter) {
+		for _, h := range m.Hosts {
+			failsURL(m.stage, h, true)
+			m.pass(3 * time.Second)
+			failsURL(m.stage, h, false)
+			m.pass(3 * time.Second)
+		}
+		failsURL(m.stage, m.n1, true)
+		m.servesAfter(8*time.Second, m.n2)
+	}},
+	"the third node gets a try": {setUp{site: sim.Site{HealthURL: true, NoPreempt: true}, nodes: 3}, func(m *meter) {
+		m.n1.Impair(func(i *sim.Impairments) { i.Swamped = true })
+		m.n2.Impair(func(i *sim.Impairments) { i.Swamped = true })
+		m.servesAfter(15*time.Second, m.Hosts[2])
+	}},
 	"a dead port moves it": {byURL, func(m *meter) {
 		holder, backup := m.overloads()
 		killsPort(holder)

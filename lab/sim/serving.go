@@ -46,6 +46,7 @@ type impairments struct {
 	Refuses       bool          // nothing listens at its URL
 	Overloaded    bool          // its URL times out while it has the clients, who are still served
 	Swamped       bool          // its URL times out while it has the clients, and they get nothing either
+	QueueFull     bool          // while it has the clients, its service answers half of the requests with status 502
 	Hangs         bool          // its service answers nobody
 	BadGateway    bool          // its service answers everybody with status 502
 	Silent        bool          // a firewall drops all requests to the VIP, also those of this host
@@ -150,14 +151,14 @@ func (h *Host) answer(run healthcheck.Run) healthcheck.Failure {
 		return timedOut()
 	case is.Refuses, is.Deaf && check.TriesVIP(), is.RefusesItself && run.OnHolder:
 		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "connection refused"}
-	case is.BadGateway:
+	case is.BadGateway, is.QueueFull && hasClients && h.world.chance(2):
 		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 502"}
 	case is.URLFails:
 		return healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: "status 503", Busy: true}
 	case is.Hangs, is.Swamped && hasClients:
 		return timedOut()
 	case is.Overloaded && hasClients:
-		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no answer", Busy: true, ServesClients: true}
+		return healthcheck.Failure{Cause: healthcheck.Unanswered, Detail: "no answer", Busy: true, ServesClients: run.Held != ""}
 	}
 	return healthcheck.Failure{}
 }

@@ -116,11 +116,13 @@ type Holding struct {
 	LinkDue time.Time
 	// Shared says that its failed health checks are down on the better node, too.
 	Shared bool
+	// Served is when its service last showed that it serves clients, although a health check fails.
+	Served time.Time
 }
 
 // Relieve says why a holder that is Unfit does not hand the claim to a better node.
 func (r *Record) Relieve(now time.Time, h Holding) Wait {
-	stays := r.Overload(now)
+	stays := r.protectClients(now, h.Served)
 	switch {
 	case r.fitness.healthFails && !h.Shared && stays.Reason == None:
 		return Wait{} // health_fall was its grace

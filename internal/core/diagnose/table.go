@@ -46,7 +46,7 @@ var (
 		health.CheckFails, health.Down,
 		"{1} of {about} fails wherever the VIP is ({2}). The service is probably overloaded",
 		"reduce the load, or raise health_timeout if the check times out. " +
-			"The VIP stays for another {4}; to move it now: solovip handover {claim}",
+			"While clients are still served, the VIP stays for another {4}; to move it now: solovip handover {claim}",
 	}
 	healthFailsOnBackup = Row{
 		health.Check, health.Degraded,

@@ -83,7 +83,7 @@ type Cause uint8
 
 // The causes.
 const (
-	Refused     Cause = iota + 1 // nothing listens, a firewall rejects the request, or the command fails. No load explains that
+	Refused     Cause = iota + 1 // nothing listens, a firewall rejects the request, or the command fails
 	Unanswered                   // the request has timed out, or has not arrived
 	WrongAnswer                  // the service answers with an error
 	NotAsked                     // something on this host has prevented the request, or would answer in place of the holder
@@ -93,6 +93,7 @@ const (
 // Result is how a run has ended.
 type Result struct {
 	Failure  Failure
+	Status   int    // of the HTTP answer; 0: there was none
 	Redirect string // says that the pass was only a redirect, and what to write; empty: it was none. It stays on this host
 }
 

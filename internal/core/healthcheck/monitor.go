@@ -39,6 +39,10 @@ type Monitor struct {
 	FailingSince time.Time // the first of the failures in a row; zero: the last run was none
 	Adjacent     bool      // when the VIP last answered this backup, the mesh reached the holder on that link
 
+	Dead    bool      // one of the failures in a row was of a kind that no load explains
+	Served  time.Time // when a run last passed, or found that the service serves clients all the same
+	wavered time.Time // when errors and good answers last came in turn
+
 	// For a holder's own VIP: see Compare.
 	answersBackup bool
 	lastServed    time.Time
@@ -61,6 +65,7 @@ func (m *Monitor) observe(now time.Time, failure Failure) {
 	m.At = now
 	firstFailure := cmp.Or(m.FailingSince, now)
 	m.FailingSince = time.Time{}
+	m.judgeLoad(now, failure)
 	switch {
 	case failure == Failure{}:
 		m.pass()

@@ -51,6 +51,9 @@ type Run struct {
 	Number   uint64
 	Check    Check
 	OnHolder bool // with TriesVIP: this node has the VIP
+	// Held is set if this node's own service seems to be overloaded. It has the VIPs that the check protects and that this node holds.
+	// If the run fails, it then looks for signs that the service still serves clients.
+	Held VIPs
 }
 
 // Start returns the runs that are due, and awaits their results.
@@ -63,7 +66,7 @@ func (s *Schedule) Start(now time.Time) (runs []Run) {
 			if !nobodyToAsk {
 				s.lastRun++
 				m.run = s.lastRun
-				runs = append(runs, Run{m.run, m.Check, m.Of.Own})
+				runs = append(runs, Run{Number: m.run, Check: m.Check, OnHolder: m.Of.Own})
 			}
 		}
 		if now.Before(m.due) { // otherwise its run takes longer than the interval, and Finish makes it due

@@ -121,10 +121,11 @@ func (r Ranking) MayPreempt(taker, holder Node) bool {
 	return r.class(taker) >= r.class(holder)
 }
 
-// Relief returns the node to which the holder offers the claim unasked; its Name is empty if the holder keeps it.
+// Relief returns the node to which the holder offers the claim unasked, except for the named ones; its Name is empty if the holder
+// keeps it.
 //
 // That node is of a better class, apart from the health checks that are down on both. So MayPreempt keeps the claim from coming back.
-func (r Ranking) Relief(holder Node) Node {
+func (r Ranking) Relief(holder Node, except ...string) Node {
 	return r.first(func(n Node) bool {
 		n = n.Beside(holder.Checks)
 		own := holder.Beside(n.Checks)
@@ -134,7 +135,7 @@ func (r Ranking) Relief(holder Node) Node {
 		unsure = unsure || n.Has(HealthDoubted)
 		pair := Ranking{anyHealthy: r.anyHealthy || n.healthy()}
 		better := pair.class(n) > pair.class(own) && !unsure
-		return own.Unfit().Code != "" && n.Takes() && better
+		return own.Unfit().Code != "" && n.Takes() && better && !slices.Contains(except, n.Name)
 	})
 }
 

@@ -17,8 +17,12 @@ import (
 
 // RunCheck runs a health check once, beside the loop.
 func (tr *Trackers) RunCheck(a node.RunCheck) {
+	watch := tr.watchFor(a.Run)
 	tr.bg.Go(func() {
 		result := tr.ask(tr.bg.Ctx, a.Run)
+		if watch != nil && result.Failure.Busy {
+			result.Failure.ServesClients = watch.servesClients(tr.bg, a.Run, result)
+		}
 		tr.bg.Post(node.CheckDone{Run: a.Run.Number, Failure: result.Failure, Redirect: result.Redirect})
 	})
 }

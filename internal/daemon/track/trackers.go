@@ -10,6 +10,7 @@ import (
 
 	bfdspeaker "github.com/solovip/solovip/bfd/speaker"
 	"github.com/solovip/solovip/config/syntax"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/daemon/background"
 	"github.com/solovip/solovip/internal/daemon/hostnet"
 	"github.com/solovip/solovip/internal/daemon/runstate"
@@ -34,6 +35,7 @@ type Trackers struct {
 	failures lastFailures
 
 	translations translations
+	overloads    map[healthcheck.Check]*overloadWatch
 }
 
 // New returns Trackers of which none runs.
@@ -41,6 +43,8 @@ func New(bg *background.Group, claims *executor.Claims, host *hostnet.Host) *Tra
 	return &Trackers{
 		bg: bg, claims: claims, host: host, running: map[node.Tracker]runningTracker{}, bfd: bfdspeaker.New(bg.Log),
 		up: map[node.TrackerKind]map[string]bool{node.Script: {}, node.BFD: {}, node.Process: {}},
+
+		overloads: map[healthcheck.Check]*overloadWatch{},
 	}
 }
 

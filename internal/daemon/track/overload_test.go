@@ -1,0 +1,41 @@
+package track
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/daemon/background"
+)
+
+func TestOnlyAGoodLateAnswerShowsThatClientsAreServed(t *testing.T) {
+	for status, want := range map[int]bool{http.StatusOK: true, http.StatusGatewayTimeout: false} {
+		answer := make(chan struct{})
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			<-answer
+			w.WriteHeader(status)
+		}))
+		t.Cleanup(server.Close)
+		endpoint := healthcheck.Endpoint{
+			Protocol: healthcheck.HTTP, Address: netip.MustParseAddrPort(server.Listener.Addr().String()),
+			Request: "/", FirstStatus: 200, LastStatus: 399,
+		}
+		run := healthcheck.Run{Check: healthcheck.Check{Endpoint: endpoint, Timeout: time.Millisecond}, Held: "192.0.2.1"}
+		var log await.Log
+		tr := New(background.New(t.Context(), log.Logger(), nil), nil, nil)
+		watch := tr.watchFor(run)
+		timedOut := tr.ask(t.Context(), run)
+		if watch.servesClients(tr.bg, run, timedOut) {
+			t.Errorf("status %d: a server that has not answered counts as serving", status)
+		}
+		close(answer)
+		await.That(t, "the slow request has ended", func() bool { return !watch.asking.Load() })
+		if got := watch.servesClients(tr.bg, run, timedOut); got != want {
+			t.Errorf("after a late answer with status %d the server counts as serving: %v, want %v", status, got, want)
+		}
+	}
+}
