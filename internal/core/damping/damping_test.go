@@ -2,6 +2,7 @@ package damping_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -178,5 +179,41 @@ func TestASlowStartFades(t *testing.T) {
 			t.Errorf("the limit is %v, want %v", got, want)
 		}
 		r.Started(time.Millisecond)
+	}
+}
+
+// failing returns a node on which these scripts fail. Each lowers its priority by 20.
+func failing(scripts string) readiness.Node {
+	said := arbiter.ClaimReport{State: "BACKUP", Priority: 150}
+	var findings []readiness.Finding
+	for name := range strings.FieldsSeq(scripts) {
+		findings = append(findings, readiness.Found(readiness.CheckFails, "script "+name, "is down"))
+		said.Priority -= 20
+	}
+	said.Findings = readiness.Encode(findings)
+	return readiness.JudgeClaim(readiness.Member{Report: &arbiter.Report{Ranks: true}}, said)
+}
+
+func TestWhatEndsAHandover(t *testing.T) {
+	// Each step has the scripts that fail on the former holder, and those that fail on the new one.
+	for name, c := range map[string]struct {
+		steps  [][2]string
+		stands bool
+	}{
+		"another check fails on the holder":  {steps: [][2]string{{"disk", ""}, {"disk", "web"}}},
+		"it comes second in the report":      {steps: [][2]string{{"disk", "disk"}, {"disk", "disk web"}}},
+		"each node gets a failure at once":   {steps: [][2]string{{"", ""}, {"disk", "web"}}},
+		"a check recovers only on this node": {steps: [][2]string{{"disk web", "web"}, {"disk", "web"}}},
+		"the operator knew of the failure":   {steps: [][2]string{{"", "web"}, {"", "web"}, {"disk", "web"}}, stands: true},
+		"a check fails on both nodes":        {steps: [][2]string{{"disk", ""}, {"disk web", ""}, {"disk web", "web"}}, stands: true},
+	} {
+		var r damping.Record
+		r.SetHandedOver(true)
+		for _, step := range c.steps {
+			r.ReviewHandover(failing(step[0]), failing(step[1]))
+		}
+		if r.HandedOver() != c.stands {
+			t.Errorf("%s: the handover stands: %v, want %v", name, r.HandedOver(), c.stands)
+		}
 	}
 }

@@ -39,6 +39,25 @@ const (
 
 func worstFirst(a, b Finding) int { return cmp.Compare(a.Code.row().Level, b.Code.row().Level) }
 
+// nameSeparator is between the names in the last subject of a finding that lowers the priority.
+const nameSeparator = ","
+
+// withFurtherNames returns the first finding of a code for a report. If it is about a tracker, its last subject gets the names of the
+// other trackers with that code. No text shows that subject, and older releases ignore it.
+func withFurtherNames(first Finding, all []Finding) Finding {
+	if !first.Code.row().Lowers {
+		return first
+	}
+	var names []string
+	for _, f := range all {
+		if name := f.Subjects[0]; f.Code == first.Code && name != first.Subjects[0] && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	first.Subjects[2] = strings.Join(names, nameSeparator)
+	return first
+}
+
 // Encode returns the findings for a report: the first one of each code, the worst first.
 func Encode(all []Finding) arbiter.Findings {
 	if len(all) == 0 {
@@ -52,7 +71,7 @@ func Encode(all []Finding) arbiter.Findings {
 		}
 		codes = append(codes, f.Code)
 		fields := []string{string(f.Code)}
-		for _, subject := range f.Subjects {
+		for _, subject := range withFurtherNames(f, all).Subjects {
 			fields = append(fields, sanitize(subject))
 		}
 		lines = append(lines, strings.TrimRight(strings.Join(fields, "\t"), "\t"))

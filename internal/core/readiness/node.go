@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/solovip/solovip/arbiter"
 )
@@ -134,6 +135,20 @@ func (n Node) FailedTrial() bool { return n.Has(ServiceFailed) || n.Has(VIPFaile
 
 // Lowered reports whether a tracker lowers the node's priority.
 func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }
+
+// Lowering returns the names of the trackers that lower the node's priority. Of an older release it may return only some.
+func (n Node) Lowering() (names []string) {
+	for _, f := range n.Findings {
+		if !f.Code.row().Lowers {
+			continue
+		}
+		names = append(names, f.Subjects[0])
+		if further := f.Subjects[2]; further != "" {
+			names = append(names, strings.Split(further, nameSeparator)...)
+		}
+	}
+	return names
+}
 
 // Refusal returns the finding for which an operator's handover to the node is refused; zero: there is none.
 func (n Node) Refusal() Finding { return n.first(func(r Row) bool { return r.Refuses }) }
