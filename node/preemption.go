@@ -109,7 +109,7 @@ func (s claimView) testable(holder readiness.Node) bool {
 	if s.hasGuards() {
 		return s.cfg.Guarded && s.usualLimit() > 0
 	}
-	silentHere := s.damping.Trial().VIPs.Marked(readiness.Down)
+	silentHere := s.damping.Trial().VIPs.NotPassing()
 	unprovenThere := func(vip string) bool { return holder.VIPs.Of(vip) != readiness.Passes }
 	return len(silentHere) > 0 && !slices.ContainsFunc(silentHere, unprovenThere)
 }

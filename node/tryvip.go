@@ -14,7 +14,7 @@ import (
 )
 
 // With try_vip every node asks the VIP as a client would. What a backup finds goes only into the status. A VIP that does not even answer
-// its holder moves to a node on which it has answered.
+// its holder is tried once on each of the other nodes.
 
 func (c *claim) triesVIPs() bool {
 	return slices.ContainsFunc(c.cfg.Checks, healthcheck.Check.TriesVIP)
@@ -101,17 +101,30 @@ func (s claimView) judgeTry(m *healthcheck.Monitor, result healthcheck.Failure) 
 
 // tryDone follows each result at a VIP.
 func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthcheck.State) {
-	if !m.Of.Own {
-		if m.State == healthcheck.Passing {
-			m.Adjacent = c.at(now).isAdjacent(m)
-		}
-		return
-	}
 	trial := c.damping.Trial()
-	m.Compare(c.at(now).backupsOn(m.Check))
-	c.watchVIPs(now)
-	mayChangeReport := before.Failed() || m.State.Failed() || trial != c.damping.Trial()
-	c.n.agenda.all = c.n.agenda.all || mayChangeReport
+	switch {
+	case m.Of.Own:
+		m.Compare(c.at(now).backupsOn(m.Check))
+		c.watchVIPs(now)
+		c.n.agenda.all = c.n.agenda.all || before.Failed() || m.State.Failed()
+	case m.State == healthcheck.Passing:
+		m.Adjacent = c.at(now).isAdjacent(m)
+		c.noteAnswerElsewhere(m)
+	}
+	c.n.agenda.all = c.n.agenda.all || trial != c.damping.Trial()
+}
+
+// noteAnswerElsewhere follows a good answer of a VIP to this backup. Once all VIPs of the claim answer, the outage is over, and this node
+// may be tried in the next one. If one VIP were enough, two nodes that each silence a different VIP would swap the claim forever.
+func (c *claim) noteAnswerElsewhere(answered *healthcheck.Monitor) {
+	c.damping.VIPAnswers(nameOfTry(answered.Check))
+	mayBeSilent := func(check healthcheck.Check) bool {
+		m := c.n.health.Of(check)
+		return check.TriesVIP() && m.State != healthcheck.Passing && m.Failure.Cause != healthcheck.NotAsked
+	}
+	if !slices.ContainsFunc(c.cfg.Checks, mayBeSilent) {
+		c.damping.AllowVIPTry()
+	}
 }
 
 // isAdjacent reports whether the mesh reaches the holder on the link of the VIP.
@@ -176,7 +189,7 @@ func (c *claim) watchVIPs(now time.Time) {
 		}
 	}
 	c.damping.WatchVIPs(results)
-	allAnswer := len(results.Marked(readiness.Down)) == 0
+	allAnswer := len(results.NotPassing()) == 0
 	if allAnswer && !c.hasGuards() && c.damping.Trial().Failed != "" {
 		c.damping.Proven(now)
 	}
@@ -210,7 +223,8 @@ func (s claimView) silentVIPs() []*healthcheck.Monitor {
 func (s claimView) vipRelief() (to string, why readiness.Finding) {
 	for _, m := range s.silentVIPs() {
 		ranking := s.ranking()
-		better := ranking.AnsweredOn(ranking.Of(s.n.cfg.Name), nameOfTry(m.Check))
+		vip := nameOfTry(m.Check)
+		better := ranking.NextToTry(ranking.Of(s.n.cfg.Name), vip, s.damping.HasAnswered(vip))
 		if better.Name != "" && s.mayHandOver() {
 			return better.Name, vipFinding(m)
 		}

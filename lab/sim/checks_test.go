@@ -92,9 +92,35 @@ func TestSimASilentVIP(t *testing.T) {
 			m.pass(10 * time.Second)
 			m.says(m.n2, "does not listen on the VIP")
 		}},
-		"stays if it has never answered elsewhere": {play: func(m *meter) {
+		"stays if it has never answered": {play: func(m *meter) {
+			for _, h := range m.Hosts {
+				h.Crash()
+				setDeaf(h, true)
+				h.Start()
+			}
+			m.pass(10 * time.Second)
+			m.steady(time.Minute, m.holder)
+		}},
+		"is tried on a node that has never held it": {with: setUp{equal: true}, play: func(m *meter) {
+			m.n2.Crash()
+			m.n2.Start()
 			setDeaf(m.n1, true)
-			m.steady(time.Minute, "n1")
+			m.servesAfter(15*time.Second, m.n2)
+		}},
+		"is tried once on each node, and again after a resume": {with: setUp{nodes: 3}, play: func(m *meter) {
+			m.everywhere(func(i *sim.Impairments) { i.Deaf = true })
+			m.pass(5 * time.Minute)
+			m.atMost(2, 0)
+			setDeaf(m.n2, false)
+			m.n2.Resume()
+			m.servesAfter(3*time.Second, m.n2)
+		}},
+		"gets another try after it has answered": {play: func(m *meter) {
+			setDeaf(m.n1, true)
+			m.servesAfter(20*time.Second, m.n2)
+			setDeaf(m.n1, false)
+			setDeaf(m.n2, true)
+			m.servesAfter(15*time.Second, m.n1)
 		}},
 		"goes back, and returns after a resume": {play: func(m *meter) {
 			returnsToDeafN1(m)

@@ -134,12 +134,16 @@ func TestBackupTriesTheVIP(t *testing.T) {
 	c.N1.Shell("nft delete table ip wall")
 	awaitCheckLine(c, answers)
 
-	checkedNginx.restart(c, c.N1, "listen 127.0.0.1:80; return 200;")
-	awaitOnEachMember(c, health.Down, "probably does not listen on the VIP")
-
 	// As on a real server of direct routing. The backup's own nginx would answer.
 	c.N2.Shell("echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip addr add " + cluster.VIP + "/32 dev lo")
 	awaitCheckLine(c, "not checked at "+cluster.VIP+":80 from n2")
+	c.N2.Shell("ip addr del " + cluster.VIP + "/32 dev lo")
+	awaitCheckLine(c, answers)
+
+	// The VIP now answers nobody, so n2 gets a try although it has never held the VIP.
+	checkedNginx.restart(c, c.N1, "listen 127.0.0.1:80; return 200;")
+	awaitOnEachMember(c, health.Down, "probably does not listen on the VIP")
+	c.AwaitHolder(c.N2)
 }
 
 // The service does not run on the backup, which is ready all the same.

@@ -163,5 +163,6 @@ func (r *Record) Resume() {
 	r.failures = failures{}
 	r.outage.failedHere = false
 	r.trial.forgetFailures()
+	r.AllowVIPTry()
 	r.fitness.forget()
 }

@@ -27,8 +27,10 @@ type Trial struct {
 
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
 
-	// VIPs says how those of try_vip have answered.
+	// VIPs says how those of try_vip have answered on this node. Unsettled is one that was silent, and may be tried here again.
 	VIPs readiness.Results `json:"vips,omitempty"`
+	// Answered has those that this node has ever seen answer, on any holder.
+	Answered readiness.Results `json:"answered,omitempty"`
 }
 
 // Trial returns that part of the record.
@@ -49,7 +51,9 @@ func (t *Trial) fail(now time.Time, why string) {
 	t.Failed = why
 }
 
-func (t *Trial) forgetFailures() { *t = Trial{GoodStart: t.GoodStart, VIPs: t.VIPs} }
+func (t *Trial) forgetFailures() {
+	*t = Trial{GoodStart: t.GoodStart, VIPs: t.VIPs, Answered: t.Answered}
+}
 
 // Started notes how long a good start took, in whole seconds. A slower one counts for half as much after each start, because it
 // may only have waited for a back end.

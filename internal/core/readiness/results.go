@@ -112,13 +112,25 @@ func (n Node) ShouldAnswer(guard string) bool {
 	return n.Outage().Code == "" && !n.Has(HealthDoubted)
 }
 
-// AnsweredOn returns the best node on which a VIP has answered that is silent on the holder; its Name is empty if there is none.
-// That node fails nothing that passes on the holder.
-func (r Ranking) AnsweredOn(holder Node, silent string) Node {
-	return r.first(func(n Node) bool {
-		better := n.VIPs.Of(silent) == Passes && !n.VIPs.failsAlone(holder.VIPs)
+// NotPassing returns the names that are marked, but not as passing.
+func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(Unsettled)...) }
+
+// NextToTry returns the node to which the holder hands a VIP that answers nobody; its Name is empty if the holder keeps it. That node
+// has no known fault, and one on which the VIP has answered goes first.
+//
+// usedToAnswer says that the holder has seen the VIP answer. If no node has, the check is probably wrong, and clients may be served.
+func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
+	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
+	deservesTry := func(n Node) bool {
+		markIsLost := n.VIPs == "" && n.Has(VIPFailed) // an older relay drops it
+		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs) || markIsLost
 		sound := n.Beside(holder.Checks).Level > Impaired && !n.Has(HealthDoubted)
 		scriptFails := n.Has(CheckFails) && !holder.Has(CheckFails)
-		return n.Takes() && better && sound && !scriptFails
-	})
+		return n.Takes() && !wasSilent && sound && !scriptFails
+	}
+	next := r.first(func(n Node) bool { return deservesTry(n) && answeredThere(n) })
+	if next.Name == "" && (usedToAnswer || slices.ContainsFunc(r.Nodes, answeredThere)) {
+		next = r.first(deservesTry)
+	}
+	return next
 }
