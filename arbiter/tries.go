@@ -18,7 +18,7 @@ type CheckResult string
 // The results. Treat one that is not listed as NotChecked.
 const (
 	Answers    CheckResult = "answers"
-	Unsteady   CheckResult = "unsteady" // it has failed, but fewer than health_fall times in a row
+	Unsteady   CheckResult = "unsteady" // it has failed, but fewer than health_fall times in a row; or a VIP answers some requests
 	Fails      CheckResult = "fails"
 	NotChecked CheckResult = "not-checked"
 )

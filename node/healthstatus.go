@@ -27,6 +27,10 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 		return arbiter.Answers, ""
 	case m.Of.Own && m.Contradicted():
 		return arbiter.NotChecked, wording.OwnRequestMisleads.String()
+	case m.LosesRequests() && m.State == healthcheck.Recovering: // the holder must learn of each answer, or it could move the VIP
+		return arbiter.Answers, ""
+	case m.LosesRequests():
+		return arbiter.Unsteady, m.Failure.Detail
 	case m.State.Failed():
 		return arbiter.Fails, m.Failure.Detail
 	case m.At.IsZero():
@@ -119,10 +123,16 @@ func (s claimView) healthFacts() (all []diagnose.FailedHealth) {
 			Check: check, Failure: m.Failure, HeldHere: s.is(Held), Holder: m.Of.Node,
 			StaysBusy:     s.staysBusy(check.Name),
 			AnswersOthers: !backups.Answered.IsZero(),
+			AnswersSome:   m.LosesRequests() && !s.failsItsHolder(m),
 			HolderLacksIt: slices.Contains(s.missingChecks(), diagnose.MissingCheck{Guard: check.Name, Node: m.Of.Node}),
 		})
 	}
 	return all
+}
+
+// failsItsHolder reports whether the node that holds a tried VIP says that the VIP does not answer its own requests either.
+func (s claimView) failsItsHolder(m *healthcheck.Monitor) bool {
+	return s.n.peers.isNode(m.Of.Node) && s.judgePeer(m.Of.Node).Has(readiness.VIPFails)
 }
 
 // missingChecks returns the checks of this node that another one lacks.

@@ -189,3 +189,29 @@ func TestSimACutBetweenTheNodesIsNoOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestSimABackupThatLosesPacketsDeclaresNoOutage(t *testing.T) {
+	m := newMeter(t, 1, arbiter.ModeLease, byURL)
+	m.n2.Impair(func(i *sim.Impairments) { i.LosesRequests = 70 }) // a request needs several packets
+	degraded := false
+	for range 400 {
+		m.pass(500 * time.Millisecond)
+		for _, h := range m.Hosts {
+			is := statusOf(h)
+			if is.Verdict == health.Down {
+				m.failf("%s says DOWN: %s", h.Name, is.Why)
+			}
+			if is.Verdict == health.Degraded && !degraded {
+				degraded = true
+				m.says(m.n2, "Packets are probably being lost")
+			}
+		}
+	}
+	m.atMost(0, 0)
+	if !degraded {
+		m.failf("the status has never mentioned the losses")
+	}
+	m.n1.Impair(func(i *sim.Impairments) { i.Firewalled = true })
+	m.pass(35 * time.Second)
+	m.allSay(health.Down)
+}

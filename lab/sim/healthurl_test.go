@@ -3,6 +3,7 @@ package sim_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,7 +114,8 @@ func TestSimAMoveIsNoFailureOfTheVIP(t *testing.T) {
 			move(s)
 			n3 := s.Hosts[2]
 			for end := s.Now + settleTime; s.Now < end; s.once(50 * time.Millisecond) {
-				if showsVIP(n3, arbiter.Fails, "n3") {
+				suspectsLoss := func(p health.Problem) bool { return strings.Contains(p.Text, "Packets are probably being lost") }
+				if showsVIP(n3, arbiter.Fails, "n3") || slices.ContainsFunc(statusOf(n3).Problems, suspectsLoss) {
 					s.failf("n3 takes the move for a failure")
 				}
 			}

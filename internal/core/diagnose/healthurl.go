@@ -19,6 +19,7 @@ type FailedHealth struct {
 
 	Holder        string // of the VIP that was tried
 	AnswersOthers bool   // that VIP answers another backup
+	AnswersSome   bool   // it answers some of this backup's requests, and the others get no answer
 	HolderLacksIt bool   // the holder has no such check
 }
 
@@ -63,6 +64,9 @@ func (f FailedHealth) rowOfService() Row {
 
 // rowOfVIP names the likely cause for which a VIP does not answer although the holder's own check passes.
 func (f FailedHealth) rowOfVIP(strict bool) Row {
+	if f.AnswersSome {
+		return vipLosesRequests
+	}
 	row := vipUnanswered
 	switch f.Failure.Cause {
 	case healthcheck.Refused:

@@ -62,6 +62,11 @@ var (
 		vipFails + "A firewall probably blocks the port, as vrrp_strict and no_accept also do",
 		"solovip config check; nft list ruleset; then open port {3} to the clients and to {4}" + orHandOver,
 	}
+	vipLosesRequests = Row{
+		health.Check, health.Degraded,
+		"the VIP {1} has not answered some of the requests from {4} ({2}). Packets are probably being lost, on {4} or on the holder",
+		"look for errors and dropped packets on both nodes and on their switch ports: ip -s link",
+	}
 	vipDropped        = Row{health.CheckFails, health.Down, vipFails + "vrrp_strict drops every packet to it", strictDrops.next}
 	vipAnswersWrongly = Row{
 		health.CheckFails, health.Down,

@@ -48,6 +48,8 @@ type Monitor struct {
 	lastServed    time.Time
 	misleads      bool // the request has failed at a time when a backup was served
 
+	losses losses // for a backup: see LosesRequests
+
 	streak int       // results in a row that speak for another state
 	run    uint64    // the number of the run whose result is awaited; 0: none is
 	due    time.Time // of the next run
@@ -56,13 +58,16 @@ type Monitor struct {
 // Follow begins anew if the VIP has another holding. A request that a move has cut off does not count as a failure.
 func (m *Monitor) Follow(h Holding) {
 	if h != m.Of {
-		*m = Monitor{Check: m.Check, Of: h, due: m.due, misleads: m.misleads}
+		*m = Monitor{Check: m.Check, Of: h, due: m.due, misleads: m.misleads, losses: m.losses}
 	}
 }
 
 // observe takes the result of a run.
 func (m *Monitor) observe(now time.Time, failure Failure) {
 	m.At = now
+	if !m.Of.Own {
+		m.losses.observe(now, failure)
+	}
 	firstFailure := cmp.Or(m.FailingSince, now)
 	m.FailingSince = time.Time{}
 	m.judgeLoad(now, failure)
