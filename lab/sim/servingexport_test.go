@@ -71,3 +71,12 @@ func (h *Host) SetSick(sick bool) {
 		}
 	})
 }
+
+// Impaired returns what keeps the host from serving.
+func (h *Host) Impaired() Impairments { return h.impaired }
+
+// UsualStart returns how long the daemon expects a start of the guarded service to take on this host.
+func (h *Host) UsualStart() time.Duration { return h.trials[h.claimName(0)].GoodStart }
+
+// RemembersFailure reports whether the host waits for the operator to say that it is repaired.
+func (h *Host) RemembersFailure() bool { return h.trials[h.claimName(0)].Failed != "" }
