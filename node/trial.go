@@ -56,6 +56,7 @@ func (s claimView) watchServices() {
 	}
 	condition, _ := s.conditionOn(holder)
 	s.damping.WatchServices(s.now, holder, condition == arbiter.Serving)
+	s.damping.WatchPeers(s.comparedPeers)
 }
 
 // restartIsTrial reports whether a restart gets the limit of a trial instead of its own, which is much shorter. That is so if the services

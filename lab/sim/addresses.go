@@ -57,7 +57,7 @@ func (k addresses) Add(a holding.Address, lifetime time.Duration) error {
 	switch {
 	case h.unplumbed:
 		return vip.ErrInterface
-	case h.trouble.kernelFails && h.world.chance(2):
+	case h.trouble.addFails, h.trouble.kernelFails && h.world.chance(2):
 		return errKernel
 	}
 	claim, i := k.find(a)

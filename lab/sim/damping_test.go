@@ -326,6 +326,12 @@ var trials = map[string]moveRow{
 		m.servesAfter(65*time.Second, m.n2)
 		m.atMost(3, 61*time.Second)
 	}},
+	"a slow start beside a node that cannot take the VIP": {byGuard, func(m *meter) {
+		m.n2.FailToAddAddresses()
+		m.n1.Impair(func(i *sim.Impairments) { i.WarmUp = 35 * time.Second })
+		m.n1.EndService()
+		m.servesAfter(65*time.Second, m.n1)
+	}},
 	"a slow start without restarts": {setUp{site: sim.Site{GuardLines: " restart 0\n"}, guarded: true}, func(m *meter) {
 		m.everywhere(func(i *sim.Impairments) { i.WarmUp = 35 * time.Second })
 		m.n1.EndService()
@@ -496,6 +502,16 @@ func TestSimMovesInLongFaults(t *testing.T) {
 		"a slow crash loop":     crashLoop(250 * time.Second),
 		"a peak":                {byURL, peak},
 		"a peak on three nodes": {setUp{site: byURL.site, nodes: 3}, peak},
+		"a guarded service that lives for seconds on every node": {byGuard, func(m *meter) {
+			for end := m.Now + 30*time.Minute; m.Now < end; {
+				m.pass(time.Second)
+				if holder := m.Host(m.holder); holder.ServesClients() {
+					m.pass(7 * time.Second)
+					holder.EndService()
+				}
+			}
+			m.atMost(20, 30*time.Minute)
+		}},
 		"a sick service": {byGuard, func(m *meter) {
 			m.n1.SetSick(true)
 			m.pass(slices.Max(load.Variants(130*time.Minute, 24*time.Hour)))

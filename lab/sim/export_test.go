@@ -25,6 +25,9 @@ func (h *Host) ClearFence() {
 // FreeDisk ends FillDisk.
 func (h *Host) FreeDisk() { h.trouble.storeFails = false }
 
+// FailToAddAddresses makes each take of this host fail before its services are started.
+func (h *Host) FailToAddAddresses() { h.trouble.addFails = true }
+
 // StopSlowly makes each stop of a service take as long as it may.
 func (h *Host) StopSlowly() { h.trouble.guardSlow = true }
 

@@ -105,6 +105,7 @@ type trouble struct {
 	slowStore      time.Duration // the longest time that a write to the disk takes
 	storeFails     bool
 	kernelFails    bool // netlink refuses
+	addFails       bool // it refuses every address, which no test shows beforehand
 	guardFails     bool // nobody can verify that a guard has stopped
 	guardDied      bool // a service has ended by itself
 	guardSlow      bool // stopping a guard takes as long as it may

@@ -31,6 +31,29 @@ func bid(codes ...readiness.Code) damping.Bid {
 	}
 }
 
+// A node whose service has failed twice gets a prompt try only if a check fails on the holder. A lower priority alone is no outage.
+func TestOnlyAnOutageEndsTheWaitForARescue(t *testing.T) {
+	for code, wantsTry := range map[readiness.Code]bool{readiness.CheckFails: true, readiness.TrackerLowers: false} {
+		var r damping.Record
+		r.Fail(begin, damping.Failure{Cause: damping.Service, Why: "sick"})
+		r.Fail(begin, damping.Failure{Cause: damping.Service, Why: "sick"})
+		b := bid(readiness.ServiceFailed)
+		b.Holder.Priority = 100
+		now := begin.Add(10 * time.Second)
+		for _, at := range []time.Time{begin, now} {
+			r.WatchServices(at, "n2", true)
+			r.WatchHolder(at, b.Self, b.Holder)
+		}
+
+		b.Holder = node("n2", true, code)
+		r.WatchHolder(now, b.Self, b.Holder)
+		wait := r.Preempt(now.Add(b.Delay), b)
+		if tries := wait.Reason == damping.None; tries != wantsTry {
+			t.Errorf("beside a holder with %s the node waits for %+v", code, wait)
+		}
+	}
+}
+
 // fault happens to a record, and returns the end of the wait that follows.
 type fault func(r *damping.Record, now time.Time) time.Time
 

@@ -54,6 +54,8 @@ type failures struct {
 	stayOut    time.Time // none before then while another node serves, or would
 	nextRescue time.Time // it does not even ask a failed holder before then, which would let go in vain all the time
 	nextBid    time.Time // no failback before then
+
+	owedTry bool // a holder has served in full since the last failure, so nextRescue does not count once a check fails there
 }
 
 // Fail counts a failure.
@@ -69,6 +71,7 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		*f = failures{}
 	}
 	f.last = failure
+	f.owedTry = false
 	switch failure.Cause {
 	case Permission:
 		f.delayBid(now)
@@ -85,7 +88,7 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		// A failure of the next node before this outage counts only if this node keeps failing, too.
 		bothKeepFailing := !proven && failure.Next.Has(readiness.ServiceFailed)
 		f.delayTurn(now, bothKeepFailing || r.FailedInOutage(failure.Next))
-		r.outage.failedHere = true
+		r.outage.giveUp(failure.Next.Name)
 		f.stayOut = now.Add(afterService)
 		r.trial.fail(now, failure.Why)
 		r.GaveWay()

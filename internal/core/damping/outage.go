@@ -11,6 +11,10 @@ const (
 	// outageEndsAfter is how long guarded services have to run before their next failure begins a new outage. Without it, a service that
 	// exits just after each start would send the claim from node to node all the time.
 	outageEndsAfter = 5 * time.Second
+	// After crashLoopRuns runs in a row that were shorter than steadyRun, only a steady run ends the outage. Otherwise each crash of a
+	// service that lives for a few seconds on every node would be a new outage, and the claim would move every minute.
+	crashLoopRuns = 10
+	steadyRun     = 30 * time.Second
 	// restartGrace is how long a holder's services may be down before a node that failed in an earlier outage offers to take over.
 	// A service that crashes on every node, but comes back at each restart, gains nothing from a move.
 	restartGrace = 5 * time.Second
@@ -29,14 +33,19 @@ type outage struct {
 	holders    []string // all since the services last ran well, including the node on which they ran
 	failedHere bool     // this node has given the claim up in that time
 	longCuts   int      // how many of those holdings have used up the limit of a long start
+	// offeredTo has the nodes to which this node has given the claim up in that time, and that have not reported a failure of the services
+	// since. If the claim comes back, such a node could not take it, for example because it cannot add the VIP.
+	offeredTo []string
+
+	shortRuns int // how many runs in a row have ended before steadyRun
 }
 
 // WatchServices takes the holder of a claim with guarded services, and whether they run there. The holder is empty during a move.
 // Call it before WatchHolder, because it needs to know how the holder stood until now.
 func (r *Record) WatchServices(now time.Time, holder string, running bool) {
 	o := &r.outage
-	if !o.upSince.IsZero() && now.Sub(o.upSince) >= outageEndsAfter {
-		r.endOutage()
+	if !o.upSince.IsZero() {
+		r.judgeRun(now.Sub(o.upSince), running)
 	}
 	if holder != "" && holder != o.holder {
 		neverRan := !o.began.IsZero() && o.began.Before(o.arrived)
@@ -58,14 +67,29 @@ func (r *Record) WatchServices(now time.Time, holder string, running bool) {
 	}
 }
 
+// judgeRun ends the outage if the services have run for long enough.
+func (r *Record) judgeRun(length time.Duration, continues bool) {
+	o := &r.outage
+	switch {
+	case length >= steadyRun:
+		o.shortRuns = 0
+	case !continues:
+		o.shortRuns++
+	}
+	if length >= outageEndsAfter && o.shortRuns < crashLoopRuns {
+		r.endOutage()
+	}
+}
+
 func (r *Record) endOutage() {
 	o := &r.outage
 	o.holders = []string{o.holder}
 	o.failedHere = false
 	o.longCuts = 0
+	o.offeredTo = nil
 	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before.
 	if r.distress.since.IsZero() && r.failures.last.Cause == Service {
-		r.failures.nextRescue = time.Time{}
+		r.failures.owedTry = true
 	}
 }
 
@@ -74,6 +98,16 @@ func (r *Record) NoteHolder(name string) {
 	if o := &r.outage; !slices.Contains(o.holders, name) {
 		o.holders = append(slices.Clip(o.holders), name)
 	}
+}
+
+// WatchPeers notes which of the nodes that were offered the claim have tried the services. It calls peers only if there is such a node.
+func (r *Record) WatchPeers(peers func() readiness.Ranking) {
+	if len(r.outage.offeredTo) == 0 {
+		return
+	}
+	ranking := peers()
+	hasTried := func(name string) bool { return r.FailedInOutage(ranking.Of(name)) }
+	r.outage.offeredTo = slices.DeleteFunc(slices.Clone(r.outage.offeredTo), hasTried)
 }
 
 // FailedInOutage reports whether the guarded services have failed on another node during the present outage. That is no longer so
@@ -86,12 +120,21 @@ func (r *Record) FailedInOutage(n readiness.Node) bool {
 func (r *Record) failedEverywhere(peers readiness.Ranking) bool {
 	deservesTry := func(n readiness.Node) bool {
 		available := n.Willing || n.LastResort
-		return available && n.Level != readiness.Broken && !r.FailedInOutage(n)
+		hadItsTurn := r.FailedInOutage(n) || slices.Contains(r.outage.offeredTo, n.Name)
+		return available && n.Level != readiness.Broken && !hadItsTurn
 	}
 	return r.outage.failedHere && !slices.ContainsFunc(peers.Nodes, deservesTry)
 }
 
 func (o *outage) longLimit() time.Duration { return longStart << min(o.longCuts, mostCuts) }
+
+// giveUp notes that the services have failed here, and that this node leaves the claim to the next one.
+func (o *outage) giveUp(next string) {
+	o.failedHere = true
+	if next != "" && !slices.Contains(o.offeredTo, next) {
+		o.offeredTo = append(slices.Clip(o.offeredTo), next)
+	}
+}
 
 // limitTurn shortens the time for which this node leaves the claim to others, if it has not failed in the present outage.
 func (o *outage) limitTurn(end time.Time) time.Time {

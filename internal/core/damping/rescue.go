@@ -44,7 +44,12 @@ func (r *Record) rescueAt(b Bid) time.Time {
 		return time.Time{}
 	}
 	// VRRP's own timer has run out long ago. Without its wait, one failed run of a script would move the claim.
-	return latest(r.distress.since.Add(b.Delay), r.failures.nextRescue)
+	due := r.distress.since.Add(b.Delay)
+	// A holder that has only lost some priority still serves. A node with a sick service would cause an outage at each such dip.
+	if r.failures.owedTry && b.Holder.Has(readiness.CheckFails) {
+		return due
+	}
+	return latest(due, r.failures.nextRescue)
 }
 
 // failsAlone reports whether a weighted check fails on the holder, and none on the other node.

@@ -26,6 +26,8 @@ type Trial struct {
 	Proven time.Time `json:"proven,omitzero"`  // when they had run well again
 
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
+	// Cuts is not used. It stays because programs can reach it through node.StoreTrial.
+	Cuts int `json:"cuts,omitempty"`
 
 	// VIPs says how those of try_vip have answered on this node. Unsettled is one that was silent, and may be tried here again.
 	VIPs readiness.Results `json:"vips,omitempty"`
