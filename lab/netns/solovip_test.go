@@ -74,7 +74,10 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 			"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover",
 			"address-twice", "rolling-upgrade",
 		},
-		scenario.Veto: {"vrrp-blocked", "vrrp-blocked-inbound", "power-off", "freeze", "handover", "isolation-hold", "isolation-hold-power-off", "isolation-fence", "isolation-fence-power-off"},
+		scenario.Veto: {
+			"vrrp-blocked", "vrrp-blocked-inbound", "power-off", "freeze", "handover", "isolation-hold", "isolation-hold-power-off",
+			"isolation-fence", "isolation-fence-power-off",
+		},
 		scenario.VRRP: {"failover", "orderly-stop", "killed", "forged-advert"},
 	}
 	matrix := []string{"block-all-n1-to-n2", "block-arp-n1-n2", "block-witness-w1-to-n1", "block-all-n1-to-c1"}

@@ -50,7 +50,8 @@ func (s *setup) prepare() error {
 		if s.keepalived, err = KeepalivedPath(); err != nil {
 			return err
 		}
-		if s.hasBFD, err = keepalivedHasBFD(s.keepalived); err != nil {
+		s.hasBFD, err = keepalivedHasBFD(s.keepalived)
+		if err != nil {
 			return err
 		}
 	}
