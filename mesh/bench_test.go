@@ -106,7 +106,7 @@ func benchmarkWitness(b *testing.B, clusters int) {
 	await.That(b, "all nodes are heard", func() bool {
 		heard := 0
 		met.Range(func(any, any) bool { heard++; return true })
-		return heard == 2*clusters
+		return await.Seen(b, heard) == 2*clusters
 	})
 	for b.Loop() {
 		used, heard, died, began := usedTime(), reports.Load(), deaths.Load(), time.Now()

@@ -50,7 +50,7 @@ func TestCalmClusterSendsLittle(t *testing.T) {
 			pass(3 * time.Second)
 			_, relayed := longestGap(lb02.since(mark), "lb01", "w1")
 			_, direct := longestGap(lb02.since(mark), "lb01", "")
-			return relayed == 0 && direct > 10
+			return await.Seen(t, relayed) == 0 && await.Seen(t, direct) > 10
 		})
 		lb02.do(t, order{Shell: `test "$(nft list table ip short | sed -n 's/.*packets \([0-9]*\).*/\1/p')" -gt 20`})
 

@@ -76,7 +76,7 @@ func TestTheOlderListGivesWay(t *testing.T) {
 // TestTrafficAloneBringsNoList: a former member has begun a cluster of its own. The cluster that it has left is not disturbed.
 func TestTrafficAloneBringsNoList(t *testing.T) {
 	old, _ := strangers(t)
-	await.That(t, "it is refused for a while", func() bool { return old.Counts().NotMember > 8 })
+	await.That(t, "it is refused for a while", func() bool { return await.Seen(t, old.Counts().NotMember) > 8 })
 	if got := old.lists(); len(got) > 0 {
 		t.Errorf("it got the lists %v", got)
 	}
@@ -89,7 +89,7 @@ func TestForgedAdvertBringsNoList(t *testing.T) {
 	await.That(t, "it has knocked for a while", func() bool {
 		old.Knock(recent.cfg.Bind.Addr(), theVIP)
 		recent.Knock(old.cfg.Bind.Addr(), func() string { return "10.0.0.101" })
-		return old.Counts().NotMember > 8
+		return await.Seen(t, old.Counts().NotMember) > 8
 	})
 	if got := old.lists(); len(got) > 0 {
 		t.Errorf("it got the lists %v", got)

@@ -360,7 +360,7 @@ func TestOrderlyStopIsSeenAtOnce(t *testing.T) {
 	all[2].end(t)
 	await.That(t, "no goroutine of memberlist is left", func() bool {
 		buf := make([]byte, 1<<20)
-		return !bytes.Contains(buf[:runtime.Stack(buf, true)], []byte("hashicorp/memberlist."))
+		return !bytes.Contains(await.Seen(t, buf[:runtime.Stack(buf, true)]), []byte("hashicorp/memberlist."))
 	})
 }
 
@@ -387,7 +387,9 @@ func TestRestartWithLostIncarnationIsHeard(t *testing.T) {
 		return ok && s.Report.Node == "lb01" && !s.Report.Leaving && s.Report.Incarnation == 10
 	})
 	lb02.await(t, mark, "lb01 alive again", alive("lb01", true))
-	await.That(t, "lb01 logs it", func() bool { return strings.Contains(second.logged(), "a peer remembers a later run") })
+	await.That(t, "lb01 logs it", func() bool {
+		return strings.Contains(await.Seen(t, second.logged()), "a peer remembers a later run")
+	})
 }
 
 func TestReportTooLongForAPacketGoesThrough(t *testing.T) {

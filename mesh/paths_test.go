@@ -65,7 +65,7 @@ func (a *armed) await(t *testing.T, want ...PathState) {
 func (h *labHost) awaitPaths(t *testing.T, want ...PathState) {
 	t.Helper()
 	await.That(t, fmt.Sprintf("%s has paths in the states %d", h.name, want), func() bool {
-		return slices.EqualFunc(h.do(t, order{Paths: true}).Paths, want, func(p Path, s PathState) bool { return p.State == s })
+		return slices.EqualFunc(await.Seen(t, h.do(t, order{Paths: true}).Paths), want, func(p Path, s PathState) bool { return p.State == s })
 	})
 }
 
@@ -233,7 +233,7 @@ func TestStrangersOnAnAddedNetwork(t *testing.T) {
 	peers := loopbackPeers(t, "lb01", "lb02", "added")
 	lb01 := start(t, configOf(peers[:2], 0))
 	lb01.UseNetworks(Networks{Added: []Network{{Interface: "lo", Own: netip.PrefixFrom(peers[2].Addr, 8)}}})
-	await.That(t, "it listens", func() bool { return strings.Contains(lb01.logged(), "uses a further network") })
+	await.That(t, "it listens", func() bool { return strings.Contains(await.Seen(t, lb01.logged()), "uses a further network") })
 	at := netip.AddrPortFrom(peers[2].Addr, meshPort)
 	conn, err := net.DialUDP("udp", &net.UDPAddr{IP: peers[1].Addr.AsSlice()}, net.UDPAddrFromAddrPort(at))
 	if err != nil {
@@ -257,7 +257,10 @@ func TestStrangersOnAnAddedNetwork(t *testing.T) {
 	if got, _ := io.ReadAll(stream); len(got) > 0 {
 		t.Errorf("a stream gets %q", got)
 	}
-	await.That(t, "all is counted", func() bool { c := lb01.Counts(); return c.OtherCluster == 3 && c.Refused == 1 })
+	await.That(t, "all is counted", func() bool {
+		c := lb01.Counts()
+		return await.Seen(t, c.OtherCluster) == 3 && await.Seen(t, c.Refused) == 1
+	})
 	if events := lb01.since(0); len(events) > 0 || strings.Contains(lb01.logged(), "WARN") {
 		t.Errorf("events: %v; log:\n%s", events, lb01.logged())
 	}
@@ -283,7 +286,7 @@ func TestOneWayPathDoesNotWork(t *testing.T) {
 			t.Helper()
 			matches := func(p Path, works bool) bool { return lately(p.Worked, boottime.Now()) == works }
 			await.That(t, fmt.Sprint("the paths work: ", want), func() bool {
-				return slices.EqualFunc(a.lb01.do(t, order{Paths: true}).Paths, want, matches)
+				return slices.EqualFunc(await.Seen(t, a.lb01.do(t, order{Paths: true}).Paths), want, matches)
 			})
 		}
 		awaitWorking(true, true, true)

@@ -65,7 +65,7 @@ func TestMembersChangeWhileItRuns(t *testing.T) {
 	})
 	mark = a.mark()
 	refused := a.Counts().NotMember
-	await.That(t, "w1 speaks on and is refused", func() bool { return a.Counts().NotMember > refused+5 })
+	await.That(t, "w1 speaks on and is refused", func() bool { return await.Seen(t, a.Counts().NotMember) > refused+5 })
 	for _, e := range a.since(mark) {
 		if about(e) == "w1" || strings.HasSuffix(pathOf(e), "w1") {
 			t.Errorf("the removed w1 is still heard: %+v", e)
@@ -77,7 +77,7 @@ func TestMembersChangeWhileItRuns(t *testing.T) {
 	mark = a.mark()
 	a.await(t, mark, "w1 is heard again", report("w1", ""))
 	await.That(t, "w1 alive again", func() bool {
-		return slices.ContainsFunc(a.Members(), func(m Member) bool { return m.Name == "w1" && m.Alive })
+		return slices.ContainsFunc(await.Seen(t, a.Members()), func(m Member) bool { return m.Name == "w1" && m.Alive })
 	})
 }
 

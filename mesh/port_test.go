@@ -56,7 +56,7 @@ func TestStrangersAreCountedAndLoggedOnce(t *testing.T) {
 			stranger := start(t, cfg)
 			publish(t, stranger, 1)
 
-			await.That(t, "eight packets of the stranger counted", func() bool { return row.count(lb01.Counts()) >= 8 })
+			await.That(t, "eight packets of the stranger counted", func() bool { return await.Seen(t, row.count(lb01.Counts())) >= 8 })
 			lb01.await(t, 0, "w1 alive beside the stranger", alive("w1", true))
 			if n := strings.Count(lb01.logged(), row.want); n != 1 {
 				t.Errorf("logged %d times with %q, want once:\n%s", n, row.want, lb01.logged())
@@ -93,7 +93,7 @@ func TestInsecureClusterKnowsPeersByAddress(t *testing.T) {
 	if _, err := conn.Write(both[1].envelop(both[1].peer("lb01"), word, forged)); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "the forged packet counted", func() bool { return both[0].Counts().NotMember == before+1 })
+	await.That(t, "the forged packet counted", func() bool { return await.Seen(t, both[0].Counts().NotMember) == before+1 })
 }
 
 // A connection that is opened and closed, or broken off, is caused by a lost packet or a port scan: it must not
@@ -108,7 +108,7 @@ func TestEmptyStreamIsNotLogged(t *testing.T) {
 		if err == nil {
 			conn.Close()
 		}
-		return err == nil
+		return await.Seen(t, err) == nil
 	})
 	conn, err := d.Dial("tcp", lb01.cfg.Bind.String())
 	if err != nil {
@@ -118,7 +118,7 @@ func TestEmptyStreamIsNotLogged(t *testing.T) {
 	conn.Close()
 	await.That(t, "both are counted", func() bool {
 		c := lb01.Counts()
-		return c.Refused+c.NotMember == 2 // the first may arrive when the port listens, but does not know the mesh yet
+		return await.Seen(t, c.Refused+c.NotMember) == 2 // the first may arrive when the port listens, but does not know the mesh yet
 	})
 	if strings.Contains(lb01.logged(), "dropped") {
 		t.Errorf("logged:\n%s", lb01.logged())
@@ -192,7 +192,7 @@ func TestGarbageDisturbsNobody(t *testing.T) {
 	await.That(t, "the garbage counted", func() bool {
 		throw(5) // a busy machine may have lost most of so many packets at once
 		c := all[0].Counts()
-		return c.WrongKey > 100 && c.NotMember > 0 && c.OtherCluster > 100 && c.Malformed > 100
+		return await.Seen(t, c.WrongKey) > 100 && c.NotMember > 0 && await.Seen(t, c.OtherCluster) > 100 && await.Seen(t, c.Malformed) > 100
 	})
 	mark := all[0].mark()
 	for _, m := range all {

@@ -40,7 +40,7 @@ func TestOtherReleaseIsRecognised(t *testing.T) {
 			await.That(t, "packets are counted", func() bool {
 				_, _ = conn.Write(c.packet(lb01.cfg.Cluster)) // it fails until the mesh listens
 				counts := lb01.Counts()
-				return counts.OtherCluster+counts.Newer > 10
+				return await.Seen(t, counts.OtherCluster+counts.Newer) > 10
 			})
 			if c.want != nil {
 				lb01.await(t, 0, "the release is reported", func(e Event) bool { return e == c.want })

@@ -81,7 +81,7 @@ func (p *tape) play(t *testing.T, h *labHost) {
 		}
 	}
 	await.That(t, h.name+" has refused what was played", func() bool {
-		return refused()-before >= uint64(len(p.said))*9/10
+		return await.Seen(t, refused()-before) >= uint64(len(p.said))*9/10
 	})
 }
 
@@ -174,7 +174,9 @@ func TestWordOfADeafMemberIsNotTaken(t *testing.T) {
 		l.boot(t, "lb01", "lb02")
 		lb01, lb02 := l.hosts["lb01"], l.hosts["lb02"]
 		lb01.cut(t, lb02, false)
-		await.That(t, "lb02 refuses what lb01 says", func() bool { return lb02.do(t, order{Counts: true}).Counts.Unproven > 10 })
+		await.That(t, "lb02 refuses what lb01 says", func() bool {
+			return await.Seen(t, lb02.do(t, order{Counts: true}).Counts.Unproven) > 10
+		})
 		mark := lb02.mark()
 		pass(time.Second)
 		for _, n := range lb02.since(mark) {
@@ -222,7 +224,7 @@ func TestFirstWordsOfARunArrive(t *testing.T) {
 		await.That(t, "lb01 is up", func() bool {
 			lb01.Ask(arbiter.Request{ID: 1, Kind: arbiter.RequestReleased, To: "lb02", Claim: "VI_1"})
 			asked++
-			return lb01.Counts().Unsent < asked
+			return await.Seen(t, lb01.Counts().Unsent) < asked
 		})
 		began := time.Now()
 		lb02.await(t, mark, "the first word", func(e Event) bool { _, ok := e.(Asked); return ok })
@@ -277,7 +279,7 @@ func TestRecordedStreamIsRefused(t *testing.T) {
 	second.await(t, 0, "lb01", report("lb01", ""))
 	before := second.Counts().Unproven
 	play()
-	await.That(t, "the recorded stream is refused", func() bool { return second.Counts().Unproven > before })
+	await.That(t, "the recorded stream is refused", func() bool { return await.Seen(t, second.Counts().Unproven) > before })
 	if slices.ContainsFunc(second.since(0), is666) {
 		t.Error("a recorded stream brought a report")
 	}

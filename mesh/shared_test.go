@@ -123,7 +123,7 @@ func TestFloodToOneMeshDoesNotStarveAnother(t *testing.T) {
 	flooded.Mesh.mu.Lock() // the worst case: with its node's next packet the flooded mesh stops reading
 	defer flooded.Mesh.mu.Unlock()
 	refused := flooded.Counts().Refused
-	await.That(t, "the flooded mesh drops packets", func() bool { return flooded.Counts().Refused > refused+maxInbox })
+	await.That(t, "the flooded mesh drops packets", func() bool { return await.Seen(t, flooded.Counts().Refused) > refused+maxInbox })
 	for range 10 {
 		other.await(t, other.mark(), "a report of the other cluster", report("lb01", ""))
 	}

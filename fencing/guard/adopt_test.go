@@ -121,7 +121,7 @@ func stranger(t *testing.T, script string) process {
 	pid := cmd.Process.Pid
 	await.That(t, "it has a session of its own", func() bool {
 		p, err := stat(pid)
-		return err == nil && p.session == pid
+		return await.Seen(t, err) == nil && await.Seen(t, p.session) == pid
 	})
 	p, err := stat(pid)
 	check(t, err)
@@ -317,7 +317,7 @@ func TestOutputIsBounded(t *testing.T) {
 	g := p.guard(Config{Start: sh(`echo hello; echo world >&2; exec sleep 1000`)})
 	check(t, g.Start(t.Context(), nil))
 	await.That(t, "both lines are in the log", func() bool {
-		return strings.Contains(p.said.String(), "line=hello") && strings.Contains(p.said.String(), "line=world")
+		return strings.Contains(await.Seen(t, p.said.String()), "line=hello") && strings.Contains(await.Seen(t, p.said.String()), "line=world")
 	})
 
 	now := time.Unix(0, 0)
@@ -368,7 +368,7 @@ func TestOutputOutlastsTheDaemon(t *testing.T) {
 	check(t, os.WriteFile(p.path("alone"), nil, 0o600))
 	await.That(t, "the service has written", func() bool { return p.exists("said") })
 	g := p.guard(Config{Start: start})
-	await.That(t, "the line is logged", func() bool { return strings.Contains(p.said.String(), "in between") })
+	await.That(t, "the line is logged", func() bool { return strings.Contains(await.Seen(t, p.said.String()), "in between") })
 	check(t, g.Stop(t.Context()))
 	if p.exists("guard-web.out") {
 		t.Error("the pipe is left")

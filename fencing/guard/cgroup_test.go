@@ -139,7 +139,7 @@ func TestPIDFileAfterAStepOfTheClock(t *testing.T) {
 	check(t, os.Chtimes(p.path("sleep.pid"), old, old))
 	await.That(t, "the file names the process", func() bool {
 		found, _, err := readPIDFile(p.path("sleep.pid"))
-		return err == nil && found.pid == pid
+		return await.Seen(t, err) == nil && await.Seen(t, found.pid) == pid
 	})
 	check(t, other.Kill(t.Context()))
 }

@@ -82,7 +82,7 @@ func pidIn(t *testing.T, path string) int {
 			return false
 		}
 		pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
-		return err == nil
+		return await.Seen(t, err) == nil
 	})
 	return pid
 }

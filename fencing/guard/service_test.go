@@ -72,7 +72,7 @@ func (p *place) pid(name string) int {
 	await.That(p.t, name+" is written", func() bool {
 		b, _ := os.ReadFile(p.path(name))
 		pid, _ = strconv.Atoi(strings.TrimSpace(string(b)))
-		return pid > 0 && strings.HasSuffix(string(b), "\n")
+		return pid > 0 && strings.HasSuffix(await.Seen(p.t, string(b)), "\n")
 	})
 	return pid
 }

@@ -118,7 +118,10 @@ func bootSystemd(t *testing.T, unitFiles map[string]string) int {
 		}
 	})
 	root := fmt.Sprintf("/proc/%d/root", cmd.Process.Pid)
-	await.That(t, "systemd listens", func() bool { _, err := os.Stat(root + "/run/systemd/private"); return err == nil })
+	await.That(t, "systemd listens", func() bool {
+		_, err := os.Stat(root + "/run/systemd/private")
+		return await.Seen(t, err) == nil
+	})
 
 	return cmd.Process.Pid
 }
@@ -178,7 +181,7 @@ func besideSystemd(t *testing.T, units map[string]string) bool {
 		}
 		defer c.Close()
 		p, err := c.ListUnitsByNamesContext(t.Context(), []string{"lab.target"})
-		return err == nil && p[0].ActiveState == "active"
+		return await.Seen(t, err) == nil && await.Seen(t, p[0].ActiveState) == "active"
 	})
 	return true
 }
@@ -255,7 +258,9 @@ func TestRealSystemd(t *testing.T) {
 	g = unit("leaving.service")
 	for _, stop := range []func(context.Context) error{g.Stop, g.Kill} {
 		check(t, g.Start(t.Context(), nil))
-		await.That(t, "it has two processes", func() bool { return strings.Contains(processesOf(t, "leaving.service"), " ") })
+		await.That(t, "it has two processes", func() bool {
+			return strings.Contains(await.Seen(t, processesOf(t, "leaving.service")), " ")
+		})
 		check(t, stop(t.Context()))
 		if left := processesOf(t, "leaving.service"); left != "" {
 			t.Errorf("left of it: %s", left)
@@ -268,7 +273,9 @@ func TestRealSystemd(t *testing.T) {
 	check(t, g.Start(t.Context(), nil))
 	before := property("restarted.service", "NRestarts")
 	crash("restarted.service")
-	await.That(t, "systemd has started it anew", func() bool { return property("restarted.service", "NRestarts") != before })
+	await.That(t, "systemd has started it anew", func() bool {
+		return await.Seen(t, property("restarted.service", "NRestarts")) != before
+	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*often)
 	wantError(t, g.Watch(ctx), context.DeadlineExceeded.Error())
 	cancel()
@@ -297,7 +304,10 @@ func TestRealSystemd(t *testing.T) {
 		t.Errorf("the unit has the processes %q", mains)
 	}
 	crash("forking.service")
-	await.That(t, "the unit has ended", func() bool { s, _ := g.Running(t.Context()); return s == Stopped })
+	await.That(t, "the unit has ended", func() bool {
+		s, _ := g.Running(t.Context())
+		return await.Seen(t, s) == Stopped
+	})
 	byHand()
 	wantError(t, g.Watch(t.Context()), "has ended")
 	check(t, g.Await(t.Context())) // an operator's pause: now it may stay as it is

@@ -103,7 +103,7 @@ func TestAKilledUnitStaysEmpty(t *testing.T) {
 	check(t, os.WriteFile(freezer, []byte("0"), 0))
 	await.That(t, "three restarts have ended, and each was cleaned up", func() bool {
 		text, _ := os.ReadFile("/run/phoenix.ends")
-		return strings.Count(string(text), "signal") > 3
+		return strings.Count(await.Seen(t, string(text)), "signal") > 3
 	})
 	mute.Store(false)
 	check(t, g.Kill(t.Context()))

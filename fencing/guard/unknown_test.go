@@ -39,7 +39,9 @@ func TestUnknownIsReported(t *testing.T) {
 			if unknown, is := errors.AsType[UnknownError](<-doubts); !is || unknown.Hangs != tt.hangs {
 				t.Errorf("the doubt is %+v", unknown)
 			}
-			await.That(t, "it is known whether the start command is the service", func() bool { return g.driver.watched() == (tt.start == "exec sleep 1000") })
+			await.That(t, "it is known whether the start command is the service", func() bool {
+				return await.Seen(t, g.driver.watched()) == (tt.start == "exec sleep 1000")
+			})
 			check(t, os.Remove(p.path("blind")))
 			await.That(t, "the doubt ends", func() bool { return len(doubts) > 0 && <-doubts == nil })
 			cancel()

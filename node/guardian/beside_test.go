@@ -110,7 +110,7 @@ func TestAWorkerBesideIsStoppedIfAnotherCannotEnd(t *testing.T) {
 	if said := lines(second)[2]; said != "terminated" {
 		t.Errorf("it heard %q, want that it has to stop", said)
 	}
-	await.That(t, "another one cleans up", func() bool { return starts(r.diary) == 2 })
+	await.That(t, "another one cleans up", func() bool { return await.Seen(t, starts(r.diary)) == 2 })
 	r.signals <- syscall.SIGTERM
 	r.ends(1)
 }

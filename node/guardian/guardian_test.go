@@ -184,7 +184,7 @@ func awaitLine(t *testing.T, diary string, n int) {
 	t.Helper()
 	await.That(t, fmt.Sprintf("line %d of the diary", n), func() bool {
 		l := lines(diary)
-		return len(l) > n && l[0] != ""
+		return await.Seen(t, len(l)) > n && l[0] != ""
 	})
 }
 
@@ -209,7 +209,7 @@ func (r *run) tells(state string) {
 	await.That(r.t, state, func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return slices.Contains(r.told, state)
+		return slices.Contains(await.Seen(r.t, r.told), state)
 	})
 }
 
