@@ -65,7 +65,8 @@ func (a *armed) await(t *testing.T, want ...PathState) {
 func (h *labHost) awaitPaths(t *testing.T, want ...PathState) {
 	t.Helper()
 	await.That(t, fmt.Sprintf("%s has paths in the states %d", h.name, want), func() bool {
-		return slices.EqualFunc(await.Seen(t, h.do(t, order{Paths: true}).Paths), want, func(p Path, s PathState) bool { return p.State == s })
+		paths := await.Seen(t, h.do(t, order{Paths: true}).Paths)
+		return slices.EqualFunc(paths, want, func(p Path, s PathState) bool { return p.State == s })
 	})
 }
 

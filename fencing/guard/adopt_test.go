@@ -317,7 +317,8 @@ func TestOutputIsBounded(t *testing.T) {
 	g := p.guard(Config{Start: sh(`echo hello; echo world >&2; exec sleep 1000`)})
 	check(t, g.Start(t.Context(), nil))
 	await.That(t, "both lines are in the log", func() bool {
-		return strings.Contains(await.Seen(t, p.said.String()), "line=hello") && strings.Contains(await.Seen(t, p.said.String()), "line=world")
+		said := await.Seen(t, p.said.String())
+		return strings.Contains(said, "line=hello") && strings.Contains(said, "line=world")
 	})
 
 	now := time.Unix(0, 0)
