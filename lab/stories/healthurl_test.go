@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
@@ -127,6 +128,12 @@ func TestBackupTriesTheVIP(t *testing.T) {
 	awaitCheckLine(c, answers)
 
 	c.N1.Shell("nft 'table ip wall { chain in { type filter hook input priority 0; iifname eth0 tcp dport 80 drop; }; }'")
+	// If one of n2's requests was lost while the cluster started, n2 suspects packet loss for this long before it calls the VIP down.
+	const suspectsLoss = 30 * time.Second
+	cluster.Happens(suspectsLoss, func() bool {
+		s, _ := c.N2.Status()
+		return s.Verdict == health.Down
+	})
 	awaitOnEachMember(c, health.Down, "A firewall probably blocks the port")
 	if !c.N1.Has(cluster.VIP) {
 		t.Error("what the backup has found has moved the VIP")
