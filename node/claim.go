@@ -226,7 +226,13 @@ func (c *claim) settle(now time.Time) {
 func (c *claim) remember(now time.Time, peers []arbiter.Peer) {
 	for _, e := range peers {
 		p := c.n.peers.by[e.Name]
-		c.link.Heard(now, p.seen, e.Name, e.Holds)
+		// A peer whose services are still stopping counts as the holder here. Otherwise a probe from during the stop would let this node
+		// begin its take just before the peer's offer arrives, and the peer's last advert would cancel that take.
+		holds := e.Holds
+		if e.Stopping {
+			holds = arbiter.Yes
+		}
+		c.link.Heard(now, p.seen, e.Name, holds)
 		if c.damping.HandedOver() && e.Holds == arbiter.Yes {
 			c.damping.ReviewHandover(c.at(now).judgeSelf(), c.at(now).judgePeer(e.Name))
 		}

@@ -110,6 +110,10 @@ func (c *claim) release(now time.Time, f releaseReason) {
 			c.services.forgetFormer()
 		}
 	}
+	if c.excludesByVeto() && f.to != "" {
+		// The successor has waited for this stop. If it gave up a take before that, its offer must not bring the claim straight back.
+		c.offer = offer{}
+	}
 	c.permission.GiveBack(now, f.to)
 	r := &releasing{f}
 	c.enter(now, r)
