@@ -29,6 +29,7 @@ type outageJudge struct {
 
 	servedFor time.Duration   // without a break
 	waited    time.Duration   // how long clients have waited for a better node than this holder
+	busyFor   time.Duration   // the part of that time in which the holder's failure looked like overload
 	tried     map[string]bool // the nodes that have held the VIP during this outage
 	arrivals  []time.Duration // when the VIP has moved
 
@@ -62,8 +63,15 @@ func (j *outageJudge) watch(length time.Duration) {
 			j.waited = 0
 			continue
 		}
+		j.busyFor = min(j.busyFor, j.waited)
 		j.waited += step
-		if j.waited > j.limit() {
+		limit := j.limit()
+		if limit == overloadLimit {
+			j.busyFor = j.waited
+		} else if j.busyFor > 0 { // a service that hung has died, and the shorter limit counts from then
+			limit = min(j.busyFor+limit, overloadLimit)
+		}
+		if j.waited > limit {
 			j.failf("%s has served nobody for %v, although %s could serve", j.holder, j.waited, j.Hosts[better].Name)
 		}
 	}
