@@ -64,6 +64,11 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 	if !ok {
 		return a, false
 	}
+	if prefix.Addr() == netip.IPv4Unspecified() {
+		l.Advise(n.Words[0], "remove it on all nodes, and announce the interface's own address from a notify_master script, with arping -U",
+			"solovip ignores 0.0.0.0, and sends no gratuitous ARP for it; keepalived keeps it, and announces it on the interface")
+		return a, false
+	}
 	if addr := prefix.Addr(); addr.IsUnspecified() || addr.Is6() && addr.IsMulticast() {
 		l.Fail(n.Words[0], "write the address of a host", "%s cannot be assigned to an interface: keepalived drops it", addr)
 		return a, false

@@ -349,6 +349,9 @@ func (l *loader) readTiming(wit *Witness, args []syntax.Word) {
 
 // claim checks that there is an instance or a sync group with that name.
 func (l *loader) claim(w syntax.Word) {
+	if l.draftOf[w.Text] != nil {
+		return
+	}
 	var names []string
 	for _, d := range l.drafts {
 		names = append(names, d.Name)

@@ -341,6 +341,9 @@ const mostUnknown = 1000
 // mostGuesses limits those searches in all. It allows twenty mistakes that each real server of a large table repeats.
 const mostGuesses = 20 * mostUnknown
 
+// mostErrors is how many errors a report keeps. With more than that no node starts, so reading on would only use up memory.
+const mostErrors = 1000
+
 // mostFindings is the number of findings at which the check of the grammar ends. It allows each of 37,000 real servers three.
 const mostFindings = 1 << 17
 

@@ -68,9 +68,11 @@ func (l *loader) readGuard(block *syntax.Node) {
 		g.HealthInterval, g.HealthTimeout, g.KillTimeout = defaultOCFHealth, defaultOCFTimeout, defaultOCFKill
 	}
 	l.plainName(name, "guard")
-	if slices.ContainsFunc(l.cfg.Guards, func(o Guard) bool { return o.Name == g.Name }) || l.byURL.has(g.Name) {
+	guards := l.blocks.of("guard")
+	if guards.index(g.Name) >= 0 {
 		l.Fail(name, "give each guard a name of its own", "guard %s is given twice", quote(g.Name))
 	}
+	guards.add(g.Name, g.Pos)
 	var replaced []syntax.Word
 	var byURL *healthLine
 	l.fields(block, []string{"replaces"}, []string{"start", "stop", "status", "health", "replaces", "promote", "demote", "role", "rejoin"}, func(n *syntax.Node, w syntax.Word) {
@@ -224,5 +226,6 @@ func (l *loader) guardCommand(n *syntax.Node) reading.Command {
 		l.Advise(n.Args()[0], "write its full path; it must exist and be executable on the nodes", "%s %s: %v", n.Keyword(), syntax.Brief(c.Args[0]), err)
 	}
 	l.OwnProgram(n.Args()[0], n.Keyword(), c.Args)
+	l.warnOfCutCommand(n)
 	return c
 }

@@ -43,10 +43,6 @@ func onlyChecks(block *syntax.Node) bool {
 }
 
 // has reports whether one of the guards has this name.
-func (all urlGuards) has(name string) bool {
-	return slices.ContainsFunc(all, func(g urlGuard) bool { return g.Name == name })
-}
-
 // finish sets the HealthChecks.
 func (all urlGuards) finish(r *reading.Reader, cfg *Config) {
 	if len(all) == 0 || len(cfg.Instances) == 0 {

@@ -38,6 +38,9 @@ type draft struct {
 
 // readInstance reads the parts of a vrrp_instance that do not depend on others.
 func (l *loader) readInstance(block *syntax.Node) {
+	if l.hopeless {
+		return
+	}
 	name := block.Args()[0]
 	if first := l.draftOf[name.Text]; first != nil {
 		if first.hasAll(block) {
@@ -81,6 +84,13 @@ func (l *loader) readInstance(block *syntax.Node) {
 		}
 	}
 	l.drafts, l.draftOf[d.Name] = append(l.drafts, d), d
+	if d.vrid.Pos.IsZero() { // that becomes an error only when all instances have been read, and each takes kilobytes until then
+		l.withoutVRID++
+	}
+	if l.withoutVRID > mostErrors {
+		l.drafts = nil
+		l.giveUp(block, mostErrors, "instances without a virtual_router_id")
+	}
 }
 
 // hasAll reports whether the instance has all virtual addresses in the block of another one.

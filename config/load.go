@@ -258,6 +258,9 @@ type loader struct {
 	gate      syntax.Word       // the value of its gate
 	permanent permanentVIPs
 
+	blocks      blockIndex
+	withoutVRID int // how many instances have no virtual_router_id
+
 	guesses  int  // how many unknown keywords were reported
 	hopeless bool // there are too many mistakes to read anything
 
@@ -309,6 +312,9 @@ func (l *loader) read(nodes []*syntax.Node) {
 	l.Each(nodes, "bfd_instance", l.readBFDInstance)
 	l.rankRules(nodes)
 	l.Each(nodes, "vrrp_instance", l.readInstance)
+	if l.hopeless {
+		return
+	}
 	l.Each(nodes, "vrrp_sync_group", l.readGroup)
 	l.readStatic(nodes)
 	l.finishInstances()

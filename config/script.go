@@ -19,7 +19,7 @@ const maxScriptWeight = 1<<31 - 1
 // it: keepalived disables it, so that it never causes a failover.
 func (l *loader) readScript(block *syntax.Node) {
 	name := block.Args()[0]
-	if slices.ContainsFunc(l.cfg.Scripts, func(s Script) bool { return s.Name == name.Text }) {
+	if _, defined := l.scripts[name.Text]; defined {
 		l.Advise(name, "rename one of the two, or remove it", "vrrp_script %s is defined twice: the first one is used", quote(name.Text))
 		return
 	}

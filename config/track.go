@@ -163,15 +163,17 @@ func (l *loader) fixed(d *draft, t trackDraft) string {
 // tracked returns the index of the tracker that the entry names. If there is none, it adds a warning and returns -1. Like
 // keepalived, it does not find a tracker that is defined below the block with the entry.
 func tracked[T any](l *loader, d *draft, t trackDraft, kind string, all []T, about func(T) (string, Pos)) int {
-	names, places := make([]string, len(all)), make([]Pos, len(all))
-	for i, one := range all {
-		names[i], places[i] = about(one)
+	known := l.blocks.of(kind)
+	for _, one := range all[len(known.names):] {
+		known.add(about(one))
 	}
+	names := known.names
+	places := known.places
 	block := d.Pos
 	if t.group {
 		block = l.groupOf(d.Name).Pos
 	}
-	i := slices.Index(names, t.Name)
+	i := known.index(t.Name)
 	switch {
 	case i < 0:
 		l.Warn(t.word, reading.DidYouMean(t.Name, names), "there is no %s %s: the entry is ignored", kind, quote(t.Name))

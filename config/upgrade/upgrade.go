@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/reading"
@@ -45,6 +46,9 @@ var ErrCluster = errors.New("it already has a cluster block, so it is a configur
 func Write(cfg *config.Config, opt Options) (string, error) {
 	if cfg.Cluster != nil {
 		return "", ErrCluster
+	}
+	if strings.ContainsFunc(opt.File, func(r rune) bool { return unicode.IsControl(r) || strings.ContainsRune(`#!"[\`, r) }) {
+		return "", errors.New(`an include line cannot name a path with # ! " [ \ or a line break: rename the file or its directory`)
 	}
 	w := &writer{Options: opt, cfg: cfg}
 	if w.Include != "" {
