@@ -13,7 +13,7 @@ import (
 
 // servicesOf returns the state of the claim's guarded services for the status.
 func (s claimView) servicesOf() status.Services {
-	var is status.Services
+	is := status.Services{Condition: s.condition()}
 	if only := &s.services.Held; s.cfg.Guarded {
 		is.Guards = only.State().String()
 		is.Strays = only.Strays()

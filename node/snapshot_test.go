@@ -223,7 +223,8 @@ func TestVerdict(t *testing.T) {
 // has to be named.
 func TestWhy(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
-		{"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s", "this node is not a member of the cluster (epoch 2: node n2 10.0.0.12); run `solovip member add n1 10.0.0.11` on a node that is, or stop solovip here; if all of them are off permanently, run `solovip member reset` here"},
+		{"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
+			"VI_1: nobody is known to hold it, but the other members do not talk to this node, so it cannot tell"},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
 			"VI_1 on n2: it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once",

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/core/service"
@@ -16,18 +15,18 @@ import (
 
 // Standing returns how this node stands for each claim, to judge a reload.
 func Standing(n *Node, now time.Time) []standing.Claim {
-	v := view{n, now}
-	problems := v.judgement(v.clusterFacts()).Problems
 	all := make([]standing.Claim, 0, len(n.claims))
 	for _, c := range n.inOrder() {
 		s := c.at(now)
+		holder, _ := s.holder()
 		is := standing.Claim{
-			Name:        c.cfg.Name,
-			Held:        c.is(Held),
-			ServicesRun: c.cfg.Guarded && c.services.Held.Up(),
-			Down:        s.isDown(problems),
-			Failover:    s.comparedPeers().Failover(),
-			Troubles:    slices.Concat(s.checkTroubles(), s.serviceTroubles()),
+			Name:         c.cfg.Name,
+			Held:         c.is(Held),
+			ServicesRun:  c.cfg.Guarded && c.services.Held.Up(),
+			ServicesFail: s.condition() == arbiter.Failing,
+			Down:         holder == "" || s.ranking().Holder().ServiceIsDown(),
+			Failover:     s.comparedPeers().Failover(),
+			Troubles:     slices.Concat(s.checkTroubles(), s.serviceTroubles()),
 		}
 		for i := range is.Troubles {
 			is.Troubles[i].Claim = is.Name
@@ -36,28 +35,6 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 		all = append(all, is)
 	}
 	return all
-}
-
-// servesInPart reports whether a holder fails one health check or VIP, and passes another.
-func servesInPart(holder readiness.Node) bool {
-	switch {
-	case holder.Has(readiness.ServiceFails), holder.Has(readiness.DeadLink), holder.Has(readiness.DeafLink):
-		return false
-	case holder.Has(readiness.HealthFails):
-		return len(holder.Checks.Marked(readiness.Passes)) > 0
-	}
-	return len(holder.VIPs.Marked(readiness.Down)) > 0 && len(holder.VIPs.Marked(readiness.Passes)) > 0
-}
-
-// isDown reports whether clients get nothing.
-func (s claimView) isDown(problems []health.Problem) bool {
-	holder := s.ranking().Holder()
-	if servesInPart(holder) {
-		return false
-	}
-	name, _ := s.holder()
-	told := func(p health.Problem) bool { return p.Level == health.Down && p.Claim == s.cfg.Name }
-	return name == "" || holder.Outage().Code != "" || slices.ContainsFunc(problems, told)
 }
 
 func (s claimView) checkTroubles() (all standing.Troubles) {

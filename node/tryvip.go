@@ -2,7 +2,9 @@ package node
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -24,14 +26,15 @@ func (c *claim) triesVIPs() bool {
 func (n *Node) followHolders(now time.Time) {
 	for _, m := range n.health.Monitors() {
 		if c := n.claims[m.Claim]; c != nil {
-			m.Follow(c.at(now).holdingToTry(m.Name))
+			m.Follow(c.at(now).holdingToTry(m.Check))
 		}
 	}
 }
 
 // holdingToTry returns the holding whose VIPs should answer the request of a guard; zero: there is none. What the holder knows to be
 // wrong, it reports itself.
-func (s claimView) holdingToTry(guard string) healthcheck.Holding {
+func (s claimView) holdingToTry(check healthcheck.Check) healthcheck.Holding {
+	guard := check.Name
 	if s.is(Held) {
 		self := readiness.Node{Findings: s.localFindings(), Checks: s.checkResults()}
 		if !s.hasStartedOn(s.n.cfg.Name) || !self.ShouldAnswer(guard) {
@@ -49,7 +52,19 @@ func (s claimView) holdingToTry(guard string) healthcheck.Holding {
 		return healthcheck.Holding{}
 	}
 	said, _ := s.n.peers.by[holder].report.Claim(s.cfg.Name)
+	if s.holderLacks(said, check.Endpoint.Address.Addr()) {
+		return healthcheck.Holding{}
+	}
 	return healthcheck.Holding{Node: holder, Since: said.Since}
+}
+
+// holderLacks reports whether the holder says that it holds the claim without one of this node's VIPs. A backup that was restarted
+// with a mistyped VIP would otherwise report an outage, although clients are served at the right address.
+func (s claimView) holderLacks(said arbiter.ClaimReport, vip netip.Addr) bool {
+	if said.Addresses == "" || vip.IsLinkLocalUnicast() { // the holder lists its addresses only while the configurations differ
+		return false
+	}
+	return !slices.Contains(strings.Fields(said.Addresses), vip.String())
 }
 
 // hasStartedOn reports whether the guarded services run well on the holder, if there are any.
@@ -135,7 +150,7 @@ func (s claimView) isAdjacent(m *healthcheck.Monitor) bool {
 // currentTry returns the monitor of a VIP if it has a result about the present holding; otherwise nil.
 func (s claimView) currentTry(check healthcheck.Check) *healthcheck.Monitor {
 	m := s.n.health.Of(check)
-	if m.At.IsZero() || m.Of != s.holdingToTry(check.Name) {
+	if m.At.IsZero() || m.Of != s.holdingToTry(check) {
 		return nil
 	}
 	// Requests may fail before a cut shows in the adverts.

@@ -20,12 +20,13 @@ type Judgement struct {
 	// Safety says whether two holders are possible: "unsafe", or "degraded" if there is another problem, or "safe".
 	Safety    string `json:"safety"`
 	SafetyWhy string `json:"safety_why"`
-	// Warnings name the units that would not start at boot. That may be meant, so they do not change the verdict.
+	// Warnings name what may be intended, and so does not change the verdict: for example a unit that would not start at boot,
+	// or an edit that has not been loaded.
 	Warnings []health.Problem `json:"warnings,omitempty"`
 }
 
 func isWarning(p health.Problem) bool {
-	return p.Level == health.OK && (p.Kind == health.Program || p.Kind == health.Certificate)
+	return p.Level == health.OK && slices.Contains([]health.Kind{health.Program, health.Certificate, health.Reload}, p.Kind)
 }
 
 // Judge adds problems to the snapshot and derives its verdict from all of them. well says why the verdict is OK if there

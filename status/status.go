@@ -305,6 +305,8 @@ type Services struct {
 	StaysOut   bool   `json:"stays_out,omitempty"` // another node has run them since, and this one is not cleared
 	// Undecided says that this holder starts nothing, because it cannot learn who last ran them.
 	Undecided bool `json:"undecided,omitempty"`
+	// Condition says whether the services run or fail while this node is the holder, as its reports tell the other members.
+	Condition arbiter.Condition `json:"condition,omitempty"`
 }
 
 // Values of Services.Guards that other packages use.

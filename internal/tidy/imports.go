@@ -176,7 +176,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// What commands do besides running a node.
 	{"internal/command/", "arbiter checks/probe config config/syntax config/upgrade config/virtual control control/metrics " +
 		"control/ports control/remote enrol fencing/gate fencing/guard health holding holding/vmac internal/adapter/ " +
-		"internal/core/preset vrrp " +
+		"internal/core/healthcheck internal/core/preset vrrp " +
 		"internal/boottime internal/bucket internal/core/diagnose internal/core/timeline internal/daemon/ internal/durable " +
 		"internal/executor/ internal/fifo internal/format internal/host/ internal/journal internal/latest internal/mail " +
 		"internal/outlet internal/own internal/repeats internal/shellword internal/smallpages internal/wait lvs lvs/ipvs " +
@@ -216,7 +216,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger " +
 		"fencing/selftest health internal/command/ internal/core/quote internal/core/timeline internal/daemon/ internal/filewatch " +
 		"internal/own internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch " +
-		"internal/core/preset node/settings status status/history witness"},
+		"internal/core/diagnose internal/core/preset node/settings status status/history witness"},
 }
 
 // anyTest has the tools that every test may import.

@@ -19,6 +19,7 @@ func (d *daemon) serveOperators(socket net.Listener, commands *operator.Commands
 		Loader: d.loader, Node: d.node, InLoop: d.monitor.InLoop, Name: running.Node.Name,
 		AskWorkers: d.askWorkersToReload, DeadPools: trial.DeadPools,
 	}
+	d.loader.JudgeEditsWith(previewer)
 	if d.cluster.Mesh != nil {
 		d.cluster.Called = &peercall.Server{
 			Answer: d.cluster.Mesh.Answer, Members: d.cluster.Members,

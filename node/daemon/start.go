@@ -149,7 +149,9 @@ func (d *daemon) unfit(err error) error {
 func (d *daemon) finishJoin(commands *operator.Commands) {
 	cfg := d.claims.Settings().Config
 	if cfg.Permits() {
-		d.bg.Go(func() { joinwait.Finish(d.bg.Ctx, cfg.Cluster, commands.Snapshot, commands.Server().Standby) })
+		d.bg.Go(func() {
+			joinwait.Finish(d.bg.Ctx, cfg.Cluster, commands.Snapshot, commands.Server().Standby, &d.monitor.AwaitsJoin)
+		})
 	}
 }
 

@@ -19,6 +19,7 @@ type Causes struct {
 	UnrunnableScripts []string // the programs of notify scripts that could not be started now
 	IgnoredScripts    []string // the places of the notify scripts that the loader has dropped
 	Disabled          Disabled
+	Keepaliveds       []Keepalived
 }
 
 // FailedScript is a notify script that has failed in the present state.
@@ -132,6 +133,9 @@ func (c Causes) problems() (all problems) {
 	}
 	if len(c.IgnoredScripts) > 0 {
 		all.add(notifyIgnored, subject{about: firstFew(c.IgnoredScripts)})
+	}
+	for _, k := range c.Keepaliveds {
+		all = append(all, k.problem())
 	}
 	return append(all, c.Disabled.Problems("")...)
 }

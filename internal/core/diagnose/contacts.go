@@ -6,6 +6,7 @@ import (
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/contact"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/status"
 )
 
@@ -14,7 +15,13 @@ import (
 type Contacts struct {
 	Self    string
 	MovedTo netip.Addr // this node's address in the agreed list, if it runs at another one
-	Peers   []Contact
+	// LacksMovedTo says that the host does not have that address, so writing it into the cluster block would not help.
+	LacksMovedTo bool
+	Address      netip.Addr // at which this node runs
+	// AwaitsJoin says that `solovip join` has left this node in standby mode until the other node of its pair has joined, too.
+	AwaitsJoin bool
+	Peers      []Contact
+	Witnesses  []string // the names of those peers that are witnesses
 
 	WrongCertificate bool // that of this witness is for another address than its endpoint
 }
@@ -41,6 +48,17 @@ var (
 	keyOutOfStep = Row{
 		health.Unheard, health.Degraded,
 		"the mesh key of {1} is older or newer than that of {2}, as after a restore from a backup", copyKey,
+	}
+	addressChanged = Row{
+		health.Members, health.Degraded,
+		"the members know this node by the address {1}, but it now runs at {2}",
+		"on a node that has kept its address: solovip member replace {word 3} {word 3} {2}; " +
+			"if all nodes have new addresses, follow \"All nodes have new addresses\" in docs/tasks/cluster.md",
+	}
+	joinUnfinished = Row{
+		health.Standby, health.Degraded,
+		"it stays in standby mode until {1} has joined the new cluster too, so there is no failover",
+		"on {1}: solovip join TOKEN; only if {1} is powered off, on {2}: solovip standby off, and then: solovip take {3}",
 	}
 	moveUnfinished = Row{
 		health.Unheard, health.Degraded,
@@ -71,6 +89,9 @@ func (c Contacts) Explain(j status.Judgement) status.Judgement {
 	}
 	if c.MovedTo.IsValid() {
 		c.blameOwnAddress(all)
+	}
+	if c.AwaitsJoin {
+		c.blameUnfinishedJoin(all)
 	}
 	j.Judge(nil, j.Why)
 	return j
@@ -103,7 +124,34 @@ func (c Contacts) blameOwnAddress(all problems) {
 		return
 	}
 	all[i].Next = excluded.remedy(finishMove).of(subject{}, c.MovedTo.String()).Next
+	if c.LacksMovedTo {
+		cause := addressChanged.of(subject{}, c.MovedTo.String(), c.Address.String(), c.Self)
+		all[i].Text = cause.Text
+		all[i].Next = cause.Next
+	}
 	demote(all, func(p health.Problem) bool { return p.Kind == health.Unheard || p.Kind == health.NoSpare })
+}
+
+// blameUnfinishedJoin explains the state between the two joins that give a pair its witness. The nodes have different mesh keys then,
+// so ending the standby mode is not enough: this node takes nothing until the other one has joined, or is confirmed to be off.
+func (c Contacts) blameUnfinishedJoin(all problems) {
+	awaited := slices.IndexFunc(c.Peers, func(p Contact) bool { return !p.Alive && !slices.Contains(c.Witnesses, p.Name) })
+	if awaited < 0 {
+		return
+	}
+	peer := c.Peers[awaited].Name
+	inStandby := func(p health.Problem) bool { return p.Kind == health.Standby && p.Member == c.Self }
+	reword(all, inStandby, joinUnfinished.of(subject{}, peer, c.Self, "GROUP"))
+	for i, p := range all {
+		if isVacancy(p) {
+			all[i].Text = noHolderBecause + peer + " has not joined the new cluster yet, and sends no adverts"
+			all[i].Next = joinUnfinished.of(subject{}, peer, c.Self, shellword.Quote(p.Claim)).Next
+			all[i].Cause = health.Cause{}
+		}
+	}
+	demote(all, func(p health.Problem) bool {
+		return p.Kind == health.Unheard && (p.Member == peer || p.Member == c.Self)
+	})
 }
 
 // blameCertificate explains why a witness with a new address hears nobody. The nodes learn that address from its store.

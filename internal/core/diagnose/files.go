@@ -43,6 +43,7 @@ func (n *Node) differentLayout(p Peer) problems {
 		return nil
 	}
 	sameClaims := len(p.Report.Claims) == len(n.Holdings)
+	hasCommandGuard := false
 	for _, h := range n.Holdings {
 		theirs, there := p.Report.Claim(h.Name)
 		linkLocal := slices.ContainsFunc(h.Addresses, func(a string) bool { return strings.Contains(a, "%") })
@@ -54,8 +55,11 @@ func (n *Node) differentLayout(p Peer) problems {
 			return found
 		}
 		sameClaims = sameClaims && there
+		hasCommandGuard = hasCommandGuard || slices.ContainsFunc(h.Services, isDigest)
 	}
-	if !sameClaims {
+	// A start command may legitimately differ between nodes, so the different layouts alone prove nothing then. A real difference is
+	// still found by the backup, which compares its configuration with what the holder reports.
+	if !sameClaims || hasCommandGuard {
 		return nil
 	}
 	return problems{layoutDiffers.of(subject{about: p.Name})}
@@ -72,7 +76,8 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 			return problems{groupedThere.of(about, a, p.Report.Claims[i].Claim)}
 		}
 	}
-	extra := except(has, slices.Concat(h.Addresses, h.Services, []string{"-"}))
+	services := slices.DeleteFunc(slices.Clone(has), func(name string) bool { return !strings.HasPrefix(name, ServicePrefix) })
+	extra := slices.Concat(except(has, slices.Concat(h.Addresses, services, []string{"-"})), MissingServices(services, h.Services))
 	for _, a := range extra {
 		i := slices.IndexFunc(n.Holdings, func(o Holding) bool { return slices.Contains(o.Addresses, a) })
 		if i >= 0 {
@@ -100,7 +105,7 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 	master := theirs.Holds && theirs.State == vrrp.StateMaster.String()
 	runsAllItHas := master && !slices.ContainsFunc(p.Report.Problems, off)
 	if theirs.Guards || runsAllItHas {
-		lacks = append(lacks, except(h.Services, has)...)
+		lacks = append(lacks, MissingServices(h.Services, has)...)
 	}
 	if len(has) == 0 || len(lacks) == 0 {
 		return nil

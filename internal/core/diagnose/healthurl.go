@@ -68,6 +68,9 @@ func (f FailedHealth) rowOfVIP(strict bool) Row {
 		return vipLosesRequests
 	}
 	row := vipUnanswered
+	if f.Check.Endpoint.Protocol == healthcheck.DNS {
+		row = vipUnansweredByUDP
+	}
 	switch f.Failure.Cause {
 	case healthcheck.Refused:
 		row = vipRefuses
@@ -77,6 +80,9 @@ func (f FailedHealth) rowOfVIP(strict bool) Row {
 		if strict {
 			row = vipDropped
 		}
+	}
+	if f.Failure.OnlyOnLoopback {
+		row = vipPortOnLoopback
 	}
 	if f.AnswersOthers { // some clients are served
 		return row.at(health.Degraded)

@@ -39,8 +39,11 @@ func (n *Node) unreachable() (names []string) {
 // vacancies finds the claims that nobody holds: those that only this node has, or all the others. A problem in found may be the cause.
 func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	outsideCluster := n.isExcluded() && n.Mode.Permits() && n.otherModes() == nil
+	if outsideCluster && onlyHere {
+		return nil // the others do not tell this node what they have
+	}
 	if outsideCluster {
-		return nil // the others do not tell this node who holds
+		return n.vacanciesSeenFromOutside()
 	}
 	var vacant []Holding
 	for _, h := range n.Holdings {
@@ -65,6 +68,17 @@ func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	if n.alone() {
 		for i := range all {
 			all[i] = n.inIsolation(all[i])
+		}
+	}
+	return all
+}
+
+// vacanciesSeenFromOutside returns the claims for which a node that the members exclude has heard no advert. Somebody may hold them.
+// But if all nodes are excluded, as after they all got new addresses, nobody does, and DEGRADED would hide that outage.
+func (n *Node) vacanciesSeenFromOutside() (all problems) {
+	for _, h := range n.Holdings {
+		if h.Vacancy != nil && n.Uptime >= startupGrace {
+			all.add(noHolderSeenFromOutside, subject{claim: h.Name})
 		}
 	}
 	return all

@@ -79,6 +79,7 @@ func (h Host) Problems() []health.Problem {
 	} else {
 		all = append(all, h.Edit.problems()...)
 	}
+	all = append(all, h.Edit.warnings()...)
 	for _, e := range h.LeftOut {
 		all.add(leftOut, subject{about: e.Name}, e.At)
 	}

@@ -21,7 +21,8 @@ const (
 	sameNames     = ", so the two configurations have different instances or groups"
 
 	letVRRPPass = "compare virtual_router_id in the two configurations; " +
-		"if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset"
+		"if it is the same, something drops VRRP (IP protocol 112) between {about} and {1}: nft list ruleset; " +
+		"if the link carries no multicast, as in tunnels and clouds, list the other nodes in unicast_peer"
 )
 
 const (
@@ -61,6 +62,18 @@ var (
 		health.CheckFails, health.Down,
 		vipFails + "A firewall probably blocks the port, as vrrp_strict and no_accept also do",
 		"solovip config check; nft list ruleset; then open port {3} to the clients and to {4}" + orHandOver,
+	}
+	vipUnansweredByUDP = Row{
+		health.CheckFails, health.Down,
+		vipFails + "Either the service answers from the host's own address instead of the VIP, or a firewall blocks the port",
+		listeners + "; if the service listens on 0.0.0.0 or [::], have it bind the VIP, see docs/reference/limits.md; " +
+			"otherwise: nft list ruleset",
+	}
+	vipPortOnLoopback = Row{
+		health.CheckFails, health.Down,
+		vipFails + "The service listens on port {3} only on loopback",
+		"if clients do not use port {3}, remove try_vip from the health line on each node, then: solovip reload --all; " +
+			"if they do, have the service listen on all addresses",
 	}
 	vipLosesRequests = Row{
 		health.Check, health.Degraded,
@@ -373,7 +386,12 @@ var (
 		"it is held by a forced takeover. Keep {1} powered off until the network works, or risk split brain",
 		"repair the network first; the forced takeover ends by itself when the witness or enough members answer again",
 	}
-	noHolder    = Row{health.NoHolder, health.Down, nobody, "{1}"}
+	noHolder                = Row{health.NoHolder, health.Down, nobody, "{1}"}
+	noHolderSeenFromOutside = Row{
+		health.NoHolder, health.Down,
+		nobody + ", but the other members do not talk to this node, so it cannot tell",
+		"solovip status, on another member",
+	}
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}
 	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
 	noSpare     = Row{
@@ -450,6 +468,11 @@ var (
 		health.Reload, health.Degraded,
 		"{about} was edited and is not loaded, and the next start would go on without its broken part ({1})",
 		checkFile,
+	}
+	editHarms = Row{
+		health.Reload, health.OK,
+		"{about} was edited and is not loaded. A restart or a reboot would load it, and on the holder {1}",
+		"solovip reload --all --dry-run; then undo the edit, or load it: solovip reload --all",
 	}
 	yields = Row{
 		health.Reload, health.Degraded,

@@ -107,4 +107,6 @@ type Failure struct {
 	// ServesClients says that the service has done useful work since the previous run, although this run has failed. Either an earlier
 	// run got a good answer after its timeout, or data has flowed to clients of the VIP.
 	ServesClients bool
+	// OnlyOnLoopback says that a request to a VIP has failed, and that this host's own service listens on that port only on loopback.
+	OnlyOnLoopback bool
 }

@@ -112,6 +112,12 @@ func (n Node) ShouldAnswer(guard string) bool {
 	return n.Outage().Code == "" && !n.Has(HealthDoubted)
 }
 
+// ServiceIsDown reports whether a holder's own guards show that it serves nobody: its guarded service has failed, or one of its health
+// checks fails and none passes. A VIP or a link that does not answer does not count, because clients may still get through.
+func (n Node) ServiceIsDown() bool {
+	return n.Has(ServiceFails) || (n.Has(HealthFails) && len(n.Checks.Marked(Passes)) == 0)
+}
+
 // NotPassing returns the names that are marked, but not as passing.
 func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(Unsettled)...) }
 

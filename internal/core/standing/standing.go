@@ -11,7 +11,10 @@ type Claim struct {
 	Name        string
 	Held        bool
 	ServicesRun bool // its guarded services run here
-	// Down says that clients get nothing already, so that they have nothing to lose.
+	// ServicesFail says that this node is the holder, and that its guarded services have failed.
+	ServicesFail bool
+	// Down says that no node holds the claim, or that the holder's own guards show its service as down. A check that fails after a
+	// reload is then no news. A DOWN in the status is not enough, because that may rest on a backup's failed request.
 	Down     bool
 	Failover readiness.Failover // with Held: what would follow if this node let go
 	Troubles Troubles

@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 )
@@ -27,6 +27,9 @@ type Instance struct {
 	Auth     string       `json:"auth,omitempty"` // the kind of authentication
 	VIPs     []netip.Addr `json:"vips,omitempty"`
 	Services []string     `json:"services,omitempty"` // the guarded ones of its claim
+	// ServicesInOrder has the same names in the order of the configuration, which shows the names that belong to one service.
+	// It is nil if the node's release does not say.
+	ServicesInOrder []string `json:"services_in_order,omitempty"`
 	// Checks has the guards of its claim that have a health line; nil: the node's release does not say.
 	Checks []string `json:"checks,omitzero"`
 }
@@ -37,14 +40,15 @@ func OutlineOf(s *settings.Settings) Outline {
 	checks := map[string][]string{}
 	for _, c := range s.Node.Claims {
 		checks[c.Name] = checksOf(s.Config, c)
-		services[c.Name] = slices.Sorted(slices.Values(c.Services))
+		services[c.Name] = c.Services
 	}
 	all := Outline{}
 	for _, in := range s.Config.Instances {
 		set := s.Instances[in.Name]
 		one := Instance{
 			Claim: set.Claim, VRID: in.VRID, Version: in.Version, AdvertMS: in.AdvertInt.Milliseconds(),
-			Auth: authOf(in), Services: services[set.Claim], Checks: checks[set.Claim],
+			Auth: authOf(in), Checks: checks[set.Claim],
+			Services: slices.Sorted(slices.Values(services[set.Claim])), ServicesInOrder: services[set.Claim],
 		}
 		for _, a := range set.Addresses {
 			one.VIPs = append(one.VIPs, a.Prefix.Addr())
@@ -132,8 +136,23 @@ func (in Instance) differences(theirs Instance) (lines []string) {
 	compare("version", strconv.Itoa(in.Version), strconv.Itoa(theirs.Version))
 	compare("advert_int", fmt.Sprint(float64(in.AdvertMS)/1000), fmt.Sprint(float64(theirs.AdvertMS)/1000))
 	compare("authentication", in.Auth, theirs.Auth)
-	compare("the guarded services", strings.Join(in.Services, " "), strings.Join(theirs.Services, " "))
-	return append(lines, in.missingChecks(theirs)...)
+	return slices.Concat(lines, in.missingServices(theirs), in.missingChecks(theirs))
+}
+
+func (in Instance) missingServices(theirs Instance) (lines []string) {
+	if theirs.ServicesInOrder == nil { // an earlier release, or a node without guarded services
+		if slices.Equal(in.Services, theirs.Services) {
+			return nil
+		}
+		theirs.ServicesInOrder = theirs.Services
+	}
+	for _, name := range diagnose.MissingServices(in.ServicesInOrder, theirs.Services) {
+		lines = append(lines, "lacks the guarded service "+name)
+	}
+	for _, name := range diagnose.MissingServices(theirs.ServicesInOrder, in.Services) {
+		lines = append(lines, "has the guarded service "+name+", which this file lacks")
+	}
+	return lines
 }
 
 func (in Instance) missingChecks(theirs Instance) (lines []string) {

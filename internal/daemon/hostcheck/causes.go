@@ -34,11 +34,13 @@ func (c *Causes) Watch(ctx context.Context, s *settings.Settings) {
 		known.Obstacles = former.Obstacles
 		known.Disabled = former.Disabled
 		known.UnrunnableScripts = former.UnrunnableScripts
+		known.Keepaliveds = former.Keepaliveds
 	}
 	ctx, c.stop = context.WithCancel(ctx)
 	c.found = new(atomic.Pointer[diagnose.Causes])
 	c.found.Store(&known)
-	go watchCauses(ctx, NewDirector(s.Config), notifyPrograms(s.Config), c.found) // not awaited: a script's file system may hang
+	keepalived := &keepalivedWatch{vips: VIPsOf(s.Config)}
+	go watchCauses(ctx, NewDirector(s.Config), notifyPrograms(s.Config), keepalived, c.found) // not awaited: a script's file system may hang
 }
 
 // Found returns the result of the last look. Watch has to be called first.
@@ -59,21 +61,19 @@ func configured(s *settings.Settings) (c diagnose.Causes) {
 	return c
 }
 
-func watchCauses(ctx context.Context, d *Director, scripts programs, found *atomic.Pointer[diagnose.Causes]) {
+func watchCauses(ctx context.Context, d *Director, scripts programs, keepalived *keepalivedWatch, found *atomic.Pointer[diagnose.Causes]) {
 	lookups := len(d.servers) + len(scripts)
 	boot := NewBoot(os.DirFS("/"))
 	for {
 		next := *found.Load()
 		next.UnrunnableScripts = scripts.unrunnable()
 		next.Disabled = boot.Disabled()
+		next.Keepaliveds = keepalived.look()
 		next.Obstacles = nil
 		for _, o := range d.Obstacles() {
 			next.Obstacles = append(next.Obstacles, o.Obstacle)
 		}
 		found.Store(&next)
-		if lookups == 0 && boot.unit == "" {
-			return
-		}
 		select {
 		case <-ctx.Done():
 			return

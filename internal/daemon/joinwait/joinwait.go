@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/solovip/solovip/config"
@@ -22,16 +23,21 @@ func Mark(c *config.Cluster) error {
 	return durable.WriteFile(markOf(c), []byte("The standby mode of this node ends when the other one has joined.\n"), 0o644)
 }
 
+// Unmark undoes Mark.
+func Unmark(c *config.Cluster) error { return os.RemoveAll(markOf(c)) }
+
 // Standby turns the standby mode of the node on or off.
 type Standby func(ctx context.Context, on bool) (string, error)
 
 // Finish ends a marked standby mode once all nodes are heard. A node speaks with the new mesh key only after a restart, which has
-// stopped its guarded services. Finish blocks until the standby mode or ctx has ended.
-func Finish(ctx context.Context, c *config.Cluster, snapshot func() status.Snapshot, standby Standby) {
+// stopped its guarded services. Finish blocks until the standby mode or ctx has ended, and sets waiting for that long.
+func Finish(ctx context.Context, c *config.Cluster, snapshot func() status.Snapshot, standby Standby, waiting *atomic.Bool) {
 	mark := markOf(c)
 	if _, err := os.Stat(mark); err != nil {
 		return
 	}
+	waiting.Store(true)
+	defer waiting.Store(false)
 	awaited := func(p status.Peer) bool { return !p.Witness && !p.Heard }
 	for wait.Pause(ctx, lookEvery) {
 		now := snapshot()

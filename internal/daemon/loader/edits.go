@@ -43,6 +43,7 @@ type editWatch struct {
 	readAt time.Time
 
 	installed programWatch
+	harm      func(*config.Config) string // see Previewer.harmOfEdit; nil: edits are only checked for errors
 }
 
 // Edit returns how the files differ from the configuration in use. It does not wait.
@@ -60,6 +61,12 @@ func (l *Loader) watchEdits(r Configuration) {
 	}
 	ctx, stop := context.WithCancel(l.bg.Ctx)
 	w := &editWatch{stop: stop, reloads: &l.reloads, load: l.load, mode: settings.Mode(r.Config)}
+	w.harm = func(cfg *config.Config) string {
+		if p := l.previewer.Load(); p != nil {
+			return p.harmOfEdit(ctx, cfg)
+		}
+		return ""
+	}
 	w.found.Store(&diagnose.Edit{})
 	w.installed = programWatch{program: l.installed(), refusal: &l.installedRefuses}
 	l.edits = w
@@ -101,6 +108,9 @@ func (w *editWatch) read() {
 		if err := w.startError(cfg); err != nil {
 			edit.Error = err.Error()
 			edit.Fatal = true
+		}
+		if edit.Error == "" && w.harm != nil {
+			edit.Harm = w.harm(cfg)
 		}
 	}
 	w.found.Store(&edit)

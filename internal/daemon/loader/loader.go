@@ -67,6 +67,8 @@ type Loader struct {
 	reloads atomic.Int32 // how many are reading the files, and have time left
 	inUse   digests      // of the running configuration; nil: it is the copy of the previous run
 	offer   offer
+
+	previewer atomic.Pointer[Previewer] // nil until the node runs
 }
 
 // New returns a Loader that has read nothing yet.
@@ -75,6 +77,10 @@ func New(bg *background.Group, claims *executor.Claims, opt member.Options, part
 	l.Reader = latest.New(member.ReloadLimit, l.planReload)
 	return l
 }
+
+// JudgeEditsWith lets the Loader use a preview for edits that have not been loaded: in the status, and before a live upgrade.
+// Call it once the node runs, and before TrySuccessors.
+func (l *Loader) JudgeEditsWith(p *Previewer) { l.previewer.Store(p) }
 
 // Configuration is one that was read beside the loop.
 type Configuration struct {

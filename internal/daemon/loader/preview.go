@@ -90,17 +90,31 @@ func (p *Previewer) read(ctx context.Context) sighting {
 		if seen.refusal == nil {
 			seen.refusal = l.hindrance(next, p.Node)
 			seen.unchanged = l.runs(next)
-			seen.change = tryout.Change{Running: detached(l.claims.Settings()), Next: next.Next}
-			seen.change.Claims = node.Standing(p.Node, boottime.Now())
+			seen.change = p.changeTo(next.Next)
 		}
 	})
 	if seen.refusal == nil {
-		pools := tryout.Pools{Running: l.wholeFrom(control.ConfigCopy(l.opt.RunDir)), Next: l.wholeFrom("/"), Dead: p.DeadPools}
-		seen.changes, pools.Changed = l.changes(ctx)
-		seen.change.Pools = pools
+		seen.changes, seen.change.Pools = p.changesOfFiles(ctx)
 		seen.outcome = seen.change.Try(ctx)
 	}
 	return seen
+}
+
+// changeTo describes a reload with the next settings, from how the node stands now. Only the loop may call it.
+func (p *Previewer) changeTo(next *settings.Settings) tryout.Change {
+	now := boottime.Now()
+	return tryout.Change{
+		Running: detached(p.Loader.claims.Settings()), Next: next,
+		Claims: node.Standing(p.Node, now), HeldByPeers: heldByPeers(p.Node.Snapshot(now).Peers),
+	}
+}
+
+// changesOfFiles returns the statements that have changed, and the virtual servers among them.
+func (p *Previewer) changesOfFiles(ctx context.Context) (lines []string, pools tryout.Pools) {
+	l := p.Loader
+	pools = tryout.Pools{Running: l.wholeFrom(control.ConfigCopy(l.opt.RunDir)), Next: l.wholeFrom("/"), Dead: p.DeadPools}
+	lines, pools.Changed = l.changes(ctx)
+	return lines, pools
 }
 
 // detached returns settings that can be read beside the loop, which notes the sources of adverts in them.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/daemon/guarding"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/latest"
 	"github.com/solovip/solovip/internal/shellword"
@@ -35,6 +36,7 @@ func (l *Loader) planReload(ctx context.Context) (Configuration, error) {
 func (l *Loader) plan(ctx context.Context, log *slog.Logger) (Configuration, error) {
 	r := Configuration{read: member.NewFiles()}
 	cfg, report := l.load(r.read)
+	hostcheck.WarnOfNodeNameCondition(cfg, report, l.opt.ConfigID)
 	member.LogFindings(log, report)
 	r.findings = report.Findings
 	r.digests = digestsOf(r.read, cfg.Cluster)

@@ -50,6 +50,9 @@ func (l *Loader) trySuccessor(ctx context.Context, write func() error) error {
 	if err := l.installed().try(ctx); err != nil {
 		return fmt.Errorf("a successor could not run: %w", err)
 	}
+	if err := l.previewer.Load().checkUnloadedEdit(ctx); err != nil {
+		return err
+	}
 	return tryDisk(write)
 }
 

@@ -51,6 +51,8 @@ type Parts struct {
 type Monitor struct {
 	Parts
 	Questions chan func() // of other goroutines; the loop has to call them
+	// AwaitsJoin is set while the node stays in standby mode for the other node of its pair to join: see package joinwait.
+	AwaitsJoin atomic.Bool
 
 	bg        *background.Group
 	claims    *executor.Claims

@@ -9,6 +9,7 @@ import (
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/vrrp/vip"
 )
 
 // snapshotNow returns the status of the node, together with what only the loop knows.
@@ -63,12 +64,19 @@ func (m *Monitor) snapshotNow() status.Snapshot {
 func (m *Monitor) contacts(agreed *status.Members) diagnose.Contacts {
 	self := m.claims.Settings().Self
 	c := member.Contacts(self.Name, m.Cluster.Mesh)
+	c.Address = self.Addr
+	c.AwaitsJoin = m.AwaitsJoin.Load()
 	if agreed == nil {
 		return c
 	}
 	for _, listed := range agreed.List {
+		if listed.Witness {
+			c.Witnesses = append(c.Witnesses, listed.Name)
+		}
 		if listed.Name == self.Name && listed.Address != self.Addr.String() {
 			c.MovedTo, _ = netip.ParseAddr(listed.Address) // it was printed from an address
+			local, err := vip.LocalAddresses()
+			c.LacksMovedTo = err == nil && !slices.Contains(local, c.MovedTo)
 		}
 	}
 	return c

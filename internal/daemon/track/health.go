@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/host/dnat"
+	"github.com/solovip/solovip/internal/host/listeners"
 	"github.com/solovip/solovip/node"
 )
 
@@ -31,7 +32,16 @@ func (tr *Trackers) ask(ctx context.Context, run healthcheck.Run) healthcheck.Re
 	if why := tr.provesNothing(run); why != "" {
 		return healthcheck.Result{Failure: healthcheck.Failure{Cause: healthcheck.NotAsked, Detail: why}}
 	}
-	return probe.Health(ctx, run)
+	result := probe.Health(ctx, run)
+	unreached := result.Failure.Cause == healthcheck.Refused || result.Failure.Cause == healthcheck.Unanswered
+	if unreached && run.Check.TriesVIP() {
+		transport := listeners.TCP
+		if run.Check.Endpoint.Protocol == healthcheck.DNS {
+			transport = listeners.UDP
+		}
+		result.Failure.OnlyOnLoopback = listeners.OnlyOnLoopback(transport, run.Check.Endpoint.Address.Port())
+	}
+	return result
 }
 
 // provesNothing says why a request for a VIP would not fare as that of a client; empty: it would.

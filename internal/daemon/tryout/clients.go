@@ -45,11 +45,11 @@ func (t *trial) noteAddresses() {
 			stops := fmt.Sprintf("this node STOPS SERVING %v", addr)
 			switch next, stays := after[addr]; {
 			case !stays:
-				t.loss(c.Name, stops)
+				t.loss(stops)
 			case next.dropped && !before[addr].dropped:
-				t.loss(c.Name, stops+", because no_accept or vrrp_strict drops the packets to it")
+				t.loss(stops + ", because no_accept or vrrp_strict drops the packets to it")
 			case next.link != before[addr].link && isOffNetwork(next.link, addr):
-				t.loss(c.Name, stops+" on "+a.Interface+": it goes to "+next.link+", which has no address in that network")
+				t.loss(stops + " on " + a.Interface + ": it goes to " + next.link + ", which has no address in that network")
 			}
 		}
 	}
@@ -63,20 +63,19 @@ func (t *trial) noteVirtualServers() {
 			stays[service] = true
 		}
 	}
-	heldWith := map[netip.Addr]string{}
+	held := map[netip.Addr]bool{}
 	for name, c := range t.Running.Claims {
 		for _, a := range c.Addresses {
 			if t.claims[name].Held {
-				heldWith[a.Prefix.Addr()] = name
+				held[a.Prefix.Addr()] = true
 			}
 		}
 	}
 	for _, server := range t.Running.Config.Virtual.Servers {
 		for _, service := range server.Services {
-			claim, held := heldWith[service.Addr.Addr()]
-			hasClients := held || (service.FWMark != 0 && len(heldWith) > 0)
+			hasClients := held[service.Addr.Addr()] || (service.FWMark != 0 && len(held) > 0)
 			if hasClients && !stays[service] {
-				t.loss(claim, "this node STOPS SERVING the virtual server "+service.String())
+				t.loss("this node STOPS SERVING the virtual server " + service.String())
 			}
 		}
 	}
@@ -106,13 +105,13 @@ func (t *trial) noteHolders() {
 		case !remains:
 			t.effect(c.Name + " ends here: VIPs that go on in another resource group may be down for a moment")
 		case t.harms[c.Name] == failsService:
-			t.loss(c.Name, "the guarded service of "+c.Name+" FAILS here, and "+t.successor(c))
+			t.serviceLoss(c.Name, "the guarded service of "+c.Name+" FAILS here, and "+t.successor(c))
 		case t.harms[c.Name] == letsGo && !t.isRelieved(c):
-			t.loss(c.Name, "this node releases "+c.Name+", and "+t.successor(c))
+			t.loss("this node releases " + c.Name + ", and " + t.successor(c))
 		case t.isReleased(c.Name) && t.isRelieved(c):
 			t.effect("this node releases " + c.Name + " for the change, and " + t.successor(c))
 		case t.isReleased(c.Name):
-			t.effect("this node releases " + c.Name + " for the change, and takes it again")
+			t.loss("this node releases " + c.Name + " for the change, and nobody serves it for a few seconds, until it takes it again")
 		case t.harms[c.Name] == handsOver && t.isRelieved(c):
 			t.effect("this node gives " + c.Name + " up for its failed check, and " + t.successor(c))
 		}

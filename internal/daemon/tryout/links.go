@@ -102,13 +102,6 @@ func (t *trial) tryLinks() {
 
 // isOffNetwork reports whether an interface exists, and has no address in the network of a VIP.
 func isOffNetwork(name string, addr netip.Addr) bool {
-	link, err := net.InterfaceByName(name)
-	if err != nil {
-		return false
-	}
-	own, _ := link.Addrs() // without them it is not shown to be on that network
-	return !slices.ContainsFunc(own, func(a net.Addr) bool {
-		prefix, err := netip.ParsePrefix(a.String())
-		return err == nil && prefix.Contains(addr)
-	})
+	network, exists := networkOn(name, addr)
+	return exists && !network.IsValid()
 }

@@ -33,7 +33,7 @@ func (t *trial) tryPools(ctx context.Context) {
 	}
 	for _, name := range dead {
 		if !slices.Contains(deadBefore, name) {
-			t.loss("", "this node STOPS SERVING the virtual server "+name+", because none of its real servers passes the new checks")
+			t.loss("this node STOPS SERVING the virtual server " + name + ", because none of its real servers passes the new checks")
 		}
 	}
 }

@@ -131,12 +131,12 @@ func (t *trial) noteServices() {
 		next, stays := sameService(t.Next.Config, old)
 		switch {
 		case !stays:
-			t.loss(old.Protects, stops+", and with this file no guard brings it back")
+			t.serviceLoss(old.Protects, stops+", and with this file no guard brings it back")
 		case !startsAlike(old, next):
-			t.loss(old.Protects, stops+", and its new way to start cannot be tried beforehand")
+			t.serviceLoss(old.Protects, stops+", and its new way to start cannot be tried beforehand")
 		case !t.isReleased(old.Protects):
 		case !t.isRelieved(t.claims[old.Protects]):
-			t.loss(old.Protects, stops+" for the change, and no other node serves meanwhile")
+			t.serviceLoss(old.Protects, stops+" for the change, and no other node serves meanwhile")
 		default:
 			t.effect("this node " + verb + serviceName(old) + " when it releases " + old.Protects)
 		}

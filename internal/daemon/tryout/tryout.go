@@ -16,6 +16,7 @@ type Change struct {
 	Running, Next *settings.Settings
 	Claims        []standing.Claim // as they stand now
 	Pools         Pools
+	HeldByPeers   []netip.Addr // a new VIP may be on another node already, which has been reloaded first
 }
 
 // Outcome is what it would do.
@@ -57,6 +58,8 @@ type trial struct {
 	units  map[string]unit // those that only the next configuration guards
 	harms  map[string]harm // the worst one of each claim
 	out    Outcome
+
+	firstHarmfulFlaw string // of those that would cost a holder its VIP or its service
 }
 
 // hostAnswers limits all questions to the host together.
@@ -66,22 +69,28 @@ const hostAnswers = 15 * time.Second
 func (c Change) Try(ctx context.Context) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, hostAnswers)
 	defer cancel()
-	t := &trial{Change: c, claims: map[string]standing.Claim{}, harms: map[string]harm{}}
-	for _, claim := range c.Claims {
-		t.claims[claim.Name] = claim
-	}
-	t.followRenames()
+	t := c.begin()
 	t.tryLinks()
 	t.tryUnits(ctx)
 	t.tryPrograms(ctx)
 	t.tryHealth(ctx)
 	t.tryPools(ctx)
+	t.tryNewAddresses(ctx)
 	t.noteTrackers()
 	t.noteAddresses()
 	t.noteVirtualServers()
 	t.noteServices()
 	t.noteHolders()
 	return t.out
+}
+
+func (c Change) begin() *trial {
+	t := &trial{Change: c, claims: map[string]standing.Claim{}, harms: map[string]harm{}}
+	for _, claim := range c.Claims {
+		t.claims[claim.Name] = claim
+	}
+	t.followRenames()
+	return t
 }
 
 // followRenames lets a new claim stand as the one that has its VIPs now.
@@ -110,6 +119,9 @@ func (t *trial) effect(text string) {
 func (t *trial) flaw(f flaw) {
 	t.harms[f.claim] = max(t.harms[f.claim], f.harm)
 	t.effect(f.text)
+	if f.harm != harmless {
+		t.firstHarmfulFlaw = cmp.Or(t.firstHarmfulFlaw, f.text)
+	}
 	c := t.claims[f.claim]
 	losesVIP := c.Held && f.harm == letsGo
 	switch {
@@ -123,10 +135,17 @@ func (t *trial) flaw(f flaw) {
 	}
 }
 
-// loss notes what the clients of a claim would lose, unless they get nothing already.
-func (t *trial) loss(claim, text string) {
+// loss notes something that clients would lose, about which the operator has to be asked.
+func (t *trial) loss(text string) {
 	t.effect(text)
-	if !t.claims[claim].Down {
-		t.out.Losses = append(t.out.Losses, text)
+	t.out.Losses = append(t.out.Losses, text)
+}
+
+// serviceLoss notes that the guarded services of a claim would be interrupted. That is no loss if they have failed already.
+func (t *trial) serviceLoss(claim, text string) {
+	if t.claims[claim].ServicesFail {
+		t.effect(text)
+		return
 	}
+	t.loss(text)
 }

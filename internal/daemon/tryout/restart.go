@@ -1,0 +1,56 @@
+package tryout
+
+import (
+	"context"
+
+	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/internal/core/standing"
+)
+
+// Depth says how far a preview may go to find out whether a configuration works.
+type Depth uint8
+
+// The depths.
+const (
+	// LookOnly compares the configurations with each other and with the host. It sends no packet, and runs no command of the files.
+	// That suits an edit which nobody has asked to load yet.
+	LookOnly Depth = iota
+	// RunChecks also runs the new health checks once, and asks who has the new VIPs.
+	RunChecks
+)
+
+// HarmAsHolder returns the first thing that clients would lose if this node held every VIP and then started with the next
+// configuration. It returns an empty string if they would lose nothing. The daemon's loop must not call it.
+//
+// A backup has to be judged as if it were the holder. Otherwise a rolling upgrade loads a mistyped VIP on the backup without complaint,
+// and the VIP is gone as soon as the operator moves it there in order to upgrade the other node.
+func (c Change) HarmAsHolder(ctx context.Context, depth Depth) string {
+	ctx, cancel := context.WithTimeout(ctx, hostAnswers)
+	defer cancel()
+	t := c.begin()
+	t.tryLinks()
+	t.tryUnits(ctx)
+	t.tryPrograms(ctx)
+	if depth == RunChecks { // with the real standing, because a service that is stopped on a backup cannot pass its check
+		t.tryHealth(ctx)
+		t.tryPools(ctx)
+		t.tryNewAddresses(ctx)
+	}
+	if t.firstHarmfulFlaw != "" {
+		return t.firstHarmfulFlaw
+	}
+	t.Claims = nil
+	for _, running := range c.Running.Node.Claims {
+		held := standing.Claim{Name: running.Name, Held: true, ServicesRun: running.Guarded}
+		held.Failover.Taker = readiness.Node{Name: "another node"} // whether a backup is ready says nothing about the files
+		t.Claims = append(t.Claims, held)
+		t.claims[running.Name] = held
+	}
+	t.noteAddresses()
+	t.noteVirtualServers()
+	t.noteServices()
+	if len(t.out.Losses) > 0 {
+		return t.out.Losses[0]
+	}
+	return ""
+}
