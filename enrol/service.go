@@ -170,8 +170,11 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	}
 	c, m, ok := find(all, func(m Member) bool { return m.Addr == from.Addr().Unmap() })
 	if !ok {
-		return nil, fmt.Errorf("no member of a cluster here has the address %v. If `solovip init` was given a wrong one, "+
-			"run that again with the right one. For a further node run `solovip invite NAME=%[1]v` on the witness's host",
+		return nil, fmt.Errorf("no member of a cluster here has the address %v. "+
+			"If `solovip init` was given a wrong address for this host, and another node has already joined the witness, "+
+			"run `solovip member replace NAME NAME %[1]v` on that node, and then `solovip invite` on the witness. "+
+			"If there is no witness, or no node has joined it yet, run `solovip init` again with the right address, and follow its advice. "+
+			"To add a further node, run `solovip invite NAME=%[1]v` on the witness",
 			from.Addr().Unmap())
 	}
 	if m.Witness {

@@ -29,6 +29,9 @@ func (h Host) Invite(ctx context.Context, guest string, addrs ...netip.Addr) err
 	if cfg := h.pair(); cfg != nil {
 		return h.reinvitePair(ctx, cfg)
 	}
+	if err := checkClock(time.Now()); err != nil {
+		return err
+	}
 	if c := h.vetoCluster(); c != nil {
 		return h.invitePeer(ctx, c)
 	}

@@ -58,9 +58,27 @@ func (h Host) nodeStatus(ctx context.Context) (status.Snapshot, error) {
 // enable starts units now and at each boot. Without systemd, as in a container, it prints what to run.
 func (h Host) enable(ctx context.Context, units ...string) error {
 	if !hasSystemd() {
-		return h.report("There is no systemd here. Run what these units run: %s.", strings.Join(units, ", "))
+		var commands strings.Builder
+		for _, unit := range units {
+			fmt.Fprintf(&commands, "\n  %s", commandOf(unit))
+		}
+		return h.report("There is no systemd here, so nothing was started. Have your init system run this, now and after each boot:\n%s\n",
+			&commands)
 	}
 	return systemctl(ctx, append([]string{"enable", "--now"}, units...)...)
+}
+
+// commandOf returns what one of the shipped units runs, for a host without systemd.
+func commandOf(unit string) string {
+	switch unit {
+	case "solovip-witness.service":
+		return "solovip witness"
+	case "solovip-enrolment.service":
+		return "solovip enrolment"
+	case "solovip-renew.timer":
+		return "solovip renew        # once an hour, for example from cron; otherwise the certificate expires in a year"
+	}
+	return "solovip node"
 }
 
 // reloadWitness makes the local witness, if it runs, read its configuration.

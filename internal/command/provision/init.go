@@ -18,6 +18,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/command/argument"
 	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/durable"
 )
@@ -33,7 +34,10 @@ type InitOptions struct {
 	Preset        preset.Preset
 }
 
-const usualMeshPort = 7946
+const (
+	usualMeshPort = 7946
+	etcdPort      = 2379
+)
 
 func (opt InitOptions) meshPort() uint16 { return cmp.Or(opt.MeshPort, usualMeshPort) }
 
@@ -51,6 +55,12 @@ func (opt InitOptions) blocks(witness config.Member) string {
 // Init creates a cluster with this host as its witness, and prints a token for the balancers. On a host that is a
 // witness already it adds the cluster to the others.
 func (h Host) Init(ctx context.Context, opt InitOptions) error {
+	if err := checkClock(time.Now()); err != nil {
+		return err
+	}
+	if port := opt.meshPort(); !opt.Quorum && port == etcdPort {
+		return UsageError{fmt.Errorf("--mesh-port cannot be %d, because the witness needs that port for its leases: choose a different one", port)}
+	}
 	var err error
 	opt.Preset, err = opt.completePreset(ctx)
 	if err != nil {
@@ -110,6 +120,7 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 	h.progress("%s is the witness of the cluster %s. Its configuration is %s.\n"+
 		"Back up all of %s, in a safe place: %s has the only copy of the CA's key.",
 		self.Name, opt.Cluster, h.conf(), h.Dir, h.enrolment())
+	h.warnOfLease(self.Addr)
 	h.printTraffic(ctx, self, opt.meshPort(), !opt.Quorum)
 	if !opt.Quorum {
 		h.adviseQuorum(stateDevice())
@@ -125,7 +136,7 @@ func localWitness(name, address string, nodes []config.Member) (self config.Memb
 		}
 	}
 	if address != "" {
-		if self.Addr, err = netip.ParseAddr(address); err == nil && !isLocal(self.Addr) {
+		if self.Addr, err = argument.Address(address); err == nil && !isLocal(self.Addr) {
 			err = fmt.Errorf("this host does not have the address %v: name one of its own, by which the balancers reach it", self.Addr)
 		}
 	} else {
@@ -202,7 +213,9 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 		return nil, fmt.Errorf("%q is no name of a cluster: use letters, digits, - and _", opt.Cluster)
 	case slices.ContainsFunc(site.Clusters, func(other *config.Cluster) bool { return other.Name == opt.Cluster }):
 		return nil, fmt.Errorf("this host is the witness of the cluster %s already. For another join token run `solovip invite`, for one more balancer `solovip invite NAME=ADDRESS`, and for another cluster `solovip init --cluster NAME ...`. "+
-			"If a name or an address was wrong, and no balancer has joined yet, remove %s and run this again", opt.Cluster, d.conf())
+			"If a name or an address was wrong, and no node has joined yet, remove %s and run this again. "+
+			"Once a node has joined, run `solovip member replace OLD NAME ADDRESS` on that node, and then `solovip invite` here",
+			opt.Cluster, d.conf())
 	case err == nil:
 		return nil, fmt.Errorf("%s is there already, and its cluster is not served: `solovip config check` says why", conf)
 	case opt.Quorum && site.Witness != nil:

@@ -94,7 +94,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 			return err
 		}
 		if peers := j.vetoPeers(ctx, now); len(peers) > 0 {
-			return j.joinFirstOfPair(ctx, now, strings.Join(peers, " and "), install)
+			return j.joinFirstOfPair(ctx, now, peers, install)
 		}
 	}
 	if j.got.Offer.IsSet() && standalone { // blocks that are written count as the operator's, so a second join could not correct them
@@ -270,6 +270,14 @@ func (j joiner) start(ctx context.Context, install func() error) error {
 	if !j.opt.Confirm(j.startQuestion()) {
 		return j.report("Nothing was started. To start later, run this again.")
 	}
+	if err := j.checkPeerCanHold(ctx); err != nil { // the VIP may have moved here while the question was open
+		return err
+	}
+	return j.startConfirmed(ctx, install)
+}
+
+// startConfirmed is the part of start that follows the operator's yes.
+func (j joiner) startConfirmed(ctx context.Context, install func() error) error {
 	if err := install(); err != nil {
 		return err
 	}
@@ -289,6 +297,9 @@ func (j joiner) startQuestion() string {
 	if j.runs {
 		return "Restart solovip now, as a member of the cluster?"
 	}
+	if !hasSystemd() {
+		return "There is no systemd here, so you will have to stop keepalived and start solovip yourself. Go on?"
+	}
 	return "Stop keepalived, if it runs, and start solovip now?"
 }
 
@@ -301,6 +312,9 @@ func (j joiner) switchUnits(ctx context.Context) (err error) {
 	}
 	if err == nil && unitname.Unit() != unitname.KeepalivedUnit {
 		err = disableKeepalived(ctx)
+	}
+	for _, k := range j.keepalivedsToStop() {
+		j.progress("keepalived is still running here as process %d. Stop it before you start solovip, and do not start it at boot.", k.PID)
 	}
 	units := []string{unitname.Unit()}
 	if j.cfg.Bucket == nil && !j.cfg.Cluster.Veto { // a pair without a witness has no certificate

@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/command/preflight"
 	"github.com/solovip/solovip/internal/command/trial"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/vrrp/vip"
 )
@@ -30,11 +31,34 @@ func (j joiner) checkSwitch(ctx context.Context, standalone bool) error {
 	for _, f := range preflight.CheckPrograms(j.cfg) {
 		j.progress("%s: %s.", f.Text, f.Remedy)
 	}
-	err := cmp.Or(j.checkMeshPort(ctx), j.checkNothingIsLost(ctx), j.checkScripts(unitname.Unit(), standalone))
+	if standalone {
+		j.warnOfLease(j.self.Addr)
+	}
+	err := cmp.Or(j.checkMeshPort(ctx), j.checkKeepalivedCanBeStopped(), j.checkNothingIsLost(ctx), j.checkScripts(unitname.Unit(), standalone))
 	if err != nil || j.runs {
 		return err
 	}
 	return j.confirmDrops(trial.Run(ctx, j.cfg))
+}
+
+// keepalivedsToStop returns each keepalived that has a VIP of the new configuration, and that systemctl cannot stop.
+func (j joiner) keepalivedsToStop() []hostcheck.Keepalived {
+	return slices.DeleteFunc(hostcheck.FindKeepalived(), func(k hostcheck.Keepalived) bool {
+		return k.InUnit || !k.MayShareVIP(hostcheck.VIPsOf(j.cfg))
+	})
+}
+
+// checkKeepalivedCanBeStopped returns an error if the join would start solovip beside a keepalived that has the same VIP.
+// Without systemd the join starts nothing, and tells the operator to stop keepalived first.
+func (j joiner) checkKeepalivedCanBeStopped() error {
+	if !hasSystemd() || j.runs {
+		return nil
+	}
+	if found := j.keepalivedsToStop(); len(found) > 0 {
+		return fmt.Errorf("nothing was changed: keepalived is running here as process %d, but not under keepalived.service, "+
+			"so this command cannot stop it. Stop it, make sure that it is not started at boot, and run this again", found[0].PID)
+	}
+	return nil
 }
 
 // checkMeshPort returns an error if another program has the mesh port here, as Docker Swarm and MetalLB do.
@@ -75,7 +99,7 @@ func (j joiner) checkNothingIsLost(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if !running {
+	if !running && len(j.keepalivedsToStop()) == 0 {
 		return nil
 	}
 	old, _ := LoadForAnyHost(j.opt.KeepalivedConf, config.Options{}) // keepalived runs with what is sound in it
@@ -185,7 +209,7 @@ func heldElsewhere(ctx context.Context, cfg *config.Config) bool {
 	}
 	for on, addrs := range firsts {
 		some := addrs[:min(len(addrs), vip.ProbeAtOnce)]
-		stations, _ := stationsOf(ctx, on.name, some...) // without an answer nobody is known to hold it
+		stations, _ := hostcheck.WhoHas(ctx, on.name, some...) // without an answer nobody is known to hold it
 		if len(stations) > 0 {
 			return true
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/internal/command/tool"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/internal/daemon/member"
 )
 
@@ -237,13 +238,17 @@ func LoadForAnyHost(file string, opt config.Options) (*config.Config, error) {
 	return cfg, nil
 }
 
-// checkRunningKeepalived applies checkKeepalivedArgs to the keepalived that systemd runs, if there is one.
+// checkRunningKeepalived applies checkKeepalivedArgs to the keepalived that the join replaces, if there is one.
 func checkRunningKeepalived(ctx context.Context, conf string, chosen bool) error {
 	mainPID, err := systemctlQuery("show", "--value", "-p", "MainPID", "keepalived.service").Output(ctx)
 	if errors.Is(err, tool.ErrTimeout) {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	return checkKeepalivedArgs(commandLineOf(mainPID), conf, chosen)
+	args := commandLineOf(mainPID)
+	if running := hostcheck.FindKeepalived(); !hasSystemd() && len(running) == 1 {
+		args = running[0].Args
+	}
+	return checkKeepalivedArgs(args, conf, chosen)
 }
 
 // commandLineOf returns the command line of the process whose PID systemctl has printed, or nil if there is none.
@@ -260,28 +265,13 @@ func commandLineOf(mainPID string) []string {
 	return args
 }
 
-// optionValue returns the value of one of keepalived's options; empty: it is not given.
-func optionValue(args []string, short, long string) string {
-	for i, arg := range args {
-		if (arg == short || arg == long) && i+1 < len(args) {
-			return args[i+1]
-		}
-		for _, prefix := range []string{long + "=", short} {
-			if value, ok := strings.CutPrefix(arg, prefix); ok {
-				return value
-			}
-		}
-	}
-	return ""
-}
-
 // checkKeepalivedArgs returns an error if the command line gives keepalived another configuration than solovip would
 // read from the file. chosen says that the operator has named the file.
 func checkKeepalivedArgs(args []string, file string, chosen bool) error {
-	if other := optionValue(args, "-f", "--use-file"); other != "" && other != file && !chosen {
+	if other := hostcheck.OptionValue(args, "-f", "--use-file"); other != "" && other != file && !chosen {
 		return fmt.Errorf("nothing was changed: keepalived runs with %s here: run this again with --config %[1]s", other)
 	}
-	id := optionValue(args, "-i", "--config-id")
+	id := hostcheck.OptionValue(args, "-i", "--config-id")
 	host, _ := Hostname() // without a name no line is for this host
 	if id == "" || id == host {
 		return nil

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/preset"
+	"github.com/solovip/solovip/internal/host/listeners"
 )
 
 // This file gives a host that joins the VIPs and the check of `init --vip`.
@@ -50,8 +53,9 @@ func (j joiner) presetBlocks(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", j.wrongPreset(err)
 	}
+	j.addUnicastPeers(instances)
 	if offer.Peer != "" { // it runs with these values, so whoever answers for them is no stranger
-		return offer.Blocks(instances), nil
+		return offer.Blocks(instances, j.vipCheck()), nil
 	}
 	seen, err := surveyLinks(ctx, instances, j.cfg.Cluster.Nodes)
 	if err != nil {
@@ -63,7 +67,44 @@ func (j joiner) presetBlocks(ctx context.Context) (string, error) {
 	if err := seen.checkStrangers(offer.Preset); err != nil {
 		return "", j.wrongPreset(err)
 	}
-	return offer.Blocks(instances), nil
+	return offer.Blocks(instances, j.vipCheck()), nil
+}
+
+// vipCheck decides whether the health line gets try_vip. A health page that listens only on loopback, as haproxy's often does, can never
+// answer at the VIP, and the status would say DOWN forever. A node that joins later follows the one that runs already.
+func (j joiner) vipCheck() preset.VIPCheck {
+	offer := j.got.Offer
+	if offer.VIPCheck != preset.UndecidedVIPCheck {
+		return offer.VIPCheck
+	}
+	endpoint, _ := checkedEndpoint(offer.Preset) // draftPreset has validated it
+	transport := listeners.TCP
+	if endpoint.Protocol == healthcheck.DNS {
+		transport = listeners.UDP
+	}
+	port := endpoint.Address.Port()
+	if endpoint.Protocol == healthcheck.TCP || !listeners.OnlyOnLoopback(transport, port) {
+		return preset.WithVIPCheck
+	}
+	j.progress("Port %d listens only on loopback, so the check is written without try_vip: no node will test the VIP itself.", port)
+	return preset.WithoutVIPCheck
+}
+
+// addUnicastPeers lists the other nodes in each instance whose interface has no multicast, as a WireGuard tunnel has not.
+// That is possible only if the nodes' addresses in the cluster are on that interface.
+func (j joiner) addUnicastPeers(instances []preset.Instance) {
+	for i, in := range instances {
+		link, err := net.InterfaceByName(in.Interface)
+		lacksMulticast := err == nil && link.Flags&net.FlagMulticast == 0
+		if !lacksMulticast || interfaceOf(j.self.Addr) != in.Interface || in.Is6() != j.self.Addr.Is6() {
+			continue
+		}
+		for _, node := range j.cfg.Cluster.Nodes {
+			if node.Name != j.self.Name {
+				instances[i].Peers = append(instances[i].Peers, node.Addr)
+			}
+		}
+	}
 }
 
 // besideOwnInstances returns what the preset adds to a host that has instances: at most the check, at its first join.
@@ -100,7 +141,7 @@ func (j joiner) besideOwnInstances() (string, error) {
 		j.progress("It has guards of its own, so --check was not added: docs/tasks/health.md says how to.")
 		return "", nil
 	}
-	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr).Name), nil
+	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr).Name, j.vipCheck()), nil
 }
 
 // instanceWith returns the instance that has the VIP; zero: none has.

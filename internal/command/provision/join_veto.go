@@ -1,9 +1,11 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +14,9 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/daemon/joinwait"
+	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
@@ -75,7 +79,8 @@ func (j joiner) vetoPeers(ctx context.Context, now status.Snapshot) []string {
 
 // joinFirstOfPair joins while the peers stay in mode veto. Until they have joined, the mesh keys differ, and this node cannot tell
 // whether their guarded services run. So it hands all VIPs over while it is still heard, and waits in standby mode.
-func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, peers string, install func() error) error {
+func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, unjoined []string, install func() error) error {
+	peers := strings.Join(unjoined, " and ")
 	if err := j.checkTraffic(ctx); err != nil {
 		return err
 	}
@@ -85,21 +90,65 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, peers 
 	if !j.opt.Confirm("solovip restarts as a member of the cluster, and leaves all VIPs to " + peers + " until that has joined. Go on?") {
 		return j.report("Nothing was changed. To join later, run this again.")
 	}
-	err := j.standBy(ctx, now)
+	// The same question may have been open on the other node, and answered there first. That node then waits in standby mode for
+	// this one, so going into standby mode here as well would leave the VIPs without a holder.
+	witness, _, err := j.fetch(ctx)
+	if err == nil {
+		now, err = j.opt.Status(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	j.got.Present = witness.Present
+	if !slices.ContainsFunc(unjoined, func(name string) bool { return !slices.Contains(witness.Present, name) }) {
+		j.progress("%s has joined in the meantime, so this node joins as the second one.", peers)
+		return j.startConfirmed(ctx, install)
+	}
+	if err := j.checkHandOver(now, peers); err != nil {
+		return err
+	}
+	if err := j.switchInStandby(ctx, now, install); err != nil {
+		return err
+	}
+	if _, err := j.awaitReady(ctx); err != nil {
+		return err
+	}
+	var takes []string
+	for _, c := range now.Claims {
+		takes = append(takes, "`solovip take "+shellword.Quote(c.Name)+"`")
+	}
+	return j.report("Join %[1]s now, too. Until then %[2]s is in standby mode, and there is no failover.\n"+
+		"If %[1]s fails before that, make sure that it is powered off. Then run `solovip standby off` here, followed by %[3]s.",
+		peers, j.self.Name, strings.Join(takes, " and "))
+}
+
+// switchInStandby hands all VIPs over, and restarts the node in the new cluster. If that fails while the node still has its previous
+// mesh key and mode, it ends the standby mode again. With the new key the node must not take anything: it cannot hear the other one.
+func (j joiner) switchInStandby(ctx context.Context, before status.Snapshot, install func() error) error {
+	key, _ := os.ReadFile(j.meshKey()) // a pair that was set up by hand may keep its key elsewhere
+	err := j.standBy(ctx, before)
 	if err == nil {
 		err = install()
 	}
 	if err == nil {
 		err = j.switchUnits(ctx)
 	}
-	if err != nil {
-		return fmt.Errorf("%w. This node may be in standby mode: run this again, or `solovip standby off`", err)
-	}
-	if _, err := j.awaitReady(ctx); err != nil {
+	if err == nil || before.Standby {
 		return err
 	}
-	return j.report("Join %[1]s now, too. Until then %[2]s is in standby mode, and there is no failover.\n"+
-		"If %[1]s fails before that, run `solovip standby off` here.", peers, j.self.Name)
+	lasting := context.WithoutCancel(ctx)
+	now, _ := j.opt.Status(lasting) // without an answer the mode is not known
+	if now.Mode != before.Mode || differs(j.meshKey(), key) {
+		return fmt.Errorf("%w. This node stays in standby mode, because its join is half finished: run this again", err)
+	}
+	client, undoErr := control.Dial(j.RunDir)
+	if undoErr == nil {
+		_, undoErr = client.Standby(lasting, false)
+	}
+	if undoErr = cmp.Or(undoErr, joinwait.Unmark(j.cfg.Cluster)); undoErr != nil {
+		return fmt.Errorf("%w. This node may still be in standby mode (%w): run `solovip standby off`", err, undoErr)
+	}
+	return fmt.Errorf("%w. This node has left standby mode again, and has not joined: run this again", err)
 }
 
 // checkHandOver returns an error if this node holds a claim that the peers would not take, or not safely: in mode veto a peer with an
@@ -146,8 +195,11 @@ func (j joiner) standBy(ctx context.Context, before status.Snapshot) error {
 		if !slices.ContainsFunc(before.Claims, pending) {
 			return nil
 		}
+		if now.Node != "" && !peerCouldTake(now) {
+			return errors.New("the other node has become unreachable, or is in standby mode itself, so it cannot take the VIPs over")
+		}
 		if !wait.Pause(ctx, 200*time.Millisecond) {
-			return errors.New("the other balancer has not taken the VIPs over: `solovip status` says why")
+			return errors.New("the other node has not taken the VIPs over")
 		}
 	}
 }
@@ -156,5 +208,13 @@ func (j joiner) standBy(ctx context.Context, before status.Snapshot) error {
 func peerHolds(s status.Snapshot, claim string) bool {
 	return slices.ContainsFunc(s.Peers, func(p status.Peer) bool {
 		return p.Heard && slices.ContainsFunc(p.Claims, func(c arbiter.ClaimReport) bool { return c.Claim == claim && c.Holds })
+	})
+}
+
+// peerCouldTake reports whether the node hears another one that is not in standby mode.
+func peerCouldTake(s status.Snapshot) bool {
+	return slices.ContainsFunc(s.Peers, func(peer status.Peer) bool {
+		inStandby := func(p health.Problem) bool { return p.Kind == health.Standby && p.Member == peer.Name }
+		return peer.Heard && !peer.Witness && !slices.ContainsFunc(s.Problems, inStandby)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
@@ -21,6 +22,9 @@ const vetoRisk = "Without a witness this pair runs in mode veto. Lost adverts ca
 
 // InitWithoutWitness makes this host the first node of a pair in mode veto, and prints a token for the other one.
 func (h Host) InitWithoutWitness(ctx context.Context, opt InitOptions, how JoinOptions) (err error) {
+	if err := checkClock(time.Now()); err != nil {
+		return err
+	}
 	cluster := &config.Cluster{Name: opt.Cluster, Nodes: opt.Nodes, MeshPort: opt.MeshPort}
 	self, _, err := pairRoles(cluster)
 	if err != nil {

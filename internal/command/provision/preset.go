@@ -9,10 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/healthcheck"
 	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/durable"
 	"github.com/solovip/solovip/internal/format"
@@ -50,18 +50,29 @@ func (d Dir) loadPreset(cluster string) (p preset.Preset, err error) {
 
 // shownCheck returns the URL of a preset as the status shows it, or an error if a node could not load it.
 func shownCheck(p preset.Preset) (string, error) {
+	endpoint, err := checkedEndpoint(p)
+	return endpoint.Shown, err
+}
+
+// checkedEndpoint returns what the check of a preset asks, or an error if a node could not load it. It is zero if there is no check.
+func checkedEndpoint(p preset.Preset) (none healthcheck.Endpoint, err error) {
 	if err := p.Validate(); err != nil || p.Check == "" {
-		return "", err
+		return none, err
 	}
 	const file = "/check.conf"
 	sample := preset.Preset{RouterID: 1, Check: p.Check}
 	anywhere := preset.Instance{Interface: "eth0", VIPs: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}}
-	cfg, report := config.Load(file, config.Options{FS: drafts{file: []byte(sample.Blocks([]preset.Instance{anywhere}))}})
+	cfg, report := config.Load(file, config.Options{FS: drafts{file: []byte(sample.Blocks([]preset.Instance{anywhere}, preset.WithVIPCheck))}})
 	if report.HasErrors() {
 		first := report.Errors()[0]
-		return "", fmt.Errorf("--check: %s: %s", first.Text, first.Remedy)
+		return none, fmt.Errorf("--check: %s: %s", first.Text, first.Remedy)
 	}
-	return strings.Join(shownChecks(cfg), " "), nil
+	for _, check := range cfg.HealthChecks["VI_1"] {
+		if !check.TriesVIP() {
+			return check.Endpoint, nil
+		}
+	}
+	return none, nil
 }
 
 // shownChecks returns what the guards without a service ask, as the status shows it.
@@ -149,11 +160,14 @@ func offerBeside(p preset.Preset, node status.Snapshot) preset.Offer {
 	var vips []netip.Addr
 	var checks []string
 	var instances []status.Instance
+	vipCheck := preset.WithoutVIPCheck
 	for _, c := range node.Claims {
 		vips = append(vips, c.VIPs...)
 		instances = append(instances, c.Instances...)
 		for _, check := range c.Checks {
-			if !check.VIP {
+			if check.VIP {
+				vipCheck = preset.WithVIPCheck
+			} else {
 				checks = append(checks, check.Target)
 			}
 		}
@@ -163,7 +177,7 @@ func offerBeside(p preset.Preset, node status.Snapshot) preset.Offer {
 		wanted = []string{shown}
 	}
 	sorted := func(all []netip.Addr) []netip.Addr { return slices.SortedFunc(slices.Values(all), netip.Addr.Compare) }
-	offer := preset.Offer{Preset: p, Peer: node.Node}
+	offer := preset.Offer{Preset: p, Peer: node.Node, VIPCheck: vipCheck}
 	switch {
 	case len(node.Claims) != 1, !slices.Equal(sorted(vips), sorted(p.Addrs())):
 		offer.Change = preset.OtherVIPs

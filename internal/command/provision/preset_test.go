@@ -61,7 +61,7 @@ func FuzzPresetCheck(f *testing.F) {
 		if _, err := shownCheck(p); err != nil || check == "" {
 			return
 		}
-		cfg, report := config.Load("/a.conf", config.Options{FS: drafts{"/a.conf": []byte(oldConf + p.Guard(""))}})
+		cfg, report := config.Load("/a.conf", config.Options{FS: drafts{"/a.conf": []byte(oldConf + p.Guard("", preset.WithVIPCheck))}})
 		if report.HasErrors() || len(cfg.Guards) > 0 || len(shownChecks(cfg)) != 1 {
 			t.Fatalf("the guards %v, the checks %v, and the errors %v", cfg.Guards, shownChecks(cfg), report.Errors())
 		}

@@ -40,6 +40,9 @@ func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
 		return UsageError{errors.New("a pair without a witness has no certificate, and its mesh key is changed by hand: " +
 			"see docs/reference/members.md")}
 	}
+	if err := checkClock(time.Now()); err != nil {
+		return err
+	}
 	cert, certErr := os.ReadFile(h.cert())
 	ca, caErr := os.ReadFile(h.ca())
 	key, keyErr := os.ReadFile(h.key())

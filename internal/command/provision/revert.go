@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -85,10 +86,24 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 	if err := opt.Confirm(effect); err != nil {
 		return err
 	}
+	if err := r.checkStillSafe(ctx, awaited); err != nil {
+		return err
+	}
 	if err := r.switchOrUndo(ctx, awaited); err != nil {
 		return err
 	}
 	return h.report("keepalived runs here, and solovip is disabled. %s", next)
+}
+
+// checkStillSafe returns an error if keepalived could take a VIP from a member that this host is not going to wait for.
+// While the question was open, a peer may have been started, or the VIP may have moved to this node.
+func (r reverter) checkStillSafe(ctx context.Context, awaited []peer) error {
+	others := slices.DeleteFunc(r.peers(), func(p peer) bool { return slices.Contains(awaited, p) || p.probe(ctx) != peerRuns })
+	r.now, _ = r.opt.Status(ctx) // without an answer keepalived is not known to stay a backup
+	if len(others) == 0 || r.staysBackup(ctx) {
+		return nil
+	}
+	return errors.New("nothing was changed, because the cluster has changed in the meantime: run this again")
 }
 
 // switchOrUndo starts keepalived, or else leaves solovip as it was.
@@ -142,6 +157,7 @@ func (r reverter) switchUnits(ctx context.Context, awaited []peer) error {
 	if err := systemctl(lasting, "stop", unitname.OwnUnit); err != nil {
 		return err
 	}
+	defer r.announceLeaving(lasting)()
 	if err := r.awaitStopped(ctx, awaited); err != nil {
 		return err
 	}
@@ -190,11 +206,15 @@ func (r reverter) awaitStopped(ctx context.Context, peers []peer) error {
 	r.progress("solovip has stopped here. Within two minutes, run `solovip leave --to-keepalived` on %s. Waiting...", namesOf(peers))
 	ctx, cancel := context.WithTimeout(ctx, othersWithin)
 	defer cancel()
+	watches := make([]peerWatch, len(peers))
+	for i, p := range peers {
+		watches[i].peer = p
+	}
 	for {
 		var running []peer
-		for _, p := range peers {
-			if p.probe(ctx) != peerStopped {
-				running = append(running, p)
+		for i := range watches {
+			if watches[i].look(ctx) != peerStopped {
+				running = append(running, peers[i])
 			}
 		}
 		if len(running) == 0 {

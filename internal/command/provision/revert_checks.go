@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/command/tool"
 	"github.com/solovip/solovip/internal/host/unitname"
+	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
 )
 
@@ -87,7 +88,7 @@ func (r reverter) checkWithKeepalived(ctx context.Context, timeout time.Duration
 		return nil
 	case errors.Is(err, tool.ErrTimeout):
 		if !r.opt.Insist(err.Error() + ".\nGo on although keepalived has not checked " + file + "?") {
-			return fmt.Errorf("%w. Correct the file, or answer y if the test passes; --yes does not answer this question", err)
+			return fmt.Errorf("%w. To go on without that test, answer y; --yes does not answer this question", err)
 		}
 	case !r.opt.Insist(said + err.Error() + "\nkeepalived finds fault with " + file + ". Go on?"):
 		return fmt.Errorf("correct the file until `keepalived -t -f %s` passes, or answer y; --yes does not answer this question", file)
@@ -114,7 +115,8 @@ type peerState int
 const (
 	peerUnknown peerState = iota
 	peerRuns
-	peerStopped // its host answers that nothing listens at the mesh port
+	peerMayRestart // its host answers that nothing listens at the mesh port
+	peerStopped    // and it has said that it goes back to keepalived, or the port has stayed closed: see peerWatch
 )
 
 func (p peer) probe(ctx context.Context) peerState {
@@ -123,7 +125,7 @@ func (p peer) probe(ctx context.Context) peerState {
 	case err == nil:
 		return peerRuns
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return peerStopped
+		return peerMayRestart
 	}
 	return peerUnknown
 }
@@ -153,11 +155,15 @@ func (r reverter) peers() (all []peer) {
 // runningPeers returns the peers on which solovip runs. Only the operator can say that a silent one is off.
 func (r reverter) runningPeers(ctx context.Context) (running []peer, err error) {
 	for _, p := range r.peers() {
+		holds := reportsHolding(r.now, p.name)
 		state := p.probe(ctx)
+		if state == peerMayRestart && !holds {
+			state = r.awaitRestart(ctx, p)
+		}
 		switch {
 		case state == peerRuns:
 			running = append(running, p)
-		case reportsHolding(r.now, p.name): // a firewall may refuse in its place
+		case holds: // a firewall may refuse in its place
 			return nil, fmt.Errorf("%s holds a VIP, and does not answer at TCP %s: open that port, and run this again", p.name, p.addr)
 		case state == peerUnknown:
 			question := p.name + " does not answer. If solovip runs there, now or after a boot, both hosts may hold a VIP. Is it off?"
@@ -168,6 +174,32 @@ func (r reverter) runningPeers(ctx context.Context) (running []peer, err error) 
 		}
 	}
 	return running, nil
+}
+
+// awaitRestart watches a peer whose mesh port is closed, until it is clear whether solovip has stopped there or is only restarting.
+func (r reverter) awaitRestart(ctx context.Context, p peer) peerState {
+	watch := peerWatch{peer: p}
+	for _, known := range r.now.Peers {
+		if known.Name != p.name || known.Heard {
+			continue
+		}
+		silentMS := known.AgeMS
+		if silentMS < 0 { // it has not been heard since this node started
+			silentMS = r.now.UptimeMS
+		}
+		watch.closedSince = time.Now().Add(-time.Duration(silentMS) * time.Millisecond)
+	}
+	state := watch.look(ctx)
+	if state == peerMayRestart {
+		r.progress("solovip is not running on %s. Checking for up to %v that it is not just restarting...", p.name, longerThanRestart)
+	}
+	for state == peerMayRestart {
+		if !wait.Pause(ctx, 100*time.Millisecond) {
+			return peerUnknown
+		}
+		state = watch.look(ctx)
+	}
+	return state
 }
 
 // reportsHolding reports whether the node hears from the named peer that it holds a claim.

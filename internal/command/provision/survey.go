@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/core/preset"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
@@ -29,7 +28,7 @@ func localNetworks() (all []preset.Network) {
 		for _, a := range addrs {
 			prefix, err := netip.ParsePrefix(a.String())
 			if err == nil && prefix.Addr().IsGlobalUnicast() {
-				all = append(all, preset.Network{Interface: link.Name, Prefix: prefix})
+				all = append(all, preset.Network{Interface: link.Name, Prefix: withOnLinkNetwork(link, prefix)})
 			}
 		}
 	}
@@ -75,32 +74,8 @@ func (l *linkSurvey) look(ctx context.Context) (err error) {
 	for _, a := range l.adverts {
 		addrs = append(addrs, a.source)
 	}
-	l.stations, err = stationsOf(ctx, l.Interface, addrs...)
+	l.stations, err = hostcheck.WhoHas(ctx, l.Interface, addrs...)
 	return err
-}
-
-// stationsOf asks a link who has the addresses, by ARP and neighbour discovery.
-func stationsOf(ctx context.Context, iface string, addrs ...netip.Addr) (map[netip.Addr][]vip.MAC, error) {
-	kernel, err := vip.Open()
-	if err != nil {
-		return nil, err
-	}
-	defer kernel.Close()
-	addrs = slices.Compact(slices.SortedFunc(slices.Values(addrs), netip.Addr.Compare))
-	all := map[netip.Addr][]vip.MAC{}
-	for _, isOther := range []func(netip.Addr) bool{netip.Addr.Is6, netip.Addr.Is4} {
-		family := slices.DeleteFunc(slices.Clone(addrs), isOther)
-		for some := range slices.Chunk(family, vip.ProbeAtOnce) {
-			asking, cancel := context.WithTimeout(ctx, time.Second)
-			found, err := kernel.Probe(asking, iface, some...)
-			cancel()
-			maps.Copy(all, found)
-			if err != nil {
-				return all, err
-			}
-		}
-	}
-	return all, ctx.Err()
 }
 
 // isNode reports whether a station is one of the listed nodes.

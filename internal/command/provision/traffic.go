@@ -15,6 +15,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/command/firewall"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 )
 
 // probeTimeout is long enough for TCP to repeat a lost SYN.
@@ -197,6 +198,6 @@ func (j joiner) testPeer(ctx context.Context, peer config.Member) []blockage {
 
 // answersOnLink reports whether a station answers ARP or neighbour discovery for the address, as it does behind a closed firewall.
 func answersOnLink(ctx context.Context, iface string, addr netip.Addr) bool {
-	stations, _ := stationsOf(ctx, iface, addr) // without an answer it is not known to run
+	stations, _ := hostcheck.WhoHas(ctx, iface, addr) // without an answer it is not known to run
 	return len(stations) > 0
 }

@@ -17,6 +17,7 @@ type Network struct {
 type Instance struct {
 	Interface string
 	VIPs      []netip.Prefix
+	Peers     []netip.Addr // the other nodes, if the interface has no multicast and adverts have to be sent to each of them
 }
 
 // Is6 reports whether the VIPs are IPv6 addresses.

@@ -30,7 +30,19 @@ type Offer struct {
 	Peer string `json:"peer,omitempty"` // a node that runs already; empty: none does
 	// Change says how the configuration of that node differs from the preset.
 	Change Change `json:"change,omitempty"`
+	// VIPCheck says whether that node has try_vip, so that the files of both nodes agree.
+	VIPCheck VIPCheck `json:"vip_check,omitempty"`
 }
+
+// VIPCheck says whether the health line of a preset has try_vip.
+type VIPCheck string
+
+// The values of VIPCheck.
+const (
+	UndecidedVIPCheck VIPCheck = "" // no node runs yet, or the inviting host is of an earlier release
+	WithVIPCheck      VIPCheck = "on"
+	WithoutVIPCheck   VIPCheck = "off"
+)
 
 // Change is a kind of difference between a preset and a running node.
 type Change string

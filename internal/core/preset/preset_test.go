@@ -29,9 +29,9 @@ func TestPlace(t *testing.T) {
 		networks = append(networks, Network{name, netip.MustParsePrefix(prefix)})
 	}
 	for vips, want := range map[string]string{
-		"10.0.0.100":                         "[{eth0 [10.0.0.100/24]}]",
-		"10.0.0.100/32 fd00::1 10.0.0.99/24": "[{eth0 [10.0.0.100/32 10.0.0.99/24]} {eth0 [fd00::1/64]}]",
-		"10.0.0.100 10.1.0.1":                "[{eth0 [10.0.0.100/24]} {vpn [10.1.0.1/8]}]",
+		"10.0.0.100":                         "[{eth0 [10.0.0.100/24] []}]",
+		"10.0.0.100/32 fd00::1 10.0.0.99/24": "[{eth0 [10.0.0.100/32 10.0.0.99/24] []} {eth0 [fd00::1/64] []}]",
+		"10.0.0.100 10.1.0.1":                "[{eth0 [10.0.0.100/24] []} {vpn [10.1.0.1/8] []}]",
 		"10.0.0.100/16":                      "leave out /16",
 		"10.0.0.255":                         "is reserved",
 		"10.0.0.0":                           "is reserved",
@@ -67,7 +67,7 @@ func TestPickRouterID(t *testing.T) {
 func TestOnlyTCPTriesNoVIP(t *testing.T) {
 	t.Parallel()
 	for check, want := range map[string]bool{"http://127.0.0.1/": true, "dns://127.0.0.1/a": true, "TCP://127.0.0.1:3306": false} {
-		if guard := (Preset{Check: check}).Guard(""); strings.Contains(guard, "try_vip") != want {
+		if guard := (Preset{Check: check}).Guard("", UndecidedVIPCheck); strings.Contains(guard, "try_vip") != want {
 			t.Errorf("%s gives%s", check, guard)
 		}
 	}
