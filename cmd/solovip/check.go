@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
 	"github.com/solovip/solovip/internal/command/provision"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
@@ -218,6 +219,7 @@ func printFindings(c *cli.Context, file string, opt config.Options) (*config.Con
 	}
 	if !report.HasErrors() {
 		checkStart(site, report, c.String("node"))
+		hostcheck.WarnOfNodeNameCondition(site.Config, report, opt.ConfigID)
 	}
 	if len(site.Scripts) > 0 {
 		checkScripts(file, opt, report)

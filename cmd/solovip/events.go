@@ -35,7 +35,7 @@ func eventsCommand() *cli.Command {
 		Name: "events",
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
-			&cli.StringFlag{Name: "since", Usage: "only events since `WHEN`: a duration ago (90m, 48h), or a time (2026-11-21, 2026-11-21 03:00:00)"},
+			&cli.StringFlag{Name: "since", Usage: "only events since `WHEN`: as for journalctl: 90m, 7d, yesterday, 03:00, 2026-11-21 03:00"},
 			&cli.StringFlag{Name: "claim", Usage: "only events about the resource group `GROUP`"},
 			&cli.BoolFlag{Name: "follow", Usage: "go on with new events until interrupted"},
 			&cli.BoolFlag{Name: "json", Usage: "print this member's own events, one JSON object per line"},

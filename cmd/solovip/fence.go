@@ -17,6 +17,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/fencing/selftest"
+	"github.com/solovip/solovip/internal/command/argument"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
@@ -85,7 +86,7 @@ func fenceHistoryCommand() *cli.Command {
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
 			&cli.StringFlag{Name: "claim", Usage: "only those of the resource group `GROUP`"},
-			&cli.StringFlag{Name: "since", Usage: "only those since `WHEN`: a duration ago (90m, 48h), or a time (2026-11-21, 2026-11-21 03:00:00)"},
+			&cli.StringFlag{Name: "since", Usage: "only those since `WHEN`: as for journalctl: 90m, 7d, yesterday, 03:00, 2026-11-21 03:00"},
 			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line, as in the fencing history"},
 		},
 		Action: func(c *cli.Context) error {
@@ -129,20 +130,16 @@ func fenceHistoryCommand() *cli.Command {
 	}
 }
 
-// sinceWhen parses a duration before now, or a time in this host's time zone.
+// sinceWhen reads the value of --since. Without one it returns the zero time.
 func sinceWhen(word string, now time.Time) (time.Time, error) {
 	if word == "" {
 		return time.Time{}, nil
 	}
-	if ago, err := time.ParseDuration(word); err == nil {
-		return now.Add(-ago), nil
+	at, err := argument.PastTime(word, now.Local())
+	if err != nil {
+		return at, cli.Exit("--since "+err.Error(), exitUsage)
 	}
-	for _, layout := range []string{time.DateOnly, time.DateTime, time.RFC3339} {
-		if at, err := time.ParseInLocation(layout, word, time.Local); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, cli.Exit(fmt.Sprintf("--since %q is neither a duration (90m) nor a time (%s)", word, time.DateTime), exitUsage)
+	return at, nil
 }
 
 func fenceNowCommand() *cli.Command {

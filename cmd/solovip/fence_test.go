@@ -128,7 +128,7 @@ func TestFenceHistory(t *testing.T) {
 			t.Errorf("%v: code %d, %v:\n%s", filter, code, err, out)
 		}
 	}
-	if code, _, _ := solovip(t, "fence", "history", "--since", "yesterday", "--state-dir", dir); code != exitUsage {
+	if code, _, _ := solovip(t, "fence", "history", "--since", "a while ago", "--state-dir", dir); code != exitUsage {
 		t.Errorf("a strange --since: code %d", code)
 	}
 	if code, out, _ := solovip(t, "fence", "history", "--state-dir", t.TempDir()); code != 0 || !strings.Contains(out, "history is empty") {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -45,13 +46,18 @@ func handOver(c *cli.Context) error {
 	willBeRefused := claim.Phase == status.Idle && m.to == "" // the node says who holds it
 	if !willBeRefused && m.from != m.to {
 		question := fmt.Sprintf("%s from %s to %s.", whatMoves(s, name), source, cmp.Or(m.to, "another node"))
-		if err := confirm(c, question+moveWarning(s, name, m.to)); err != nil {
+		warning := func(now status.Snapshot) string { return moveWarning(now, name, m.to) }
+		if err := confirmMove(c, s, question, warning); err != nil {
 			return err
 		}
 	}
 	err = operatePatiently(c, func(ctx context.Context, client *control.Client) (string, error) {
 		return client.Handover(ctx, name, m.to)
 	}, m.follow, m.isStopping)
+	if m.startsOn != "" && errors.Is(err, errUnfinished) {
+		_, err = fmt.Fprintf(c.App.Writer, "%s is held by %s, where its service is still starting. Follow it with: solovip status --watch\n",
+			name, m.startsOn)
+	}
 	return cmp.Or(err, m.err)
 }
 
@@ -69,6 +75,7 @@ type move struct {
 	claim, from, to string
 	token           arbiter.Token // with which the source has held it
 	left            bool          // this node has let go
+	startsOn        string        // the node that has taken the claim, while its guarded services are starting
 	err             error
 }
 
@@ -82,6 +89,8 @@ func (m *move) follow(s status.Snapshot) (outcome string, over bool) {
 		m.left = m.left || claim.Phase != status.Held
 	}
 	switch {
+	case m.startsOn != "":
+		return m.followService(s, claim)
 	case m.left && claim.Phase == status.Held:
 		m.err = fmt.Errorf("%s has come back to this node: 'solovip status' says why", m.claim)
 		return "", true
@@ -94,7 +103,41 @@ func (m *move) follow(s status.Snapshot) (outcome string, over bool) {
 	if !arrived {
 		return "", false
 	}
-	return m.claim + " is held by " + claim.Holder, true
+	if claim.Guards == "" {
+		return m.claim + " is held by " + claim.Holder, true
+	}
+	m.startsOn = claim.Holder
+	return m.followService(s, claim)
+}
+
+// followService waits for the guarded services on the new holder. Clients get nothing from a VIP until those run.
+func (m *move) followService(s status.Snapshot, claim status.Claim) (outcome string, over bool) {
+	condition := arbiter.Failing // unless the node still holds the claim
+	if claim.Holder == m.startsOn {
+		condition = conditionOnHolder(s, claim)
+	}
+	switch condition {
+	case arbiter.Serving:
+		return m.claim + " is held by " + m.startsOn + ", and its service is running", true
+	case arbiter.Failing:
+		m.err = fmt.Errorf("%s has moved to %s, but its service did not start there: 'solovip events' says why, "+
+			"and 'solovip status' shows whether clients are served now", m.claim, m.startsOn)
+		return "", true
+	case arbiter.NotServing:
+	}
+	return "", false
+}
+
+// conditionOnHolder returns whether the guarded services run on the claim's holder.
+func conditionOnHolder(s status.Snapshot, claim status.Claim) arbiter.Condition {
+	for _, p := range s.Peers {
+		for _, r := range p.Claims {
+			if p.Name == claim.Holder && r.Claim == claim.Name {
+				return r.Services
+			}
+		}
+	}
+	return claim.Condition
 }
 
 // isBackAt reports whether the peer is the source, and has taken the claim anew.

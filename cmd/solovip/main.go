@@ -63,7 +63,10 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	app.CommandNotFound = func(c *cli.Context, word string) {
 		noTopic = cli.Exit(fmt.Sprintf("there is no help for %q: '%s --help' shows the usage", word, c.Command.HelpName), exitUsage)
 	}
-	err := app.RunContext(ctx, flagsFirst(app.Commands, splitConfigTest(args)))
+	args, err := readFlagValues(app.Commands, flagsFirst(app.Commands, splitConfigTest(args)), errOut)
+	if err == nil {
+		err = app.RunContext(ctx, args)
+	}
 	return launch.ExitCode(errors.Join(err, noTopic), errOut)
 }
 
@@ -142,15 +145,7 @@ func usageError(c *cli.Context, err error, _ bool) error {
 // flagsFirst moves the flags of a command before its arguments, because the flag library looks for them only there.
 // People use both orders.
 func flagsFirst(commands []*cli.Command, args []string) []string {
-	i := 1
-	var command *cli.Command
-	for ; i < len(args); i++ {
-		next := find(commands, args[i])
-		if next == nil {
-			break
-		}
-		command, commands = next, next.Subcommands
-	}
+	command, i := commandIn(commands, args)
 	if command == nil || command.SkipFlagParsing {
 		return args
 	}
@@ -190,18 +185,9 @@ func takesValue(command *cli.Command, word string) bool {
 		return false
 	}
 	name := strings.TrimLeft(word, "-")
-	if !strings.HasPrefix(word, "--") && len(name) > 1 && !hasFlag(command, name) {
+	if !strings.HasPrefix(word, "--") && len(name) > 1 && flagNamed(command, name) == nil {
 		name = name[len(name)-1:]
 	}
-	for _, f := range command.Flags {
-		if slices.Contains(f.Names(), name) {
-			f, ok := f.(cli.DocGenerationFlag)
-			return ok && f.TakesValue()
-		}
-	}
-	return false
-}
-
-func hasFlag(command *cli.Command, name string) bool {
-	return slices.ContainsFunc(command.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
+	flag, ok := flagNamed(command, name).(cli.DocGenerationFlag)
+	return ok && flag.TakesValue()
 }

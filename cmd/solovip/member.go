@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/command/argument"
 	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -56,9 +58,9 @@ func memberCommand() *cli.Command {
 
 // memberOf parses NAME ADDRESS after the first arguments.
 func memberOf(c *cli.Context, first int) (arbiter.Member, error) {
-	a, err := netip.ParseAddr(c.Args().Get(first + 1))
-	if err != nil {
-		return arbiter.Member{}, cli.Exit(fmt.Sprintf("%q is no address: write the one that the member listens on, as in 10.0.0.14", c.Args().Get(first+1)), exitUsage)
+	a, err := argument.Address(c.Args().Get(first + 1))
+	if err = cmp.Or(argument.CheckName(c.Args().Get(first)), err); err != nil {
+		return arbiter.Member{}, cli.Exit(err, exitUsage)
 	}
 	if a.Is6() && a.IsLinkLocalUnicast() {
 		return arbiter.Member{}, cli.Exit(fmt.Sprintf("%v is link-local, which can be a different host on each link: write another address of the member", a), exitUsage)

@@ -3,10 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -19,7 +21,11 @@ func okToStopCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			for end := time.Now().Add(c.Duration("wait")); ; {
 				stop, err := stopOfThisHost(c)
-				switch over := !time.Now().Before(end); {
+				over := !time.Now().Before(end)
+				if err == nil && (stop.OK || over) {
+					warnOfUnloadedEdit(c)
+				}
+				switch {
 				case err == nil && stop.OK:
 					_, err = fmt.Fprintln(c.App.Writer, "yes: stopping this host now costs no service")
 					return err
@@ -32,6 +38,20 @@ func okToStopCommand() *cli.Command {
 				}
 			}
 		},
+	}
+}
+
+// warnOfUnloadedEdit prints a warning if this host would come back from a reboot with files that cost clients their service.
+// Stopping the host is still harmless, so the answer and the exit code stay as they are.
+func warnOfUnloadedEdit(c *cli.Context) {
+	s, _ := snapshot(c) // a witness has no such files
+	if s.EditedFile == "" {
+		return
+	}
+	for _, p := range slices.Concat(s.Problems, s.Warnings) {
+		if p.Kind == health.Reload && p.Member == s.Node && p.About == s.EditedFile {
+			_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: %s\n  next  %s\n", p.Text, p.Next) // the answer matters more
+		}
 	}
 }
 

@@ -68,7 +68,7 @@ func standbyCommand() *cli.Command {
 			if on {
 				s, _ := snapshot(c) // if the daemon does not answer, the command itself says so
 				const question = "This node hands over all its VIPs, and takes none until 'solovip standby off'."
-				if err := confirm(c, question+standbyWarning(s)); err != nil {
+				if err := confirmMove(c, s, question, standbyWarning); err != nil {
 					return err
 				}
 			}
@@ -212,6 +212,23 @@ func confirm(c *cli.Context, effect string) error {
 	}
 	if !readYes(c.App.Reader) {
 		return cli.Exit("nothing was done", exitFailed)
+	}
+	return nil
+}
+
+// confirmMove asks before VIPs are moved. warning says what clients would lose in a given state of the cluster. The question may
+// stay open while a backup fails, so an answer that was given without a warning does not count if one is due by then.
+func confirmMove(c *cli.Context, before status.Snapshot, question string, warning func(status.Snapshot) string) error {
+	shown := warning(before)
+	if err := confirm(c, question+shown); err != nil {
+		return err
+	}
+	if c.Bool("yes") || shown != "" {
+		return nil
+	}
+	now, _ := snapshot(c) // if the daemon does not answer, the command itself says so
+	if due := warning(now); due != "" {
+		return errors.New("nothing was done, because the cluster has changed while the question was open." + due)
 	}
 	return nil
 }

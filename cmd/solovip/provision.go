@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -18,6 +20,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/command/argument"
 	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/node/launch"
@@ -66,6 +69,9 @@ func initCommand() *cli.Command {
 
 func initCluster(c *cli.Context, h provision.Host) error {
 	opt := provision.InitOptions{Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), Name: c.String("name"), Address: c.String("address")}
+	if err := cmp.Or(argument.CheckName(opt.Cluster), argument.CheckName(opt.Name)); err != nil {
+		return cli.Exit(err, exitUsage)
+	}
 	opt.Fast = c.Bool("fast")
 	if opt.Fast && (opt.Quorum || c.IsSet("bucket")) {
 		return cli.Exit("--fast is for mode lease: use it without --quorum and --bucket", exitUsage)
@@ -75,17 +81,11 @@ func initCluster(c *cli.Context, h provision.Host) error {
 		return cli.Exit(fmt.Sprintf("--mesh-port takes a port from 1 to 65535, but not %d, at which the balancers join", enrol.Port), exitUsage)
 	}
 	opt.MeshPort = uint16(port)
-	for _, text := range c.Args().Slice() {
-		m, err := member(text)
-		if err != nil {
-			return cli.Exit(err, exitUsage)
-		}
-		if slices.ContainsFunc(opt.Nodes, func(n config.Member) bool { return n.Name == m.Name || n.Addr == m.Addr }) {
-			return cli.Exit(fmt.Sprintf("%s: another balancer has this name or address already", text), exitUsage)
-		}
-		opt.Nodes = append(opt.Nodes, m)
-	}
 	var err error
+	opt.Nodes, err = newNodes(c.Args().Slice())
+	if err != nil {
+		return cli.Exit(err, exitUsage)
+	}
 	opt.Preset, err = presetOf(c)
 	if err != nil {
 		return cli.Exit(err, exitUsage)
@@ -106,6 +106,25 @@ func initCluster(c *cli.Context, h provision.Host) error {
 		return cli.Exit("--name and --address are for a witness, and with --bucket there is none", exitUsage)
 	}
 	return h.InitPair(c.Context, opt, b)
+}
+
+// newNodes reads the NAME=ADDRESS arguments of init.
+func newNodes(args []string) (nodes []config.Member, err error) {
+	for _, text := range args {
+		m, err := member(text)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(nodes, func(n config.Member) bool { return n.Name == m.Name || n.Addr == m.Addr }) {
+			return nil, fmt.Errorf("%s: another node has this name or address already", text)
+		}
+		if len(nodes) > 0 && nodes[0].Addr.Unmap().Is4() != m.Addr.Unmap().Is4() {
+			return nil, fmt.Errorf("%s could not reach %s, because one has an IPv4 address and the other an IPv6 address: "+
+				"use the same family for all nodes. The VIPs may be of either family", m.Name, nodes[0].Name)
+		}
+		nodes = append(nodes, m)
+	}
+	return nodes, nil
 }
 
 // presetOf returns the values of --vip, --check and --router-id.
@@ -217,6 +236,9 @@ func tokenOf(c *cli.Context) (token enrol.Token, ticket *provision.Ticket, err e
 		c.App.Reader = in             // the answer to a question may follow
 		text, _ = in.ReadString('\n') // what is missing makes it no token
 	}
+	if words := strings.Fields(text); len(words) > 2 && words[len(words)-2] == "join" { // the whole line that `init` has printed
+		text = words[len(words)-1]
+	}
 	if ticket, err = provision.ParseTicket(text); ticket == nil && err == nil {
 		token, err = enrol.ParseToken(text)
 	}
@@ -260,7 +282,13 @@ func leave(c *cli.Context, h provision.Host) error {
 	}
 	question := leaves(s, provision.MemberNamed(s, s.Node), arbiter.Member{}) +
 		" solovip stops here, and the keys in " + configDir + " are removed."
-	if err := confirm(c, question+standbyWarning(s)); err != nil {
+	if err := confirmMove(c, s, question, standbyWarning); err != nil {
+		return err
+	}
+	if s, err = snapshot(c); err == nil { // the question may have been open for long
+		err = h.CheckLeave(s)
+	}
+	if err != nil {
 		return err
 	}
 	return h.Leave(c.Context, s.Node, func() error {

@@ -175,6 +175,7 @@ func (s *screen) watchOnce(ctx context.Context, runDir string) error {
 
 // print prints one snapshot.
 func (s *screen) print(snap status.Snapshot) error {
+	snap = withDrill(snap)
 	if s.json {
 		if s.view.object != nil {
 			return s.encode(s.view.object(snap))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
+	"github.com/solovip/solovip/internal/command/argument"
 	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/node/launch"
 )
@@ -74,12 +75,8 @@ func upgradeConfig(c *cli.Context) error {
 
 // member parses NAME=ADDRESS.
 func member(text string) (config.Member, error) {
-	name, at, _ := strings.Cut(text, "=")
-	addr, err := netip.ParseAddr(at)
-	if err != nil || name == "" {
-		return config.Member{}, fmt.Errorf("%q is not NAME=ADDRESS: write for instance lb02=10.0.0.12", text)
-	}
-	return config.Member{Name: name, Addr: addr}, nil
+	name, addr, err := argument.Member(text)
+	return config.Member{Name: name, Addr: addr}, err
 }
 
 // nodesOf returns the nodes: those on the command line, or this host and its unicast peers.
