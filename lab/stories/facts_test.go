@@ -54,7 +54,7 @@ func TestStatusNamesARunningDrill(t *testing.T) {
 	c.Start()
 	drill := make(chan cluster.Answer, 1)
 	go func() {
-		drill <- c.N2.Solovip("split", "--yes", "--block", "vrrp", "--peer", c.N1.Addr, "--for", "5min", "-f", c.N2.Path(cluster.ConfFile))
+		drill <- c.N2.Solovip("split", "--yes", "--block", "vrrp", "--peer", c.N1.Addr, "--for", "20s", "-f", c.N2.Path(cluster.ConfFile))
 	}()
 	screen := awaitOnScreen(c.Network, c.N2, "a split-brain drill is dropping traffic")
 	c.N2.Must(strings.Fields(advised(t, screen, `solovip split --end`))[1:]...)
