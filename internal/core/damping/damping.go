@@ -6,43 +6,44 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// forgetAfter is the calm after which a failure counts as a first one.
+// forgetAfter is how long a node has to go without trouble before its next failure counts as a first failure again.
 const forgetAfter = 10 * time.Minute
 
-// Record is what recent moves of one claim have shown to one node. The zero Record knows of none.
+// Record is one node's memory of the recent moves and failures of one claim (a group of VIPs and services that move together). The node
+// feeds it through the Watch methods and [Record.Fail], and asks it before each voluntary move. The zero Record is ready to use.
 type Record struct {
-	failures failures
-	trial    Trial
-	fitness  fitness
-	overload overload
-	handover handover
-	distress distress
-	outage   outage
+	failures      failures
+	trial         Trial
+	fitness       fitness
+	overload      overload
+	handover      handover
+	holderFailure holderFailure
+	outage        outage
 }
 
-// Reason is why a claim does not move.
+// Reason says why a claim should not move yet.
 type Reason uint8
 
 // The reasons.
 const (
 	None       Reason = iota // nothing speaks against the move
-	Ordered                  // an operator has chosen the holder
-	Worse                    // this node has a finding, and would serve no better
+	Ordered                  // an operator has chosen the holder with `solovip handover`
+	Worse                    // this node has a problem of its own, and would serve no better than the holder
 	NoLink                   // nothing shows that clients reach this node
 	Recovering               // this node has not been healthy for long enough
-	Unproven                 // its guarded services or its VIPs failed when it last had the claim
-	TakeFailed               // it has failed to take the claim
-	Grace                    // the holder's trouble may be over in a moment
-	Overloaded               // the failure of a health check follows the claim
+	Unproven                 // this node's guarded services or VIPs failed when it last held the claim
+	TakeFailed               // this node's last attempt to take the claim failed
+	Grace                    // the holder's problem is recent, and may be over in a moment
+	Overloaded               // a health check fails on whichever node holds the claim, which suggests overload
 )
 
-// Wait is why a claim stays where it is. The zero Wait lets it move.
+// Wait says why a claim has to stay on its holder, and until when. The zero Wait means that the claim may move now.
 type Wait struct {
 	Reason Reason
-	Until  time.Time // zero: time alone does not end it
+	Until  time.Time // zero if the wait does not end by itself
 }
 
-// waitUntil returns a wait, unless its end has come.
+// waitUntil returns a Wait that ends at end, or the zero Wait if that time has already come.
 func waitUntil(now, end time.Time, why Reason) Wait {
 	if now.Before(end) {
 		return Wait{Reason: why, Until: end}
@@ -50,22 +51,26 @@ func waitUntil(now, end time.Time, why Reason) Wait {
 	return Wait{}
 }
 
-// Bid is what a node knows that has a higher priority than the holder.
+// Bid is the input of [Record.Preempt]: what a backup knows when its priority is higher than the holder's.
 type Bid struct {
 	Ranking      readiness.Ranking
 	Self, Holder readiness.Node
 	Delay        time.Duration // VRRP's wait, with preempt_delay
 	LinkShown    bool          // something shows that clients reach this node
-	// Testable says that a failback is a cheap test of the guarded services: see UsualLimit.
+	// Testable says that a failed failback would be noticed and undone quickly, so that it is cheap to try. See [Record.UsualLimit].
 	Testable bool
-	// SteadyAt is when the services that run on every node will have run for long enough since their failure; zero: they had none.
+	// SteadyAt is when this node's `run_on always` services will have run long enough since their last failure to be trusted again. It
+	// is zero if they have not failed.
 	SteadyAt time.Time
 }
 
-// Preempt says why this node does not ask the holder for the claim.
+// Preempt decides whether this node may ask a holder of lower priority for the claim. It returns the zero Wait if it may.
+//
+// There are two kinds of move. A failback takes the claim from a holder that works, and can afford to wait. A rescue takes it from a
+// holder that is failing. If both apply, the earlier one counts, so that the long waits of a failback do not prolong an outage.
 func (r *Record) Preempt(now time.Time, b Bid) Wait {
 	switch {
-	case r.handover.stands:
+	case r.handover.active:
 		return Wait{Reason: Ordered}
 	case !b.Ranking.MayPreempt(b.Self, b.Holder):
 		return Wait{Reason: Worse}
@@ -81,7 +86,8 @@ func (r *Record) Preempt(now time.Time, b Bid) Wait {
 	return wait
 }
 
-// failback is Preempt for a holder that serves. Clients can only lose by that move, so it needs proof.
+// failback returns the wait for a move away from a holder that works. Such a move cuts the clients' connections and gains them nothing,
+// so this node first has to show that it is healthy.
 func (r *Record) failback(now time.Time, b Bid) Wait {
 	unproven := b.Self.FailedTrial()
 	holderFails := b.Holder.Lowered() || b.Holder.Level == readiness.Broken
@@ -92,11 +98,11 @@ func (r *Record) failback(now time.Time, b Bid) Wait {
 		return Wait{Reason: Unproven}
 	case unproven && now.Before(r.trial.Due):
 		return Wait{Reason: Unproven, Until: r.trial.Due}
-	case now.Before(r.failures.nextBid):
-		return Wait{Reason: TakeFailed, Until: r.failures.nextBid}
+	case now.Before(r.failures.nextFailback):
+		return Wait{Reason: TakeFailed, Until: r.failures.nextFailback}
 	case b.Holder.Lowered() && !r.fitness.gaveWay:
 		return Wait{} // weights move a claim as in keepalived
-	case r.fitness.ailing, b.Self.Has(readiness.HealthDoubted):
+	case r.fitness.unhealthy, b.Self.Has(readiness.HealthDoubted):
 		return Wait{Reason: Worse}
 	case !b.LinkShown && !holderFails:
 		return Wait{Reason: NoLink}
@@ -106,26 +112,26 @@ func (r *Record) failback(now time.Time, b Bid) Wait {
 	return waitUntil(now, r.fitness.provenAt(b.Delay), Recovering)
 }
 
-// unfitGrace is how long a holder may be unfit before it hands over. A link that is down for a moment moves nothing.
+// unfitGrace is how long a holder may be unfit before it hands over, so that a link which is down for a moment does not move the claim.
 const unfitGrace = 5 * time.Second
 
-// Holding is what a holder knows that is Unfit.
+// Holding is the input of [Record.Relieve]: what a holder knows when [Record.Unfit] is true.
 type Holding struct {
-	Since time.Time
-	// LinkDue is when its dead link has lasted as long as a backup waits for adverts; zero: its link is not dead.
+	Since time.Time // when this node got the claim
+	// LinkDue is when the holder's link will have been dead for as long as a backup waits for adverts. It is zero if the link works.
 	LinkDue time.Time
-	// Shared says that its failed health checks are down on the better node, too.
+	// Shared says that the health checks which fail on the holder also fail on the node that would take over.
 	Shared bool
 	// Served is when its service last showed that it serves clients, although a health check fails.
 	Served time.Time
 }
 
-// Relieve says why a holder that is Unfit does not hand the claim to a better node.
+// Relieve decides whether an unfit holder should hand the claim to a better node now. It returns the zero Wait if it should.
 func (r *Record) Relieve(now time.Time, h Holding) Wait {
 	stays := r.protectClients(now, h.Served)
 	switch {
 	case r.fitness.healthFails && !h.Shared && stays.Reason == None:
-		return Wait{} // health_fall was its grace
+		return Wait{} // the check has already failed health_fall times, so no further grace period is needed
 	case !h.LinkDue.IsZero():
 		return waitUntil(now, h.LinkDue, Grace)
 	case !r.fitness.unfitSince.IsZero():

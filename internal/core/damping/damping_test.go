@@ -22,7 +22,7 @@ func node(name string, holds bool, codes ...readiness.Code) readiness.Node {
 	return readiness.JudgeClaim(readiness.Member{Name: name, Report: &arbiter.Report{Ranks: true}}, said)
 }
 
-// bid is that of a node with these findings, to a healthy holder.
+// bid returns the Bid of a node with these findings against a healthy holder.
 func bid(codes ...readiness.Code) damping.Bid {
 	self, holder := node("n1", false, codes...), node("n2", true)
 	return damping.Bid{
@@ -31,7 +31,8 @@ func bid(codes ...readiness.Code) damping.Bid {
 	}
 }
 
-// A node whose service has failed twice gets a prompt try only if a check fails on the holder. A lower priority alone is no outage.
+// A node whose service has failed twice may try again promptly only if a check fails on the holder. A holder that has merely lost some
+// priority still serves its clients, so a failed rescue would cause an outage.
 func TestOnlyAnOutageEndsTheWaitForARescue(t *testing.T) {
 	for code, wantsTry := range map[readiness.Code]bool{readiness.CheckFails: true, readiness.TrackerLowers: false} {
 		var r damping.Record
@@ -54,7 +55,7 @@ func TestOnlyAnOutageEndsTheWaitForARescue(t *testing.T) {
 	}
 }
 
-// fault happens to a record, and returns the end of the wait that follows.
+// fault applies one kind of failure to a record, and returns the end of the wait that follows.
 type fault func(r *damping.Record, now time.Time) time.Time
 
 func failsBeside(others readiness.Offer, failure damping.Failure) fault {
@@ -78,7 +79,7 @@ func crashes(r *damping.Record, now time.Time) time.Time {
 	return r.Preempt(now, bid()).Until
 }
 
-// followsTheVIP moves the claim to the other node, and lets its check fail there.
+// followsTheVIP returns the fault of an overload: the claim moves to the other node, and the health check then fails there too.
 func followsTheVIP(formerFindings ...readiness.Code) fault {
 	holder, former := "n1", "n2"
 	return func(r *damping.Record, now time.Time) time.Time {
@@ -96,9 +97,9 @@ func TestWaits(t *testing.T) {
 	service := damping.Failure{Cause: damping.Service, Why: "exit status 1"}
 	everywhere := damping.Failure{Cause: damping.Service, Why: "exit status 1", Next: node("n2", false, readiness.ServiceFailed)}
 	for name, c := range map[string]struct {
-		fault   fault
-		calm    time.Duration // between the end of a wait and the next fault
-		seconds []int
+		fault     fault
+		wasStable time.Duration // between the end of a wait and the next fault
+		seconds   []int
 	}{
 		"lateness keeps nobody out":      {failsBeside(readiness.Serving, damping.Failure{}), 0, []int{0, 0}},
 		"lateness delays a failback":     {bidsAfter(damping.Permission), 0, []int{10, 20}},
@@ -122,7 +123,7 @@ func TestWaits(t *testing.T) {
 		for range c.seconds {
 			waits := max(c.fault(&r, now).Sub(now), 0)
 			got = append(got, int(waits.Seconds()))
-			now = now.Add(waits + c.calm)
+			now = now.Add(waits + c.wasStable)
 		}
 		if !slices.Equal(got, c.seconds) {
 			t.Errorf("%s: waits of %v seconds, want %v", name, got, c.seconds)
@@ -221,22 +222,22 @@ func TestWhatEndsAHandover(t *testing.T) {
 	// Each step has the scripts that fail on the former holder, and those that fail on the new one.
 	for name, c := range map[string]struct {
 		steps  [][2]string
-		stands bool
+		active bool
 	}{
 		"another check fails on the holder":  {steps: [][2]string{{"disk", ""}, {"disk", "web"}}},
 		"it comes second in the report":      {steps: [][2]string{{"disk", "disk"}, {"disk", "disk web"}}},
 		"each node gets a failure at once":   {steps: [][2]string{{"", ""}, {"disk", "web"}}},
 		"a check recovers only on this node": {steps: [][2]string{{"disk web", "web"}, {"disk", "web"}}},
-		"the operator knew of the failure":   {steps: [][2]string{{"", "web"}, {"", "web"}, {"disk", "web"}}, stands: true},
-		"a check fails on both nodes":        {steps: [][2]string{{"disk", ""}, {"disk web", ""}, {"disk web", "web"}}, stands: true},
+		"the operator knew of the failure":   {steps: [][2]string{{"", "web"}, {"", "web"}, {"disk", "web"}}, active: true},
+		"a check fails on both nodes":        {steps: [][2]string{{"disk", ""}, {"disk web", ""}, {"disk web", "web"}}, active: true},
 	} {
 		var r damping.Record
 		r.SetHandedOver(true)
 		for _, step := range c.steps {
 			r.ReviewHandover(failing(step[0]), failing(step[1]))
 		}
-		if r.HandedOver() != c.stands {
-			t.Errorf("%s: the handover stands: %v, want %v", name, r.HandedOver(), c.stands)
+		if r.HandedOver() != c.active {
+			t.Errorf("%s: the handover stands: %v, want %v", name, r.HandedOver(), c.active)
 		}
 	}
 }

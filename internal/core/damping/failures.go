@@ -7,58 +7,64 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// Cause is what has failed.
+// This file decides how long a node keeps away from a claim after it has failed to take it or to run its services. Without these waits,
+// a broken node with the highest priority would take the claim, fail, release it, and take it again in a loop.
+
+// Cause says which step of taking or serving a claim has failed.
 type Cause uint8
 
 // The causes.
 const (
-	Permission Cause = iota // the permission did not come, or ended during the take. The host is sound
+	Permission Cause = iota // permission did not come, or expired during the take; nothing is wrong with the host
 	Take                    // the token could not be stored, or an address could not be added
 	EarlyGuard              // a guard that comes before the address has failed, which ends the holding
 	Service                 // the guarded services have used up their restarts
 )
 
-// Failure is one failure to serve.
+// Failure describes one failure of this node to take or serve a claim.
 type Failure struct {
 	Cause Cause
 	Why   string
-	Next  readiness.Node // with Service: the node that gets the claim
+	Next  readiness.Node // for the cause Service, the node that gets the claim next
 }
 
-// AfterTake is how long a node stays out after a failed take.
+// AfterTake is how long a node leaves the claim to others after it has failed to take it.
 const AfterTake = 10 * time.Second
 
 const (
-	// bidAtMost limits the wait for a failback after failed takes.
-	bidAtMost = 10 * time.Minute
-	// afterService is how long a node whose services have failed stays out beside one that serves.
+	// maxFailbackDelay limits the wait for a failback after failed takes.
+	maxFailbackDelay = 10 * time.Minute
+	// afterService is how long a node whose services have failed leaves the claim to a node that serves.
 	afterService = 30 * time.Second
-	// promptTurn is the time that another node gets to serve, after the services have failed only here.
+	// promptTurn is how long the next node is left undisturbed if the services have failed only on this node.
 	promptTurn = 2 * time.Second
-	// The limits of that time after they have failed everywhere.
+	// These are the limits of that undisturbed time if the services have failed on the next node too.
 	turnAtLeast = 30 * time.Second
 	turnAtMost  = 5 * time.Minute
 )
 
-// failures has the waits of a node that has failed to serve. Which one counts depends on what the other nodes offer.
+// failures holds the deadlines that follow this node's failures. Which one applies depends on the other nodes: the better they serve,
+// the longer this node keeps away. See StaysOut.
 type failures struct {
 	last Failure
 
-	retries      int
-	bidLength    time.Duration
-	turnLength   time.Duration
-	rescueLength time.Duration
+	retries       int
+	failbackDelay time.Duration
+	turnLength    time.Duration
+	rescueLength  time.Duration
 
-	retry      time.Time // no take before then
-	turn       time.Time // none before then while another node has the claim, even if it fails too
-	stayOut    time.Time // none before then while another node serves, or would
-	nextRescue time.Time // it does not even ask a failed holder before then, which would let go in vain all the time
-	nextBid    time.Time // no failback before then
+	retry        time.Time // before this, the node does not take the claim at all
+	turn         time.Time // before this, it does not take the claim from another holder, even a failing one
+	stayOut      time.Time // before this, it does not take the claim while another node serves or would serve
+	nextRescue   time.Time // before this, it does not ask a failing holder for the claim
+	nextFailback time.Time // before this, it does not ask a working holder for the claim
 
-	owedTry bool // a holder has served in full since the last failure, so nextRescue does not count once a check fails there
+	// owedTry says that another holder has served properly since this node's last failure. If a check then fails on that holder, this
+	// node may try a rescue without waiting for nextRescue.
+	owedTry bool
 }
 
-// Fail counts a failure.
+// Fail records a failure of this node, and starts the waits that follow from its cause. Repeated failures lengthen the waits.
 func (r *Record) Fail(now time.Time, failure Failure) {
 	f := &r.failures
 	if failure.Cause == Service { // with `restart 0` the services have run until this very moment
@@ -66,7 +72,7 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 	}
 	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait.
 	proven := r.trial.Failed == ""
-	longAgo := now.Sub(latest(f.nextBid, f.retry)) > forgetAfter
+	longAgo := now.Sub(latest(f.nextFailback, f.retry)) > forgetAfter
 	if proven && longAgo {
 		*f = failures{}
 	}
@@ -74,9 +80,9 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 	f.owedTry = false
 	switch failure.Cause {
 	case Permission:
-		f.delayBid(now)
+		f.delayFailback(now)
 	case Take:
-		f.delayBid(now)
+		f.delayFailback(now)
 		f.delayRetry(now)
 		f.stayOut = latest(f.stayOut, now.Add(AfterTake))
 	case EarlyGuard:
@@ -95,14 +101,15 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 	}
 }
 
-// delayBid keeps a preferred node that cannot take the claim from interrupting the service again and again.
-func (f *failures) delayBid(now time.Time) {
-	f.bidLength = backoff.Double(f.bidLength, AfterTake, bidAtMost)
+// delayFailback keeps a preferred node that cannot take the claim from interrupting the service again and again.
+func (f *failures) delayFailback(now time.Time) {
+	f.failbackDelay = backoff.Double(f.failbackDelay, AfterTake, maxFailbackDelay)
 	f.nextRescue = latest(f.nextRescue, now.Add(AfterTake))
-	f.nextBid = now.Add(f.bidLength)
+	f.nextFailback = now.Add(f.failbackDelay)
 }
 
-// delayRescue is for services that have failed once more. A holder whose weighted check fails may still serve some clients.
+// delayRescue lengthens the wait before this node tries to rescue the claim, after it has failed again. A holder whose weighted check
+// fails may still serve some clients, and each failed rescue would interrupt them.
 func (f *failures) delayRescue(now time.Time) {
 	f.rescueLength = min(max(4*f.rescueLength, afterService), trialAfter)
 	f.nextRescue = now.Add(f.rescueLength)
@@ -113,8 +120,9 @@ func (f *failures) delayRetry(now time.Time) {
 	f.retry = now.Add(min(backoff.Pause(f.retries), AfterTake))
 }
 
-// delayTurn keeps a claim whose services fail everywhere from going round. A node that has failed alone may have been repaired by the
-// time that its successor fails, so it stays prompt.
+// delayTurn sets how long the next holder is left undisturbed. If the services fail everywhere, that time doubles, so that the claim
+// does not circle between the nodes. If they have failed only here, it stays short, because this node may be repaired by the time the
+// next holder fails.
 func (f *failures) delayTurn(now time.Time, everywhere bool) {
 	if !everywhere {
 		f.turn = now.Add(promptTurn)
@@ -124,11 +132,11 @@ func (f *failures) delayTurn(now time.Time, everywhere bool) {
 	f.turn = now.Add(f.turnLength)
 }
 
-// LastFailure returns it; its Why is empty if none counts.
+// LastFailure returns the most recent failure, or the zero Failure if there is none or it has been forgotten.
 func (r *Record) LastFailure() Failure { return r.failures.last }
 
-// StaysOut returns until when this node does not take the claim, beside these others. So a claim that nobody else takes is without
-// a holder only until the next retry.
+// StaysOut returns the time before which this node should not take the claim, given the best that the other nodes offer. If no other
+// node would take the claim, only the short pause between retries applies, because the clients have nothing in the meantime.
 func (r *Record) StaysOut(others readiness.Offer) time.Time {
 	until := r.failures.retry
 	if others >= readiness.Failing {
@@ -140,19 +148,21 @@ func (r *Record) StaysOut(others readiness.Offer) time.Time {
 	return until
 }
 
-// NextBid returns from when on this node may preempt after failed takes. Plain VRRP has no ranking, and asks this in place of Preempt.
-func (r *Record) NextBid() time.Time { return r.failures.nextBid }
+// NextBid returns the time from which this node may preempt again after failed takes. Plain VRRP has no ranking, so it uses NextBid
+// instead of [Record.Preempt].
+func (r *Record) NextBid() time.Time { return r.failures.nextFailback }
 
-// Chosen notes that the claim comes to this node again. It must not leave it to the first node that is ready.
+// Chosen ends the waits in favour of other nodes. Call it when this node is taking the claim again. Otherwise the node would release the
+// claim as soon as any other node became ready.
 func (r *Record) Chosen() {
 	r.failures.turn = time.Time{}
 	r.failures.stayOut = time.Time{}
 }
 
-// HasFailed reports whether Proven would change anything.
+// HasFailed reports whether a failure is on record, which [Record.Proven] would clear.
 func (r *Record) HasFailed() bool { return r.failures.last.Why != "" || r.trial.Failed != "" }
 
-// Proven notes that the guarded services have run well on this holder.
+// Proven clears the failures on record. Call it once the guarded services, or the VIPs, have worked properly on this holder.
 func (r *Record) Proven(now time.Time) {
 	r.failures = failures{}
 	if r.trial.Failed != "" {

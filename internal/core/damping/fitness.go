@@ -7,32 +7,36 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
+// This file tracks this node's own health. A node that keeps falling ill and recovering gets a growing penalty: it has to stay healthy
+// for longer each time before it may take the claim back.
+
 // The limits of the time that is added to VRRP's wait, from the second failback on.
 const (
 	penaltyAtLeast = 30 * time.Second
 	penaltyAtMost  = 10 * time.Minute
 )
 
-// fitness follows this node's own findings.
+// fitness is the recent history of this node's own health.
 type fitness struct {
 	healthFails bool      // a health check is down
-	unfitSince  time.Time // since when it has another finding for which a holder hands over; zero: it has none
-	ailing      bool      // it would not serve in full
-	recovered   time.Time // when that last ended
+	unfitSince  time.Time // since when the node has had another problem that makes a holder hand over; zero if it has none
+	unhealthy   bool      // the node would not serve properly now
+	recovered   time.Time // when the node last became healthy
 
-	gaveWay bool          // it has given the claim away for its own trouble, and no calm has followed
-	penalty time.Duration // for doing so again
+	gaveWay bool          // the node has handed the claim over because of its own problem, and has not been stable since
+	penalty time.Duration // extra time that the node has to stay healthy before a failback
 }
 
-// WatchSelf takes this node's findings. starting says that a service which runs on every node is not up here yet.
+// WatchSelf records this node's current findings. Call it whenever they may have changed. starting says that a `run_on always` service
+// is not up here yet, which also counts as unhealthy.
 func (r *Record) WatchSelf(now time.Time, findings []readiness.Finding, starting bool) {
 	f := &r.fitness
-	ailing := starting
+	unhealthy := starting
 	unfit := false
 	f.healthFails = false
 	for _, found := range findings {
 		row := readiness.Table[found.Code]
-		ailing = ailing || row.Level <= readiness.Impaired
+		unhealthy = unhealthy || row.Level <= readiness.Impaired
 		switch {
 		case found.Code == readiness.HealthFails:
 			f.healthFails = true
@@ -46,17 +50,17 @@ func (r *Record) WatchSelf(now time.Time, findings []readiness.Finding, starting
 	case f.unfitSince.IsZero():
 		f.unfitSince = now
 	}
-	f.setAiling(now, ailing)
+	f.setUnhealthy(now, unhealthy)
 }
 
-func (f *fitness) setAiling(now time.Time, ailing bool) {
+func (f *fitness) setUnhealthy(now time.Time, unhealthy bool) {
 	switch {
-	case f.ailing && !ailing:
+	case f.unhealthy && !unhealthy:
 		f.recovered = now
-	case !f.ailing && now.After(f.provenAt(forgetAfter)):
+	case !f.unhealthy && now.After(f.provenAt(forgetAfter)):
 		f.forget()
 	}
-	f.ailing = ailing
+	f.unhealthy = unhealthy
 }
 
 func (f *fitness) forget() {
@@ -64,7 +68,7 @@ func (f *fitness) forget() {
 	f.penalty = 0
 }
 
-// provenAt returns when the node has been healthy for its penalty, and for a further time.
+// provenAt returns when the node will have been healthy for the length of its penalty plus further.
 func (f *fitness) provenAt(further time.Duration) time.Time {
 	return f.recovered.Add(f.penalty + further)
 }
@@ -72,7 +76,8 @@ func (f *fitness) provenAt(further time.Duration) time.Time {
 // Unfit reports whether this node has a finding for which a holder hands over.
 func (r *Record) Unfit() bool { return r.fitness.healthFails || !r.fitness.unfitSince.IsZero() }
 
-// GaveWay notes that this node gives the claim away for its own trouble. Each time after the first, its failback waits longer.
+// GaveWay records that this node is handing the claim over because of its own problem. The first time costs no penalty. From the second
+// time on, the wait before a failback doubles.
 func (r *Record) GaveWay() {
 	f := &r.fitness
 	if f.gaveWay {

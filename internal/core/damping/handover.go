@@ -7,32 +7,37 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// handover is an operator's choice of another holder.
+// handover remembers that an operator has moved the claim to another node with `solovip handover`. While that choice is active, this
+// node does not take the claim back, even if its priority is higher.
 type handover struct {
-	stands bool
-	lead   int // the least by which this node's priority has been above that holder's
+	active bool
+	lead   int // the smallest difference seen so far between this node's priority and the holder's
 
-	reviewed bool     // that holder has been seen
-	accepted []string // the trackers that have been down only there ever since
+	reviewed bool     // ReviewHandover has run at least once, so lead and accepted are valid
+	accepted []string // the trackers that have been down only on the holder ever since the handover
 }
 
-// SetHandedOver notes that an operator has chosen another holder, or that this no longer counts.
-func (r *Record) SetHandedOver(stands bool) { r.handover = handover{stands: stands, lead: math.MaxInt} }
+// SetHandedOver records that an operator has chosen another holder (true), or cancels that choice (false).
+func (r *Record) SetHandedOver(active bool) { r.handover = handover{active: active, lead: math.MaxInt} }
 
-// HandedOver reports whether that choice stands.
-func (r *Record) HandedOver() bool { return r.handover.stands }
+// HandedOver reports whether an operator's choice of another holder is still active.
+func (r *Record) HandedOver() bool { return r.handover.active }
 
-// ReviewHandover ends that choice if a check has since begun to fail only on the holder, or has recovered only here. The operator has
-// chosen between the nodes as they were then. Checks are compared by name, so that a minor one here does not hide a fatal one there.
+// ReviewHandover cancels the operator's choice if the holder has since become worse compared with this node: a check has begun to fail
+// only on the holder, or has recovered only here. The first call records the differences that the operator has accepted.
+//
+// For example, an operator hands the claim from n1 to n2 while a minor check fails on n2. The claim stays there. Later n2's nginx check
+// fails too. The operator did not choose that, so n1 may take the claim back. Checks are compared by name, because otherwise a minor
+// check that fails on n1 would hide the fatal one on n2.
 func (r *Record) ReviewHandover(self, holder readiness.Node) {
 	h := &r.handover
 	downHere := self.Lowering()
 	onlyThere := slices.DeleteFunc(holder.Lowering(), func(name string) bool { return slices.Contains(downHere, name) })
 	isNew := func(name string) bool { return !slices.Contains(h.accepted, name) }
 	lead := int(self.Priority) - int(holder.Priority)
-	sinksFurther := holder.Lowered() && !self.Lowered() && lead > h.lead // a tracked file can do that without a new name
-	if h.reviewed && (sinksFurther || slices.ContainsFunc(onlyThere, isNew)) {
-		h.stands = false
+	droppedFurther := holder.Lowered() && !self.Lowered() && lead > h.lead // a tracked file can do that without a new name
+	if h.reviewed && (droppedFurther || slices.ContainsFunc(onlyThere, isNew)) {
+		h.active = false
 	}
 	h.reviewed = true
 	h.accepted = onlyThere

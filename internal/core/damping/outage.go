@@ -7,6 +7,9 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
+// This file tracks which nodes have already tried to run a claim's guarded services during the current outage. Every node should get one
+// quick try, because the fault may be local. Once all have failed, further moves are unlikely to help, so a start gets much more time.
+
 const (
 	// outageEndsAfter is how long guarded services have to run before their next failure begins a new outage. Without it, a service that
 	// exits just after each start would send the claim from node to node all the time.
@@ -22,17 +25,17 @@ const (
 	longStart = 90 * time.Second
 )
 
-// outage remembers which nodes have had the claim since its guarded services last ran well. Every node sees the same holders, so the
-// reports need no field for this.
+// outage remembers which nodes have held the claim since its guarded services last ran properly. Each node works this out for itself
+// from the holders that it sees.
 type outage struct {
-	holder  string    // the last one that was known
+	holder  string    // the last known holder
 	arrived time.Time // when it got the claim
-	upSince time.Time // since when its services have run; zero: they do not run
-	began   time.Time // when they last stopped running; zero: they run
+	upSince time.Time // since when its services have run; zero if they do not run
+	began   time.Time // when they last stopped running; zero if they run
 
-	holders    []string // all since the services last ran well, including the node on which they ran
-	failedHere bool     // this node has given the claim up in that time
-	longCuts   int      // how many of those holdings have used up the limit of a long start
+	holders    []string // all holders in this outage, including the node on which the services last ran
+	failedHere bool     // this node has given the claim up during this outage
+	longCuts   int      // how many holders in this outage have used up the limit of a long start
 	// offeredTo has the nodes to which this node has given the claim up in that time, and that have not reported a failure of the services
 	// since. If the claim comes back, such a node could not take it, for example because it cannot add the VIP.
 	offeredTo []string
@@ -40,12 +43,12 @@ type outage struct {
 	shortRuns int // how many runs in a row have ended before steadyRun
 }
 
-// WatchServices takes the holder of a claim with guarded services, and whether they run there. The holder is empty during a move.
-// Call it before WatchHolder, because it needs to know how the holder stood until now.
+// WatchServices records the current holder of a claim with guarded services, and whether the services are running there. holder is empty
+// during a move. Call it before [Record.WatchHolder], because it needs the holder's previous state, which WatchHolder overwrites.
 func (r *Record) WatchServices(now time.Time, holder string, running bool) {
 	o := &r.outage
 	if !o.upSince.IsZero() {
-		r.judgeRun(now.Sub(o.upSince), running)
+		r.endOutageIfStable(now.Sub(o.upSince), running)
 	}
 	if holder != "" && holder != o.holder {
 		neverRan := !o.began.IsZero() && o.began.Before(o.arrived)
@@ -67,8 +70,8 @@ func (r *Record) WatchServices(now time.Time, holder string, running bool) {
 	}
 }
 
-// judgeRun ends the outage if the services have run for long enough.
-func (r *Record) judgeRun(length time.Duration, continues bool) {
+// endOutageIfStable ends the outage if the services have run for long enough.
+func (r *Record) endOutageIfStable(length time.Duration, continues bool) {
 	o := &r.outage
 	switch {
 	case length >= steadyRun:
@@ -88,7 +91,7 @@ func (r *Record) endOutage() {
 	o.longCuts = 0
 	o.offeredTo = nil
 	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before.
-	if r.distress.since.IsZero() && r.failures.last.Cause == Service {
+	if r.holderFailure.since.IsZero() && r.failures.last.Cause == Service {
 		r.failures.owedTry = true
 	}
 }

@@ -8,27 +8,34 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
+// This file recognises a health check that fails because of the clients' load, which a move cannot cure.
+//
+// For example, a traffic peak makes the check time out on n1, and the claim moves to n2. Without clients n1 recovers, while n2 now fails
+// under the same load. That move was futile: the failure followed the claim. After two futile moves, and once no untried node is left,
+// the claim stays where it is for 30 s, doubling up to 5 minutes. A slow service is better than one whose connections are cut every few
+// seconds.
+
 const (
-	// futileMoves is after how many moves in a row that have not helped the claim stays.
+	// futileMoves is the number of futile moves in a row after which the claim stays.
 	futileMoves = 2
 	// The limits of the time for which it stays.
 	stayAtLeast = 30 * time.Second
 	stayAtMost  = 5 * time.Minute
-	// loadFollows is how soon the clients' load has left a former holder, and has reached the next one.
+	// loadFollows is how long the clients' load may take to leave the previous holder and reach the new one.
 	loadFollows = 8 * time.Second
 	// patienceDivisor gives the part of a stay for which the holder may show no sign of serving clients: 5 s of the first stay, and 50 s
 	// of the longest. Failures in turn can be a coincidence, as during a deploy, but that gets less likely with each repetition.
 	patienceDivisor = 6
 )
 
-// overload follows the health checks of one holder after the other. Every node sees the same reports, and so counts the same moves.
+// overload tracks the health checks of successive holders. Every node sees the same reports, and so counts the same futile moves.
 type overload struct {
-	holder  string    // the last one that was known
-	former  string    // the one before it
-	arrived time.Time // when it got the claim
-	fled    bool      // the claim left that node for its failed check, and the move is not judged yet
-	failed  bool      // the holder's check has failed since it arrived, or since the last calm
-	calmAt  time.Time // when the holder will have passed for long enough; zero: it does not pass
+	holder        string    // the last known holder
+	former        string    // the previous holder
+	arrived       time.Time // when holder got the claim
+	leftOnFailure bool      // the claim left former because its check failed, and that move has not been counted yet
+	failed        bool      // the holder's check has failed since it got the claim, or since it was last stable
+	stableAt      time.Time // when the holder's checks will have passed for long enough; zero if they are not passing
 
 	futile int      // moves in a row that the failure has followed
 	tried  []string // the nodes on which the check has failed during those moves
@@ -38,8 +45,9 @@ type overload struct {
 	patience time.Duration // how long a stay goes on without a sign that the holder serves clients
 }
 
-// WatchLoad takes the ranking of a claim that has health checks, whenever it changes. A change of the load shows in those checks
-// within checkTime. dead says that this node's service fails in a way that no load explains.
+// WatchLoad updates the overload detection. For a claim with health checks, call it whenever the ranking changes. checkTime is how long
+// those checks take to notice a change of the load. dead says that this node's service fails in a way that load cannot explain, such as
+// a refused connection, which resets the detection.
 func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime time.Duration, dead bool) {
 	o := &r.overload
 	if dead {
@@ -49,46 +57,50 @@ func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime t
 	settled := loadFollows + checkTime
 	// The former holder has had no clients for a while, so they were not the cause.
 	_, former := o.pair(ranking)
-	failsWhenIdle := o.fled && former.Has(readiness.HealthFails) && now.Sub(o.arrived) > settled
-	if o.isCalm(now) || failsWhenIdle {
+	failsWhenIdle := o.leftOnFailure && former.Has(readiness.HealthFails) && now.Sub(o.arrived) > settled
+	if o.isStable(now) || failsWhenIdle {
 		*o = overload{holder: o.holder, former: o.former}
 	}
-	// The former holder comes first: its failure and the move may be news at the same time.
-	o.judge(now, ranking, checkTime)
+	// Look at the old holder first, because one report may bring both its failure and the move.
+	o.countFutileMove(now, ranking, checkTime)
 	next := ranking.Holder()
 	if next.Name != "" && !ranking.Of(o.holder).Holds {
 		o.moveTo(now, next.Name)
-		o.judge(now, ranking, checkTime)
+		o.countFutileMove(now, ranking, checkTime)
 	}
 }
 
-// pair returns the two nodes without the checks that are down on both. Those have not followed the claim.
+// pair returns the holder and the previous holder, ignoring checks that are down on both. Such a failure has not followed the claim.
 func (o *overload) pair(ranking readiness.Ranking) (holder, former readiness.Node) {
 	holder = ranking.Of(o.holder)
 	former = ranking.Of(o.former)
 	return holder.Beside(former.Checks), former.Beside(holder.Checks)
 }
 
-func (o *overload) isCalm(now time.Time) bool { return !o.calmAt.IsZero() && !now.Before(o.calmAt) }
+func (o *overload) isStable(now time.Time) bool {
+	return !o.stableAt.IsZero() && !now.Before(o.stableAt)
+}
 
-func (o *overload) judge(now time.Time, ranking readiness.Ranking, checkTime time.Duration) {
+// countFutileMove counts the last move as futile if the new holder's check has failed and the previous holder's has recovered. It starts
+// a stay once enough moves were futile.
+func (o *overload) countFutileMove(now time.Time, ranking readiness.Ranking, checkTime time.Duration) {
 	holder, former := o.pair(ranking)
 	down := holder.Has(readiness.HealthFails) || holder.Has(readiness.HealthRecovers)
 	switch {
 	case down, holder.Has(readiness.HealthDoubted):
-		o.calmAt = time.Time{}
-	case o.calmAt.IsZero():
-		o.calmAt = now.Add(loadFollows + checkTime)
+		o.stableAt = time.Time{}
+	case o.stableAt.IsZero():
+		o.stableAt = now.Add(loadFollows + checkTime)
 	}
 	o.failed = o.failed || down
 	if down && !slices.Contains(o.tried, o.holder) {
 		o.tried = append(slices.Clip(o.tried), o.holder)
 	}
-	formerRecovered := o.fled && !former.Has(readiness.HealthFails)
+	formerRecovered := o.leftOnFailure && !former.Has(readiness.HealthFails)
 	if !o.failed || !formerRecovered {
 		return
 	}
-	o.fled = false
+	o.leftOnFailure = false
 	o.futile++
 	untried := ranking.Relief(ranking.Of(o.holder), o.tried...)
 	if o.futile >= futileMoves && untried.Name == "" {
@@ -98,22 +110,22 @@ func (o *overload) judge(now time.Time, ranking readiness.Ranking, checkTime tim
 	}
 }
 
-// moveTo begins to follow the next holder. Only a calm forgets the count, because a failback can end a holding before the load has
-// reached it. Such a holding is left out of the comparison.
+// moveTo starts tracking a new holder, and keeps the count of futile moves. A failback can end a holding before the load has reached
+// that node. Such a holding proves nothing, so the new holder is compared with the node before it.
 func (o *overload) moveTo(now time.Time, holder string) {
-	next := overload{holder: holder, former: o.holder, arrived: now, fled: o.failed, futile: o.futile, tried: o.tried, stay: o.stay}
-	if !o.failed && o.fled && o.former != holder {
+	next := overload{holder: holder, former: o.holder, arrived: now, leftOnFailure: o.failed, futile: o.futile, tried: o.tried, stay: o.stay}
+	if !o.failed && o.leftOnFailure && o.former != holder {
 		next.former = o.former
-		next.fled = true
+		next.leftOnFailure = true
 	}
 	*o = next
 }
 
-// TriedUnderLoad returns the nodes on which the health check has failed since the claim last came to rest.
+// TriedUnderLoad returns the nodes on which the health check has failed since the claim was last stable on one node.
 func (r *Record) TriedUnderLoad() []string { return r.overload.tried }
 
-// protectClients is Overload for the holder, which last saw a sign of serving clients at served. The stay spares those clients a move,
-// so it ends early if there seem to be none.
+// protectClients returns the holder's own wait during an overload. served is when the holder last saw a sign that it serves clients. The
+// purpose of the wait is to spare those clients a move, so it ends early if there seem to be none.
 func (r *Record) protectClients(now, served time.Time) Wait {
 	o := &r.overload
 	began := o.until.Add(-o.stay)
@@ -121,12 +133,12 @@ func (r *Record) protectClients(now, served time.Time) Wait {
 	return waitUntil(now, end, Overloaded)
 }
 
-// Overload says until when the claim stays because the failure of its health check has followed it.
+// Overload returns a Wait while the claim should stay on its holder because moves have not helped, and otherwise the zero Wait.
 func (r *Record) Overload(now time.Time) Wait {
 	o := &r.overload
 	until := o.until
-	if o.isCalm(until) {
-		until = o.calmAt
+	if o.isStable(until) {
+		until = o.stableAt
 	}
 	return waitUntil(now, until, Overloaded)
 }

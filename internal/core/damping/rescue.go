@@ -7,24 +7,30 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// distress follows the holder, for the failures at which it does not hand over unasked.
-type distress struct {
+// This file decides when a backup may rescue a claim, which means asking a failing holder for it without the long waits of a failback.
+// For example, n1 is waiting out a ten-minute penalty when a weighted script fails on the holder n2. n2 only lowers its priority, and
+// does not hand over by itself. Without a rescue, clients would stay on the broken node for the rest of the ten minutes.
+
+// holderFailure tracks those failures of the holder for which it does not hand over by itself.
+type holderFailure struct {
 	holder string
-	best   uint8     // the highest priority that it has reported
-	since  time.Time // since when it has needed a rescue; zero: it does not
+	best   uint8     // the highest priority that the holder has reported
+	since  time.Time // since when the holder has needed a rescue; zero if it does not
 }
 
-// WatchHolder takes the other node that holds the claim. Its Name is empty if there is none.
+// WatchHolder records the state of the other node that holds the claim. holder.Name is empty if no other node holds it.
 func (r *Record) WatchHolder(now time.Time, self, holder readiness.Node) {
-	d := &r.distress
+	d := &r.holderFailure
 	if holder.Name != d.holder {
-		*d = distress{holder: holder.Name}
+		*d = holderFailure{holder: holder.Name}
 	}
 	d.best = max(d.best, holder.Priority)
-	// A holder that has always been lowered may serve well, as one that lacks the weight of a leader.
+	// Only a drop in priority counts. A holder whose priority has always been lowered may serve well: it may merely lack a leader's
+	// bonus.
 	fell := holder.Lowered() && holder.Priority < d.best
-	// It hands over only while some node is ready.
-	lacksPart := holder.Has(readiness.MissingPart) && self.Has(readiness.ServiceFailed) && !r.fitness.ailing
+	// A holder that lacks an address or route hands over only to a node that is fully ready. If this node's only flaw is an earlier
+	// failure of its services, it has to ask.
+	lacksPart := holder.Has(readiness.MissingPart) && self.Has(readiness.ServiceFailed) && !r.fitness.unhealthy
 	needsRescue := fell || lacksPart || failsAlone(holder, self)
 	switch {
 	case !needsRescue:
@@ -34,18 +40,21 @@ func (r *Record) WatchHolder(now time.Time, self, holder readiness.Node) {
 	}
 }
 
-// rescueAt returns from when on this node may relieve that holder, whatever its failback waits for; zero: never.
+// rescueAt returns the time from which this node may rescue the claim, or the zero time if it may not. A node that failed when it last
+// held the claim leaves the rescue to a fully ready node, if there is one.
 func (r *Record) rescueAt(b Bid) time.Time {
 	rescuesToo := func(n readiness.Node) bool {
 		return n.Takes() && n.Preempts && n.Priority > b.Holder.Priority && n.Level == readiness.Ready
 	}
 	leavesItToOthers := b.Self.FailedTrial() && slices.ContainsFunc(b.Ranking.Nodes, rescuesToo)
-	if r.distress.since.IsZero() || leavesItToOthers {
+	if r.holderFailure.since.IsZero() || leavesItToOthers {
 		return time.Time{}
 	}
-	// VRRP's own timer has run out long ago. Without its wait, one failed run of a script would move the claim.
-	due := r.distress.since.Add(b.Delay)
-	// A holder that has only lost some priority still serves. A node with a sick service would cause an outage at each such dip.
+	// VRRP's own timer expired long ago, so its wait is counted again from the holder's failure. Otherwise a single failed run of a
+	// script would move the claim.
+	due := r.holderFailure.since.Add(b.Delay)
+	// The wait for nextRescue is skipped only if a service check fails on the holder. A holder that has merely lost some priority still
+	// serves, and a rescue by a node with a broken service would cause an outage at each such dip.
 	if r.failures.owedTry && b.Holder.Has(readiness.CheckFails) {
 		return due
 	}

@@ -6,6 +6,11 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
+// A service that runs only on the holder cannot be tested on a backup. So the only test is a trial: move the claim there, and see
+// whether the service becomes healthy in time. This file remembers the results of trials, and sets their time limit. For example, if
+// nginx normally needs 4 s to become healthy, a trial gets 12 s. After a failed trial, a preferred node gets one more failback an hour
+// later. If that fails too, the node waits for `solovip guard resume`.
+
 const (
 	// trialAfter is how long after their failure the guarded services of a preferred node are tried once more.
 	trialAfter = time.Hour
@@ -17,34 +22,35 @@ const (
 	mostCuts     = 10
 )
 
-// Trial is what the guarded services, or else the VIPs, have shown on this node. Only holding the claim can test them.
-// It lasts until a reboot.
+// Trial records how a claim's guarded services, or else its VIPs, did when this node held the claim. It is stored, so that it survives a
+// restart of the daemon, but not a reboot.
 type Trial struct {
-	Failed string    `json:"failed,omitempty"` // why they have failed; empty: they have run well since
-	Due    time.Time `json:"due,omitzero"`     // of the one failback that tries them again
-	Spent  bool      `json:"spent,omitempty"`  // they have failed after that
-	Proven time.Time `json:"proven,omitzero"`  // when they had run well again
+	Failed string    `json:"failed,omitempty"` // why the last trial failed; empty if they have worked since
+	Due    time.Time `json:"due,omitzero"`     // when a failback may try them again
+	Spent  bool      `json:"spent,omitempty"`  // that second try has failed too
+	Proven time.Time `json:"proven,omitzero"`  // when they last recovered from a failure
 
-	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0: that is not known
+	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0 if that is not known
 	// Cuts is not used. It stays because programs can reach it through node.StoreTrial.
 	Cuts int `json:"cuts,omitempty"`
 
-	// VIPs says how those of try_vip have answered on this node. Unsettled is one that was silent, and may be tried here again.
+	// VIPs says how the addresses with try_vip answered on this node. Unsettled marks one that was silent, but may be tried again.
 	VIPs readiness.Results `json:"vips,omitempty"`
-	// Answered has those that this node has ever seen answer, on any holder.
+	// Answered lists the VIPs that this node has ever seen answer, on any holder.
 	Answered readiness.Results `json:"answered,omitempty"`
 }
 
-// Trial returns that part of the record.
+// Trial returns the part of the record that has to be stored across restarts of the daemon.
 func (r *Record) Trial() Trial { return r.trial }
 
-// Restore takes it over from the former run.
+// Restore loads a Trial that the previous run of the daemon has stored.
 func (r *Record) Restore(t Trial) { r.trial = t }
 
 func (t *Trial) fail(now time.Time, why string) {
-	// Otherwise a service that lives for a minute would earn a new trial each hour.
-	calm := t.Failed == "" && now.Sub(t.Proven) > forgetAfter
-	if calm {
+	// Earlier failures are forgotten only after a long healthy period. Otherwise a service that lives for a minute would earn a new
+	// trial every hour.
+	wasStable := t.Failed == "" && now.Sub(t.Proven) > forgetAfter
+	if wasStable {
 		t.forgetFailures()
 	}
 	wasTried := !t.Due.IsZero() && !now.Before(t.Due)
@@ -57,18 +63,18 @@ func (t *Trial) forgetFailures() {
 	*t = Trial{GoodStart: t.GoodStart, VIPs: t.VIPs, Answered: t.Answered}
 }
 
-// Started notes how long a good start took, in whole seconds. A slower one counts for half as much after each start, because it
-// may only have waited for a back end.
+// Started records how long a successful start took, rounded up to whole seconds. An earlier, slower start is halved at each call,
+// because it may only have been waiting for a back end.
 func (r *Record) Started(took time.Duration) {
 	longest := max(took, r.trial.GoodStart/2, time.Second)
 	r.trial.GoodStart = (longest + time.Second - 1).Truncate(time.Second)
 }
 
-// ForgetStarts is for a claim that has got another service.
+// ForgetStarts discards the recorded start time. Call it when a reload adds a service to the claim.
 func (r *Record) ForgetStarts() { r.trial.GoodStart = 0 }
 
-// UsualLimit returns for how long a start may be up, but unhealthy, while another node could take over. elsewhere is the longest
-// GoodStart of the other nodes. 0: no good start is known, so only the driver limits it.
+// UsualLimit returns how long started services may stay unhealthy while another node could take over. elsewhere is the longest GoodStart
+// that the other nodes report. The result is 0 if no successful start is known; then only the guard's own timeout applies.
 func (r *Record) UsualLimit(elsewhere time.Duration) time.Duration {
 	good := min(max(r.trial.GoodStart, elsewhere), longestStart)
 	if good <= 0 {

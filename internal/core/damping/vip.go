@@ -6,10 +6,14 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
+// This file remembers whether the VIPs with try_vip have answered while this node held them. A VIP can be silent although the service is
+// healthy, for example because the server does not listen on it. Each node gets one try per outage, so that a VIP which is silent
+// everywhere does not move forever.
+
 // SilentVIP is how long a VIP has to answer nobody before it moves. Many servers need seconds to notice a new address.
 const SilentVIP = 10 * time.Second
 
-// WatchVIPs notes how the VIPs answer on this holder.
+// WatchVIPs records how the VIPs answer while this node holds them.
 func (r *Record) WatchVIPs(results readiness.Results) {
 	r.trial.VIPs = results
 	for _, vip := range results.Marked(readiness.Passes) {
@@ -24,10 +28,10 @@ func (r *Record) VIPAnswers(vip string) {
 	}
 }
 
-// HasAnswered reports whether this node has ever seen a VIP answer.
+// HasAnswered reports whether this node has ever seen the VIP answer. If no node has, the check itself is probably wrong.
 func (r *Record) HasAnswered(vip string) bool { return r.trial.Answered.Of(vip) == readiness.Passes }
 
-// AllowVIPTry lets the VIPs that were silent on this node be tried here once more.
+// AllowVIPTry lets VIPs that were silent on this node be tried here once more. Call it when the outage is over.
 func (r *Record) AllowVIPTry() {
 	var results readiness.Results
 	for vip, mark := range r.trial.VIPs.All() {
@@ -39,7 +43,7 @@ func (r *Record) AllowVIPTry() {
 	r.trial.VIPs = results
 }
 
-// FailVIP notes that this node lets go of a claim whose VIP is silent. That is a failed trial.
+// FailVIP records that this node is releasing a claim whose VIP does not answer. That counts as a failed [Trial].
 func (r *Record) FailVIP(now time.Time, why string) {
 	r.trial.fail(now, why)
 	r.failures.delayRescue(now)
