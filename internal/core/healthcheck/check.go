@@ -6,6 +6,10 @@ import (
 	"time"
 )
 
+// This file describes a health check and the result of one run. The configuration creates the Check, package checks/probe runs it, and a
+// Monitor interprets the results. Results are sent to other members, so the types keep passwords and queries apart from what may be
+// shown.
+
 // Protocol is the scheme of a check's URL.
 type Protocol string
 
@@ -15,17 +19,17 @@ const (
 	HTTPS Protocol = "https"
 	TCP   Protocol = "tcp"
 	DNS   Protocol = "dns"
-	// Exec is no scheme: the check is a command.
+	// Exec marks a check that runs a command instead of requesting a URL.
 	Exec Protocol = "command"
 )
 
-// The good answers of HTTP, unless the line names others.
+// The range of HTTP status codes that count as a pass, unless the configuration names others.
 const (
 	DefaultFirstStatus = 200
 	DefaultLastStatus  = 399
 )
 
-// Endpoint is what a check asks, and where. The zero Endpoint is none.
+// Endpoint is the target of a health check: a URL or a command, with the answers that count as good. The zero Endpoint means no check.
 type Endpoint struct {
 	Protocol Protocol
 	Address  netip.AddrPort
@@ -33,8 +37,8 @@ type Endpoint struct {
 
 	// For HTTP and HTTPS.
 	Request                 string `json:"-"` // path and query
-	Authorization           string `json:"-"` // the value of that header; empty: none
-	Host                    string // the virtual host; empty: the address
+	Authorization           string `json:"-"` // the value of that header; empty means none
+	Host                    string // the virtual host; if empty, the address is used
 	FirstStatus, LastStatus int    // the range of good answers
 
 	// For DNS.
@@ -48,10 +52,10 @@ func Command(args []string) Endpoint {
 	return Endpoint{Protocol: Exec, Shown: args[0], Command: strings.Join(args, "\x00")}
 }
 
-// ArgsOf returns the words of such a command.
+// ArgsOf returns the program and the arguments of an endpoint that was made by [Command].
 func ArgsOf(e Endpoint) []string { return strings.Split(e.Command, "\x00") }
 
-// HasVirtualHost reports whether the line names a site.
+// HasVirtualHost reports whether the check names a site other than localhost in its Host header.
 func (e Endpoint) HasVirtualHost() bool {
 	name, _, _ := strings.Cut(e.Host, ":")
 	return name != "" && !strings.EqualFold(name, "localhost")
@@ -66,7 +70,8 @@ type Check struct {
 	Endpoint          Endpoint
 	Interval, Timeout time.Duration
 	Fall              int // how many results in a row change the state
-	// Claim is set if the endpoint is a VIP of that claim. Otherwise the check is of this node's own service.
+	// Claim names the claim (the group of VIPs and services) if the endpoint is one of its VIPs. It is empty for a check of this node's
+	// own service.
 	Claim string
 	// Balanced says that this host's own IPVS table may answer for that VIP.
 	Balanced bool
@@ -90,11 +95,11 @@ const (
 	WantsName                    // the server refuses TLS without the name of a site
 )
 
-// Result is how a run has ended.
+// Result is the outcome of one run of a check.
 type Result struct {
 	Failure  Failure
-	Status   int    // of the HTTP answer; 0: there was none
-	Redirect string // says that the pass was only a redirect, and what to write; empty: it was none. It stays on this host
+	Status   int    // of the HTTP answer; 0 if there was none
+	Redirect string // a warning for the local status if the check passed only with a redirect; otherwise empty
 }
 
 // Failure is why a run has not passed. The zero Failure is a pass.

@@ -1,8 +1,9 @@
-// Package healthcheck schedules the checks of services by URL or command, and turns their results into states.
-// Package checks/probe runs them.
+// Package healthcheck schedules health checks, which test a service by a URL or a command, and turns their results into states. Package
+// checks/probe runs them.
 //
-// A node checks its own service, which gives a finding for the ranking. Each node may also try the VIP as a client would.
-// No rule of docs/internals/safety.md rests on either: no permission waits for a check.
+// Each node checks its own copy of the service, and a failure lowers the node in the ranking. With try_vip, each node also sends the
+// check to the VIP, as a client would. The "holder" is the node that has the VIP, and the others are backups. No permission to hold
+// waits for a check, so a mistake here cannot cause a split brain.
 //
 // The states of a [Monitor]. A state changes for good only after Fall results in a row.
 //

@@ -2,29 +2,33 @@ package healthcheck
 
 import "time"
 
+// This file tells an overloaded service from a dead one. Package damping keeps a VIP on an overloaded holder, because the load would
+// follow the VIP, but moves it away from a dead one at once.
+
 const (
-	// waversFor is how long it counts that a service has given both errors and good answers in turn.
-	waversFor = time.Minute
-	// errorsFor is how long such a service may give nothing but errors before it counts as dead.
-	errorsFor = 10 * time.Second
+	// flappingWindow is how long a service counts as flapping after errors and good answers have alternated.
+	flappingWindow = time.Minute
+	// deadAfterErrors is how long a flapping service may return nothing but errors before it counts as dead.
+	deadAfterErrors = 10 * time.Second
 )
 
-// judgeLoad sets Dead and Served from the result of a run. It has to be called before that result changes the state.
+// classifyFailure updates Dead and Served from the result of a run. Call it before that result changes the state.
 //
-// A proxy gives 502 when its application is dead, but also when the application's queue is full. Only in the second case do good answers
-// come in between. A refused connection is never a sign of load.
-func (m *Monitor) judgeLoad(now time.Time, failure Failure) {
+// Timeouts and "busy" answers may be caused by load, while a refused connection never is. Other errors are ambiguous: a proxy returns
+// 502 when its application is dead, but also when the application's queue is full. Only in the second case do good answers come in
+// between, so such errors count as load only while the service is flapping.
+func (m *Monitor) classifyFailure(now time.Time, failure Failure) {
 	passed := failure == Failure{}
 	passesAfterError := passed && m.State == Doubted && m.Failure.isError()
 	errsAfterPass := failure.isError() && m.State == Recovering
 	if passesAfterError || errsAfterPass {
-		m.wavered = now
+		m.flappedAt = now
 	}
 	if passed || failure.ServesClients {
 		m.Served = now
 	}
-	wavers := now.Sub(m.wavered) < waversFor && now.Sub(m.Served) < errorsFor
-	mayBeLoad := failure.Busy || (failure.isError() && wavers)
+	flapping := now.Sub(m.flappedAt) < flappingWindow && now.Sub(m.Served) < deadAfterErrors
+	mayBeLoad := failure.Busy || (failure.isError() && flapping)
 	m.Dead = !passed && (m.Dead || !mayBeLoad)
 }
 

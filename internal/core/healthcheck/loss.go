@@ -2,17 +2,18 @@ package healthcheck
 
 import "time"
 
-// A backup whose port loses packets sees many of its requests to the VIP time out, and often several in a row. Clients are served all the
-// same, so such a series is no outage while the VIP has answered lately.
+// This file keeps packet loss on a backup from being reported as an outage. A backup whose port loses packets sees many of its requests
+// to the VIP time out, often several in a row, while clients are served normally. So a series of timeouts counts as an outage only once
+// the VIP has not answered at all for some time.
 const (
 	// briefSilence is how long a VIP may leave a backup without an answer before that counts as an outage.
 	briefSilence = 10 * time.Second
-	// lossySilence replaces it if requests have been lost shortly before. With 30 % packet loss most requests time out, and ten in a row
-	// are not rare.
+	// lossySilence replaces briefSilence if requests were also lost shortly before. With 30 % packet loss most requests time out, and
+	// ten in a row are not rare.
 	lossySilence = 30 * time.Second
 )
 
-// losses is what a backup has seen of a VIP, whichever node held it.
+// losses records when a backup's requests to a VIP were answered or lost, whichever node held the VIP.
 type losses struct {
 	answered time.Time // when a request last passed
 	resumed  time.Time // when one last passed after a request that got no answer
@@ -29,7 +30,8 @@ func (l *losses) observe(now time.Time, failure Failure) {
 	l.missed = failure.Cause == Unanswered
 }
 
-// LosesRequests reports whether a backup's requests to a VIP have failed often enough to count, although the VIP answers some of them.
+// LosesRequests reports whether a backup's check of a VIP counts as failed only because of timeouts, while the VIP has answered
+// recently. That suggests packet loss between the two nodes, and not an outage.
 func (m *Monitor) LosesRequests() bool {
 	if !m.TriesVIP() || m.Of.Own || !m.State.Failed() || m.Failure.Cause != Unanswered || m.losses.answered.IsZero() {
 		return false

@@ -10,38 +10,39 @@ type State uint8
 
 // The states.
 const (
-	Pending    State = iota // it has neither passed, nor failed often enough
+	Pending    State = iota // the check has not passed yet, and has not failed Fall times in a row
 	Passing                 // the last run has passed
-	Doubted                 // it has failed since, but not often enough
-	Down                    // it has failed often enough, and the last run has failed
-	Recovering              // it has passed since, but not often enough
+	Doubted                 // it was passing and has failed, but fewer than Fall times in a row
+	Down                    // it has failed Fall times in a row, and the last run failed too
+	Recovering              // it was down and has passed, but fewer than Fall times in a row
 )
 
 // Failed reports whether the service counts as down.
 func (s State) Failed() bool { return s == Down || s == Recovering }
 
-// Holding identifies one holding of a VIP. What a backup has found out about one says nothing about the next.
+// Holding identifies one period during which one node holds a VIP. Results from one holding say nothing about the next.
 type Holding struct {
 	Node  string
 	Since int64 // on that node's clock
 	Own   bool  // that node is this one
 }
 
-// Monitor is the state of one check.
+// Monitor turns the results of one check into a [State]. It takes Fall results in a row to change between healthy and failed, so that a
+// single lost request moves no VIP. The package comment has the diagram.
 type Monitor struct {
 	Check
 	State   State
 	Failure Failure   // of the last run that has failed; zero while it is Passing
 	At      time.Time // of the last result
-	Of      Holding   // with TriesVIP: whom the results are about; zero: nobody is asked
+	Of      Holding   // for a check of a VIP, the holding that the results are about; zero if none is being tested
 
-	Redirect     string    // of the last run
-	FailingSince time.Time // the first of the failures in a row; zero: the last run was none
+	Redirect     string    // the last run's warning about a redirect; see Result
+	FailingSince time.Time // the first of the failures in a row; zero if the last run was none
 	Adjacent     bool      // when the VIP last answered this backup, the mesh reached the holder on that link
 
-	Dead    bool      // one of the failures in a row was of a kind that no load explains
-	Served  time.Time // when a run last passed, or found that the service serves clients all the same
-	wavered time.Time // when errors and good answers last came in turn
+	Dead      bool      // the current series of failures includes one that load cannot explain
+	Served    time.Time // when a run last passed, or found that the service serves clients all the same
+	flappedAt time.Time // when errors and good answers last came in turn
 
 	// For a holder's own VIP: see Compare.
 	answersBackup bool
@@ -51,11 +52,12 @@ type Monitor struct {
 	losses losses // for a backup: see LosesRequests
 
 	streak int       // results in a row that speak for another state
-	run    uint64    // the number of the run whose result is awaited; 0: none is
+	run    uint64    // the number of the run whose result is awaited; 0 if none is
 	due    time.Time // of the next run
 }
 
-// Follow begins anew if the VIP has another holding. A request that a move has cut off does not count as a failure.
+// Follow resets the monitor if the VIP has moved to a different holding, so that a request which the move cut off is not counted as a
+// failure of the new holder.
 func (m *Monitor) Follow(h Holding) {
 	if h != m.Of {
 		*m = Monitor{Check: m.Check, Of: h, due: m.due, misleads: m.misleads, losses: m.losses}
@@ -70,12 +72,13 @@ func (m *Monitor) observe(now time.Time, failure Failure) {
 	}
 	firstFailure := cmp.Or(m.FailingSince, now)
 	m.FailingSince = time.Time{}
-	m.judgeLoad(now, failure)
+	m.classifyFailure(now, failure)
 	switch {
 	case failure == Failure{}:
 		m.pass()
 	case failure.Cause == NotAsked && m.TriesVIP():
-		// That says nothing about the holder. For this node's own service it is a failure, because silence must not count as health.
+		// A request that was never sent says nothing about the holder. For this node's own service it does count as a failure, because a
+		// service that cannot be checked must not count as healthy.
 		m.enter(Pending)
 		m.Failure = failure
 	default:

@@ -2,15 +2,18 @@ package healthcheck
 
 import "time"
 
-// A holder's request to its own VIP never leaves the host, so it may fare differently from a client's. The backups are the better judges.
+// A holder's request to its own VIP never leaves the host, so it can fail while clients are served, for example because of a local
+// firewall rule. Backups reach the VIP over the network, as clients do. This file lets their results overrule the holder's, so that a
+// working VIP is not moved.
 
 // Backups is what the backups have found at the VIP.
 type Backups struct {
-	Answered time.Time // when it last answered one whose try passes; zero: there is none
-	Failed   bool      // the try of one has failed often enough
+	Answered time.Time // when the VIP last answered a backup whose check passes; zero if there is no such backup
+	Failed   bool      // the check of at least one backup counts as failed
 }
 
-// Compare takes what the backups have found, after a result of the holder's own request.
+// Compare records what the backups have found. Call it after each result of the holder's request to its own VIP. If a backup was served
+// while the holder's request kept failing, the holder distrusts its own request until that passes again or a backup fails too.
 func (m *Monitor) Compare(b Backups) {
 	m.answersBackup = !b.Answered.IsZero()
 	switch {
@@ -27,7 +30,7 @@ func (m *Monitor) Compare(b Backups) {
 // Contradicted reports whether the holder's own request fails, although clients are probably served.
 func (m *Monitor) Contradicted() bool { return m.State.Failed() && (m.answersBackup || m.misleads) }
 
-// SilentSince returns since when the VIP has answered neither the holder nor a backup; zero: that is not so.
+// SilentSince returns since when the VIP has answered neither the holder nor a backup; zero if that is not so.
 func (m *Monitor) SilentSince() time.Time {
 	switch {
 	case m.State != Down || m.Contradicted():

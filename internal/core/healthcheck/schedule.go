@@ -5,7 +5,9 @@ import (
 	"time"
 )
 
-// Schedule has the monitors of a node. Each has at most one run under way. The zero Schedule has none.
+// Schedule decides when each of a node's health checks runs, and owns their monitors. Call Start at the Deadline, run what it returns,
+// and pass each result to Finish. A check never has two runs at once, so a hanging service cannot pile up requests. The zero Schedule is
+// empty.
 type Schedule struct {
 	monitors []*Monitor
 	byCheck  map[Check]*Monitor
@@ -32,7 +34,7 @@ func (s *Schedule) Configure(now time.Time, checks []Check) {
 	}
 }
 
-// Monitors returns all, in the order of the checks.
+// Monitors returns the monitors of all checks, in the order of the configuration.
 func (s *Schedule) Monitors() []*Monitor { return s.monitors }
 
 // Of returns the monitor of a check. That of a check which is not configured yet is Pending.
@@ -43,7 +45,7 @@ func (s *Schedule) Of(c Check) *Monitor {
 	return &Monitor{Check: c}
 }
 
-// Deadline returns when Start has to be called; zero: there is no check.
+// Deadline returns when Start has to be called; zero if there is no check.
 func (s *Schedule) Deadline() time.Time { return s.deadline }
 
 // Run is one request.
@@ -56,7 +58,7 @@ type Run struct {
 	Held VIPs
 }
 
-// Start returns the runs that are due, and awaits their results.
+// Start returns the runs that are due. The caller has to carry out each one, and pass its result to Finish.
 func (s *Schedule) Start(now time.Time) (runs []Run) {
 	s.deadline = time.Time{}
 	for _, m := range s.monitors {
@@ -82,7 +84,8 @@ func (s *Schedule) dueBy(at time.Time) {
 	}
 }
 
-// Finish takes the result of a run. It returns the monitor before and after that. Both are zero if a reload or a move has outdated the run.
+// Finish records the result of a run, and returns copies of the monitor from before and after, so that the caller can see what has
+// changed. Both are zero if a reload or a move of the VIP has made the run obsolete.
 func (s *Schedule) Finish(now time.Time, run uint64, failure Failure) (before, after Monitor) {
 	s.dueBy(now) // the next run may be overdue
 	m := s.Awaiting(run)
@@ -95,7 +98,7 @@ func (s *Schedule) Finish(now time.Time, run uint64, failure Failure) (before, a
 	return before, *m
 }
 
-// Awaiting returns the monitor that awaits the result of a run; nil: there is none.
+// Awaiting returns the monitor that awaits the result of a run; nil if there is none.
 func (s *Schedule) Awaiting(run uint64) *Monitor {
 	i := slices.IndexFunc(s.monitors, func(m *Monitor) bool { return m.run == run })
 	if i < 0 {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// VIPs is a list of addresses, separated by spaces. It is a text, so that a [Run] can be compared.
+// VIPs is a list of addresses, separated by spaces. It is a string instead of a slice so that a [Run] can be compared with ==.
 type VIPs string
 
 // ListVIPs returns the list of these addresses.
