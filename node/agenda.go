@@ -106,7 +106,7 @@ func (a *agenda) popDue(now time.Time, n *Node) {
 		}
 	}
 	left := len(a.waiting)
-	if n.keeper.Needed() && a.window.Pressed(now) {
+	if n.keeper.Needed() && a.window.Overloaded(now) {
 		left = min(left, duePerStep)
 	}
 	for ; left > 0 && !now.Before(a.waiting[0].due); left-- {

@@ -258,7 +258,7 @@ func stations(s sight) []status.Conflict {
 
 // outsider returns the member that sends adverts of a higher priority although the claim is held here; empty: none does.
 func outsider(s sight) string {
-	if name, known := stationed(s, s.rival.from); known && s.rival.dares(s.now) {
+	if name, known := nodeWithAddress(s, s.rival.from); known && s.rival.dares(s.now) {
 		return name
 	}
 	return ""

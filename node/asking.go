@@ -66,9 +66,9 @@ func (c *claim) answered(now time.Time, a arbiter.Answer, path arbiter.Path) {
 	switch {
 	case a.ID != c.request.id:
 	case !a.Yes:
-		c.place.EndBy(pacing.Failback, c.request.at.Add(retryEvery)) // it then goes to the end of the line
+		c.slot.EndBy(pacing.Failback, c.request.at.Add(retryEvery)) // it then goes to the end of the line
 	case c.cfg.Guarded:
-		c.place.EndBy(pacing.Failback, now.Add(askEvery)) // the holder's services may take long to stop
+		c.slot.EndBy(pacing.Failback, now.Add(askEvery)) // the holder's services may take long to stop
 	}
 }
 
@@ -119,7 +119,7 @@ func (c *claim) askHandover(now time.Time) {
 		r.given = false
 		why := wording.ReleasedInVain
 		c.damping.Fail(now, damping.Failure{Cause: damping.Permission, Why: why.String()})
-	case !due, c.place.Waits():
+	case !due, c.slot.Waits():
 	case now.Sub(r.proven) < BrokenFor:
 		c.sendHandover(now)
 	default:

@@ -254,7 +254,7 @@ func TestSlowHostHoldsNothingUp(t *testing.T) {
 // renewing. This holder never lets go, and yet each claim has its turn.
 func TestManyHandoversTakeTurns(t *testing.T) {
 	t.Run("it refuses", func(t *testing.T) { handoversTakeTurns(t, true, 20*time.Second) })
-	t.Run("it agrees", func(t *testing.T) { handoversTakeTurns(t, false, 13*pacing.PlaceLasts) })
+	t.Run("it agrees", func(t *testing.T) { handoversTakeTurns(t, false, 13*pacing.SlotTimeout) })
 }
 
 func handoversTakeTurns(t *testing.T, refuses bool, within time.Duration) {

@@ -12,22 +12,25 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A check is a tracked script or process: it says whether the service works. This file turns checks into findings for the ranking.
+// In this file, a check is a tracked script or process, as in keepalived's track_script. Its result changes the VRRP priority. The file
+// turns failing checks into findings for the ranking of the nodes, and detects checks that could never move their claim (a group of VIPs
+// and services that move together).
 
 type (
-	// Passed says that a run of a tracked script has succeeded. It has no effect: Tracked tells of each change.
+	// Passed reports a successful run of a tracked script. The node ignores it, because Tracked reports every change of a result.
 	Passed struct {
 		Tracker Tracker
 		Began   time.Time
 	}
-	// StoreChecks writes to disk which checks have passed on two nodes at once. Nobody waits for it.
+	// StoreChecks tells the daemon to store which checks have passed on two nodes at once, and so should pass everywhere. No event
+	// follows.
 	StoreChecks struct{ Common []string }
 )
 
 func (Passed) event()       {}
 func (StoreChecks) action() {}
 
-// trackRules returns those of all instances.
+// trackRules iterates over the tracking rules of all VRRP instances of the claim.
 func (c *claim) trackRules() iter.Seq[tracking.Rule] {
 	return func(yield func(tracking.Rule) bool) {
 		for _, in := range c.instances {
@@ -40,7 +43,8 @@ func (c *claim) trackRules() iter.Seq[tracking.Rule] {
 	}
 }
 
-// listBonuses finds the checks with a positive weight, after a change of the configuration.
+// listBonuses gives n.checks the current tracking rules, from which it picks the checks with a positive weight. Call it after the
+// configuration has changed.
 func (n *Node) listBonuses() {
 	var rules []tracking.Rule
 	for _, c := range n.inOrder() {
@@ -49,7 +53,8 @@ func (n *Node) listBonuses() {
 	n.checks.Configure(rules)
 }
 
-// learnCommonChecks stores the checks that have passed here and on another node for long enough.
+// learnCommonChecks stores the checks that have passed here and on another node at the same time for long enough. Such a check is not
+// one that passes only on a database's primary, so from now on its failure counts as a problem.
 func (n *Node) learnCommonChecks(now time.Time) {
 	var onPeers []string
 	for _, name := range n.peers.nodes {
@@ -86,7 +91,8 @@ func (s claimView) checkFindings() (all []readiness.Finding) {
 	return all
 }
 
-// futileChecks says why this holder would keep the claim if all its checks failed; nil: the claim would move, or has no check.
+// futileChecks explains why this holder would keep the claim even if all its checks failed, for example because their weights are too
+// small. The status warns about that. It returns nil if the claim would move, or has no checks.
 func (s claimView) futileChecks() *diagnose.FutileChecks {
 	if !s.is(Held) || len(s.n.peers.nodes) == 0 {
 		return nil

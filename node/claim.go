@@ -58,7 +58,7 @@ type lifetime struct {
 // moves are the ways of a claim from one node to another.
 type moves struct {
 	request request
-	place   pacing.Place
+	slot    pacing.Slot
 	offer   offer
 	givenAt time.Time // when this node last let go of the claim in favour of another node
 	vacancy vacancy
@@ -182,7 +182,7 @@ func (c *claim) settle(now time.Time) {
 		return
 	}
 	c.turn.wake, c.turn.renewal = earliest{}, time.Time{}
-	c.place.Reconsider()
+	c.slot.Reconsider()
 	c.paceStandby(now)
 	c.n.agenda.settled++
 	c.n.fencings.settle(now, c)

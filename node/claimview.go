@@ -6,22 +6,27 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// claimView is what this node knows about a claim at one instant. Its predicates change neither the claim nor the node.
+// A claim is a resource group: VIPs and services that move together. Most questions about a claim depend on the current time, so they
+// are methods of claimView, which pairs the claim with one instant.
+
+// claimView is what this node knows about a claim at one instant. Its predicates change neither the claim nor the node, so the status
+// can use the same ones as the decisions.
 type claimView struct {
 	*claim
 	now time.Time
-	// wake collects the first instant at which an answer of this view changes by itself; nil: the caller sets no timer.
+	// wake collects the earliest time at which an answer of this view will change without any event. It is nil if the caller sets no
+	// timer.
 	wake *earliest
 }
 
-// sight is another name of claimView. New code does not use it.
+// sight is an older name of claimView. Do not use it in new code.
 type sight = claimView
 
-// at returns what is known about the claim at an instant.
+// at returns a view of the claim at the given time.
 func (c *claim) at(now time.Time) claimView { return claimView{claim: c, now: now} }
 
-// early reports whether the instant is still to come, and notes in wake for how long that answer holds. The two belong together: a
-// comparison that forgot its timer would leave a claim waiting for good.
+// early reports whether the time at is still in the future. If so, it also records that time in wake, so that the claim is evaluated
+// again then. Use it instead of comparing times directly: a wait without a timer would never end if no other event arrived.
 func (s claimView) early(at time.Time) bool {
 	before := s.now.Before(at)
 	if before && s.wake != nil {
@@ -30,20 +35,20 @@ func (s claimView) early(at time.Time) bool {
 	return before
 }
 
-// wakeAt makes the claim due at an instant that is still to come. One that has passed would make it due again and again.
+// wakeAt asks for the claim to be evaluated again at the given time. It ignores a time in the past, which would cause a busy loop.
 func (c *claim) wakeAt(now, at time.Time) {
 	if now.Before(at) {
 		c.again(at)
 	}
 }
 
-// hears reports whether a member's last report is fresh, and is no goodbye.
+// hears reports whether a member's last report is recent, and does not announce its shutdown.
 func (s claimView) hears(p *peer) bool { return p.heard(s.now, s.n.keeper.Fresh()) }
 
-// unheardMembers returns the members of which that is not so.
+// unheardMembers returns the members that are unreachable or have shut down.
 func (s claimView) unheardMembers() []string { return s.n.peers.unheard(s.now, s.n.keeper.Fresh()) }
 
-// peerThat returns a node that is heard, and whose report on the claim is so; empty: there is none.
+// peerThat returns the name of the first reachable peer whose report on the claim satisfies the predicate, or "" if there is none.
 func (s claimView) peerThat(so func(arbiter.ClaimReport) bool) string {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
@@ -55,8 +60,8 @@ func (s claimView) peerThat(so func(arbiter.ClaimReport) bool) string {
 	return ""
 }
 
-// isFenced reports whether this node has a fencing of the claim that is not cleared.
+// isFenced reports whether this node has fenced itself for the claim, and that fencing has not been cleared yet.
 func (c *claim) isFenced() bool { return c.n.fencings.open[c.cfg.Name] != nil }
 
-// hasGuards reports whether the claim has guarded services of either kind.
+// hasGuards reports whether the claim has guarded services, whether they run only on the holder or on every node.
 func (c *claim) hasGuards() bool { return c.cfg.Guarded || c.cfg.GuardedAlways }

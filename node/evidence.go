@@ -213,7 +213,7 @@ func (s sight) want(in arbiter.Input) arbiter.Want {
 		}
 	}
 	outranks := (byAdverts && want == arbiter.WantNone) || s.outranksByReports()
-	if outranks && !s.lasts(s.restraint()) {
+	if outranks && !s.lasts(s.failbackWait()) {
 		want = arbiter.WantPreempt
 	}
 	if want < arbiter.WantVacant && !backed(in) && s.hollow() {
@@ -284,7 +284,7 @@ func (s sight) vacated(lease arbiter.Lease) bool {
 	if lapsed := s.permission.Lapsed(); !lapsed.IsZero() && !s.early(lapsed) && s.early(lapsed.Add(s.n.cfg.Timing.Wait)) {
 		return true // after that, VRRP's timers have run out, too
 	}
-	return s.deserted() || lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name
+	return s.isVacant() || (lease.State == arbiter.LeaseFree && lease.Holder != "" && lease.Holder != s.n.cfg.Name)
 }
 
 // awaitedTracker returns a tracker that has no result yet and is needed before a take.
@@ -335,7 +335,7 @@ func (s sight) holder() (name string, by wording.Phrase) {
 		return r.Holder, wording.KnownByRecord(r.Source, s.now.Sub(r.Renewed).Round(time.Millisecond))
 	}
 	if m := hearing(s.now, s.instances); m != nil {
-		name, _ := stationed(s, m.MasterAddr())
+		name, _ := nodeWithAddress(s, m.MasterAddr())
 		if p := s.n.peers.by[name]; s.denies(name) && p.seen.After(m.MasterHeard()) {
 			return "", wording.Phrase{} // it has let go since its last advert, and its goodbye was lost
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/solovip/solovip/health"
 )
 
-// TestSlowHandoverIsExplained: while the former holder stops its service, it neither holds the claim nor refuses to take it.
+// While the old holder is stopping its service, the status must not say that it holds the claim, or that it refuses to take it.
 func TestSlowHandoverIsExplained(t *testing.T) {
 	c := scene(t, "node mode=lease peers=n2\n"+leasedScene+"\npeer n2 holds=no guards\nrun 1s").Claims[0]
 	if c.LettingGo != "n2" || len(c.Next) != 1 || c.Next[0].Name != "n1" {
@@ -21,7 +21,7 @@ func TestSlowHandoverIsExplained(t *testing.T) {
 	}
 }
 
-// TestCutOffNodeSuspectsTheHolder: nobody must be told to switch off the node that serves the clients.
+// A node that is cut off has to assume that the holder still runs. It must not advise switching off the node that serves the clients.
 func TestCutOffNodeSuspectsTheHolder(t *testing.T) {
 	c := scene(t, "node mode=lease peers=n2\nwitness down\npeer n2 silent\nstation 02:00:00:00:00:99\nstart\nrun 10s").Claims[0]
 	if !strings.Contains(c.Needs, "restore the connection to n2") || strings.Contains(c.Needs, "switch it off") {
@@ -29,7 +29,7 @@ func TestCutOffNodeSuspectsTheHolder(t *testing.T) {
 	}
 }
 
-// TestFencedSaysWhatEndsIt: the status asks for an operator only if the fencing does not end by itself.
+// The status asks for an operator's help only if the fencing does not end by itself.
 func TestFencedSaysWhatEndsIt(t *testing.T) {
 	const cutOff = "\nwitness down\npeer n2 silent\nrun 10s"
 	for story, want := range map[string]string{

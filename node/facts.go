@@ -15,18 +15,23 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// pathLostAfter is how long a peer's direct messages or adverts have to be missing before that is a problem.
+// This file collects facts about the node, its peers and its claims (groups of VIPs and services that move together) as plain values.
+// Package diagnose turns them into the problems and the verdict that `solovip status` shows. Nothing here affects who holds a VIP.
+
+// pathLostAfter is how long a peer's direct messages or adverts have to be missing before that is reported as a problem.
 const pathLostAfter = 10 * time.Second
 
-// Seen returns what host returns, and what is wrong between this node and others, as only this node may see it. The daemon adds it to
-// each report that it sends, so that every member can name it. It is not among the reports' own problems, because these decide when a
-// report is due. With a thousand claims the result may be three seconds old.
+// Seen returns the host's problems, as given by host, together with the problems between this node and others that perhaps only this
+// node can see. The daemon adds them to each report that it sends, so that every member can show them.
+//
+// They are kept apart from the report's own problems, because a change in those makes a new report due. The result is cached: with a
+// thousand claims it may be three seconds old.
 func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	find := func() []health.Problem { return slices.Concat(host(), diagnose.Observed(view{n, now}.clusterFacts())) }
 	return n.reports.seen.problems(now, n, find)
 }
 
-// judgement returns how the cluster stands.
+// judgement returns the overall verdict on the cluster.
 func (v view) judgement(facts *diagnose.Node) status.Judgement {
 	own := arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk, Ranks: true}
 	for i, c := range v.n.inOrder() {
@@ -38,7 +43,7 @@ func (v view) judgement(facts *diagnose.Node) status.Judgement {
 	return diagnose.Cluster(facts, own)
 }
 
-// localFacts returns the facts that diagnose.Local needs. It is called after each change, so it leaves out what takes long.
+// localFacts returns the facts that diagnose.Local needs. It runs after every change, so it leaves out what is expensive to compute.
 func (v view) localFacts() *diagnose.Node {
 	n, k := v.n, v.n.keeper
 	f := &diagnose.Node{
@@ -48,7 +53,8 @@ func (v view) localFacts() *diagnose.Node {
 	}
 	_, failed := n.rehearsed(v.now)
 	isBackup := func(c *claim) bool { return c.is(Idle) }
-	// A node that holds everything has nothing to take over. But its clients suffer from a dead port.
+	// A failed takeover test matters only if this node is a backup for some claim. A dead link always matters, because it also hurts the
+	// clients of the claims that this node holds.
 	hindersTakeover := failed != diagnose.Failure{} && slices.ContainsFunc(n.inOrder(), isBackup)
 	if failed.Link || hindersTakeover {
 		f.Rehearsal = failed
@@ -75,7 +81,7 @@ func (v view) localFacts() *diagnose.Node {
 	return f
 }
 
-// clusterFacts returns localFacts with the members and the holders.
+// clusterFacts returns localFacts, extended by the list of members and the holder of each claim.
 func (v view) clusterFacts() *diagnose.Node {
 	f := v.localFacts()
 	k := v.n.keeper
@@ -100,10 +106,10 @@ func (v view) clusterFacts() *diagnose.Node {
 	return f
 }
 
-// hears reports whether the peer was heard lately, even if it said goodbye.
+// hears reports whether a report of the peer has arrived recently, even one that announces its shutdown.
 func (v view) hears(p *peer) bool { return !p.seen.IsZero() && v.now.Sub(p.seen) <= v.n.keeper.Fresh() }
 
-// renews reports whether a node that is not heard renews at the witness.
+// renews reports whether a peer that is unreachable in the mesh still renews its lease at the witness, which shows that it is alive.
 func (v view) renews(p *peer) bool {
 	beat, known := v.n.keeper.Beat(p.name)
 	sinceLastReport := beat.After(p.seen.Add(2 * reportEvery)) // a node that has died may have renewed just after its last report
@@ -112,6 +118,7 @@ func (v view) renews(p *peer) bool {
 	return unheard && sinceLastReport && leaseLasts
 }
 
+// claimFacts returns what is wrong with the claim on this node.
 func (s claimView) claimFacts() diagnose.Claim {
 	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts(), Health: s.healthFacts()}
 	if !s.hasGuards() && s.unproven() {
@@ -135,7 +142,8 @@ func (s claimView) claimFacts() diagnose.Claim {
 	return c
 }
 
-// discardedAdvert returns why this node accepts no advert of the holder; nil: it does, or discards none.
+// discardedAdvert returns why this node rejects the holder's adverts, for example for a wrong password. It returns nil if it accepts
+// them, or rejects none.
 func (s claimView) discardedAdvert() *vrrp.Discarded {
 	i := slices.IndexFunc(s.instances, func(in *instance) bool { return len(in.machine.Refused()) > 0 })
 	if i < 0 {
@@ -144,7 +152,7 @@ func (s claimView) discardedAdvert() *vrrp.Discarded {
 	holder, _ := s.holder()
 	missesHolder := holder != "" && !s.is(Held) && hearing(s.now, s.instances) == nil
 	if !missesHolder {
-		return nil // what it discards comes from a stranger
+		return nil // the rejected adverts come from some other host
 	}
 	return &s.instances[i].machine.Refused()[0]
 }
@@ -163,6 +171,7 @@ func (s claimView) failingChecks(in *instance) (checks []diagnose.Check) {
 	return checks
 }
 
+// holdingFacts returns who holds the claim and what is wrong with that, or else why no node holds it.
 func (s claimView) holdingFacts() diagnose.Holding {
 	h := diagnose.Holding{
 		Name:          s.cfg.Name,
@@ -175,7 +184,7 @@ func (s claimView) holdingFacts() diagnose.Holding {
 	}
 	h.Holder, _ = s.holder()
 	if m := hearing(s.now, s.instances); m != nil && h.Holder == m.MasterAddr().String() {
-		h.Advertiser, _ = stationed(s, m.MasterAddr())
+		h.Advertiser, _ = nodeWithAddress(s, m.MasterAddr())
 	}
 	last := s.n.history.tenures[h.Name]
 	heldForLong := last != nil && last.gone.IsZero() && s.now.Sub(last.from) > pathLostAfter
@@ -192,7 +201,7 @@ func (s claimView) holdingFacts() diagnose.Holding {
 	return h
 }
 
-// missesAdverts reports whether no advert has reached a backup for long. Those that it discards are another problem.
+// missesAdverts reports whether a backup has received no advert for a long time. Rejected adverts are reported as a different problem.
 func (s claimView) missesAdverts(in *instance) bool {
 	m := in.machine
 	silence := s.now.Sub(later(m.MasterHeard(), m.Since()))
@@ -200,8 +209,8 @@ func (s claimView) missesAdverts(in *instance) bool {
 	return m.State() == vrrp.StateBackup && overdue && len(m.Refused()) == 0
 }
 
-// rescuable reports whether `solovip take` would have this node take the claim, and nothing else would: all who could give it permission
-// are silent, or on_isolation hold keeps it from taking.
+// rescuable reports whether the status should advise `solovip take`: the command would make this node take the claim, and nothing else
+// will. That is so if all members that could give permission are unreachable, or if `on_isolation hold` keeps the node from taking.
 func (s claimView) rescuable() bool {
 	if holder, _ := s.holder(); holder != "" || !s.is(Idle) {
 		return false
@@ -217,13 +226,14 @@ func (s claimView) rescuable() bool {
 	if why != "" && !onlyFenced {
 		return false
 	}
-	// Each of these shows that another node runs. The advice would lead to two holders, so the command refuses.
+	// Each of these signs shows that another node is running. Taking the claim could then cause a split brain, so the command would
+	// refuse.
 	station, _ := s.link.Stands(s.now)
 	otherRuns := station == arbiter.Yes || s.n.keeper.Stranger(s.now) != "" || view{s.n, s.now}.runsOtherRelease() != nil
 	return !otherRuns
 }
 
-// noSpare says why no node would take the claim over from its holder, or returns the zero Reason.
+// noSpare explains why no node would take the claim over from its holder. It returns the zero Reason if one would.
 func (s claimView) noSpare(holder string) arbiter.Reason {
 	next := s.ranking().Without(holder)
 	for _, n := range next.Nodes {

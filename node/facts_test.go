@@ -7,7 +7,7 @@ import (
 	"github.com/solovip/solovip/health"
 )
 
-// TestRemedyOfAFault: the remedy follows from what has failed, whatever its name is.
+// The remedy for a fault depends on the kind of thing that has failed, not on its name.
 func TestRemedyOfAFault(t *testing.T) {
 	const log = "journalctl -u solovip --grep 'VI_1|track|BFD'"
 	const addresses = "ip address show dev eth0; if that name is wrong, correct it, then: solovip reload"

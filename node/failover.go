@@ -13,9 +13,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// These are the two answers that the forecasts are summed up to: would a failover work, and may this host be stopped.
+// This file condenses the forecasts of forecast.go into two answers for the operator. Would a failover of a claim (a group of VIPs and
+// services) work now? And can this host be stopped without an outage?
 
-// rehearsalOf returns a node's rehearsal, and how old it is in milliseconds; -1: the node makes none.
+// rehearsalOf returns the result of a node's periodic takeover tests (see rehearsal.go), and its age in milliseconds. The age is -1 if
+// the node runs no such tests.
 func (f forecast) rehearsalOf(name string) (r arbiter.Rehearsal, ageMS int64) {
 	if p := f.n.peers.by[name]; p == nil {
 		r, _ = f.n.rehearsed(f.now)
@@ -30,7 +32,8 @@ func (f forecast) rehearsalOf(name string) (r arbiter.Rehearsal, ageMS int64) {
 	return r, ageMS
 }
 
-// failover says what would follow if the holder lost power now; nil: another program chooses the leader.
+// failover predicts what would happen if the holder lost power now. next ranks the other nodes. It returns nil if another program, such
+// as Patroni, chooses the leader, because solovip cannot predict that choice.
 func (f forecast) failover(next readiness.Ranking) *status.Failover {
 	is := &status.Failover{Claim: f.cfg.Name, InMS: -1, CheckedMS: -1}
 	holder := cmp.Or(f.holder.name, f.giver)
@@ -57,7 +60,8 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 	return is
 }
 
-// stopCosts says why a clean stop of this node would cost the claim's clients their service; empty: it would not.
+// stopCosts explains why a clean stop of this node would be unsafe for the claim's clients. It returns the zero Phrase if the stop is
+// fine. Even a backup may be needed, if the holder is unhealthy and no other node could serve.
 func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 	if f.is(Idle) && f.holder.name != "" {
 		if all := f.ranking(); all.OnlyHope(f.n.cfg.Name) {
@@ -78,7 +82,7 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 		return wording.MoveLeaderFirst(f.cfg.Name)
 	case to.Name == "":
 		return unserved(cmp.Or(failover.Why, quote.Reason(failover.Taker.Name, failover.Taker.Barred.Text)))
-	case to.Blocked.Code != "" && f.n.keeper.Needed(): // it would get the claim, and lose it again
+	case to.Blocked.Code != "" && f.n.keeper.Needed(): // the successor would get the claim by the handover, but could not renew it
 		return unserved(cmp.Or(failover.Why, to.Blocked.Text))
 	case !to.Serves():
 		return unserved(quote.Reason(to.Name, to.Worst().String()))
@@ -90,7 +94,8 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 	return wording.Phrase{}
 }
 
-// needed returns the members without which this node would have to let go of what it holds.
+// needed returns the members whose loss would force this node to release what it holds. Any one held claim answers for all, because all
+// claims have the same voters.
 func (n *Node) needed(now time.Time) (members []string) {
 	i := slices.IndexFunc(n.inOrder(), func(c *claim) bool { return c.is(Held) })
 	if i < 0 || !n.keeper.Needed() {

@@ -14,17 +14,20 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
-// This file collects what would keep this node from serving. Package readiness says what follows from it.
+// A finding is a problem that would keep this node from serving a claim (a group of VIPs and services that move together), such as a
+// failing health check or a dead link. This file gathers the findings from all parts of the node. They go into the node's reports, and
+// package readiness ranks the nodes by them.
 
-// Findings is what a part of the daemon has found. It replaces the last Findings of the same code.
+// Findings is an event by which a part of the daemon reports one kind of problem on this host. It replaces the previous Findings with
+// the same code, so an event without subjects clears the problem.
 type Findings struct {
-	Code     string            // as in arbiter.Findings
-	Subjects map[string]string // by the claims that it concerns
+	Code     string            // the kind of problem, as in arbiter.Findings
+	Subjects map[string]string // for each affected claim, what is affected, such as the name of a unit
 }
 
 func (Findings) event() {}
 
-// applyFound handles the result of a test of this host.
+// applyFound dispatches the events that report on this host's own condition.
 func (n *Node) applyFound(now time.Time, ev Event) {
 	switch ev := ev.(type) {
 	case Lacking:
@@ -45,7 +48,7 @@ func (n *Node) applyFound(now time.Time, ev Event) {
 	}
 }
 
-// hostFindings has the subjects of the Findings that concern any claim, by code and claim.
+// hostFindings stores the subjects of the latest Findings events, by code and then by claim.
 type hostFindings map[readiness.Code]map[string]string
 
 func (h hostFindings) note(ev Findings) {
@@ -77,7 +80,8 @@ func (s claimView) findings() []readiness.Finding {
 	return all
 }
 
-// localFindings returns those that need no request to a VIP.
+// localFindings returns the findings except for those from requests to a VIP. It is separate because those requests are only made while
+// there is no other known outage.
 func (s claimView) localFindings() []readiness.Finding {
 	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings(), s.healthFindings())
 	if _, dead := s.deadLink(); dead.Code != "" {
@@ -95,6 +99,7 @@ func (s claimView) localFindings() []readiness.Finding {
 	return all
 }
 
+// serviceFindings returns the findings about the claim's guarded services.
 func (s claimView) serviceFindings() (all []readiness.Finding) {
 	always := &s.services.Always
 	downHere := always.Why() != "" && !always.Up() && always.State() != service.Starting
@@ -117,15 +122,16 @@ func (s claimView) serviceFindings() (all []readiness.Finding) {
 	return all
 }
 
-// isBlind reports whether the services should be stopped here, and their driver cannot tell. Their start would fail.
+// isBlind reports whether this node is a backup whose driver cannot tell if the guarded services are running. A start after a failover
+// would then fail.
 func (c *claim) isBlind() bool { return c.cfg.Guarded && c.is(Idle) && c.services.Held.Blind() != "" }
 
 func (c *claim) blindFinding() readiness.Finding {
 	return readiness.Found(readiness.ServiceUnknown, called(c.cfg), c.services.Held.Blind())
 }
 
-// unproven reports whether the guarded services or the VIPs have failed here, and have not done well since. Services that run on every
-// node can show that without the claim.
+// unproven reports whether the guarded services or the VIPs failed when this node last held the claim, and have not worked here since.
+// Services that run on every node can prove themselves on a backup. All others need the claim for that.
 func (s claimView) unproven() bool {
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
 	if !s.hasGuards() {
@@ -134,8 +140,8 @@ func (s claimView) unproven() bool {
 	return s.damping.Trial().Failed != "" && !s.is(Held) && !proven
 }
 
-// missingVIP returns an address that the holder has with the claim, and that no claim has here; empty: there is none. A holder reports its
-// addresses while the files differ.
+// missingVIP returns an address that the holder has in this claim, but that is not configured anywhere on this node, or "" if there is
+// none. A failover to this node would take that address offline. The holder lists its addresses only while the nodes' files differ.
 func (s claimView) missingVIP() string {
 	if !s.n.reports.differs() {
 		return ""

@@ -10,9 +10,13 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// staysOut says why this node leaves the claim alone after a failure; zero: it does not.
+// This file decides whether this node should leave a claim (a group of VIPs and services that move together) to other nodes because it
+// has recently failed to serve it. The answer always depends on what the others offer. If n1's nginx has failed and n2 is healthy, n1
+// keeps away. If n2 is off, n1 takes the claim anyway, because a VIP whose service may come back is better than no VIP.
+
+// staysOut explains why this node is keeping away from the claim after a failure. It returns the zero Reason if it is not.
 func (s claimView) staysOut() arbiter.Reason {
-	// The wait is longest while another node serves. That is tested first, because it needs no ranking.
+	// The wait is longest while another node serves. If even that wait is over, the costly ranking of the peers is not needed.
 	if !s.early(s.damping.StaysOut(readiness.Serving)) || !s.early(s.damping.StaysOut(s.others())) {
 		return arbiter.Reason{}
 	}
@@ -26,14 +30,14 @@ func servicesFailed(code arbiter.ReasonCode, why string) arbiter.Reason {
 	return wording.ServicesFailedHere(why).Reason(code)
 }
 
-// unfit says why this node should not have the claim because it has failed to serve it. Zero: it has not, or no other node would do
-// better; an address without its service is better than none.
+// unfit explains why this node should not have the claim, because it has failed to serve it. It returns the zero Reason if it has not
+// failed, or if no other node would do better.
 func (s claimView) unfit() arbiter.Reason {
 	if why := s.staysOut(); why.Code != "" {
 		return why
 	}
 	always := &s.services.Always
-	blind := s.isBlind() && !s.cfg.Stateful.Roles // a server with roles may only be in its recovery
+	blind := s.isBlind() && !s.cfg.Stateful.Roles // a database with roles may be unable to answer only because it is recovering
 	switch {
 	case blind && s.others() != readiness.Nobody:
 		return servicesFailed(arbiter.ReasonOther, s.services.Held.Blind())
@@ -46,13 +50,14 @@ func (s claimView) unfit() arbiter.Reason {
 	return arbiter.Reason{}
 }
 
-// failsAlways reports whether the services that run on every node have used up their restarts.
+// failsAlways reports whether the `run_on always` services, which run on every node, have used up their restarts here.
 func (s claimView) failsAlways() bool {
 	failures, _ := s.services.Always.Failures()
 	return s.cfg.GuardTries > 0 && failures >= s.cfg.GuardTries
 }
 
-// alwaysSteadyAt returns when those services will have shown that they are repaired; zero: they need not.
+// alwaysSteadyAt returns when the `run_on always` services will have run long enough to count as repaired. It returns the zero time if
+// they have nothing to prove.
 func (s claimView) alwaysSteadyAt() time.Time {
 	beingProven := !s.cfg.Guarded && s.cfg.GuardedAlways && s.unproven()
 	if beingProven || s.failsAlways() {
@@ -61,7 +66,7 @@ func (s claimView) alwaysSteadyAt() time.Time {
 	return time.Time{}
 }
 
-// others returns the best that the other nodes offer. In plain VRRP that is not known, and one is assumed to serve.
+// others returns the best service that the other nodes can give. Plain VRRP has no reports, so there one node is assumed to serve.
 func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
 		return readiness.Serving
@@ -69,7 +74,8 @@ func (s claimView) others() readiness.Offer {
 	return s.comparedPeers().Offer(!s.is(Idle, Storing))
 }
 
-// comparedPeers is peerRanking without the health checks of backups that are down here, too.
+// comparedPeers ranks the peers like peerRanking, but ignores a backup's failed health checks if they fail here too. A fault that both
+// nodes share does not make the backup worse than this node.
 func (s claimView) comparedPeers() readiness.Ranking {
 	peers := s.judgePeers()
 	for i, peer := range peers {
@@ -80,7 +86,8 @@ func (s claimView) comparedPeers() readiness.Ranking {
 	return readiness.Rank(peers)
 }
 
-// lastResort reports whether what bars this node ends as soon as no other node has the claim or would take it.
+// lastResort reports whether the reason that bars this node would lapse if no other node had the claim or would take it. The peers then
+// count on this node for a failover, although it is barred.
 func (s claimView) lastResort(barred arbiter.Reason) bool {
 	if barred.Code == "" || !s.is(Idle) {
 		return false
@@ -93,7 +100,8 @@ func (s claimView) lastResort(barred arbiter.Reason) bool {
 	return timed && !s.services.succession.keepsOut() && !s.services.Paused(s.now)
 }
 
-// unstoppable says why a handover could not finish; empty: it could. The address would be off, and no other node could add it.
+// unstoppable explains why a handover could not finish, because the stop of the guarded services could not be verified. The VIP would
+// then be removed here, and no other node would be allowed to add it. It returns the zero Phrase if a handover can finish.
 func (c *claim) unstoppable() wording.Phrase {
 	switch m := &c.services.Held; {
 	case m.Stoppable():

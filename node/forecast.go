@@ -13,10 +13,14 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// A forecast has no rules of its own. It copies the evidence, takes out what is lost, lets all waits end, asks the sources whether they
-// could still give permission, and has the arbiter decide. Of another node it knows only what that node reports.
+// A forecast answers questions such as "who would hold this claim if n1 lost power now?" for the status. A claim is a group of VIPs and
+// services that move together.
+//
+// The forecast has no rules of its own, so it cannot drift apart from the real decision. It copies the evidence, removes what is lost,
+// assumes that all waits are over, asks the sources of permission whether they could still give it, and lets package arbiter decide.
+// About another node it knows only what that node reports.
 
-// forecast is a claim as it is now, from which losses are played.
+// forecast is the current state of a claim, from which losses are simulated.
 type forecast struct {
 	claimView
 	present arbiter.Input
@@ -32,7 +36,7 @@ func (s claimView) forecast() forecast {
 	return f
 }
 
-// lettingGo returns the node that keeps the claim only until its guarded services have stopped; empty: there is none.
+// lettingGo returns the node that keeps the claim only until its guarded services have stopped; empty if there is none.
 func (s claimView) lettingGo() string {
 	if s.is(Leaving) && s.cfg.Guarded {
 		return s.n.cfg.Name
@@ -40,24 +44,26 @@ func (s claimView) lettingGo() string {
 	return s.peerThat(func(r arbiter.ClaimReport) bool { return r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() })
 }
 
-// lagStep keeps the forecast steady while the voters are near.
+// lagStep is the unit to which the measured network delay is rounded down, so that the forecast does not jitter on a fast network.
 const lagStep = 200 * time.Millisecond
 
 // outcome is what one node would decide after a loss.
 type outcome struct {
 	grant.Chance
-	blocked arbiter.Reason // why it would not hold the claim; zero: it would
+	blocked arbiter.Reason // why it would not hold the claim; zero if it would
 	shoots  bool           // it would first have a fence agent switch the lost node off
-	serves  time.Duration  // how long it would take at most until it starts the services; 0: it would not, or that is not known
+	serves  time.Duration  // how long it would take at most until it starts the services; 0 if it would not, or that is not known
 }
 
-// after returns what a node would decide if those members and sources were lost. holds says that it has the claim now.
+// after returns what the named node would decide if the members and sources in lost failed now. holds says that the node currently has
+// the claim.
 func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	n := f.n
 	o := outcome{Chance: f.chance(node, holds, lost)}
 	if p := n.peers.by[node]; p != nil {
 		o.Lag = time.Duration(p.report.Rehearsal.LagMS) * time.Millisecond
-		// This node's own links say nothing about those of its peer, which has played the loss of the holder itself.
+		// This node may be cut off while its peer is not. The peer has simulated the loss of the holder itself, so its own result is
+		// used.
 		itCould := p.report.FailoverMS > 0 && !holds && slices.Equal(lost, []string{f.holder.name})
 		seemsCutOff := o.By == arbiter.ByNothing && n.cfg.Mode.Permits()
 		if itCould && seemsCutOff {
@@ -93,7 +99,7 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	return o
 }
 
-// advertInterval returns that of the first instance.
+// advertInterval returns the advertisement interval of the claim's first VRRP instance.
 func (f forecast) advertInterval() (interval time.Duration) {
 	for _, in := range f.instances {
 		interval = cmp.Or(interval, in.cfg.VRRP.AdvertInterval)
@@ -124,7 +130,7 @@ func (f forecast) evidenceAfter(node string, by arbiter.By, lost []string) arbit
 	} else if n.cfg.Reference {
 		in.Reference = n.reference.last
 	}
-	if in.BarredCode != "" && f.lastResort(f.barred()) { // the loss ends such a bar
+	if in.BarredCode != "" && f.lastResort(f.barred()) { // the loss would lift this bar, because no better node would be left
 		in.Barred = ""
 		in.BarredCode = ""
 	}
@@ -153,7 +159,8 @@ func (f forecast) evidenceAfter(node string, by arbiter.By, lost []string) arbit
 	return in
 }
 
-// ifHolderLost returns what this node would decide if a holder were lost now, unless it is barred. That is the same for all claims.
+// ifHolderLost returns what this node would decide if a holder were lost now. Permission works alike for all claims, so it simulates
+// only the first claim that this node could take.
 func (n *Node) ifHolderLost(now time.Time) outcome {
 	couldTake := func(c *claim) bool { return c.is(Idle) && (c.said.BarredCode == "" || c.said.LastResort) }
 	if i := slices.IndexFunc(n.inOrder(), couldTake); i >= 0 {

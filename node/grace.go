@@ -8,17 +8,22 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// grace is the time that a holder gives its guarded services to stop in order. It lasts as long as the permission, which the holder
-// goes on renewing. When that ends they are killed, so the next holder has to wait only for a kill.
+// This file supervises the orderly stop of a holder's guarded services. A database may need a minute to stop cleanly, but the next
+// holder must not wait that long after every crash. So the old holder keeps renewing its permission while the services stop, which keeps
+// the next holder waiting. If the permission ends, it kills them. After a crash or a partition, the next holder therefore only has to
+// wait for as long as a kill takes.
+
+// grace is the period in which guarded services may stop in an orderly way before they are killed.
 type grace struct {
-	began time.Time // zero: no such stop is under way
-	until time.Time // when it ends unless the permission is renewed; zero: the services have no use for it
-	cut   time.Time // when it ends at the latest, because this node must not hold the claim any more; zero: it may
+	began time.Time // when the stop began; zero if no orderly stop is under way
+	until time.Time // when the period ends unless the permission is renewed; zero if the stop needs no such period
+	cut   time.Time // the latest end, set once this node has lost the right to the claim; zero until then
 
 	repeated bool // an earlier stop has failed
 }
 
-// begin notes a stop. One that repeats a stop that has failed keeps the end of that one's grace, which the watchdog goes by.
+// begin records the start of a stop. permitted says that the stop may take its time. A stop that repeats a failed one keeps the earlier
+// deadline, because the watchdog's reset is based on it.
 func (g *grace) begin(now time.Time, permitted, repeats bool) {
 	g.began = time.Time{}
 	if !repeats {
@@ -30,16 +35,17 @@ func (g *grace) begin(now time.Time, permitted, repeats bool) {
 	}
 }
 
-// slowAfter is how long a stop takes before the status calls it an outage.
+// slowAfter is how long a stop, or a wait before a start, may take before it is reported to the operator.
 const slowAfter = time.Second
 
-// watchGrace renews the permission for an orderly stop that is under way, and hurries the stop when that has ended.
+// watchGrace keeps the permission alive during an orderly stop, and has the services killed when the grace period ends.
 func (s *services) watchGrace(now time.Time) {
 	g, c := &s.grace, s.c
 	if s.Held.State() != service.Stopping || g.began.IsZero() {
 		return
 	}
-	// The other nodes may not know the times that a reload has just set, or the stop may still go by longer ones.
+	// If a reload has just changed the stop times, the other nodes may not know the new ones yet, or this stop may still use longer
+	// ones. Then the stop has to be supervised in any case.
 	retimed := !s.retimed.IsZero() && g.began.Sub(s.retimed) <= c.n.cfg.Timing.Wait
 	if c.cfg.GuardKill == 0 && !retimed {
 		return // the stop ends within the time that the next holder waits anyway
@@ -63,13 +69,14 @@ func (s *services) watchGrace(now time.Time) {
 	c.n.emit(HurryGuards{Claim: c.cfg.Name, All: retimed && c.n.keeper.Needed()})
 }
 
-// extendGrace sets the end of the grace to that of the permission, which it renews.
+// extendGrace renews the permission, and moves the end of the grace period to the new end of the permission.
 func (s *services) extendGrace(now time.Time) {
 	g, c := &s.grace, s.c
 	end := earliest{g.cut}
 	switch {
 	case c.n.keeper.Needed():
-		// No phase renews for a node that lets go. Its services would be killed in the middle of their stop.
+		// The phase Leaving does not renew the permission itself. Without this renewal the services would be killed halfway through
+		// their stop.
 		if c.is(Leaving) && g.cut.IsZero() {
 			c.permission.Renew(now, c.token, c.priority())
 		}
@@ -84,7 +91,8 @@ func (s *services) extendGrace(now time.Time) {
 	g.until = end.at
 }
 
-// undisputed reports whether this node could still hold the claim if it wanted to.
+// undisputed reports whether this node could still hold the claim if it wanted to: it is not fenced, and no other node has a better
+// right.
 func (s claimView) undisputed() bool {
 	in := s.evidence()
 	in.Holding = true

@@ -11,12 +11,14 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// The health check of a guard without a service runs on every node, and its state is a finding for the ranking. tryvip.go has try_vip.
+// This file runs the health checks of a claim (a group of VIPs and services that move together), and turns their states into findings.
+// Every node checks its own copy of the service, so a backup's fault is known before a failover. A failing check lowers the node in the
+// ranking, which makes a holder hand over to a healthier node. Checks of the VIP itself are in tryvip.go.
 
 type (
-	// RunCheck makes one request of a health URL. CheckDone follows within the check's timeout.
+	// RunCheck tells the daemon to run a health check once. CheckDone follows within the check's timeout.
 	RunCheck struct{ Run healthcheck.Run }
-	// CheckDone is its result.
+	// CheckDone reports the result of a RunCheck.
 	CheckDone struct {
 		Run      uint64
 		Failure  healthcheck.Failure
@@ -41,7 +43,8 @@ func (n *Node) configureHealth(now time.Time) {
 	n.reports.namesChecks = size <= maxCheckNames
 }
 
-// maxCheckNames is how many bytes of a report the names of checks may take. With more, nodes are compared as a whole.
+// maxCheckNames limits the bytes that the names of checks may take up in a report. Above it, the report leaves them out, and nodes are
+// compared as a whole instead of check by check.
 const maxCheckNames = 64 << 10
 
 // runChecks starts the checks that are due.
@@ -51,6 +54,7 @@ func (n *Node) runChecks(now time.Time) {
 	}
 	n.followHolders(now)
 	for _, run := range n.health.Start(now) {
+		// If the service seems overloaded, the run also looks for traffic on the held VIPs, to see whether clients are still served.
 		if !run.Check.TriesVIP() && n.health.Of(run.Check).Failure.Busy {
 			run.Held = n.heldUnder(run.Check)
 		}
@@ -69,8 +73,9 @@ func (n *Node) heldUnder(check healthcheck.Check) healthcheck.VIPs {
 	return healthcheck.ListVIPs(held)
 }
 
-// checkDone handles the result of a run.
+// checkDone handles the result of a run, and logs when a check fails or recovers.
 func (n *Node) checkDone(now time.Time, ev CheckDone) {
+	// The VIP may have moved since the run began. Following the holders first discards such a result.
 	n.followHolders(now)
 	m := n.health.Awaiting(ev.Run)
 	var tried *claim
@@ -101,7 +106,7 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 	}
 }
 
-// ownChecks returns the monitors of this node's own service.
+// ownChecks returns the monitors of the checks that test this node's own service, as opposed to a VIP.
 func (c *claim) ownChecks() (all []*healthcheck.Monitor) {
 	for _, check := range c.cfg.Checks {
 		if !check.TriesVIP() {
@@ -111,7 +116,7 @@ func (c *claim) ownChecks() (all []*healthcheck.Monitor) {
 	return all
 }
 
-// healthFindings returns a finding for each of them that is not Passing.
+// healthFindings returns a finding for each check of this node's own service that is not passing.
 func (c *claim) healthFindings() (all []readiness.Finding) {
 	for _, m := range c.ownChecks() {
 		if m.State != healthcheck.Passing {
@@ -131,7 +136,8 @@ func healthFinding(m *healthcheck.Monitor) readiness.Finding {
 	return readiness.Found(codes[m.State], m.Name, m.Endpoint.Shown, m.Failure.Detail)
 }
 
-// reportedChecks is checkResults for the report. That there are none is said only beside a node that has some, to keep reports short.
+// reportedChecks returns the check results for this node's report. A node without checks says so explicitly only if a peer has some, so
+// that the mismatch can be diagnosed while other reports stay short.
 func (s claimView) reportedChecks() readiness.Results {
 	if len(s.ownChecks()) > 0 {
 		return s.checkResults()
@@ -161,13 +167,13 @@ func (c *claim) checkResults() (all readiness.Results) {
 	return all
 }
 
-// healthIs reports whether one of them is in a state.
+// healthIs reports whether any check of this node's own service is in the given state.
 func (c *claim) healthIs(state healthcheck.State) bool {
 	return slices.ContainsFunc(c.ownChecks(), func(m *healthcheck.Monitor) bool { return m.State == state })
 }
 
-// yieldsByPriority reports whether the claim gets the lowest priority for its health. Plain VRRP has no ranking, and no other way to
-// let a better node take over while the VIP stays if all fail.
+// yieldsByPriority reports whether the claim should advertise the lowest priority because a health check fails. This is for plain VRRP,
+// which has no ranking. The lowest priority lets a healthy node take over, but unlike FAULT it keeps the VIP up if all nodes fail.
 func (c *claim) yieldsByPriority() bool {
 	return !c.n.cfg.Mode.Consults() && (c.healthIs(healthcheck.Down) || c.healthIs(healthcheck.Recovering))
 }

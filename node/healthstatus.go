@@ -12,7 +12,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// targetOf returns what a check asks, for people.
+// This file presents the results of health checks: for the status, for the reports to other members, and for package diagnose. A check
+// either tests this node's own service, or "tries" a VIP as a client would. A claim is a group of VIPs and services that move together.
+
+// targetOf returns the address or URL that a check tests, in the form shown to operators.
 func targetOf(c healthcheck.Check) string {
 	if c.TriesVIP() {
 		return c.Endpoint.Address.String()
@@ -20,7 +23,7 @@ func targetOf(c healthcheck.Check) string {
 	return c.Endpoint.Shown
 }
 
-// resultOf sums up a monitor for people.
+// resultOf summarises a monitor as a result and a reason for operators and peers.
 func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 	switch {
 	case m.State == healthcheck.Passing:
@@ -41,7 +44,7 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 	return arbiter.Unsteady, m.Failure.Detail
 }
 
-// triedVIPs returns what this node has found at the VIPs of others, for its report.
+// triedVIPs returns this node's results for the VIPs that other nodes hold, for its report.
 func (n *Node) triedVIPs(now time.Time) (all []arbiter.TriedVIP) {
 	for _, m := range n.health.Monitors() {
 		if c := n.claims[m.Claim]; c != nil && !m.Of.Own && c.at(now).currentTry(m.Check) != nil {
@@ -54,7 +57,7 @@ func (n *Node) triedVIPs(now time.Time) (all []arbiter.TriedVIP) {
 	return all
 }
 
-// peersTries returns what the other nodes have found at the VIPs of the claim.
+// peersTries returns the results that the reachable peers report for the claim's VIPs.
 func (s claimView) peersTries() (all []status.Check) {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
@@ -70,7 +73,8 @@ func (s claimView) peersTries() (all []status.Check) {
 	return all
 }
 
-// shownChecks returns this node's results for the status, then those of the other backups, and last the holder's at its own VIPs.
+// shownChecks returns the checks for the status: first this node's results, then those of the other backups, and last the holder's
+// requests to its own VIPs, which prove the least. A VIP that no backup tests is listed as not checked.
 func (s claimView) shownChecks() (all []status.Check) {
 	byPeers := s.peersTries()
 	var ofOwnVIPs []status.Check
@@ -94,6 +98,7 @@ func (s claimView) shownChecks() (all []status.Check) {
 	return slices.Concat(all, byPeers, ofOwnVIPs)
 }
 
+// shownCheck returns one monitor for the status. A warning about a redirect is shown only once for each guard.
 func (s claimView) shownCheck(m *healthcheck.Monitor) status.Check {
 	shown := status.Check{Guard: m.Name, VIP: m.TriesVIP(), Target: targetOf(m.Check), From: s.n.cfg.Name, AgeMS: status.Age(s.now, m.At)}
 	shown.Result, shown.Why = resultOf(m)
@@ -106,7 +111,8 @@ func (s claimView) shownCheck(m *healthcheck.Monitor) status.Check {
 	return shown
 }
 
-// healthFacts returns the checks of the claim that have failed.
+// healthFacts returns the claim's failed checks for package diagnose. It leaves out results about an earlier holder, and a holder's
+// failed request to its own VIP if a backup has a result, because the backup sees what clients see.
 func (s claimView) healthFacts() (all []diagnose.FailedHealth) {
 	for _, check := range s.cfg.Checks {
 		m := s.n.health.Of(check)
@@ -135,7 +141,7 @@ func (s claimView) failsItsHolder(m *healthcheck.Monitor) bool {
 	return s.n.peers.isNode(m.Of.Node) && s.judgePeer(m.Of.Node).Has(readiness.VIPFails)
 }
 
-// missingChecks returns the checks of this node that another one lacks.
+// missingChecks returns the checks that are configured on this node but not on a peer, which would then fail unnoticed there.
 func (s claimView) missingChecks() (all []diagnose.MissingCheck) {
 	for _, m := range s.ownChecks() {
 		for _, peer := range s.judgePeers() {

@@ -240,7 +240,8 @@ func (h *history) vacate(now time.Time, c *claim, t *tenure, by time.Time) {
 func (h *history) goodbye(s sight, t *tenure, by time.Time) time.Time {
 	for _, in := range s.instances {
 		m := in.machine
-		if from, _ := stationed(s, m.MasterAddr()); from == t.holder && m.MasterPriority() == 0 && m.MasterHeard().After(t.from) && m.MasterHeard().Before(by) {
+		from, _ := nodeWithAddress(s, m.MasterAddr())
+		if from == t.holder && m.MasterPriority() == 0 && m.MasterHeard().After(t.from) && m.MasterHeard().Before(by) {
 			return m.MasterHeard()
 		}
 	}
@@ -265,7 +266,7 @@ func (h *history) lastSign(c *claim, t *tenure) time.Time {
 	}
 	for _, in := range c.instances {
 		sign = later(sign, in.former)
-		if from, _ := stationed(c.at(h.stepped), in.machine.MasterAddr()); from == t.holder && in.machine.MasterPriority() != 0 {
+		if from, _ := nodeWithAddress(c.at(h.stepped), in.machine.MasterAddr()); from == t.holder && in.machine.MasterPriority() != 0 {
 			sign = later(sign, in.machine.MasterHeard())
 		}
 	}
@@ -296,7 +297,7 @@ func (h *history) end(now time.Time, c *claim, former string, since time.Time) (
 	}
 	for _, in := range c.instances {
 		m := in.machine
-		switch from, _ := stationed(c.at(now), m.MasterAddr()); {
+		switch from, _ := nodeWithAddress(c.at(now), m.MasterAddr()); {
 		case from != former, m.MasterHeard().Before(since) && m.MasterPriority() == 0: // the goodbye of an earlier holding
 		case m.State() == vrrp.StateBackup && m.MasterPriority() == 0:
 			if p := h.n.peers.by[former]; p != nil && !p.seen.IsZero() && !p.report.Leaving && m.MasterHeard().Sub(p.seen) > h.n.keeper.Fresh() {

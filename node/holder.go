@@ -11,15 +11,19 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// holderSign says who holds a claim, for people. Nothing is decided by it.
+// This file works out which node holds a claim (a group of VIPs and services that move together), for the status and the history. The
+// sources can disagree for a moment, so they are used in order of reliability: the nodes' own reports, then the record at the witness or
+// in the bucket, and last the VRRP adverts. Permission to hold never depends on the result.
+
+// holderSign is the latest evidence of who holds a claim.
 type holderSign struct {
-	name  string // empty: nobody is known to
+	name  string // empty if no holder is known
 	token arbiter.Token
-	sign  time.Time // when the latest sign of that came
+	sign  time.Time // when the evidence arrived
 	by    signKind
 }
 
-// signKind is what shows a holder.
+// signKind says where the evidence of a holder comes from.
 type signKind uint8
 
 const (
@@ -28,8 +32,8 @@ const (
 	byAdvert
 )
 
-// knownHolder returns who holds the claim.
-// A node that is heard and says that it does not hold outweighs the witness's records and adverts, which are older.
+// knownHolder returns who holds the claim, or the zero holderSign if that is not known. If a reachable node reports that it does not
+// hold the claim, that overrules the witness's record and the adverts, which may be older.
 func (s claimView) knownHolder() (seen holderSign) {
 	if s.is(Held) {
 		return holderSign{s.n.cfg.Name, s.token, s.now, byItself}
@@ -65,8 +69,9 @@ func (s claimView) knownHolder() (seen holderSign) {
 	return holderSign{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
 }
 
-// confirm notes the sign of a holder, and returns whether that is enough for the history. A new holding needs a sign that is newer than
-// the last holding. A record has to be renewed once more: at first it may be that of a holder that has died since.
+// confirm reports whether the evidence is strong enough to enter a holder in the history. Evidence of a new holding has to be newer than
+// the last holding. A record at the witness or in the bucket counts only once it has been seen to be renewed, because it may be left
+// over from a holder that has died since.
 func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 	releasedSince := seen.name == t.holder && t.let && !seen.sign.After(t.noted)
 	switch {
@@ -89,7 +94,8 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 	return seen.sign.After(t.record.sign)
 }
 
-// underOtherName returns the peer that has all addresses of the claim in other claims, as between the reloads of two nodes; nil: none has.
+// underOtherName returns the peer that holds all addresses of this claim as part of differently named claims, or nil. That happens when
+// a group is renamed, and only one of the nodes has been reloaded so far.
 func underOtherName(s claimView) *peer {
 	if !s.n.reports.differs() {
 		return nil
@@ -109,16 +115,18 @@ func underOtherName(s claimView) *peer {
 	return nil
 }
 
-// advertiser returns who sends the adverts that a machine hears. Those of IPv6 come from a link-local address, which nobody knows by heart.
-// So the other instances of the claim are asked, and then the only node is meant that does not run solovip yet.
+// advertiser returns the name of the node whose adverts the VRRP machine receives. known is false if that node cannot be identified.
+//
+// IPv6 adverts come from a link-local address, which means little to an operator. So advertiser next looks at the sender of the claim's
+// IPv4 adverts. Failing that, if exactly one node has never sent a report, it is probably that node, still running keepalived.
 func (s claimView) advertiser(m *vrrp.Machine) (name string, known bool) {
-	name, known = stationed(s, m.MasterAddr())
+	name, known = nodeWithAddress(s, m.MasterAddr())
 	if known || !m.MasterAddr().IsLinkLocalUnicast() {
 		return name, known
 	}
 	for _, in := range s.instances {
 		if o := in.machine; o.MasterAddr().Is4() && m.MasterHeard().Sub(o.MasterHeard()).Abs() < m.MasterDownInterval() {
-			return stationed(s, o.MasterAddr())
+			return nodeWithAddress(s, o.MasterAddr())
 		}
 	}
 	met := func(name string) bool { return !s.n.peers.by[name].seen.IsZero() }
@@ -132,8 +140,8 @@ func (s claimView) advertiser(m *vrrp.Machine) (name string, known bool) {
 	}
 }
 
-// stationed returns the name of the node that sends adverts from an address, or else the address.
-func stationed(s claimView, from netip.Addr) (name string, known bool) {
+// nodeWithAddress returns the name of the node that sends adverts from an address. If there is none, it returns the address and false.
+func nodeWithAddress(s claimView, from netip.Addr) (name string, known bool) {
 	address := from.String()
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A node that returns finds a record in the bucket. Its holder may have died since, so the history waits for a renewal.
+// A restarted node finds a record in the bucket. The holder in that record may have died since, so the history shows it only once the
+// record has been renewed.
 func TestRecordCountsWhenItIsRenewed(t *testing.T) {
 	w, err := newWorld(defaultConfig())
 	if err != nil {

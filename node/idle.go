@@ -67,7 +67,7 @@ func (i *idle) settle(now time.Time, c *claim) {
 		if c.n.outOfReach(now) == "" { // else the holder would let go in vain
 			c.askHandover(now)
 		}
-		if !c.place.Waits() {
+		if !c.slot.Waits() {
 			c.again(now.Add(askEvery))
 		}
 	case arbiter.Hold:
@@ -147,7 +147,7 @@ func (i *idle) explain(now time.Time, c *claim) {
 		}
 	case c.verdict.Do == arbiter.Handover:
 		i.tellOnce(now, c, "handover "+c.verdict.Peer, wording.AskingForHandover)
-	case c.verdict.Do == arbiter.Refuse && key == "preempt" && c.at(now).restraint().Reason != damping.None:
+	case c.verdict.Do == arbiter.Refuse && key == "preempt" && c.at(now).failbackWait().Reason != damping.None:
 		i.tellWait(now, c)
 	case c.verdict.Do == arbiter.Refuse:
 		i.tellOnce(now, c, key+" "+c.verdict.Peer, text)
@@ -156,8 +156,8 @@ func (i *idle) explain(now time.Time, c *claim) {
 
 // tellWait logs once that a failback waits after a failure. The other restraints have been logged with their causes.
 func (i *idle) tellWait(now time.Time, c *claim) {
-	wait := c.at(now).restraint()
-	why := c.at(now).whyRestrained()
+	wait := c.at(now).failbackWait()
+	why := c.at(now).whyFailbackWaits()
 	afterFailure := !wait.Until.IsZero() || wait.Reason == damping.Unproven
 	barred := c.at(now).barred().Code != "" // the end of the wait would change nothing yet
 	if !afterFailure || barred || why.IsZero() {

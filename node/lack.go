@@ -1,9 +1,10 @@
 package node
 
-// Lacking says what this host lacks of a claim: an address, route or rule that is missing while the claim is held here, or that would be.
+// Lacking is an event that says that this host cannot set up part of a claim (a group of VIPs and services that move together): an
+// address, route or rule is missing, or would be if the node held the claim. The node then ranks below those that can serve all of it.
 type Lacking struct {
 	Claim string
-	What  string // one of them; empty: the host can serve all
+	What  string // one of the missing parts; empty if nothing is missing any more
 }
 
 func (Lacking) event() {}
@@ -15,7 +16,8 @@ func (n *Node) noteLack(ev Lacking) {
 	}
 }
 
-// LackOf returns the last Lacking that the node has got about a claim since that began.
+// LackOf returns what the node currently believes the host to lack for a claim. What is empty if nothing is missing, if the claim is
+// unknown, or if no Lacking has arrived since the claim was created.
 func LackOf(n *Node, claim string) Lacking {
 	is := Lacking{Claim: claim}
 	if c := n.claims[claim]; c != nil {

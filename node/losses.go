@@ -12,9 +12,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// This file plays the loss of each member for the status, and picks the phrase for what would follow.
+// This file fills in the "what if" part of the status for a claim (a group of VIPs and services that move together). It simulates the
+// loss of each member in turn with forecast.after, and picks the phrase that describes the result. No decision depends on it.
 
-// candidateOf returns one of the candidates as the status shows it.
+// candidateOf converts a possible next holder to the form that the status shows.
 func candidateOf(n readiness.Node) status.Candidate {
 	c := status.Candidate{Name: n.Name, Priority: n.Priority, Barred: n.Barred.Text, Follower: n.Follows(), Finding: n.Worst().String()}
 	blocked := n.Blocked
@@ -28,9 +29,10 @@ func candidateOf(n readiness.Node) status.Candidate {
 	return c
 }
 
-// show fills in the part of the status that is about the future. next has the candidates.
+// show fills in what would happen if the witness, the peers or any single member were lost. next ranks the possible next holders.
 func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	n := f.n
+	// third lists the voters that are not nodes: the witnesses in the mesh, and external stores such as etcd or a bucket.
 	third := slices.Clone(f.n.peers.witnesses)
 	for _, source := range n.keeper.States(f.now) {
 		if !source.Member {
@@ -54,7 +56,7 @@ func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	for _, candidate := range next.Nodes {
 		shown := candidateOf(candidate)
 		if candidate.Name == n.cfg.Name {
-			shown.Waits = f.whyRestrained().String()
+			shown.Waits = f.whyFailbackWaits().String()
 		}
 		c.Next = append(c.Next, shown)
 	}
@@ -117,7 +119,7 @@ func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder stri
 		return "", wording.NobodyReadyAfterStop(holder)
 	}
 	var o outcome
-	if f.holder.by != byAdvert { // else it may run keepalived, which needs no permission
+	if f.holder.by != byAdvert { // a holder that is known only by its adverts may be keepalived, which needs no permission
 		o = f.after(holder, true, lost...)
 	}
 	if o.blocked.Code != "" {
@@ -125,7 +127,7 @@ func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder stri
 		return taker, f.keeps(holder, o)
 	}
 	if o.By == f.after(holder, true).By {
-		o.Text = "" // that does not change
+		o.Text = "" // the holder's kind of permission would not change, so it is not worth mentioning
 	}
 	if taker, _ := f.taker(next, append(slices.Clip(lost), holder)); taker == "" {
 		return holder, wording.ButNoBackup(f.keeps(holder, o))
@@ -150,7 +152,7 @@ func (f forecast) taker(next readiness.Ranking, lost []string) (name string, fir
 	return "", first
 }
 
-// takes names the outcome of a node that would take the claim.
+// takes describes the outcome for a node that would take the claim.
 func (f forecast) takes(who string, o outcome) wording.Phrase {
 	if o.shoots {
 		return wording.WouldFenceHolder(who)
@@ -162,7 +164,7 @@ func (f forecast) takes(who string, o outcome) wording.Phrase {
 	return wording.WouldTake(who, after)
 }
 
-// keeps does so for a node that holds it.
+// keeps describes the outcome for the current holder, which would either keep the claim or have to release it.
 func (f forecast) keeps(who string, o outcome) wording.Phrase {
 	switch {
 	case o.blocked.Code != "":

@@ -341,8 +341,8 @@ func (o order) clearFences(claim string) (text string, err error) {
 	}
 	text = wording.ClearedFencings(strings.Join(cleared, ", ")).String()
 	for _, name := range cleared {
-		if c := o.n.claims[name]; c != nil && !c.at(o.now).whyRestrained().IsZero() {
-			text = wording.AndRestrained(text, name, c.at(o.now).whyRestrained()).String()
+		if c := o.n.claims[name]; c != nil && !c.at(o.now).whyFailbackWaits().IsZero() {
+			text = wording.AndRestrained(text, name, c.at(o.now).whyFailbackWaits()).String()
 		}
 	}
 	return text, nil

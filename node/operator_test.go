@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestLateHandoverIsRefused: an order of another node has waited in the queue of a frozen holder.
+// A handover command from another node has waited in the queue of a frozen holder. It is refused when the holder wakes up.
 func TestLateHandoverIsRefused(t *testing.T) {
 	for left, want := range map[time.Duration]bool{time.Millisecond: false, -time.Millisecond: true} {
 		var s scriptRun

@@ -7,7 +7,13 @@ import (
 	"github.com/solovip/solovip/internal/core/tracking"
 )
 
-// codeOfTracker returns what it means that a tracker lowers the priority.
+// This file decides whether a failing tracker means that the clients of a claim (a group of VIPs and services) get no service.
+//
+// The hard case is a check with a positive weight, called a bonus. It may be meant to pass on one node only, as "is this the database's
+// primary?" is, and then its failure elsewhere is normal. But the same syntax is also used for "is nginx running?".
+
+// codeOfTracker classifies a tracker that lowers the priority: as a bonus that may be missing by design, as a failed service check, or
+// as some other tracker.
 func (s claimView) codeOfTracker(rule tracking.Rule) readiness.Code {
 	switch {
 	case s.mayLackBonus(rule):
@@ -18,14 +24,15 @@ func (s claimView) codeOfTracker(rule tracking.Rule) readiness.Code {
 	return readiness.TrackerLowers
 }
 
-// mayLackBonus reports whether a tracker with a positive weight may be down here because it is meant for another node.
+// mayLackBonus reports whether a tracker with a positive weight may be down here by design. On a backup that is plausible. On the
+// holder, a service check counts as failed if it changed during this holding, or if it passes on no other node either.
 func (s claimView) mayLackBonus(rule tracking.Rule) bool {
 	switch {
 	case !s.n.checks.DownByDesign(rule):
 		return false
 	case !s.is(Held):
 		return true
-	case rule.Advisory: // the other members take a holder's bonus that is up nowhere for an outage
+	case rule.Advisory: // reported as a missing bonus that no node has, peers would mistake it for an outage
 		return false
 	case !rule.IsCheck():
 		return true
@@ -34,7 +41,7 @@ func (s claimView) mayLackBonus(rule tracking.Rule) bool {
 	return !lostWhileHolding && s.mayPassElsewhere(rule)
 }
 
-// mayPassElsewhere reports whether a node is heard on which a check with a positive weight is not known to fail.
+// mayPassElsewhere reports whether some reachable peer may be passing a check with a positive weight.
 func (s claimView) mayPassElsewhere(rule tracking.Rule) bool {
 	return slices.ContainsFunc(s.n.peers.nodes, func(name string) bool {
 		p := s.n.peers.by[name]
@@ -44,12 +51,13 @@ func (s claimView) mayPassElsewhere(rule tracking.Rule) bool {
 	})
 }
 
-// outage returns the finding that shows that this node does not serve the claim; zero: nothing does.
+// outage returns the finding which shows that this node does not serve the claim, or the zero Finding if there is none.
 func (s claimView) outage() readiness.Finding {
 	return readiness.OutageAmong(append(s.findings(), s.faultFindings()...))
 }
 
-// faultFindings returns a finding for each check without a weight that fails. Reports need none, because FAULT ends the holding.
+// faultFindings returns a finding for each failing check without a weight. They are not part of the node's reports, because such a
+// failure puts the instance into FAULT, which ends the holding anyway.
 func (c *claim) faultFindings() (all []readiness.Finding) {
 	for rule := range c.trackRules() {
 		reading, counts := c.n.tracked.Read(rule)

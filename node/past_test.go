@@ -11,7 +11,7 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// A lease with the token of a holding that has ended, as one that is granted late, starts no new holding.
+// The witness may grant a lease late, with the token of a holding that has already ended. Such a lease must not start a new holding.
 func TestTokenOfAnEndedHoldingIsSpent(t *testing.T) {
 	w := newSteady(t, 1, true)
 	c := w.node.claims["VI_0000"]
@@ -40,7 +40,8 @@ func TestFasterTimingWhileAddressesAreAdded(t *testing.T) {
 	}
 }
 
-// A program is not replaced while its take may still succeed at the witness. The next one would not know, and could promise the claim away.
+// A live upgrade has to wait while a take may still succeed at the witness. The new program would not know of that take, and could vote
+// for another node.
 func TestNoUpgradeWhileATakeIsInDoubt(t *testing.T) {
 	cfg := defaultConfig()
 	cfg.Mode, cfg.Members = arbiter.ModeLease, members([]string{"n2"}, nil)
@@ -59,8 +60,8 @@ func TestNoUpgradeWhileATakeIsInDoubt(t *testing.T) {
 	}
 }
 
-// The witness falls silent during a take, and the node holds by its peer's vote. It may not vote while that take is in doubt, so the peer
-// could not take a claim that it hands over.
+// The witness becomes unreachable during a take, and the node holds by its peer's vote. The node may not vote while the outcome of that
+// take is unknown. So it must not hand the claim over, because the peer would get no permission.
 func TestNoHandoverWhileATakeIsInDoubt(t *testing.T) {
 	for name, handover := range map[string]Event{
 		"by an operator": Handover{Claim: "VI_1"},
@@ -89,8 +90,8 @@ func TestNoHandoverWhileATakeIsInDoubt(t *testing.T) {
 	}
 }
 
-// The slowest node gets another timing, so the witness has to be watched for another time. The claims of that round were chosen before
-// the node knew.
+// The slowest node changes its timing, which changes how long this node has to watch the witness. The claims of the current step were
+// chosen before that was known, so the skipped claims have to be evaluated again.
 func TestAnotherSlowestTimingEndsRest(t *testing.T) {
 	w := newSteady(t, 1, false)
 	c, o := w.node.claims["VI_0000"], w.store.observe()
@@ -120,7 +121,8 @@ func forgetful(t *testing.T) (*world, *claim) {
 	return w, c
 }
 
-// Tokens may repeat after the witness has lost them. So an old release with the token before says nothing of the last holder's services.
+// Tokens may repeat after the witness has lost its data. So an old release with the preceding token does not prove that the last
+// holder's services have stopped.
 func TestOldReleaseDoesNotEndTheWaitForServices(t *testing.T) {
 	w, c := forgetful(t)
 	c.token, c.services.from, c.services.waiting = 5, w.now.Add(time.Minute), w.now
@@ -132,7 +134,8 @@ func TestOldReleaseDoesNotEndTheWaitForServices(t *testing.T) {
 	}
 }
 
-// Another node has bid for the claim since it was offered, and may have started its services.
+// Another node has asked for the claim since it was offered to this one, and may have started its services. So the offer does not end
+// the wait.
 func TestOfferDoesNotCountAfterAHigherBid(t *testing.T) {
 	for _, bid := range []bool{false, true} {
 		w, c := forgetful(t)
@@ -146,8 +149,8 @@ func TestOfferDoesNotCountAfterAHigherBid(t *testing.T) {
 	}
 }
 
-// A start of services carries the end of the permission, so that a daemon that was held up does not begin it later. The others are
-// told to wait for a stop that begins late, too.
+// The order to start services carries the end of the permission, so that a delayed daemon does not start them afterwards. The other
+// nodes are also told to allow for a stop that begins late.
 func TestServicesKnowTheirTimes(t *testing.T) {
 	w := newSteady(t, 1, true)
 	c := w.node.claims["VI_0000"]

@@ -10,16 +10,19 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// A higher priority moves a claim only when the taker asks, because only the taker knows its nopreempt and preempt_delay. While adverts
-// arrive, VRRP says when. The holder's reports have its priority too, so the same wait also runs without adverts.
+// This file decides when a backup with a higher priority asks the holder for a claim (a group of VIPs and services that move together).
+// The backup has to ask, because only it knows its own nopreempt and preempt_delay.
+//
+// While adverts arrive, the VRRP state machine says when to ask. If a firewall drops them, the holder's reports in the mesh still carry
+// its priority, so the same wait is run here on those reports. Package damping may delay the request further.
 
-// preemption follows the priority that the holder reports.
+// preemption tracks for how long the holder has reported a lower priority than this node's.
 type preemption struct {
-	holder string    // empty: no other node says that it holds
-	since  time.Time // since when its priority is below this node's; zero: it is not
+	holder string    // empty if no other node reports that it holds the claim
+	since  time.Time // since when the holder's priority has been lower; zero if it is not
 }
 
-// watch notes what the holder reports.
+// watch updates the state from the peers' reports. The wait starts again when the holder changes or its priority recovers.
 func (p *preemption) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	i := slices.IndexFunc(peers, func(peer arbiter.Peer) bool { return peer.Holds == arbiter.Yes })
 	isBackup := c.is(Idle) && c.agreed(vrrp.StateBackup)
@@ -44,7 +47,8 @@ func (in *instance) mayPreempt() bool {
 
 func (c *claim) mayPreempt() bool { return slices.ContainsFunc(c.instances, (*instance).mayPreempt) }
 
-// outranksByReports reports whether the holder's reports have had a lower priority for long enough.
+// outranksByReports reports whether this node should ask for the claim because the holder has reported a lower priority for long enough.
+// It waits for the first results of its own trackers, which might lower its priority and send the claim straight back.
 func (s claimView) outranksByReports() bool {
 	since := s.preemption.since
 	if since.IsZero() || s.unprepared() || slices.ContainsFunc(s.instances, s.awaitsResult) {
@@ -75,7 +79,7 @@ func (s claimView) awaitsResult(in *instance) bool {
 	return awaited
 }
 
-// preemptAfter returns that time for the first instance that would preempt.
+// preemptAfter returns the shortest such wait among the claim's instances that may preempt, or 0 if none may.
 func (c *claim) preemptAfter() (shortest time.Duration) {
 	for _, in := range c.instances {
 		isFirst := shortest == 0 || in.preemptAfter() < shortest
@@ -86,8 +90,8 @@ func (c *claim) preemptAfter() (shortest time.Duration) {
 	return shortest
 }
 
-// restraint says why this node does not ask a holder of lower priority for the claim.
-func (s claimView) restraint() damping.Wait {
+// failbackWait returns why this node does not yet ask a holder of lower priority for the claim, or the zero Wait if it may ask.
+func (s claimView) failbackWait() damping.Wait {
 	if !s.n.cfg.Mode.Consults() && !s.damping.HandedOver() {
 		return damping.Wait{}
 	}
@@ -98,13 +102,15 @@ func (s claimView) restraint() damping.Wait {
 		Self:      ranking.Of(s.n.cfg.Name),
 		Holder:    ranking.Of(holder),
 		Delay:     s.preemptAfter(),
-		LinkShown: holder == "" || s.unshownLink(holder) == "",
+		LinkShown: holder == "" || s.unverifiedLink(holder) == "",
 		Testable:  s.testable(ranking.Of(holder)),
 		SteadyAt:  s.alwaysSteadyAt(),
 	})
 }
 
-// testable reports whether the claim would soon return to the holder if a failback failed.
+// testable reports whether a failback to this node is cheap to try after an earlier failure, because the claim would soon return to the
+// holder if it failed again. Guarded services need a known start time for that. A VIP that was silent here must be known to answer on
+// the holder.
 func (s claimView) testable(holder readiness.Node) bool {
 	if s.hasGuards() {
 		return s.cfg.Guarded && s.usualLimit() > 0

@@ -9,8 +9,12 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// preparing is the part of Adding in which the guards that come before the address are started. The node renews its permission, and
-// tells the others that it holds the claim. Nothing draws a client to this host yet.
+// Normally a node adds the VIPs of a claim (a group of VIPs and services that move together) first, and then starts its guarded
+// services. Guards with before_address reverse that order: a database, for example, has to be promoted before clients can reach it. This
+// file is the phase in which those guards start.
+
+// preparing is the first part of the phase Adding. The node renews its permission and reports that it holds the claim, but has no VIP
+// yet and sends no adverts, so no client reaches this host.
 type preparing struct{}
 
 func (*preparing) is() Phase { return Adding }
@@ -22,7 +26,7 @@ func (c *claim) prepare(now time.Time) {
 		c.add(now)
 		return
 	}
-	c.leaveWindow(now) // a service may take long to start
+	c.leaveWindow(now) // a service may take long to start, and must not block the moves of other claims
 	c.enter(now, &preparing{})
 	c.phase.settle(now, c)
 }
@@ -37,27 +41,29 @@ func (*preparing) settle(now time.Time, c *claim) {
 		c.letGo(now, releaseReason{why: wording.OtherBecameMaster}, "")
 		return
 	case c.n.keeper.Needed():
-		c.armed = c.verdict.Until // the watchdog goes by it
+		c.armed = c.verdict.Until // the watchdog's deadline is based on this
 		c.permission.Renew(now, c.token, c.priority())
 		c.again(renewBy(now, c))
 	}
 	if c.services.Held.State() != service.Prepared {
 		return // clients would reach a database that is not promoted yet
 	}
-	// Clients write as soon as the address is on. Without the record a node with older data could take over afterwards.
+	// The record of who last ran the service has to be stored first, because clients write as soon as the VIP is up. Otherwise, if this
+	// node crashed, a node with older data could take over without knowing of those writes.
 	recorded := c.services.succession.writeRecord(now)
 	if recorded {
 		c.add(now)
 	}
 }
 
-// prepares reports whether the claim's address waits for guards.
+// prepares reports whether this node is still starting the guards that come before the claim's address.
 func (c *claim) prepares() bool {
 	_, is := c.phase.(*preparing)
 	return is
 }
 
-// unprepared reports whether the holder's address waits for guards, here or on another node. It sends no adverts meanwhile.
+// unprepared reports whether the holder, this node or a peer, is still starting the guards that come before the address. It sends no
+// adverts during that time, so their absence is not a fault.
 func (s claimView) unprepared() bool {
 	return s.prepares() || s.peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
 }
@@ -72,7 +78,8 @@ func (c *claim) stillPrepares(node string) bool {
 	return r.Holds && r.Since == 0
 }
 
-// comesEarly reports whether some guards of the claim start before its address.
+// comesEarly reports whether some guards of the claim start before its address. That is switched off while a member runs a release that
+// does not support it.
 func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early && Lagging(c.n) == "" }
 
 // serves reports whether this node has the claim, and its guarded services should run.

@@ -10,12 +10,17 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// ranking ranks all nodes for the claim, this one by what it is about to report.
+// This file connects a claim (a group of VIPs and services that move together) with package readiness, which ranks the nodes, and with
+// package damping, which remembers recent moves. Together they answer two questions: which node should get the claim next, and should an
+// unhealthy holder hand it over now? Such a voluntary handover is called relief.
+
+// ranking ranks all nodes for the claim. This node is judged by the report that it is about to send, as its peers will judge it.
 func (s claimView) ranking() readiness.Ranking {
 	return readiness.Rank(append(s.judgePeers(), s.judgeSelf()))
 }
 
-// peerRanking ranks only the other nodes. What this node reports may depend on it.
+// peerRanking ranks only the other nodes. Use it for anything that goes into this node's report: ranking would recurse, because it needs
+// that report.
 func (s claimView) peerRanking() readiness.Ranking { return readiness.Rank(s.judgePeers()) }
 
 func (s claimView) judgeSelf() readiness.Node {
@@ -37,11 +42,12 @@ func (s claimView) judgePeer(name string) readiness.Node {
 	return readiness.Judge(readiness.Member{Name: name, Report: &p.report, Heard: s.hears(p)}, s.cfg.Name)
 }
 
-// successor returns the best other node that would take the claim; empty: there is none.
+// successor returns the name of the best other node that would take the claim, or "" if there is none.
 func (s claimView) successor() string { return s.nextHolder().Name }
 
-// nextHolder is successor for those who need more than the name. A node whose guarded services failed before this outage may have been
-// repaired since, so it gets its try before a node that has just failed gets a second one.
+// nextHolder returns the best other node that would take the claim. It prefers one whose guarded services have not failed in the current
+// outage. A node that failed in an earlier outage may have been repaired since, so it gets a try before one that has just failed gets a
+// second.
 func (s claimView) nextHolder() readiness.Node {
 	peers := s.peerRanking()
 	for _, n := range peers.Nodes {
@@ -52,7 +58,7 @@ func (s claimView) nextHolder() readiness.Node {
 	return peers.Successor()
 }
 
-// watchFindings tells the record of moves how this node and the holder stand.
+// watchFindings passes the current state of this node and of the holder to the claim's damping.Record.
 func (c *claim) watchFindings(s claimView) {
 	starting := c.cfg.GuardedAlways && !c.services.Always.Serves()
 	findings := s.findings()
@@ -76,7 +82,7 @@ func (c *claim) watchFindings(s claimView) {
 	}
 }
 
-// isDeadHere reports whether a check fails in a way that no load explains, and is not down on all other nodes, too.
+// isDeadHere reports whether a check fails in a way that load cannot explain, while some other available node does not have it down.
 func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 	if m.State != healthcheck.Down || !m.Dead {
 		return false
@@ -86,7 +92,7 @@ func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 	})
 }
 
-// reliefWait says why this holder keeps the claim for now, although it is unfit.
+// reliefWait returns why this unfit holder should keep the claim for now instead of handing it to better, or the zero Wait.
 func (s claimView) reliefWait(better readiness.Node) damping.Wait {
 	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil, Served: s.lastServed(better)}
 	if target, dead := s.deadLink(); dead.Code != "" {
@@ -95,7 +101,8 @@ func (s claimView) reliefWait(better readiness.Node) damping.Wait {
 	return s.damping.Relieve(s.now, holding)
 }
 
-// lastServed returns when this holder last showed that it serves clients, by the checks that are down here and not on another node.
+// lastServed returns when this holder last showed that it serves clients. It looks at the checks that are down here but not on the other
+// node, and takes the one that has gone longest without such a sign.
 func (s claimView) lastServed(other readiness.Node) time.Time {
 	served := s.now
 	for _, m := range s.ownChecks() {
@@ -106,16 +113,18 @@ func (s claimView) lastServed(other readiness.Node) time.Time {
 	return served
 }
 
-// lasts reports whether there is a wait, and notes its end as early does.
+// lasts reports whether w is a real wait. Like early, it arranges for the claim to be evaluated again when the wait ends.
 func (s claimView) lasts(w damping.Wait) bool { return s.early(w.Until) || w.Reason != damping.None }
 
-// relief returns the better node to which this holder should offer the claim now, and why; empty: it keeps the claim.
+// relief returns the healthier node to which this holder should hand the claim now, and the finding that is the reason. The name is
+// empty if the holder should keep the claim.
 func (s claimView) relief() (to string, why readiness.Finding) {
 	if !s.damping.Unfit() {
 		return s.vipRelief()
 	}
 	ranking := s.ranking()
 	self := ranking.Of(s.n.cfg.Name)
+	// Prefer a node on which the check has not already failed under the clients' load.
 	better := ranking.Relief(self, s.damping.TriedUnderLoad()...)
 	if better.Name == "" {
 		better = ranking.Relief(self)
@@ -132,7 +141,7 @@ func (s claimView) relief() (to string, why readiness.Finding) {
 	return better.Name, self.Beside(better.Checks).Unfit()
 }
 
-// failsAlone returns a check that is down here, and not on another node; nil: there is none.
+// failsAlone returns a check that is down here but not on the other node, or nil if there is none.
 func (c *claim) failsAlone(other readiness.Node) *healthcheck.Monitor {
 	for _, m := range c.ownChecks() {
 		if m.State == healthcheck.Down && other.Checks.Of(m.Name) != readiness.Down {
@@ -142,9 +151,11 @@ func (c *claim) failsAlone(other readiness.Node) *healthcheck.Monitor {
 	return nil
 }
 
-// mayHandOver reports whether the holder may move the claim on its own, and the successor would get it.
+// mayHandOver reports whether a voluntary handover is allowed and could finish. It is not allowed while an operator has paused the
+// guards.
 func (s claimView) mayHandOver() bool {
 	servicesCanMove := s.services.PausedUntil.IsZero() && s.unstoppable().IsZero()
-	// If the witness may have an unknown lease of this node, or lacks its records, the successor would get no permission.
+	// If the witness may hold a lease of this node that the node does not know of, or has not recorded this holding yet, the successor
+	// would get no permission, and the VIP would be down.
 	return servicesCanMove && !s.permission.Doubtful() && !s.permission.Behind(s.now)
 }

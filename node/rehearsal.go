@@ -11,17 +11,21 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A node tests what a takeover would need while nothing is wrong. That binds nobody and starts nothing. No failover depends on it.
+// A backup can be broken for months without anybody noticing, until a failover needs it. So every node regularly tests what a takeover
+// would need, for example that the voters answer in time and that its disk can be written. These tests are called the rehearsal.
+//
+// They cast no vote and start no service. A failed test shows in the status and in the ranking, but never prevents a failover.
 
 type (
-	// Rehearse makes the node ask its voters. It has to come every RehearseEvery, and names the checks that apply to this host.
+	// Rehearse is an event that makes the node test its voters. The daemon has to send it once per RehearseEvery. Checks lists the tests
+	// that apply to this host.
 	Rehearse struct{ Checks []arbiter.Check }
-	// Rehearsed is the result of a check that the daemon makes, as often.
+	// Rehearsed is an event with the result of one test that the daemon runs itself, at the same interval.
 	Rehearsed struct {
 		Check   arbiter.Check
 		Err     error
 		Next    string // with Err: the remedy
-		Skipped bool   // it cannot be made here
+		Skipped bool   // the test cannot be run on this host
 	}
 )
 
@@ -31,25 +35,26 @@ func (Rehearsed) event() {}
 const (
 	// RehearseEvery is how often the checks are made. The disk is tested less often.
 	RehearseEvery = 5 * time.Second
-	// staleAfter is the age at which a result proves nothing any more; for the disk it is diskStaleAfter.
+	// staleAfter is the age at which a result counts as failed, because the test must be hanging. The disk has diskStaleAfter.
 	staleAfter     = 4 * RehearseEvery
 	diskStaleAfter = time.Minute
 )
 
-// rehearsal has the results of the checks.
+// rehearsal holds the latest result of each takeover test.
 type rehearsal struct {
-	checks  []arbiter.Check // that apply; nil: this node makes none
+	checks  []arbiter.Check // the tests that apply to this host; nil if the node runs none
 	results map[arbiter.Check]result
 }
 
 // result is the last result of a check.
 type result struct {
 	Rehearsed
-	at       time.Time // of the result, or since when one is awaited
-	failures int       // in a row. One alone may be a lost packet, or systemd being upgraded
+	at       time.Time // when the result arrived, or since when the first one has been awaited
+	failures int       // failures in a row; a single one may be a lost packet, or systemd being upgraded
 }
 
-// rehearse handles a Rehearse.
+// rehearse starts the next test of the voters, and records the result of the previous one. A test that has only just begun to apply is
+// recorded as skipped, which starts its clock for staleAfter.
 func (n *Node) rehearse(now time.Time, checks []arbiter.Check) {
 	voters := Rehearsed{Check: arbiter.CheckVoters, Skipped: n.rehearsal.checks == nil}
 	for _, check := range checks {
@@ -80,7 +85,8 @@ func (r *rehearsal) note(now time.Time, ev Rehearsed) {
 	r.results[ev.Check] = is
 }
 
-// rehearsed sums up the checks, and returns one that has failed.
+// rehearsed summarises the tests for the node's report, and returns one failure with its remedy, if there is any. The summary is as old
+// as the oldest successful test.
 func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.Failure) {
 	if n.rehearsal.checks == nil {
 		return sum, failed
@@ -121,7 +127,7 @@ func (r result) isStale(now time.Time) bool {
 	return now.Sub(r.at) > limit
 }
 
-// finding returns why a check counts as failed; zero: it does not.
+// finding returns why the test counts as failed, or the zero Finding. It takes two failures in a row, or a stale result.
 func (r result) finding(now time.Time) readiness.Finding {
 	switch {
 	case r.isStale(now):
@@ -134,7 +140,8 @@ func (r result) finding(now time.Time) readiness.Finding {
 	return readiness.Found(readiness.RehearsalFails, r.Err.Error())
 }
 
-// rehearsalFindings returns the failed checks that concern all claims.
+// rehearsalFindings returns the failed tests as findings, which count against this node for all claims. A problem with a systemd unit is
+// left out if it is already reported for the claims that use the unit.
 func (n *Node) rehearsalFindings(now time.Time) (all []readiness.Finding) {
 	unitsAreNamed := n.found[readiness.UnitMasked] != nil || n.found[readiness.UnitNotLoaded] != nil
 	for _, check := range n.rehearsal.checks {
@@ -146,7 +153,7 @@ func (n *Node) rehearsalFindings(now time.Time) (all []readiness.Finding) {
 	return all
 }
 
-// roleWarning names a replica on this node whose role command warns; empty: there is none. The daemon reports the warning itself.
+// roleWarning describes a replica on this node whose role command gives a warning, or returns "" if there is none.
 func (n *Node) roleWarning() string {
 	for _, c := range n.inOrder() {
 		if guard := c.services.roles.warns; guard != "" {

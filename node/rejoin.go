@@ -7,10 +7,14 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
+// A database's former primary may have writes that the new primary lacks, and lacks those made since. So it stays out: it may not hold
+// the claim (the VIPs and services of its group) again. succession.go has that rule. This file has the two ways back in, which are the
+// guard's rejoin command and an operator's confirmation. It also lets a holder put the other nodes out.
+
 type (
-	// Rejoin runs the rejoin command of a guard. Holder is the node that runs the service. RejoinDone follows.
+	// Rejoin tells the daemon to run a guard's rejoin command, which makes this node's server a replica of Holder. RejoinDone follows.
 	Rejoin struct{ Claim, Guard, Holder string }
-	// RejoinDone is its result.
+	// RejoinDone reports the result of a Rejoin.
 	RejoinDone struct {
 		Claim string
 		Err   error
@@ -20,8 +24,8 @@ type (
 		ID   uint64 // of the Respond
 		Name string // a claim, one of its guarded services or one of its guards
 	}
-	// ExcludeOthers puts all other nodes out, because the service on this holder is about to go on without them. Respond follows when
-	// every later holder is sure to know.
+	// ExcludeOthers asks the holder to mark all other nodes as having outdated data, because its service is about to accept writes that
+	// they will not get. Respond follows once every later holder is certain to know.
 	ExcludeOthers struct {
 		ID   uint64 // of the Respond
 		Name string // as for ClearGuard
@@ -33,7 +37,7 @@ func (RejoinDone) event()    {}
 func (ClearGuard) event()    {}
 func (ExcludeOthers) event() {}
 
-// rejoin has the command run while another node runs the service, so that there is one to follow.
+// rejoin runs the rejoin command if this node has to stay out, and the node with the newest data is running the service.
 func (l *successionState) rejoin(now time.Time) {
 	c := l.c
 	last := l.last()
@@ -41,6 +45,7 @@ func (l *successionState) rejoin(now time.Time) {
 	if !needed || c.services.Rejoin.Runs() {
 		return
 	}
+	// A new record means a new primary to follow, so the pause after earlier failures no longer applies.
 	if l.rejoinsUpTo != last.At {
 		l.rejoinsUpTo = last.At
 		c.services.Rejoin.Forget()
@@ -61,7 +66,8 @@ func (l *successionState) rejoin(now time.Time) {
 	}
 }
 
-// rejoined handles the command's result.
+// rejoined handles the result of the rejoin command. After a success, the record that was known at its start no longer keeps this node
+// out.
 func (l *successionState) rejoined(now time.Time, err error) {
 	c := l.c
 	if !c.services.Rejoin.Runs() {
@@ -78,7 +84,7 @@ func (l *successionState) rejoined(now time.Time, err error) {
 	}
 }
 
-// successionOf returns the successionState of the claim that an operator means.
+// successionOf returns the successionState for the claim, service or guard that an operator has named.
 func (o order) successionOf(name string) (*successionState, error) {
 	switch c := o.n.guardedBy(name); {
 	case c == nil:
@@ -90,7 +96,8 @@ func (o order) successionOf(name string) (*successionState, error) {
 	}
 }
 
-// clearGuard lets this node run the service, whatever the record says. It vouches for silent nodes only if they are what it waits for now.
+// clearGuard handles an operator's confirmation that this node has the newest data. It lifts only the obstacle that the node faces right
+// now: a record that keeps it out, unreachable nodes that may have run the service, or the choice of the first primary.
 func (o order) clearGuard(name string) (text string, err error) {
 	l, err := o.successionOf(name)
 	if err != nil {
@@ -117,7 +124,7 @@ func (o order) clearGuard(name string) (text string, err error) {
 	return outcome.String(), nil
 }
 
-// excludeOthers writes a record that puts all other nodes out. Its reconcile responds when that counts.
+// excludeOthers writes a record that keeps all other nodes out. answerExclusions responds once enough members have stored it.
 func (o order) excludeOthers(ev ExcludeOthers) error {
 	l, err := o.successionOf(ev.Name)
 	switch {

@@ -10,13 +10,16 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// otherRelease is what the last packet from a member's address has shown, if it was of a release that cannot talk to this one.
+// This file deals with members that run a different release of solovip, as during a rolling upgrade. Some features have to wait until
+// all members support them, and a member whose packets cannot be understood must not be mistaken for one that is switched off.
+
+// otherRelease records that a packet from a member's address came from a release that cannot talk to this one.
 type otherRelease struct {
 	mismatch status.Mismatch
 	at       time.Time
 }
 
-// Formats returns which formats the members understand, by their last reports.
+// Formats returns which versions of the message format the members understand, according to their last reports.
 func Formats(n *Node) status.Formats {
 	var others []status.Heard
 	for _, name := range slices.Concat(n.peers.nodes, n.peers.witnesses) {
@@ -27,8 +30,8 @@ func Formats(n *Node) status.Formats {
 	return status.AgreeOnFormat(n.cfg.Name, others)
 }
 
-// Lagging returns the members that were last heard with a release of format 2, which knows neither guards before the address, nor roles,
-// nor who last ran a service; empty: there is none.
+// Lagging returns the comma-separated names of the members whose last report was in format 2, or "" if there are none. Such a release
+// does not support guards that start before the address, roles, or the record of who last ran a service.
 func Lagging(n *Node) string {
 	names := slices.DeleteFunc(slices.Concat(n.peers.nodes, n.peers.witnesses), func(name string) bool {
 		r := &n.peers.by[name].report
@@ -37,7 +40,8 @@ func Lagging(n *Node) string {
 	return strings.Join(names, ", ")
 }
 
-// mismatch says whether the member runs a release that cannot talk to this one. Its own reports outweigh packets that may be forged.
+// mismatch says whether the member has recently sent packets of an incompatible release. A recent valid report overrules them, because
+// such packets may be forged.
 func (v view) mismatch(p *peer) status.Mismatch {
 	if p.heard(v.now, v.n.keeper.Fresh()) || v.now.Sub(p.release.at) > status.MismatchForMS*time.Millisecond {
 		return status.NoMismatch
@@ -45,7 +49,8 @@ func (v view) mismatch(p *peer) status.Mismatch {
 	return p.release.mismatch
 }
 
-// runsOtherRelease returns an error if a node of such a release runs. It is not off then, whatever an operator says.
+// runsOtherRelease returns an error if a node with an incompatible release is running. Such a node looks unreachable but may hold a VIP,
+// so an operator's statement that it is switched off has to be refused.
 func (v view) runsOtherRelease() error {
 	for _, name := range v.n.peers.nodes {
 		if m := v.mismatch(v.n.peers.by[name]); m != status.NoMismatch {

@@ -10,7 +10,7 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// A cluster with members of several formats works, so the status names those that lag and stays OK.
+// A cluster whose members use different message formats works, so the status names the older ones and stays OK.
 func TestFormatsOfMembers(t *testing.T) {
 	for peers, want := range map[string]status.Formats{
 		"peer n2 format=3\npeer n3 format=3": {InUse: 3, Newest: 3},
@@ -29,7 +29,7 @@ func TestFormatsOfMembers(t *testing.T) {
 	}
 }
 
-// A member of a release that cannot talk to this one is named as that. Nothing sends the operator to a firewall or a power switch.
+// A member with an incompatible release is reported as such. The advice must not send the operator to a firewall or a power switch.
 func TestMemberOfAnotherRelease(t *testing.T) {
 	for _, node := range []string{"mode=lease peers=n2", "mode=quorum peers=n2 witnesses=w1", "mode=quorum peers=n2 witnesses=w1 disk=new"} {
 		for word, want := range map[string]string{"older": "too old", "newer": "too new"} {
@@ -47,7 +47,8 @@ func TestMemberOfAnotherRelease(t *testing.T) {
 	}
 }
 
-// Such packets can be forged, so they count only for a moment, and not against a member that is heard.
+// Packets of an incompatible release can be forged. So they count only briefly, and not at all while valid reports arrive from that
+// member.
 func TestOtherReleaseEnds(t *testing.T) {
 	for _, story := range []string{"peer n2 older\nrun 3s", "peer n2\nrun 1s\npeer n2 newer\nrun 100ms"} {
 		if p, named := status.OtherRelease(scene(t, "node mode=lease peers=n2\nstart\nrun 8s\n"+story).Problems); named {
@@ -56,7 +57,8 @@ func TestOtherReleaseEnds(t *testing.T) {
 	}
 }
 
-// A standby that has just started takes nothing at the witness for a whole wait. To stop the holder then would cost as much.
+// A backup that has just started takes nothing at the witness for a whole wait. Stopping the holder then would cause an outage of that
+// length.
 func TestStandbyThatHasJustStarted(t *testing.T) {
 	const story = "node mode=lease peers=n2\nstart\npeer n2 holds token=4\nrun "
 	if s := scene(t, story+"2500ms"); s.Verdict != health.Degraded || !strings.Contains(s.Why, "could not take over at once") {

@@ -191,7 +191,7 @@ func (r *reviewed) problems(now time.Time, n *Node, find func() []health.Problem
 	if len(n.claims) > fewClaims {
 		pause = time.Duration(len(n.claims)) * 3 * time.Millisecond
 	}
-	if n.agenda.window.Pressed(now) {
+	if n.agenda.window.Overloaded(now) {
 		pause *= 4 // renewals matter more
 	}
 	if under == r.under {

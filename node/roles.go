@@ -7,27 +7,32 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// RoleSeen says which role the services of a claim have on this host. It comes at each check while this node has not promoted them.
+// A service with roles, such as PostgreSQL, runs on every node, and the holder of its claim (the group of VIPs and services) promotes it
+// to primary. This file covers the time in which solovip has not promoted it itself: after a boot, or when solovip is put in front of a
+// running database. One server may then be a healthy primary already. That server is left running and its node gets the claim, because
+// promoting a different one would create two primaries or lose writes.
+
+// RoleSeen is an event that reports the role of a claim's services on this host. It arrives after each check while this node has not
+// promoted them.
 type RoleSeen struct {
 	Claim string
 	Role  arbiter.Role
-	Warns string // a guard whose role command has warned; empty: none
+	Warns string // a guard whose role command has warned; empty means none
 }
 
 func (RoleSeen) event() {}
 
-// roles is what a node knows about services with roles while it has not promoted them. They ran before solovip did, or before they got
-// their guard, so one of them may be a healthy primary. That one is left running, and its node goes first.
+// roles is what this node has observed about a service with roles that it has not promoted itself.
 type roles struct {
 	c      *claim
 	seen   arbiter.Role
 	warns  string    // as in RoleSeen
 	first  time.Time // when a role was first seen
-	served bool      // some node has held the claim since this one began it
+	served bool      // some node has run the service as the holder since this node started the claim
 }
 
-// headStart is how long a node with a primary, or the one that last ran the service, may take to get the claim after a start. The time
-// for which permissions of earlier runs count is added.
+// headStart is how long the other nodes leave the claim, after a start, to the node that has a primary or that last ran the service.
+// inHeadStart adds the time for which permissions from before the start may last.
 const headStart = 10 * time.Second
 
 // see notes a role.
@@ -38,7 +43,7 @@ func (r *roles) see(now time.Time, role arbiter.Role) {
 	}
 }
 
-// reconcile notes whether the claim is held.
+// reconcile records that some node has started the service as the holder, which ends the head start.
 func (r *roles) reconcile(now time.Time) {
 	if r.c.services.Held.MayRun() { // this node promotes them, so what it saw before is out of date
 		r.seen = arbiter.RoleUnknown
@@ -56,8 +61,8 @@ func (r *roles) inHeadStart(s claimView, began time.Time) bool {
 	return !r.served && s.early(began.Add(headStart+2*s.n.cfg.Timing.Wait))
 }
 
-// spares reports whether a primary is left running that this node has not promoted. Once there is a record, that is only for a node that
-// may be about to take the claim.
+// spares reports whether to leave a primary running that this node has not promoted. Once there is a record of who last ran the service,
+// that applies only while this node has the claim or may be about to take it.
 func (r *roles) spares(s claimView) bool {
 	switch record := &s.services.succession; {
 	case r.seen != arbiter.RolePrimary || s.services.Held.MayRun():
@@ -70,7 +75,8 @@ func (r *roles) spares(s claimView) bool {
 	return s.serves() || r.inHeadStart(s, r.first)
 }
 
-// reported returns the role for the other nodes. A primary that is about to be demoted is not one to wait for.
+// reported returns the role to report to the other nodes. A primary that is about to be demoted is reported as unknown, so that they do
+// not wait for it.
 func (r *roles) reported(s claimView) arbiter.Role {
 	if r.seen == arbiter.RolePrimary && !r.spares(s) {
 		return arbiter.RoleUnknown
@@ -78,7 +84,7 @@ func (r *roles) reported(s claimView) arbiter.Role {
 	return r.seen
 }
 
-// bars says why this node must leave the claim to others; zero: it need not.
+// bars explains why the roles require this node to leave the claim to others. It returns the zero Reason if they do not.
 func (r *roles) bars(s claimView) arbiter.Reason {
 	guard := s.cfg.Stateful.Guard
 	last := s.services.succession.last().Node
@@ -96,7 +102,7 @@ func (r *roles) bars(s claimView) arbiter.Reason {
 	case primaryElsewhere && (s.is(Idle) || r.seen == arbiter.RoleStandby):
 		// A promotion here would make a second primary.
 		return wording.PrimaryElsewhere(guard, other).Reason(arbiter.ReasonOther)
-	case !s.is(Idle): // the rest is about who begins a take
+	case !s.is(Idle): // the remaining cases only keep a node from beginning a take
 	case primary, last == s.n.cfg.Name: // this node has the newest data
 	case !s.services.Always.Up():
 		return wording.ServerNotUp(guard).Reason(arbiter.ReasonOther)
@@ -109,8 +115,8 @@ func (r *roles) bars(s claimView) arbiter.Reason {
 	return arbiter.Reason{}
 }
 
-// firstRun says why this node must not make the first promotion; zero: it may. A node that has never been heard may have a primary
-// without running solovip.
+// firstRun explains why this node must not make the very first promotion, or returns the zero Reason if it may. Every peer has to report
+// a standby first, because an unreachable node may have a primary without running solovip.
 func (r *roles) firstRun(s claimView) arbiter.Reason {
 	guard := s.cfg.Stateful.Guard
 	switch {

@@ -12,16 +12,20 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// serviceRun is what the history knows of a claim's guarded services.
+// This file writes the events about guarded services into the node's history: when they failed, when they ran again, and how long the
+// gap was. The VIP may move in a second while the service needs ten more, and clients notice the sum. A claim is a group of VIPs and
+// services that move together.
+
+// serviceRun is what the history remembers about a claim's guarded services.
 type serviceRun struct {
-	on     string    // the node on which they run; empty: none is known to
-	down   time.Time // since when they have run nowhere; zero: that is not known
+	on     string    // the node on which they run; empty if none is known
+	down   time.Time // since when they have run nowhere; zero if that is not known
 	failed string    // the holder on which they have failed since they last ran
-	why    string    // the reason of the last failure that an event has
-	unsure bool      // they may have run on a node that was not heard
+	why    string    // the reason of the last failure that was written to the history
+	unsure bool      // they may have run on an unreachable node, so the gap may have been shorter
 }
 
-// condition returns whether the claim's guarded services run on this node as its holder.
+// condition returns whether the claim's guarded services are running, failing or not yet serving on this node as the holder.
 func (s claimView) condition() arbiter.Condition {
 	only, always := &s.services.Held, &s.services.Always
 	switch {
@@ -35,7 +39,7 @@ func (s claimView) condition() arbiter.Condition {
 	return arbiter.Serving
 }
 
-// conditionOn returns the same for any holder, and why its services fail.
+// conditionOn returns the condition of the services on the named holder, which may be a peer, and the reason if they fail.
 func (s claimView) conditionOn(holder string) (is arbiter.Condition, why string) {
 	if holder == s.n.cfg.Name {
 		return s.condition(), cmp.Or(s.services.Held.Why(), s.services.Always.Why())
@@ -52,7 +56,8 @@ func (s claimView) conditionOn(holder string) (is arbiter.Condition, why string)
 	return r.Services, why
 }
 
-// watchService notes when the guarded services of a claim fail, and when they run again or on a new holder. t is up to date.
+// watchService adds an event when the claim's guarded services fail, run again, or run on a new holder. The caller has to update the
+// tenure t, which says who holds the claim, first.
 func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	v := &t.service
 	if !c.hasGuards() {
@@ -64,7 +69,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	}
 	switch p := h.n.peers.by[t.holder]; {
 	case t.holder == h.n.cfg.Name:
-	case p == nil, p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // it does not tell of its services
+	case p == nil, p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // that holder does not report on its services
 		*v = serviceRun{}
 		return
 	case !p.heard(now, h.n.keeper.Fresh()): // its last report says nothing about now
@@ -73,7 +78,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	}
 	failure := status.Event{What: status.ServiceFailed, Claim: c.cfg.Name, Member: t.holder, GapMS: -1}
 	is, why := c.at(now).conditionOn(t.holder)
-	newErrorHere := t.holder == h.n.cfg.Name && why != v.why // each one once: restarts may fail for days
+	newErrorHere := t.holder == h.n.cfg.Name && why != v.why // record each distinct error only once, because restarts may fail for days
 	switch {
 	case is == arbiter.Failing && v.failed != t.holder:
 		v.ends(now, false)
@@ -91,7 +96,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	}
 }
 
-// serviceRuns notes that the guarded services run on a holder, and for how long they did not.
+// serviceRuns adds the event that the guarded services run on a holder, with the length of the gap before it.
 func (h *history) serviceRuns(now time.Time, c *claim, holder string, before serviceRun) {
 	e := status.Event{What: status.ServiceRuns, Claim: c.cfg.Name, Member: holder, GapMS: -1}
 	if before.failed == holder {
@@ -109,7 +114,7 @@ func (h *history) serviceRuns(now time.Time, c *claim, holder string, before ser
 	h.add(now, e)
 }
 
-// missesNodes reports whether another node is not heard that has not said goodbye. It may hold anything.
+// missesNodes reports whether some peer is unreachable without having announced a shutdown. Such a node may be holding any claim.
 func (n *Node) missesNodes(now time.Time) bool {
 	return slices.ContainsFunc(n.peers.nodes, func(name string) bool {
 		p := n.peers.by[name]

@@ -12,9 +12,11 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// This file handles what the drivers of guarded services report: the end of a start or a stop, and failures.
+// This file handles what the drivers of guarded services report: a finished start or stop, or a failure. It passes each report to the
+// state machine in package service, logs the outcome, and decides whether the node should give up the claim (the group of VIPs and
+// services), so that another node can try.
 
-// observation returns the event in the machine's terms.
+// observation translates the event into the terms of package service.
 func (ev GuardsDone) observation() service.Observation {
 	o := service.Observation{Unseen: ev.Unseen}
 	if ev.Err != nil {
@@ -45,18 +47,20 @@ func (ev GuardsDone) observation() service.Observation {
 	return o
 }
 
-// done handles the result of a start or stop, or the end of a service.
+// done handles a driver's report: the result of a start or a stop, or a change in a service's health.
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
+	// A start that was allowed more than its usual time and still failed is not repeated. Each retry would keep the clients waiting as
+	// long again.
 	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).outlastedTrial() {
 		o = o.Final(s.rules())
 	}
 	switch {
 	case s.Excuses(now, m, o):
 		m.ObserveInPause(now, o)
-	case ev.Stray && m.Rechecks() && s.c.is(Held): // it ran here before it got its guard
-	case ev.Stray && s.roles.spares(s.c.at(now)):
+	case ev.Stray && m.Rechecks() && s.c.is(Held): // not a stray: the service ran here before a reload gave it a guard
+	case ev.Stray && s.roles.spares(s.c.at(now)): // not a stray: a primary that solovip has found running is left alone
 	case o.Sign == service.Down || o.Sign == service.NotDown:
 		s.observe(now, ev.Always, o, false)
 		s.stopped(now, ev)
@@ -95,13 +99,14 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 		if c.serves() {
 			s.giveUp(now, m)
 		}
-	case service.FirstStray: // the status has the count of the others
+	case service.FirstStray: // only the first one is logged; the status counts the others
 		c.n.tell(Warning, c.cfg.Name, wording.StrayServices, wording.Phrase{})
 	case service.Unchanged:
 	}
 }
 
-// tellBroken logs a failure. The first one begins an outage, and is never summed up with an earlier one.
+// tellBroken logs a failure of the services. The first failure in a row begins an outage, so it is always logged. Later ones go through
+// tellFailure, which sums up repetitions.
 func (s *services) tellBroken(m *service.Machine, outcome service.Outcome) {
 	text := wording.ServiceFailed
 	if outcome == service.NotStarted {
@@ -114,7 +119,7 @@ func (s *services) tellBroken(m *service.Machine, outcome service.Outcome) {
 	}
 }
 
-// stopped notes the result of a stop in a fencing that is under way.
+// stopped records the result of a stop as a step of a fencing, if one is under way. A service with roles is a standby after its stop.
 func (s *services) stopped(now time.Time, ev GuardsDone) {
 	switch {
 	case ev.Always:
@@ -127,8 +132,8 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 	}
 }
 
-// failed leaves the claim to another node if its services have failed too often. A guard that comes before the address (early) is not
-// restarted while clients can reach this host, so its failure always ends the holding.
+// failed gives the claim up if its services have failed too often. early says that the failed guard comes before the address. Such a
+// guard is never restarted while clients can reach this host, so its failure always ends the holding.
 func (s *services) failed(now time.Time, m *service.Machine, early bool) {
 	if early {
 		_, why := m.Failures()
@@ -139,8 +144,8 @@ func (s *services) failed(now time.Time, m *service.Machine, early bool) {
 	}
 }
 
-// shouldGiveUp reports whether the services have used up their restarts, and another node would serve. Without one, an address whose
-// service may come back is better than none.
+// shouldGiveUp reports whether the services have used up their restarts, and another node would serve. Without such a node the holder
+// keeps trying, because a VIP whose service may come back is better than no VIP.
 func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) bool {
 	tries := s.c.cfg.GuardTries
 	if tries <= 0 {
@@ -151,8 +156,9 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 	return usedUp && s.c.at(now).others() == readiness.Serving
 }
 
-// giveUp leaves the claim to a node that may run its services better. It bars this node from the claim, so that the settle that follows
-// lets go in an orderly way. In plain VRRP the time does not grow, because it is not known whether there is another node.
+// giveUp leaves the claim to a node that may run the services better. It only records the failure. That bars this node from the claim,
+// so the next evaluation of the claim releases it in an orderly way. In plain VRRP the wait does not grow with repeated failures,
+// because the node cannot know whether another node exists.
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, wording.GivingUp, wording.Verbatim(m.Why()))
 	next := s.c.at(now).nextHolder()

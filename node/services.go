@@ -8,18 +8,22 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// services connects a claim with the state machine of its guarded services. It turns the claim's phase and permission into the machine's
-// goal, the machine's steps into actions, and their results into observations.
+// A claim is a group of VIPs and services that move together. Its guarded services are those that solovip starts and stops: some only on
+// the holder (Held), and some on every node (Always). The rule that matters here is that the holder's services never run on two nodes at
+// once. They start only after the previous holder's have stopped, and are killed when the permission ends.
+
+// services connects a claim with the state machines in package service. It derives their goal from the claim's phase and permission, and
+// turns their steps into actions. serviceresults.go handles the results.
 type services struct {
 	c *claim
 	service.Group
 
 	formerWait
-	grace    grace     // of the stop of those that run only where the claim is held
-	restarts bool      // those that run on every node are taking their time to stop
-	retimed  time.Time // when a reload last changed how long they take to stop; zero: never
+	grace    grace     // for the stop of the services that run only on the holder
+	restarts bool      // the services that run on every node are in the orderly stop of a restart
+	retimed  time.Time // when a reload last changed their stop times; zero if none has
 
-	told wording.Phrase // why they do not run although the claim is held here, as last logged
+	told wording.Phrase // the last logged reason why they do not run although this node holds the claim
 
 	pause      pause
 	roles      roles
@@ -40,11 +44,13 @@ func (s *services) hasBackup(now time.Time) bool {
 func (s *services) reconcile(now time.Time) {
 	c := s.c
 	s.endPause(now)
+	// Earlier failures are forgotten once the services have run steadily on this holder.
 	proven := s.onTrial().Steady(now) && c.is(Held)
 	if proven && c.damping.StaysOut(readiness.Serving).Before(now) {
 		c.damping.Proven(now)
 	}
-	// Permission is for a name. Two nodes that did not hear each other may run one service under two names, and one has to stop.
+	// A permission covers one claim name. If two nodes have the same service in differently named claims, and could not reach each
+	// other, both may have started it. One of them then has to stop.
 	runHere := c.is(Held) && s.Held.MayRun()
 	if _, why := c.at(now).servedElsewhere(); runHere && !why.IsZero() {
 		c.letGo(now, releaseReason{to: c.at(now).successor(), why: why}, "")
@@ -64,8 +70,8 @@ func (s *services) reconcile(now time.Time) {
 	}
 }
 
-// quiet reports whether the services are as they should be, and only an event about them or their claim can change that. What follows
-// a failure depends on the time and on the other nodes, and so do roles.
+// quiet reports whether the services are in their intended state, so that the claim need not be evaluated again until an event concerns
+// it. That is not so after a failure or with roles, because the next step then depends on the time and on the other nodes.
 func (s *services) quiet(now time.Time) bool {
 	c := s.c
 	if !c.hasGuards() {
@@ -87,7 +93,7 @@ func (s *services) quiet(now time.Time) bool {
 	return !c.damping.HasFailed() && (!c.cfg.Guarded || well(&s.Held))
 }
 
-// awaitsRestart reports whether the holder's services have failed, and it has not given the claim up for that.
+// awaitsRestart reports whether the holder's services have failed and are waiting for a restart, without the claim having been given up.
 func (s *services) awaitsRestart(now time.Time) bool {
 	failures, _ := s.Held.Failures()
 	failed := s.Held.State() == service.Failed && failures > 0
@@ -95,7 +101,8 @@ func (s *services) awaitsRestart(now time.Time) bool {
 	return failed && monitored && s.c.at(now).unfit().Code == ""
 }
 
-// endWait ends the wait for services that are up but not ready, if another node would do better.
+// endWait fails a start that is running but has not become ready in time, provided that another node would do better. always selects the
+// services that run on every node.
 func (s *services) endWait(now time.Time, always bool) {
 	m := s.Of(always)
 	if m.State() != service.Starting || s.Paused(now) {
@@ -126,7 +133,8 @@ func (s *services) reconcileHeld(now time.Time) {
 		Permitted: c.is(Adding, Held, Leaving),
 		Backup:    s.hasBackup(now),
 	}
-	// A start without the record of who last ran the service could serve old data, or leave the next holder to do so.
+	// With a stateful service, the start has to wait for the record of who last ran it (see succession.go). Without reading it, this
+	// node could serve old data. Without writing it, the next holder could.
 	switch {
 	case run && c.prepares():
 		to.Wait = !s.succession.readRecord(now) // clients cannot reach the service yet, so the write may come later
@@ -152,7 +160,7 @@ func (s *services) reconcileHeld(now time.Time) {
 	}
 }
 
-// clearToRun makes sure that no other node runs the holder's services, and returns whether they may run here now.
+// clearToRun reports whether the holder's services may run here now, because no other node can still be running them.
 func (s *services) clearToRun(now time.Time) (run bool) {
 	started := s.Held.MayRun()
 	overlap := s.c.cfg.Overlap
@@ -169,7 +177,7 @@ func (s *services) clearToRun(now time.Time) (run bool) {
 		underOtherName, why := s.c.at(now).servedElsewhere()
 		s.tellElsewhere(why)
 		if underOtherName {
-			return false // the same: the permission for this claim does not exclude one of another name
+			return false // the permission for this claim does not exclude a claim of a different name with the same service
 		}
 	}
 	if !formerMayRun {
@@ -196,7 +204,7 @@ func (s *services) reconcileAlways(now time.Time) {
 	}
 }
 
-// order turns a step into an action.
+// order emits the action that carries out a step.
 func (s *services) order(step service.Step, always bool) {
 	switch c := s.c; {
 	case step.Do == service.Stop:
@@ -209,7 +217,7 @@ func (s *services) order(step service.Step, always bool) {
 	}
 }
 
-// tune follows a reload that adds guards or changes their times.
+// tune adapts the running services to a reload that adds guards or changes their stop times.
 func (s *services) tune(now time.Time, next ClaimConfig) {
 	cfg := s.c.cfg
 	otherTimes := cfg.GuardLimit != next.GuardLimit || cfg.GuardKill != next.GuardKill

@@ -11,6 +11,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
+// This file describes the guarded services of a claim (a group of VIPs and services that move together) for the status, and names their
+// most important problem for package diagnose. It decides nothing. Throughout, `only` is the set of services that run only on the
+// holder, and `always` the set that runs on every node.
+
 // servicesOf returns the state of the claim's guarded services for the status.
 func (s claimView) servicesOf() status.Services {
 	is := status.Services{Condition: s.condition()}
@@ -49,7 +53,8 @@ func (s claimView) servicesOf() status.Services {
 	return is
 }
 
-// guardsWait returns how much later than the address the services would start here if their holder lost power.
+// guardsWait returns how long after the VIP the services would start here if their holder lost power. That is the time which the old
+// holder would need to kill them, since this node cannot know that it is really off.
 func (s claimView) guardsWait() time.Duration {
 	if !s.cfg.Guarded || s.cfg.Overlap || !s.n.keeper.Needed() {
 		return 0
@@ -57,7 +62,8 @@ func (s claimView) guardsWait() time.Duration {
 	return s.permission.GuardLimit()
 }
 
-// called returns the claim's guards as an operator knows them.
+// called returns the names by which an operator knows the claim's guards: those of the services if each guard has one, and otherwise
+// those of the guards.
 func called(c ClaimConfig) string {
 	if len(c.Guards) == 0 || len(c.Services) == len(c.Guards) {
 		return wording.Together(c.Services)
@@ -65,7 +71,8 @@ func called(c ClaimConfig) string {
 	return wording.Together(c.Guards)
 }
 
-// serviceFacts returns what is wrong with the guarded services.
+// serviceFacts returns the one problem of the guarded services that the status should show. The cases are ordered so that an
+// explanation, such as an operator's pause or a start under way, comes before the bare fact that a service is down.
 func (s claimView) serviceFacts() diagnose.Services {
 	only, always := &s.services.Held, &s.services.Always
 	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
@@ -125,7 +132,8 @@ func (s claimView) serviceFacts() diagnose.Services {
 	return diagnose.Services{}
 }
 
-// comesUp reports whether the holder's services are being started. With roles that begins with the server.
+// comesUp reports whether the holder's services are being started. For a service with roles, that includes the first start of the
+// server, which precedes its promotion.
 func (s claimView) comesUp() bool {
 	only := s.services.Held.State()
 	always := &s.services.Always

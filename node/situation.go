@@ -12,7 +12,10 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// situation returns how the claim stands here, for package wording to explain.
+// This file gathers what `solovip explain` and the status need to say why a claim (a group of VIPs and services that move together) is
+// or is not on this node. It only collects values and chooses phrases. Package wording has the sentences.
+
+// situation returns the claim's state on this node as a plain value, which package wording turns into an explanation.
 func (s claimView) situation() wording.Claim {
 	stages := [...]wording.Stage{
 		Idle: wording.Idle, Storing: wording.Storing, Adding: wording.Holding, Held: wording.Holding,
@@ -31,8 +34,8 @@ func (s claimView) situation() wording.Claim {
 		Barred:     s.barred(),
 		Master:     s.heardMaster(),
 		CutOff:     s.cutOff(),
-		Restraint:  s.whyRestrained(),
-		Timed:      !s.whyRestrained().IsZero() && !s.restraint().Until.IsZero(),
+		Restraint:  s.whyFailbackWaits(),
+		Timed:      !s.whyFailbackWaits().IsZero() && !s.failbackWait().Until.IsZero(),
 		HandedOver: s.damping.HandedOver(),
 	}
 	if stores := s.n.keeper.States(s.now); len(stores) > 0 {
@@ -47,7 +50,7 @@ func (s claimView) situation() wording.Claim {
 	return c
 }
 
-// heardMaster returns the sender of the adverts that arrive; nil: none do.
+// heardMaster describes the VRRP master whose adverts arrive, or returns nil if none arrive.
 func (s claimView) heardMaster() *wording.Master {
 	m := hearing(s.now, s.instances)
 	if m == nil {
@@ -58,7 +61,7 @@ func (s claimView) heardMaster() *wording.Master {
 	return &wording.Master{Name: name, Priority: m.MasterPriority(), NoPreempt: mayNotPreempt && m.Priority() > m.MasterPriority()}
 }
 
-// cutOff returns what this node sees if only the lack of voters keeps it from the claim; nil: that is not so.
+// cutOff describes what this node can still see, if unreachable voters are all that keeps it from the claim. Otherwise it returns nil.
 func (s claimView) cutOff() *wording.CutOff {
 	faulty := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.fault.Code != "" })
 	permissionWouldHelp := s.is(Idle) && !faulty && s.n.keeper.Exclusion().Code == ""
@@ -73,16 +76,17 @@ func (s claimView) cutOff() *wording.CutOff {
 	return cut
 }
 
-// whyRestrained says why this node does not take the claim from a holder of lower priority; zero: it would.
-func (s claimView) whyRestrained() wording.Phrase {
+// whyFailbackWaits explains why this node does not take the claim from a holder of lower priority. It returns the zero Phrase if nothing
+// is being waited for.
+func (s claimView) whyFailbackWaits() wording.Phrase {
 	holder := s.knownHolder().name
 	outranksHolder := s.n.peers.isNode(holder) && s.judgePeer(holder).Priority < s.priority()
 	if !outranksHolder {
 		return wording.Phrase{}
 	}
-	wait := s.restraint()
+	wait := s.failbackWait()
 	if wait.Reason != damping.Ordered && !s.mayPreempt() {
-		return wording.Phrase{} // the end of the wait would change nothing
+		return wording.Phrase{} // with nopreempt the node would not take the claim after the wait either
 	}
 	claim := shellword.Quote(s.cfg.Name)
 	left := timeLeft(s.now, wait)
@@ -96,7 +100,7 @@ func (s claimView) whyRestrained() wording.Phrase {
 		}
 		return wording.KeptForStart(holder)
 	case damping.NoLink:
-		return wording.KeptForLink(holder, s.unshownLink(holder))
+		return wording.KeptForLink(holder, s.unverifiedLink(holder))
 	case damping.Recovering:
 		return wording.KeptForNow(holder, left, wording.NotHealthyForLong, moveHere)
 	case damping.TakeFailed:
@@ -118,7 +122,8 @@ func timeLeft(now time.Time, w damping.Wait) time.Duration {
 	return max(w.Until.Sub(now).Round(time.Second), time.Second)
 }
 
-// staysBusy returns for how long this holder keeps the claim because what a guard checks is probably overloaded; 0: it does not.
+// staysBusy returns how much longer this holder keeps the claim although the guard's check fails, because the service is probably just
+// overloaded. It returns 0 if the claim is not being kept for that reason.
 func (s claimView) staysBusy(guard string) time.Duration {
 	next := s.peerRanking().Successor()
 	wait := s.reliefWait(next)

@@ -59,7 +59,7 @@ func (k *keySwitch) Evidence(time.Time, arbiter.By) []fencing.Evidence {
 	return []fencing.Evidence{{Source: theKey, Says: "points to " + k.points}}
 }
 
-// TestAnotherSource: a pair in mode quorum has no failover by itself. With one more source it has, and says so.
+// A pair in mode quorum cannot fail over by itself. With an additional source of permission it can, and the status says so.
 func TestAnotherSource(t *testing.T) {
 	key, cfg := &keySwitch{points: "nobody"}, defaultConfig()
 	cfg.source = key

@@ -13,7 +13,11 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// Standing returns how this node stands for each claim, to judge a reload.
+// This file takes a snapshot of the node's own health for each claim (a group of VIPs and services that move together). The daemon
+// compares the snapshots from before and after a reload, to tell whether the new configuration has broken something. See package
+// standing.
+
+// Standing returns the health of each claim on this node, for judging a reload.
 func Standing(n *Node, now time.Time) []standing.Claim {
 	all := make([]standing.Claim, 0, len(n.claims))
 	for _, c := range n.inOrder() {
@@ -28,6 +32,8 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 			Failover:     s.comparedPeers().Failover(),
 			Troubles:     slices.Concat(s.checkTroubles(), s.serviceTroubles()),
 		}
+		// An outage of the claim would explain these troubles. It would not explain those of trackers, so they are added without a
+		// claim.
 		for i := range is.Troubles {
 			is.Troubles[i].Claim = is.Name
 		}
@@ -37,6 +43,7 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 	return all
 }
 
+// checkTroubles returns the health checks that are not passing. One that has not failed often enough yet is pending.
 func (s claimView) checkTroubles() (all standing.Troubles) {
 	for _, m := range s.ownChecks() {
 		if m.State != healthcheck.Passing {
@@ -47,7 +54,8 @@ func (s claimView) checkTroubles() (all standing.Troubles) {
 	return all
 }
 
-// trackerTroubles also has the faults of instances. One that a tracker causes goes by that tracker, which a new instance may share.
+// trackerTroubles returns the failing trackers, and the faults of instances that no tracker explains. A fault that a tracker causes is
+// listed under the tracker's name. Otherwise a new instance that shares an already failing script would look like new damage.
 func (s claimView) trackerTroubles() (all standing.Troubles) {
 	explained := false
 	for rule := range s.trackRules() {
@@ -55,7 +63,7 @@ func (s claimView) trackerTroubles() (all standing.Troubles) {
 		_, fault := reading.Effect()
 		explained = explained || !counts || fault != tracking.NoFault
 		switch {
-		case rule.Leader, rule.Advisory, s.n.checks.DownByDesign(rule):
+		case rule.Leader, rule.Advisory, s.n.checks.DownByDesign(rule): // these may be down while all is well
 		case !counts:
 			all = append(all, standing.Trouble{About: rule.String(), Text: wording.NoResultOf(rule.String()).String(), Pending: true})
 		case fault != tracking.NoFault, reading.Lowers():
@@ -70,6 +78,8 @@ func (s claimView) trackerTroubles() (all standing.Troubles) {
 	return all
 }
 
+// serviceTroubles returns the failures of guarded services and the missing addresses or routes. While the claim is still moving or
+// starting, it adds a pending trouble, so that the reload is not judged too early.
 func (s claimView) serviceTroubles() (all standing.Troubles) {
 	codes := []readiness.Code{
 		readiness.ServiceFails, readiness.ServiceFailed, readiness.UnitMasked, readiness.UnitNotLoaded, readiness.MissingPart,

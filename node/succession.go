@@ -9,10 +9,17 @@ import (
 	"github.com/solovip/solovip/permission"
 )
 
+// This file keeps a stateful service, such as a database, from running on a node with outdated data. Suppose that n1 fails, n2 takes the
+// claim (the group of VIPs and services) and accepts writes, and later n2 fails while n1 is back. If n1 took over, those writes would be
+// lost.
+//
+// So the members keep a record of who last ran the service. A new holder reads it before it starts anything, and writes it before
+// clients can reach the service. A record "counts" once enough members have stored it that every later holder will read it.
+
 type (
-	// StoreRuns stores who last ran the guarded services. RunsStored follows.
+	// StoreRuns tells the daemon to store the records of who last ran the guarded services. RunsStored follows.
 	StoreRuns struct{ Kept succession.Kept }
-	// RunsStored is its result.
+	// RunsStored reports the result of a StoreRuns.
 	RunsStored struct {
 		Kept succession.Kept
 		Err  error
@@ -22,14 +29,14 @@ type (
 func (StoreRuns) action() {}
 func (RunsStored) event() {}
 
-// successionState is a claim's part in the record of who last ran its service. A holder reads the record before it starts anything, and
-// writes it before clients can reach the service.
+// successionState is one claim's progress in reading and writing the record of who last ran its service.
 type successionState struct {
 	c *claim
 	perHolding
 	chosen bool // an operator has chosen this node for the first promotion
-	out    bool // the log says that this node stays out
-	// rejoinsUpTo is the record that was known when the rejoin command began. A later one is not cleared by it.
+	out    bool // it has been logged that this node stays out
+	// rejoinsUpTo identifies the record that was known when the rejoin command began. The command's success does not clear a later
+	// record, because the copied data may predate it.
 	rejoinsUpTo succession.Mark
 }
 
@@ -38,7 +45,7 @@ type perHolding struct {
 	inquiry   permission.Inquiry
 	admitted  bool            // this holder may start the service, as far as the other nodes go
 	vouched   bool            // an operator says that no silent node has run the service since the last known record
-	mark      succession.Mark // of the last record of this holding; zero: there is none yet
+	mark      succession.Mark // of the last record of this holding; zero if there is none yet
 	counted   bool            // some record of this holding counts
 	excluding []uint64        // the ExcludeOthers that wait until the last record counts
 }
@@ -48,12 +55,12 @@ func (l *successionState) guard() string { return l.c.cfg.Stateful.Guard }
 // last returns the newest record that is known here.
 func (l *successionState) last() succession.Run { return l.c.n.keeper.Runs.Last(l.guard()) }
 
-// keepsOut reports whether the record keeps this node out.
+// keepsOut reports whether the record forbids this node to run the service, because its data may be outdated.
 func (l *successionState) keepsOut() bool {
 	return l.c.cfg.Stateful.keepsOut() && l.c.n.keeper.Runs.Keeps(l.guard())
 }
 
-// whyOut says what the record holds against this node.
+// whyOut explains why the record keeps this node out.
 func (l *successionState) whyOut() wording.Phrase {
 	switch last, me := l.last(), l.c.n.cfg.Name; {
 	case last.Node == me:
@@ -65,7 +72,7 @@ func (l *successionState) whyOut() wording.Phrase {
 	}
 }
 
-// bars says why this node may not hold the claim; zero: it may.
+// bars explains why the record or the service's roles forbid this node to hold the claim. It returns the zero Reason if they do not.
 func (l *successionState) bars(s claimView) arbiter.Reason {
 	switch {
 	case l.guard() == "":
@@ -86,7 +93,8 @@ func (l *successionState) unsupported() wording.Phrase {
 	return wording.GuardNeedsUpgrade(l.guard(), Lagging(l.c.n))
 }
 
-// waits says why this holder may not start the service yet; empty: it may. unread is set if a silent node may have run it since.
+// waits explains why this holder may not start the service yet, or returns the zero Phrase if it may. unread says that the reason is an
+// unreachable node, which may have run the service more recently than this node knows.
 func (l *successionState) waits(s claimView) (why wording.Phrase, unread bool) {
 	if l.guard() == "" || l.admitted {
 		return wording.Phrase{}, false
@@ -94,7 +102,7 @@ func (l *successionState) waits(s claimView) (why wording.Phrase, unread bool) {
 	if Lagging(s.n) != "" {
 		return l.unsupported(), false
 	}
-	if s.cfg.Stateful.Roles && l.last().Node == "" { // it has heard all nodes, has the primary already, or was chosen by an operator
+	if s.cfg.Stateful.Roles && l.last().Node == "" { // there is no record before the first promotion, so the roles decide
 		return wording.Verbatim(s.services.roles.firstRun(s).Text), false
 	}
 	// A newer record may be known only to the members that have not answered. This node would then serve old data.
@@ -115,7 +123,8 @@ func (l *successionState) readRecord(now time.Time) (mayStart bool) {
 	return why.IsZero() && !l.keepsOut()
 }
 
-// writeRecord writes the record of this holding, and has it spread until it counts. It returns whether clients may reach the service.
+// writeRecord records that this node runs the service, and sends that to the members until it counts. It returns true once clients may
+// reach the service.
 func (l *successionState) writeRecord(now time.Time) (done bool) {
 	if l.guard() == "" {
 		return true
@@ -125,7 +134,7 @@ func (l *successionState) writeRecord(now time.Time) (done bool) {
 		if !mayStart {
 			return false // its record would replace the one that keeps it out
 		}
-		l.write(now, l.vouched || l.c.cfg.Stateful.Alone) // whoever was not heard has to show that it follows
+		l.write(now, l.vouched || l.c.cfg.Stateful.Alone) // in these cases the other nodes stay out until they have caught up
 	}
 	if l.counted {
 		return true
@@ -154,7 +163,7 @@ func (l *successionState) spread(now time.Time) {
 	l.c.again(next)
 }
 
-// reconcile answers the commands that wait, and ends what belongs to a holding that has ended.
+// reconcile answers waiting commands, resets the state of a holding that has ended, and starts the rejoin command if it is due.
 func (l *successionState) reconcile(now time.Time) {
 	c := l.c
 	l.answerExclusions(now)
@@ -169,13 +178,13 @@ func (l *successionState) reconcile(now time.Time) {
 	l.rejoin(now)
 }
 
-// answerExclusions responds to the ExcludeOthers that wait.
+// answerExclusions responds to the pending ExcludeOthers commands once their record counts, or the holding has ended.
 func (l *successionState) answerExclusions(now time.Time) {
 	switch c := l.c; {
 	case len(l.excluding) == 0:
 	case !c.is(Adding, Held):
 		l.respond(Respond{Err: wording.ExclusionUnsure(c.cfg.Name).Err()})
-	case l.counts(now): // the caller then commits without a replica. With an earlier answer that replica could still take over
+	case l.counts(now): // the caller will commit without its replica, so that replica must no longer be able to take over
 		l.respond(Respond{Text: wording.OthersExcluded(c.cfg.Name).String()})
 	default:
 		l.spread(now)

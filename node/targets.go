@@ -11,37 +11,42 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A backup that misses adverts may itself be the one with the dead port, so it never takes for that. Each node asks third parties on the
-// links of the addresses, such as the router, and reports which ones answer. A difference between the nodes is a finding. A port on which
-// two nodes reach each other is not dead, whatever the router answers: it may limit ARP.
+// This file detects a dead network port on the link of a claim's VIPs (a claim is a group of VIPs and services that move together).
+//
+// Missing adverts do not show whose port is dead: it may be the backup's own. So each node regularly probes third parties on the link,
+// such as the router, and reports which of these targets answer. If the router answers n2 but not n1, then n1 has a finding, and hands
+// its claims over. The exception is a link on which the two nodes reach each other. That port works, and the router may only be limiting
+// ARP.
 
-// Targets has the third parties that this host asks. It replaces the last Targets.
+// Targets is an event with the state of all third parties that this host probes. It replaces the previous Targets.
 type Targets []Target
 
 func (Targets) event() {}
 
-// Neighbours has, by interface, the other nodes that this one reaches there in both directions. It replaces the last Neighbours.
+// Neighbours is an event that lists, for each interface, the other nodes that this node reaches there in both directions. It replaces
+// the previous Neighbours.
 type Neighbours map[string][]string
 
 func (Neighbours) event() {}
 
-// Target is a third party on a link.
+// Target is a host outside the cluster, such as a router, that is probed to test a link.
 type Target struct {
 	Address   netip.Addr // a link-local one has a zone that all nodes give its link, because other links have the same address
 	Interface string
-	Claims    map[string]bool // those with addresses on that link
+	Claims    map[string]bool // the claims that have addresses on this link
 	State     TargetState
-	Answered  time.Time // with TargetSilent: when the link last worked, or else when the questions began
+	Answered  time.Time // with TargetSilent, when the link last worked, or else when the probing began
 }
 
-// TargetState says how a target has answered the last few questions.
+// TargetState says how a target has answered the last few probes.
 type TargetState uint8
 
-// The states. Two nodes do not ask at the same instant, so a target that comes or goes is unsteady on both for a moment.
+// The states of a target. Two nodes do not probe at the same instant. So a target that appears or disappears is first unsteady on both,
+// which keeps it from looking like a dead port on one of them.
 const (
-	TargetUnsteady TargetState = iota // some of them
-	TargetAnswers                     // all
-	TargetSilent                      // none
+	TargetUnsteady TargetState = iota // it has answered some of the probes
+	TargetAnswers                     // it has answered all of them
+	TargetSilent                      // it has answered none
 )
 
 // in returns the addresses of the targets in a state.
@@ -54,7 +59,8 @@ func (all Targets) in(state TargetState) (found []netip.Addr) {
 	return found
 }
 
-// reaches reports whether a target answers a node, on all links on which that node has one of this address.
+// reaches reports whether the target answers the node that sent the report. If that node probes the same address on several links, it
+// has to answer on all of them.
 func reaches(r *arbiter.Report, t Target) bool {
 	return slices.Contains(r.Answering, t.Address) && !slices.Contains(r.Silent, t.Address)
 }
@@ -64,8 +70,10 @@ func (n *Node) answersBeyond(t Target, peer string) bool {
 	return reaches(&n.peers.by[peer].report, t) && !slices.Contains(n.neighbours[t.Interface], peer)
 }
 
-// linkFinding returns the finding of a target that is silent here and answers another node; zero: there is none. A port that receives
-// nothing silences that node, too. Its reports still go out, so they have to say it.
+// linkFinding returns a finding if the target is silent here but answers another node, and otherwise the zero Finding.
+//
+// If the port can send but not receive, the peer's reports stop at the same time as the target's answers. That is reported as DeafLink.
+// This node's own reports still get out, so they are the only way for the peer to learn of it.
 func (n *Node) linkFinding(now time.Time, t Target) readiness.Finding {
 	if t.State != TargetSilent {
 		return readiness.Finding{}
@@ -83,7 +91,7 @@ func (n *Node) linkFinding(now time.Time, t Target) readiness.Finding {
 	return readiness.Finding{}
 }
 
-// deadLink returns such a finding for a link of the claim, with its target.
+// deadLink returns the first target that shows a link of the claim to be dead, with its finding. Both are zero if there is none.
 func (s claimView) deadLink() (Target, readiness.Finding) {
 	for _, t := range s.n.targets {
 		if f := s.n.linkFinding(s.now, t); f.Code != "" && t.Claims[s.cfg.Name] {
@@ -93,8 +101,9 @@ func (s claimView) deadLink() (Target, readiness.Finding) {
 	return Target{}, readiness.Finding{}
 }
 
-// unshownLink returns an interface of the claim that is not shown to work; empty: all are. Adverts show it, or the mesh, or a target.
-func (s claimView) unshownLink(holder string) string {
+// unverifiedLink returns an interface of the claim that nothing shows to be working, or "" if there is none. A failback waits for such
+// proof, so that the VIP does not move to a dead port. Adverts, the mesh or an answering target can give it.
+func (s claimView) unverifiedLink(holder string) string {
 	for _, t := range s.n.targets {
 		unansweredHere := t.Claims[s.cfg.Name] && t.State != TargetAnswers
 		if unansweredHere && s.n.answersBeyond(t, holder) {

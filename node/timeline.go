@@ -14,30 +14,34 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// This file writes what only a holder knows: whether it serves, and why it lets go. Package timeline makes the story of that.
+// This file records what only the holder of a claim (a group of VIPs and services) knows: when it started and stopped serving clients,
+// and why it released the claim. Package timeline merges these entries from all members into the history that `solovip events` shows.
 
-// maxEntries limits the entries that wait for a caller of Entries. One step makes three for a claim at most.
+// maxEntries limits how many entries are kept until Entries is called. Further ones are dropped. One step adds at most three per claim.
 const maxEntries = 4 * arbiter.MaxClaims
 
-// Entries returns this node's entries for the cluster's history since the last call. They include its Events.
+// Entries returns and removes the entries that this node has made for the cluster's history since the last call. They include its
+// Events.
 func Entries(n *Node) []timeline.Entry {
 	entries := n.history.entries
 	n.history.entries = nil
 	return entries
 }
 
-// Problems returns all problems that this node finds itself. Its reports have only the worst of them.
+// Problems returns all problems that this node has found itself, including those that host returns. Its reports carry only the worst
+// ones.
 func Problems(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	return slices.Concat(n.reports.ownProblems(now), Seen(n, now, host))
 }
 
-// ownService is how this node serves a claim that it holds.
+// ownService says whether this node serves a claim that it holds. The last recorded value is compared with the current one to find
+// changes.
 type ownService struct {
 	held    bool
 	serves  bool
-	failure serviceFailure // zero: it serves, or its guarded services are starting
-	doubted time.Time      // since when a health URL has failed, but not often enough to count; zero: none has
-	answers time.Time      // the same for one that passes again
+	failure serviceFailure // zero while the node serves, or its guarded services are still starting
+	doubted time.Time      // when a health URL first failed, before the failure counted; the outage is dated back to this
+	answers time.Time      // when a failed health URL first passed again; the recovery is dated back to this
 }
 
 // serviceFailure is why a node does not serve.
@@ -46,7 +50,7 @@ type serviceFailure struct {
 	check string // the tracker that says so, if one does
 }
 
-// failureOf words an outage for the history, which has more room for the cause than a report.
+// failureOf describes an outage for the history, with more detail about the cause than fits into a report.
 func (c *claim) failureOf(outage readiness.Finding) serviceFailure {
 	if outage.Code == readiness.ServiceFails {
 		return serviceFailure{why: cmp.Or(c.services.Held.Why(), c.services.Always.Why(), outage.String())}
@@ -81,7 +85,8 @@ func (h *history) enter(e timeline.Entry) {
 	}
 }
 
-// enterEvent makes an entry of an event.
+// enterEvent adds an event of the node as an entry. If this node has just taken a claim but does not serve it yet, the entry is marked
+// as pending, because the outage goes on for the clients.
 func (h *history) enterEvent(e status.Event) {
 	entry := timeline.Entry{Event: e, Failover: e.Lost}
 	c := h.n.claims[e.Claim]
@@ -105,7 +110,7 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 		e.Claim = c.cfg.Name
 		return e
 	}
-	if is.failure.why != "" && was.failure.why == "" { // only the first error: restarts may fail for days
+	if is.failure.why != "" && was.failure.why == "" { // record only the first error, because restarts may fail for days
 		e := entry(status.Fails, is.failure.why)
 		e.About = is.failure.check
 		e.EarlierMS = max(0, status.Age(now, was.doubted))
@@ -122,7 +127,7 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 		e.Token = c.token
 		if l, isLeaving := c.phase.(*leaving); isLeaving {
 			e.Failover = l.forced
-			e.AtLeast = !l.planned // what has failed may have failed earlier
+			e.AtLeast = !l.planned // after a failure, the outage may have begun before the release
 		}
 		e.InOrder = h.n.stopping || h.n.kept.Standby || c.damping.HandedOver()
 		h.enter(e)

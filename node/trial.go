@@ -10,15 +10,21 @@ import (
 	"github.com/solovip/solovip/internal/core/service"
 )
 
-// A move is a trial of the guarded services. What their good starts have taken, here and elsewhere, limits the next one.
+// Guarded services that run only on the holder cannot be tested on a backup. So each start after a move of their claim (the group of
+// VIPs and services) is a trial, with a time limit that comes from earlier successful starts on any node.
+//
+// For example, nginx normally becomes healthy within 4 s, so it gets 12 s. If it is still unhealthy then and another node could take
+// over, the holder skips its remaining restarts and hands over. Otherwise clients would wait for the full start timeout of each restart.
 
-// onTrial returns the services by which a holding is judged.
+// onTrial returns the services whose start is judged: those that run only on the holder if there are any, and otherwise those that run
+// on every node.
 func (s *services) onTrial() *service.Machine { return s.Of(!s.c.cfg.Guarded) }
 
-// usualLimit returns for how long their start may be up, but unhealthy; 0: as long as the driver allows.
+// usualLimit returns how long the services may be running but unhealthy after a start. It returns 0 if there is no trial, and only the
+// guard's own timeout applies.
 func (c *claim) usualLimit() time.Duration {
 	data := c.cfg.Stateful
-	mayRecover := data.Roles || data.Early || data.StayOut // that takes as long as it takes
+	mayRecover := data.Roles || data.Early || data.StayOut // a database may be recovering, and must not be interrupted
 	configuredToWait := c.cfg.GuardTimed || c.cfg.GuardTries == 0
 	if mayRecover || configuredToWait || !c.n.cfg.Mode.Consults() {
 		return 0
@@ -31,7 +37,7 @@ func (c *claim) usualLimit() time.Duration {
 	return c.damping.UsualLimit(elsewhere)
 }
 
-// startLimit returns that limit for the present start. It is longer once the services have failed on every node.
+// startLimit returns the time limit for the current start. It is longer than usualLimit once the services have failed on every node.
 func (s claimView) startLimit() time.Duration {
 	if !s.cfg.Guarded { // services that run on every node show on a backup whether they work
 		return s.usualLimit()
@@ -39,7 +45,7 @@ func (s claimView) startLimit() time.Duration {
 	return s.damping.StartLimit(s.usualLimit(), s.comparedPeers())
 }
 
-// trialEnds returns when the start that is under way has used up that limit; zero: never.
+// trialEnds returns when the current start will have used up its limit, or the zero time if no limit applies.
 func (s claimView) trialEnds() time.Time {
 	since := s.services.onTrial().UnhealthySince()
 	if since.IsZero() || !s.is(Held) || s.usualLimit() == 0 {
@@ -48,7 +54,7 @@ func (s claimView) trialEnds() time.Time {
 	return since.Add(s.startLimit())
 }
 
-// watchServices tells the record of moves on which node the guarded services run, or should run.
+// watchServices tells the claim's damping.Record which node is the holder, and whether the guarded services run there.
 func (s claimView) watchServices() {
 	holder := s.n.cfg.Name
 	if !s.is(Held) {
@@ -59,8 +65,8 @@ func (s claimView) watchServices() {
 	s.damping.WatchPeers(s.comparedPeers)
 }
 
-// restartIsTrial reports whether a restart gets the limit of a trial instead of its own, which is much shorter. That is so if the services
-// have failed on each node that would take over: a move there will probably not help.
+// restartIsTrial reports whether a restart should get the time limit of a trial instead of the much shorter one for restarts. That is so
+// if the services have already failed on every node that could take over, because a quick move would probably not help.
 func (s claimView) restartIsTrial() bool {
 	hasNotFailed := func(n readiness.Node) bool {
 		return n.Willing && n.Level != readiness.Broken && !n.Has(readiness.ServiceFailed)
@@ -75,7 +81,8 @@ func (s claimView) outlastedTrial() bool {
 	return !s.trialEnds().IsZero() && s.now.Sub(since) >= s.usualLimit()
 }
 
-// trialHasFailed reports whether that time has come. The holder then reports a failure, for which other nodes end their waits.
+// trialHasFailed reports whether the current start has used up its limit. The holder then reports a failure, so that other nodes stop
+// waiting and offer to take over.
 func (s claimView) trialHasFailed() bool { return passed(s.now, s.trialEnds()) }
 
 // endTrial cuts a start short that has used up its limit, if another node would take over.
@@ -90,7 +97,7 @@ func (s *services) endTrial(now time.Time) {
 	c.again(now)
 }
 
-// StoreTrial keeps what the guarded services of a claim have shown, until the host is booted. Nobody waits for it.
+// StoreTrial tells the daemon to store how a claim's guarded services have done on this node, until the next reboot. No event follows.
 type StoreTrial struct {
 	Claim string
 	Trial damping.Trial
@@ -98,7 +105,8 @@ type StoreTrial struct {
 
 func (StoreTrial) action() {}
 
-// storeTrial has each change stored. Otherwise an upgrade or a crash of solovip would bring the claim back to a sick service.
+// storeTrial emits a StoreTrial if the trial's result has changed. Otherwise a restart of solovip would forget the failure, and bring
+// the claim back to a broken service.
 func (c *claim) storeTrial() {
 	trial := c.damping.Trial()
 	if trial == c.n.trials[c.cfg.Name] || !c.n.cfg.Mode.Consults() {

@@ -15,14 +15,19 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// With try_vip every node asks the VIP as a client would. What a backup finds goes only into the status. A VIP that does not even answer
-// its holder is tried once on each of the other nodes.
+// This file implements try_vip: every node sends a health check to the VIP, as a client would. Such a request is called a try. It finds
+// faults that a local check misses, such as a server that does not listen on the VIP. A claim is a group of VIPs and services that move
+// together, and a holding is one period in which one node has it.
+//
+// A failed try on a backup only shows in the status, because the fault may be the backup's own. The VIP moves only if it answers neither
+// its holder nor any backup. Each other node then gets it once per outage.
 
+// triesVIPs reports whether any check of the claim is sent to a VIP.
 func (c *claim) triesVIPs() bool {
 	return slices.ContainsFunc(c.cfg.Checks, healthcheck.Check.TriesVIP)
 }
 
-// followHolders tells the checks of VIPs whom they are about.
+// followHolders tells each check of a VIP which holding it is testing. A check starts afresh when that changes.
 func (n *Node) followHolders(now time.Time) {
 	for _, m := range n.health.Monitors() {
 		if c := n.claims[m.Claim]; c != nil {
@@ -31,8 +36,8 @@ func (n *Node) followHolders(now time.Time) {
 	}
 }
 
-// holdingToTry returns the holding whose VIPs should answer the request of a guard; zero: there is none. What the holder knows to be
-// wrong, it reports itself.
+// holdingToTry returns the holding whose VIP should answer the check, or the zero Holding if a try would prove nothing. That is so
+// during a move, while the services are starting, while this backup's own link is down, and while the holder already reports an outage.
 func (s claimView) holdingToTry(check healthcheck.Check) healthcheck.Holding {
 	guard := check.Name
 	if s.is(Held) {
@@ -86,7 +91,7 @@ func (c *claim) linkIsDown() bool {
 	})
 }
 
-// heardOnLink returns when this backup last heard the holder on the link of the VIP that it tries; zero: it has lost the holder there.
+// heardOnLink returns when this backup last heard the holder on the link of the VIP, or the zero time if it has lost contact there.
 func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 	holder := s.n.peers.by[m.Of.Node]
 	onLink := slices.IndexFunc(s.instances, func(in *instance) bool { return in.cfg.Interface == m.Link })
@@ -94,9 +99,9 @@ func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 	case holder == nil:
 		return time.Time{}
 	case s.isAdjacent(m):
-		return holder.direct
+		return holder.direct // the mesh reaches the holder on this very link
 	case m.Adjacent: // a cut in one direction lets the adverts through
-		return time.Time{}
+		return time.Time{} // the mesh used to reach it there; adverts can still arrive if the link is cut in one direction
 	case onLink < 0: // nothing but the requests uses that link
 		return holder.seen
 	case s.hearsAdverts(s.instances[onLink]):
@@ -105,7 +110,8 @@ func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 	return time.Time{}
 }
 
-// judgeTry returns what the result of a backup's request counts as. A cut between the nodes is no outage.
+// judgeTry returns how a backup's failed request should be counted. If the backup has lost contact with the holder on that link, the
+// request counts as not made: a cut between the two nodes does not show that clients are affected.
 func (s claimView) judgeTry(m *healthcheck.Monitor, result healthcheck.Failure) healthcheck.Failure {
 	unreached := result.Cause == healthcheck.Unanswered || result.Cause == healthcheck.Refused
 	if unreached && s.heardOnLink(m).IsZero() {
@@ -114,7 +120,7 @@ func (s claimView) judgeTry(m *healthcheck.Monitor, result healthcheck.Failure) 
 	return result
 }
 
-// tryDone follows each result at a VIP.
+// tryDone draws the conclusions from a result of a try. It has all claims evaluated again if the node's findings may have changed.
 func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthcheck.State) {
 	trial := c.damping.Trial()
 	switch {
@@ -129,8 +135,9 @@ func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthchec
 	c.n.agenda.all = c.n.agenda.all || trial != c.damping.Trial()
 }
 
-// noteAnswerElsewhere follows a good answer of a VIP to this backup. Once all VIPs of the claim answer, the outage is over, and this node
-// may be tried in the next one. If one VIP were enough, two nodes that each silence a different VIP would swap the claim forever.
+// noteAnswerElsewhere records that a VIP on another holder has answered this backup. Once all VIPs of the claim answer, the outage is
+// over, and this node may be tried again in the next one. If one VIP were enough, two nodes on each of which a different VIP is silent
+// would swap the claim forever.
 func (c *claim) noteAnswerElsewhere(answered *healthcheck.Monitor) {
 	c.damping.VIPAnswers(nameOfTry(answered.Check))
 	mayBeSilent := func(check healthcheck.Check) bool {
@@ -147,13 +154,14 @@ func (s claimView) isAdjacent(m *healthcheck.Monitor) bool {
 	return slices.Contains(s.n.neighbours[m.Link], m.Of.Node)
 }
 
-// currentTry returns the monitor of a VIP if it has a result about the present holding; otherwise nil.
+// currentTry returns the monitor of a VIP if it has a usable result about the current holding, and otherwise nil.
 func (s claimView) currentTry(check healthcheck.Check) *healthcheck.Monitor {
 	m := s.n.health.Of(check)
 	if m.At.IsZero() || m.Of != s.holdingToTry(check) {
 		return nil
 	}
-	// Requests may fail before a cut shows in the adverts.
+	// After a cut between the nodes, requests fail before the adverts are missed. So a failure counts only if the holder has been heard
+	// since it began.
 	unreached := m.State == healthcheck.Down && m.Failure.Cause != healthcheck.WrongAnswer
 	if unreached && !m.Of.Own && !s.heardOnLink(m).After(m.FailingSince) {
 		return nil
@@ -194,7 +202,8 @@ func vipFinding(m *healthcheck.Monitor) readiness.Finding {
 // nameOfTry returns what a check of a VIP is called in readiness.Results.
 func nameOfTry(check healthcheck.Check) string { return check.Name + "@" + targetOf(check) }
 
-// watchVIPs notes how the VIPs answer on this holder. A VIP without a clear result keeps its last one.
+// watchVIPs records how the VIPs answer on this holder. A VIP without a clear result keeps its previous one. If all answer, an earlier
+// failure on this node is forgotten.
 func (c *claim) watchVIPs(now time.Time) {
 	var results readiness.Results
 	for _, check := range c.cfg.Checks {
@@ -210,6 +219,8 @@ func (c *claim) watchVIPs(now time.Time) {
 	}
 }
 
+// markOfVIP returns whether a VIP of this holder answers, or Absent if that is unclear. A backup's result takes precedence over the
+// holder's own, because only the backup's request crosses the network.
 func (s claimView) markOfVIP(check healthcheck.Check) readiness.Mark {
 	m := s.n.health.Of(check)
 	backups := s.backupsOn(check)
@@ -226,7 +237,8 @@ func (s claimView) markOfVIP(check healthcheck.Check) readiness.Mark {
 	return readiness.Absent
 }
 
-// silentVIPs returns those of failedVIPs that are a reason to move. A guarded service would have to be stopped for that, on a guess.
+// silentVIPs returns the failed VIPs that have been silent for long enough to justify a move. A claim with guarded services never moves
+// for this reason, because a healthy service would have to be stopped on a guess.
 func (s claimView) silentVIPs() []*healthcheck.Monitor {
 	return slices.DeleteFunc(s.failedVIPs(), func(m *healthcheck.Monitor) bool {
 		since := m.SilentSince()
@@ -234,7 +246,8 @@ func (s claimView) silentVIPs() []*healthcheck.Monitor {
 	})
 }
 
-// vipRelief is relief for a silent VIP.
+// vipRelief returns the node to which this holder should hand the claim because a VIP is silent, and the reason. The name is empty if
+// the holder should keep it.
 func (s claimView) vipRelief() (to string, why readiness.Finding) {
 	for _, m := range s.silentVIPs() {
 		ranking := s.ranking()

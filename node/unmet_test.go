@@ -2,8 +2,8 @@ package node
 
 import "testing"
 
-// The peer of a new pair runs keepalived until it joins, so it has never been in the mesh. When it leaves, this node takes over after
-// the skew time and an ARP probe. A station that answers for the VIP still forbids that.
+// The peer of a new pair runs keepalived until it joins, so it has never been in the mesh. When it stops, this node takes over after the
+// skew time and an ARP probe. If some host still answers for the VIP, the node does not take it.
 func TestVetoDoesNotAwaitAPeerThatItNeverMet(t *testing.T) {
 	for name, tt := range map[string]struct {
 		uptime, station string

@@ -7,10 +7,14 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// What is due has its Tick, which follows the events that are waiting. On a slow host with many claims that can take seconds. The held
-// claims cannot wait so long, so an ordinary event then brings their renewals, gates, lifetimes and adverts along.
+// This file keeps held claims (groups of VIPs and services) alive while the event loop is overloaded.
+//
+// Timed work normally happens in a Tick, which the loop sends only after it has handled the waiting events. On a slow host with hundreds
+// of claims that can take seconds, and permissions would expire in the meantime. So once the timer has been overdue for a quarter of a
+// renewal period, an ordinary event also does the urgent work of the held claims: renewals, gate deadlines, address lifetimes and
+// adverts. That extra work is called upkeep.
 
-// watchLag notes how far the loop is behind its timer, and reports whether this Step has to look after the held claims.
+// watchLag records how far the loop is behind its timer, and reports whether this Step has to do the upkeep.
 func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	due := n.Deadline()
 	if passed(now, due) {
@@ -21,26 +25,28 @@ func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	switch {
 	case tick, !passed(now, due), !n.batches(), !n.keeper.Needed():
 		a.behindSince = time.Time{}
-	case isOwnResult(ev): // the loop reads no answer before it has handled those
+	case isOwnResult(ev): // upkeep would be in vain: the loop handles these before it reads the answer to a renewal
 	case a.behindSince.IsZero():
-		a.behindSince = now // not from due: after a freeze the others are heard first
+		a.behindSince = now // counted from now, so that after a freeze the peers' waiting messages are handled first
 	case now.Sub(a.behindSince) >= n.cfg.Timing.Renew/4:
-		a.behindSince = time.Time{} // the upkeep's own time must not count, or each event would bring one
+		a.behindSince = time.Time{} // the upkeep's own duration must not count, or every event would trigger another one
 		return true
 	}
 	return false
 }
 
+// isOwnResult reports whether the event is the immediate result of the loop's own change to addresses.
 func isOwnResult(ev Event) bool {
 	_, done := ev.(AddressesDone)
 	_, extended := ev.(AddressesExtended)
 	return done || extended
 }
 
-// duePerStep is how many due claims a late loop handles before it looks for the answer to its renewal again.
+// duePerStep is how many due claims one upkeep handles, so that the loop soon gets to read the answer to its renewal.
 const duePerStep = 64
 
-// keepUp does for the held claims what their Tick would. Without their adverts each backup would ask about each claim.
+// keepUp does for the held claims what the overdue Tick would do, the most urgent ones first. That includes adverts: if they stopped,
+// every backup would ask about every claim, which would add to the load.
 func (a *agenda) keepUp(now time.Time, n *Node) {
 	due := slices.DeleteFunc(slices.Clone(n.inOrder()), func(c *claim) bool {
 		isDue := passed(now, c.due()) || passed(now, c.turn.renewal)
@@ -67,8 +73,8 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 	}
 }
 
-// awaitLeases puts off the votes for leases that are late only because this loop is. A round of votes for each claim would make it
-// later still. The claims are settled at the end of their permission all the same.
+// awaitLeases postpones the fallback to votes for leases that are late only because this loop is late. A round of votes for each claim
+// would overload it further. Each claim is still evaluated when its permission ends, so this cannot make the node hold for too long.
 func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	if done, is := ev.(WitnessDone); is {
 		a.failedSwaps++
@@ -77,7 +83,8 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 			a.swappedAt = now
 		}
 	}
-	ownDelay := n.isSwamped(now) && a.failedSwaps <= 1 // a stall of this process fails one, too
+	// A stall of this process can make one request fail, so only a second failure points to the witness.
+	ownDelay := n.isOverloaded(now) && a.failedSwaps <= 1
 	if !ownDelay || !passed(now, a.renewal.at) {
 		return
 	}
@@ -90,23 +97,24 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	}
 }
 
-// skipsVotes reports whether a held claim relies on its lease, though little of that is left. A change of the timing settles all claims
-// just when the loop is latest. A settle may be their last chance for votes, so the witness must have answered just now.
+// skipsVotes reports whether a held claim should rely on its lease without asking for votes, although little of the lease is left. A
+// change of the timing evaluates all claims at once, just when the loop is busiest. That may be a claim's last chance to get votes, so
+// they are skipped only if the witness has answered within the last renewal period.
 func (c *claim) skipsVotes(now time.Time) bool {
 	a := &c.n.agenda
 	witnessAnswers := a.failedSwaps == 0 && now.Sub(a.swappedAt) < c.n.cfg.Timing.Renew
-	if !witnessAnswers || !c.n.isSwamped(now) {
+	if !witnessAnswers || !c.n.isOverloaded(now) {
 		return false
 	}
 	g := c.permission.Grant(now)
 	return g.By == arbiter.ByLease && g.Token == c.token && !c.permission.Vouched(now)
 }
 
-// isSwamped reports whether the loop is late, and has too many claims to ask for votes for each.
-func (n *Node) isSwamped(now time.Time) bool {
-	return len(n.claims) > fewClaims && n.agenda.window.Pressed(now)
+// isOverloaded reports whether the loop is late, and the node has too many claims to ask for votes for each of them.
+func (n *Node) isOverloaded(now time.Time) bool {
+	return len(n.claims) > fewClaims && n.agenda.window.Overloaded(now)
 }
 
-// goesByReports reports whether this node does not ask about each claim whose adverts are late. The reports say the same, no take
-// waits for the answers, and hundreds of questions would make a slow holder later still.
+// goesByReports reports whether this node relies on the holder's periodic reports when adverts are late, instead of asking about each
+// claim. With many claims, hundreds of questions would slow a busy holder down further, and no take depends on the answers.
 func (n *Node) goesByReports() bool { return len(n.claims) > fewClaims && n.keeper.Needed() }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A loop that never gets to its Tick serves the held claims between events. They are not due any more then.
+// An overloaded loop that never gets to its Tick looks after the held claims between events. Their timers have to be updated afterwards.
 func TestUpkeepSchedulesWhatItHasServed(t *testing.T) {
 	w := newSteady(t, 2*fewClaims, true)
 	began := w.now
@@ -27,7 +27,8 @@ func TestUpkeepSchedulesWhatItHasServed(t *testing.T) {
 	}
 }
 
-// An event that settles all claims finds their lease overdue, because the loop was late.
+// An event evaluates all claims, and finds their lease overdue because the loop was late. The node should ask for votes only if the
+// witness has really failed.
 func TestLateLoopAsksForVotesOnlyIfTheWitnessFails(t *testing.T) {
 	for name, row := range map[string]struct {
 		claims, failedSwaps int

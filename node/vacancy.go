@@ -7,16 +7,22 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// When a permission ends in a short outage of the network, nobody releases the claim in order, and no advert says goodbye. Waiting for
-// VRRP's timer or for the witness would only make the outage longer. The node still needs permission, so none of this concerns safety.
+// This file notices early that a claim (a group of VIPs and services that move together) has no holder.
+//
+// Suppose that the network fails for a few seconds, and the holder's permission expires. The holder drops the VIP, but cannot tell
+// anybody. When the network is back, waiting for VRRP's timer or for the witness would only prolong the outage, since all nodes report
+// that they hold nothing. So a node tries to take the claim at once. It still needs permission, so safety does not depend on this.
 
-// vacancy has the signs that a claim has lost its holder.
+// vacancy holds the evidence that a claim has lost its holder.
 type vacancy struct {
-	from    time.Time     // from when on all other nodes have said for long enough that they do not hold it; zero: one may hold it
-	dropped arbiter.Token // with which this node held it until its permission ended; 0: it did not, or another node has held it since
+	from time.Time // when all peers will have reported for long enough that they do not hold it; zero if one may
+	// dropped is the token with which this node held the claim until its permission expired. It is 0 if that has not happened, or if
+	// another node has held the claim since.
+	dropped arbiter.Token
 }
 
-// desertedAfter is how long all nodes have to say that they hold nothing. A release that names a successor arrives within that time.
+// desertedAfter is how long all nodes have to report that they do not hold the claim. In an orderly handover, the release that names the
+// successor arrives within that time, so other nodes do not compete with the successor.
 const desertedAfter = reportEvery / 2
 
 // watch notes what the other nodes say of a claim.
@@ -36,13 +42,14 @@ func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	}
 }
 
-// hadHolder reports whether a node has held the claim by permission since this one started. Until then VRRP's timer lets the priorities count.
+// hadHolder reports whether some node has held the claim by permission since this node started. Before that, the node waits for VRRP's
+// timer, so that the highest priority wins when several nodes start together.
 func (c *claim) hadHolder() bool {
 	return c.n.keeper.Needed() && (c.link.settled || !c.link.Word().IsZero())
 }
 
-// deserted reports whether the claim has had a holder, and the nodes themselves say that it has none now.
-func (s claimView) deserted() bool {
+// isVacant reports whether the claim has had a holder, and the nodes' own reports show that it has none now.
+func (s claimView) isVacant() bool {
 	if s.vacancy.dropped != 0 {
 		return true
 	}

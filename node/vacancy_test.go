@@ -2,7 +2,8 @@ package node
 
 import "testing"
 
-// TestBackupAsksWhenNobodyHolds: the holder reports that it has let go, and its last advert and its release are lost.
+// The holder reports that it has released the claim, but its last advert and its release message are lost. The backup must not wait for
+// them.
 func TestBackupAsksWhenNobodyHolds(t *testing.T) {
 	const lapse = "\nadvert n2 off\npeer n2 state=BACKUP holds=no\nrun 500ms"
 	for _, before := range []string{

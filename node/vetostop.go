@@ -5,11 +5,16 @@ import (
 	"github.com/solovip/solovip/internal/core/service"
 )
 
-// In mode veto there is no permission that a holder could keep while its guarded services stop. So the holder reports that they are
-// stopping, and the backup waits for as long as it hears that. Only the holder knows the services' stop timeouts, which may be those of
-// their units. It kills the services when that time is over, and ends the report even if the kill cannot be verified.
+// This file keeps the guarded services of a claim (a group of VIPs and services that move together) from overlapping during a handover
+// in mode veto. In other modes, the old holder keeps its permission until its services have stopped. Mode veto has no permission. So the
+// holder reports that its services are stopping, and the backup waits for as long as it hears that.
+//
+// The backup sets no limit of its own, because only the holder knows the stop timeouts, which may come from systemd units. When they are
+// over, the holder kills the services. It then ends the report even if the kill cannot be verified, so that the backup does not wait
+// forever.
 
-// excludesByVeto reports whether only that wait keeps the claim's services from running on two nodes.
+// excludesByVeto reports whether the backup's wait for the holder's stop is all that keeps the claim's services from running on two
+// nodes.
 func (c *claim) excludesByVeto() bool {
 	return c.n.cfg.Mode == arbiter.ModeVeto && c.cfg.Guarded && !c.cfg.Overlap
 }
@@ -19,14 +24,15 @@ func (c *claim) stopsInTime() bool {
 	return c.excludesByVeto() && c.is(Leaving) && c.services.Held.State() == service.Stopping && !c.services.grace.repeated
 }
 
-// awaitsStopOf reports whether this node has to wait for the services of a peer.
+// awaitsStopOf reports whether this node has to wait because the peer is still stopping the claim's services.
 func (s sight) awaitsStopOf(p *peer) bool {
 	if !s.excludesByVeto() || !p.heard(s.now, s.n.keeper.Fresh()) {
 		return false
 	}
 	report, _ := p.report.Claim(s.cfg.Name)
 	if a := s.asking.answers[p.name]; a.at.After(p.seen) {
-		// The answer may have overtaken the first report of the stop.
+		// The peer's answer is newer than its last report, and may have overtaken the first report of the stop. So a report that still
+		// says "holds" counts as stopping too.
 		return a.guards && !a.yes && (report.Stopping || report.Holds)
 	}
 	return report.Stopping

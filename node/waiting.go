@@ -10,19 +10,25 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// formerWait is the wait of a new holder for the guarded services of an earlier one, which may still be stopping.
+// This file makes a new holder wait before it starts the guarded services of a claim (a group of VIPs and services that move together).
+//
+// Suppose that n1 is cut off. Its permission expires and its VIP falls silent, so n2 may add the VIP. But n1 may still be killing its
+// database, and n2 cannot see that. So n2 waits for as long as the kill can take. The wait ends early on proof that the services are
+// off: n1 says so, a fence agent finds it powered off, or an operator confirms that.
+
+// formerWait is the state of a new holder's wait for the guarded services of an earlier holder.
 type formerWait struct {
-	from    time.Time // end of the wait: this node's own services are not started earlier
-	waiting time.Time // its start
+	from    time.Time // when the wait ends, and this node may start its own services
+	waiting time.Time // when the wait began
 	off     []string  // nodes that an operator has confirmed to be off, and that were not heard since
-	release offer     // the last message of a peer that it has let go, and that no services were left anywhere
-	logged  bool
+	release offer     // a peer's last message that it has released the claim, with no services left running anywhere
+	logged  bool      // the delay has been logged
 }
 
 type (
-	// AskPower asks the fence agents whether another node is switched off. It switches nothing. PeerPower follows.
+	// AskPower tells the daemon to ask the fence agents whether a peer is powered off. It switches nothing. PeerPower follows.
 	AskPower struct{ Peer string }
-	// PeerPower is the result. Off is set only if an agent's status has said so.
+	// PeerPower reports the result of an AskPower. Off is true only if an agent has confirmed that the peer is off.
 	PeerPower struct {
 		Peer string
 		Off  bool
@@ -36,20 +42,20 @@ func (PeerPower) event() {}
 type power struct {
 	asked time.Time
 	runs  bool      // an agent has not answered yet
-	off   time.Time // the peer was switched off at some instant after this one; zero: that was never shown
+	off   time.Time // the peer was switched off at some instant after this one; zero if that was never shown
 }
 
 // done handles the agents' answer.
 func (p *power) done(off bool) {
 	if p.runs && off {
-		p.off = p.asked // not now: the host may have been switched on while the answer was on its way
+		p.off = p.asked // use the time of the question: the host may have been switched on again since
 	}
 	p.runs = false
 }
 
-// awaitFormer sets the earliest start of the services. If the previous holder released the claim, its services are
-// stopped. If its permission ran out instead, nobody knows, so this node waits for the longest time that killing them
-// takes, or until something shows that they are off. In mode lease, promises of all other nodes show that, so there is no wait.
+// awaitFormer sets the earliest start of the services when this node takes the claim. If the previous holder released the claim, its
+// services have stopped, and there is no wait. If its permission expired instead, this node waits for the longest time that killing them
+// takes. In mode lease, votes from all other nodes also show that the services are off.
 func (s *services) awaitFormer(now time.Time) {
 	s.from = now
 	s.logged = false
@@ -57,7 +63,7 @@ func (s *services) awaitFormer(now time.Time) {
 		s.off = nil // a confirmation is for one takeover: the node may have been switched on since
 	}
 	limit := s.c.permission.GuardLimit()
-	// The offer does not count if another node has tried to get the claim since.
+	// A release in favour of this node proves nothing if another node has tried to get the claim since.
 	offered := s.c.offered(now) && s.c.offer.token >= s.c.permission.Highest() && !s.c.offer.unsettled
 	if !s.c.cfg.Guarded || !s.c.permission.FormerMayRun(now, limit, offered) {
 		return
@@ -66,14 +72,15 @@ func (s *services) awaitFormer(now time.Time) {
 	s.waiting = now
 }
 
-// guardsMayStart reports whether no other node can be running the services: the wait is over, the nodes that might have let go
-// since, or no node is in doubt any more.
+// guardsMayStart reports whether it is certain that no other node still runs the services. That is so when the wait is over, when the
+// earlier holders have released the claim, or when every peer has been shown to run nothing.
 func (s claimView) guardsMayStart() bool {
 	limit := s.permission.GuardLimit()
 	if !s.now.Before(s.services.from) || s.permission.FormerStopped(s.now, limit) {
 		return true
 	}
-	// No holding lies between a release and the next token. An older release may be from before tokens were lost.
+	// If this node's token directly follows the released one, nobody has held the claim in between. An old release is less certain,
+	// because the witness may have lost later tokens since.
 	r := s.services.release
 	recent := s.services.waiting.Sub(r.at) < offerFor
 	byPredecessor := r.token != 0 && r.token+1 == s.token
@@ -84,8 +91,8 @@ func (s claimView) guardsMayStart() bool {
 	return s.permission.AllAnswer(s.now, limit) && len(s.inDoubt()) == 0
 }
 
-// inDoubt returns the other nodes whose services have not been shown to be off since the wait began: by their own answer, or because
-// the host is off. What they said earlier may be out of date.
+// inDoubt returns the peers that may still be running the services. A peer is cleared by its own answer, by a clean shutdown, or by
+// being powered off. Only evidence from after the start of the wait counts, because the peer may have held the claim until then.
 func (c *claim) inDoubt() []string {
 	since := c.services.waiting
 	return slices.DeleteFunc(slices.Clone(c.n.peers.nodes), func(name string) bool {
@@ -135,7 +142,7 @@ func (s claimView) servicesWait() bool {
 	return s.cfg.Guarded && s.serves() && !s.services.Held.MayRun() && !s.guardsMayStart()
 }
 
-// startsWhen says when the wait ends, and for whom it is.
+// startsWhen describes when the wait ends at the latest, and which nodes it is for.
 func (s claimView) startsWhen() wording.Phrase {
 	who := wording.FormerMember
 	if names := s.inDoubt(); len(names) > 0 {
@@ -145,12 +152,13 @@ func (s claimView) startsWhen() wording.Phrase {
 	return wording.StartsAtLatest(left, who.String())
 }
 
-// unheardInDoubt returns the nodes for which an operator's confirmation would end the wait.
+// unheardInDoubt returns the unreachable peers that may still be running the services. An operator can confirm that they are off.
 func (s claimView) unheardInDoubt() []string {
 	return slices.DeleteFunc(s.inDoubt(), func(name string) bool { return s.n.peers.by[name].heard(s.now, s.n.keeper.Fresh()) })
 }
 
-// endWait accepts an operator's confirmation that the nodes are off whose services this holder waits for.
+// endWait handles an operator's confirmation that the nodes in off are powered off, so that the services can start at once. It returns
+// an error unless the confirmation covers every node that is being waited for.
 func (c *claim) endWait(now time.Time, off []string) (text string, err error) {
 	s := c.at(now)
 	silent := s.unheardInDoubt()
@@ -181,9 +189,9 @@ func (c *claim) recordConfirmation(now time.Time, why wording.Phrase) {
 	s.n.fencings.write(r)
 }
 
-// released notes a peer's message that it has let go of the claim.
+// released records a peer's message that it has released the claim.
 func (d *formerWait) released(now time.Time, r arbiter.Request) {
-	// An unsettled release leaves the services of an even earlier holder in doubt, so it must not end the wait.
+	// An unsettled release means that the sender was itself still waiting for an earlier holder's services, so it must not end the wait.
 	if !r.Unsettled && r.Token >= d.release.token {
 		d.release = offer{at: now, from: r.From, token: r.Token}
 	}

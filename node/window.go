@@ -10,22 +10,27 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// Takes and voluntary moves go through the window of package pacing. A claim that waits for a place rests.
+// This file connects the claims (groups of VIPs and services that move together) with the window of package pacing. The window limits
+// how many claims move at once, so that a node with hundreds of claims still has time to renew those it holds. A claim asks for a slot
+// before a take, a failback or a release for standby mode. While it is queued, Step skips it.
 
-// enterWindow reports whether the claim may begin a move now.
+// enterWindow asks for a slot, and reports whether the claim may begin the move now.
 func (c *claim) enterWindow(now time.Time, m pacing.Move) bool {
-	return c.n.agenda.window.Enter(now, c.cfg.Name, &c.place, m)
+	return c.n.agenda.window.Enter(now, c.cfg.Name, &c.slot, m)
 }
 
-func (c *claim) leaveWindow(now time.Time) { c.n.agenda.window.Leave(now, &c.place) }
+func (c *claim) leaveWindow(now time.Time) { c.n.agenda.window.Leave(now, &c.slot) }
 
-// renewPeriod returns how often this node has to renew what it holds. Without permissions that is the lifetimes of its addresses.
+// renewPeriod returns how often this node has to renew what it holds: its permissions, or in a mode without them the lifetimes of its
+// addresses.
 func (n *Node) renewPeriod() time.Duration { return cmp.Or(n.cfg.Timing.Renew, extendEvery) }
 
-// paceTake reports whether this node may ask for permission now.
+// paceTake reports whether this node may ask for permission to take the claim now. Some takes need no slot.
 func (c *claim) paceTake(now time.Time, wish permission.Wish) bool {
-	awaitsStop := wish.Stopping && !wish.Offered // that takes as long as it takes, and the holder's releases set the pace
-	sharesWrite := c.n.keeper.Bucket != nil      // one slow write to the bucket has all claims that ask
+	// While the holder is still stopping its services, the take would occupy a slot for long. The holder's releases set the pace anyway.
+	awaitsStop := wish.Stopping && !wish.Offered
+	// One write to the bucket serves all claims that ask, so batches would only add slow writes.
+	sharesWrite := c.n.keeper.Bucket != nil
 	if awaitsStop || sharesWrite || inherits(c) {
 		c.leaveWindow(now)
 		return true
@@ -33,20 +38,22 @@ func (c *claim) paceTake(now time.Time, wish permission.Wish) bool {
 	return c.enterWindow(now, pacing.Take)
 }
 
-// paceStandby makes a held claim wait for its turn to be released. Any other reason for a release does not wait.
+// paceStandby queues a held claim for its release in standby mode. A release for any other reason is never delayed.
 func (c *claim) paceStandby(now time.Time) {
 	if c.n.kept.Standby && c.is(Held) && c.n.keeper.Needed() {
 		c.enterWindow(now, pacing.Release)
 	}
 }
 
-func (c *claim) waitsToRelease() bool { return c.place.Waits() && c.is(Held) }
+// waitsToRelease reports whether the claim is still held only because its release is queued.
+func (c *claim) waitsToRelease() bool { return c.slot.Waits() && c.is(Held) }
 
 // waitsToGet reports whether only the window keeps this node from asking for the claim.
-func (c *claim) waitsToGet() bool { return c.place.Waits() && c.is(Idle) }
+func (c *claim) waitsToGet() bool { return c.slot.Waits() && c.is(Idle) }
 
-// stillWaits reports whether what VRRP says is no news for a claim that waits for a place. Late adverts are none where the end of a
-// permission shows a lost holder.
+// stillWaits reports whether an action of the VRRP machine can be ignored, because the claim is already queued for a slot. That is so if
+// it repeats the earlier request. In modes with permissions it is also so for late adverts, because there the expiry of the holder's
+// permission shows that it is lost.
 func (in *instance) stillWaits(a vrrp.Action) bool {
 	want, wants := a.(vrrp.Want)
 	_, overdue := a.(vrrp.Overdue)
@@ -55,9 +62,10 @@ func (in *instance) stillWaits(a vrrp.Action) bool {
 	return in.claim.waitsToGet() && (repeats || late)
 }
 
-// paceRefusal ends the place of a take. A failback that only lacks a fresh report of the holder stays in the line.
+// paceRefusal frees the claim's slot after the arbiter has refused a take. A failback that was refused only for lack of a recent report
+// from the holder keeps its position in the queue.
 func (c *claim) paceRefusal(now time.Time) {
-	c.place.EndBy(pacing.Take, now)
+	c.slot.EndBy(pacing.Take, now)
 	if c.want == arbiter.WantPreempt && c.verdict.Peer != "" && c.preemption.holder == "" {
 		c.enterWindow(now, pacing.Failback)
 		return
@@ -65,12 +73,13 @@ func (c *claim) paceRefusal(now time.Time) {
 	c.forgoFailback(now)
 }
 
-// forgoFailback ends the place of a failback that this node does not ask for now, unless a request may still bring the claim.
+// forgoFailback frees the slot of a failback that this node is not pursuing now. If a request was sent recently, the slot is kept for as
+// long as the holder may still answer it by handing over.
 func (c *claim) forgoFailback(now time.Time) {
-	c.place.EndBy(pacing.Failback, later(now, c.request.at.Add(offerFor)))
+	c.slot.EndBy(pacing.Failback, later(now, c.request.at.Add(offerFor)))
 }
 
-// admit notes the claims that get their places now.
+// admit gives free slots to queued claims, and schedules those claims for evaluation.
 func (a *agenda) admit(now time.Time, n *Node) {
 	for _, name := range a.window.Advance(now, n.renewPeriod()) {
 		if c := n.claims[name]; c != nil {

@@ -2,36 +2,39 @@ package pacing
 
 import "time"
 
-// The sizes of a window.
+// The sizes of a window, in claims that may move at the same time.
 const (
 	Smallest = 8
-	First    = 16 // nothing is known of the host's speed yet
+	First    = 16 // the initial size, while nothing is known about the host's speed
 	Largest  = 256
 
 	mostVoluntary = 64
 )
 
-// size follows how late the loop is while claims move.
+// size adapts the number of slots to how late the event loop runs while claims move. A late loop delays renewals, so the window shrinks
+// before permissions can expire.
 type size struct {
-	places  int
-	arrived int           // moves that have ended since the last decision
-	lag     time.Duration // the worst since then
+	slots    int
+	finished int           // moves that have finished since the last adjustment
+	lag      time.Duration // the loop's worst delay since the last adjustment
 }
 
-// adjust decides only after a batch has arrived, so that one slow batch halves the window only once. renew is the period of renewals.
+// adjust halves or doubles the window. It waits until a batch of moves has finished, so that one slow batch halves the window only once.
+// renew is the time between two renewals.
 func (s *size) adjust(renew time.Duration) {
-	if s.arrived < s.voluntary()/2 {
+	if s.finished < s.voluntary()/2 {
 		return
 	}
-	next := s.places
+	next := s.slots
 	switch {
 	case s.lag > renew/2:
-		next = max(s.places/2, Smallest)
+		next = max(s.slots/2, Smallest)
 	case s.lag < renew/4:
-		next = min(2*s.places, Largest)
+		next = min(2*s.slots, Largest)
 	}
-	*s = size{places: next}
+	*s = size{slots: next}
 }
 
-// voluntary returns the places for claims that are served while they wait. Each is off until its whole batch has arrived.
-func (s *size) voluntary() int { return min(max(s.places/2, Smallest), mostVoluntary) }
+// voluntary returns the number of slots for releases and failbacks. Those claims are served while they queue, but are offline until
+// their whole batch has moved, so smaller batches mean shorter interruptions.
+func (s *size) voluntary() int { return min(max(s.slots/2, Smallest), mostVoluntary) }

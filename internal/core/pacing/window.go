@@ -5,101 +5,105 @@ import (
 	"time"
 )
 
-// Move is what a claim needs a place for.
+// Move is the kind of move for which a claim needs a slot. Each kind has its own queue.
 type Move uint8
 
-// The moves, in the order in which they get places.
+// The kinds of move, in the order in which they get slots.
 const (
-	Release  Move = iota // for standby mode. It never waits for the two below
-	Take                 // of a claim without a holder
-	Failback             // from the request for a handover to the take
+	Release  Move = iota // giving a claim up for standby mode; it never waits for takes or failbacks
+	Take                 // taking a claim that has no holder
+	Failback             // taking a claim from a working holder, from the request until the take
 	moves
 )
 
-// PlaceLasts is how long a claim that does not arrive keeps others waiting.
-const PlaceLasts = 5 * time.Second
+// SlotTimeout is how long a claim may keep its slot. After that the slot is free again, so that a stuck move cannot block the queue.
+const SlotTimeout = 5 * time.Second
 
-// Place is a claim's place in a Window, or in one of its lines. The zero Place has neither.
-type Place struct {
+// Slot is one claim's state in a [Window]: moving, queued, or neither. The caller keeps one Slot per claim, and passes a pointer to it.
+// The zero Slot is neither moving nor queued.
+type Slot struct {
 	claim  string
 	move   Move
-	until  time.Time // until when it may move
-	listed [moves]bool
+	until  time.Time // the claim occupies a slot until then
+	queued [moves]bool
 	waits  bool
 }
 
-// Waits reports whether only the window keeps the claim from moving.
-func (p *Place) Waits() bool { return p.waits }
+// Waits reports whether the claim is ready to move, and is only waiting for a free slot.
+func (p *Slot) Waits() bool { return p.waits }
 
-// Reconsider notes that the claim is judged anew. It keeps its place in the line if it calls Enter again.
-func (p *Place) Reconsider() { p.waits = false }
+// Reconsider withdraws the claim's request. Call it before deciding again whether the claim should move. If the claim then calls
+// [Window.Enter] again, it keeps its position in the queue. Otherwise [Window.Advance] skips it.
+func (p *Slot) Reconsider() { p.waits = false }
 
-// EndBy makes the place for a move end no later than at an instant.
-func (p *Place) EndBy(m Move, at time.Time) {
+// EndBy frees the slot at the given time at the latest, provided that it was given for a move of kind m.
+func (p *Slot) EndBy(m Move, at time.Time) {
 	if p.move == m && at.Before(p.until) {
 		p.until = at
 	}
 }
 
-// Window has the claims that move, and those that wait for that. The zero Window has none.
+// Window tracks the claims that are moving and those that are queued. The zero Window is empty and ready to use.
 type Window struct {
-	size   size
-	moving []*Place
-	lines  [moves][]*Place // oldest first
-	usedAt time.Time       // when it last gave a place
-	calmAt time.Time       // see Pressed
+	size            size
+	moving          []*Slot
+	queues          [moves][]*Slot // oldest first
+	usedAt          time.Time      // when a slot was last given out
+	overloadedUntil time.Time      // see Overloaded
 }
 
-// Enter reports whether the claim may move now. Otherwise it waits until Advance returns it.
-func (w *Window) Enter(now time.Time, claim string, p *Place, m Move) bool {
+// Enter asks for a slot, and reports whether the claim may move now. If not, the claim is queued until [Window.Advance] returns its
+// name.
+func (w *Window) Enter(now time.Time, claim string, p *Slot, m Move) bool {
 	if now.Before(p.until) {
 		return true
 	}
 	p.claim = claim
 	p.move = m
-	if w.isIdle(now) { // the host may have become slower
-		w.size = size{places: First}
+	if w.isIdle(now) { // after a long pause the learnt size is out of date: the host may have become slower
+		w.size = size{slots: First}
 	}
-	if len(w.lines[m]) == 0 && w.free(now, m) > 0 {
+	if len(w.queues[m]) == 0 && w.free(now, m) > 0 {
 		w.prune(now)
 		w.admit(now, p)
 		return true
 	}
 	p.waits = true
-	if !p.listed[m] {
-		p.listed[m] = true
-		w.lines[m] = append(w.lines[m], p)
+	if !p.queued[m] {
+		p.queued[m] = true
+		w.queues[m] = append(w.queues[m], p)
 	}
 	return false
 }
 
-// Leave notes that the claim's move has cost the loop all that it will.
-func (w *Window) Leave(now time.Time, p *Place) {
+// Leave frees the claim's slot. Call it once the move needs no more work from the event loop.
+func (w *Window) Leave(now time.Time, p *Slot) {
 	if now.Before(p.until) {
-		w.size.arrived++
+		w.size.finished++
 	}
 	p.until = time.Time{}
 }
 
-// Late notes by how much the loop is behind its timer. renew is the period of renewals.
+// Late records that the event loop is running lag behind its timer. renew is the time between two renewals.
 func (w *Window) Late(now time.Time, lag, renew time.Duration) {
 	if len(w.moving) > 0 {
 		w.size.lag = max(w.size.lag, lag)
 	}
 	if lag > renew/2 {
-		w.calmAt = now.Add(2 * renew)
+		w.overloadedUntil = now.Add(2 * renew)
 	}
 }
 
-// Pressed reports whether the loop was late enough to delay a renewal, and has had no time to catch up.
-func (w *Window) Pressed(now time.Time) bool { return now.Before(w.calmAt) }
+// Overloaded reports whether the event loop was recently late enough to delay a renewal, and has not had time to catch up.
+func (w *Window) Overloaded(now time.Time) bool { return now.Before(w.overloadedUntil) }
 
-// Ready reports whether Advance has something to do.
+// Ready reports whether enough slots are free for [Window.Advance] to admit queued claims.
 func (w *Window) Ready(now time.Time) bool {
 	return w.hasRoom(now, Release) || w.hasRoom(now, Take) || w.hasRoom(now, Failback)
 }
 
-// Advance gives the free places to claims in the lines, and returns these. renew is the period of renewals.
+// Advance gives free slots to queued claims, and returns their names. The caller then has to start their moves. renew is the time
+// between two renewals.
 func (w *Window) Advance(now time.Time, renew time.Duration) (admitted []string) {
 	w.prune(now)
 	if !w.Ready(now) {
@@ -107,10 +111,10 @@ func (w *Window) Advance(now time.Time, renew time.Duration) (admitted []string)
 	}
 	w.size.adjust(renew)
 	for m := range moves {
-		for free := w.free(now, m); free > 0 && len(w.lines[m]) > 0; {
-			p := w.lines[m][0]
-			w.lines[m] = w.lines[m][1:]
-			p.listed[m] = false
+		for free := w.free(now, m); free > 0 && len(w.queues[m]) > 0; {
+			p := w.queues[m][0]
+			w.queues[m] = w.queues[m][1:]
+			p.queued[m] = false
 			if p.waits && p.move == m {
 				w.admit(now, p)
 				admitted = append(admitted, p.claim)
@@ -122,26 +126,28 @@ func (w *Window) Advance(now time.Time, renew time.Duration) (admitted []string)
 }
 
 func (w *Window) isIdle(now time.Time) bool {
-	return w.usedAt.IsZero() || now.Sub(w.usedAt) > 2*PlaceLasts
+	return w.usedAt.IsZero() || now.Sub(w.usedAt) > 2*SlotTimeout
 }
 
-// hasRoom waits until half of the places are free, because claims that move together share their writes to the disk and the witness.
-// The next failbacks also let a late loop catch up: their holder serves them meanwhile.
+// hasRoom reports whether a batch of queued moves of kind m may begin. It waits until half of the slots are free, because claims that
+// move together share their writes to the disk and the witness. Failbacks also wait for an overloaded loop to catch up, because their
+// current holder serves the clients in the meantime.
 func (w *Window) hasRoom(now time.Time, m Move) bool {
-	catchesUp := m == Failback && w.Pressed(now) && now.Sub(w.usedAt) < PlaceLasts
-	return len(w.lines[m]) > 0 && !catchesUp && w.free(now, m) >= max(w.limit(m)/2, Smallest)
+	catchesUp := m == Failback && w.Overloaded(now) && now.Sub(w.usedAt) < SlotTimeout
+	return len(w.queues[m]) > 0 && !catchesUp && w.free(now, m) >= max(w.limit(m)/2, Smallest)
 }
 
 func (w *Window) limit(m Move) int {
 	if m == Take {
-		return w.size.places
+		return w.size.slots
 	}
 	return w.size.voluntary()
 }
 
-// free returns how many more claims may begin a move. A failback makes way for all others, and none makes way for it.
+// free returns how many more moves of kind m may begin. Failbacks are the least urgent, so all other moves count against their limit,
+// while a failback never uses up a slot of another kind.
 func (w *Window) free(now time.Time, m Move) int {
-	if m == Failback && len(w.lines[Take]) > 0 {
+	if m == Failback && len(w.queues[Take]) > 0 {
 		return 0
 	}
 	free := w.limit(m)
@@ -154,13 +160,13 @@ func (w *Window) free(now time.Time, m Move) int {
 	return free
 }
 
-func (w *Window) admit(now time.Time, p *Place) {
-	p.until = now.Add(PlaceLasts)
+func (w *Window) admit(now time.Time, p *Slot) {
+	p.until = now.Add(SlotTimeout)
 	p.waits = false
 	w.moving = append(w.moving, p)
 	w.usedAt = now
 }
 
 func (w *Window) prune(now time.Time) {
-	w.moving = slices.DeleteFunc(w.moving, func(p *Place) bool { return !now.Before(p.until) })
+	w.moving = slices.DeleteFunc(w.moving, func(p *Slot) bool { return !now.Before(p.until) })
 }

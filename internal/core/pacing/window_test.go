@@ -9,21 +9,21 @@ import (
 
 const renew = 800 * time.Millisecond
 
-// crowd is a window with claims that are named by their numbers.
+// crowd is a test fixture: a Window with many claims, which are named by their numbers.
 type crowd struct {
 	Window
-	now    time.Time
-	places []*Place
+	now   time.Time
+	slots []*Slot
 }
 
 func newCrowd() *crowd { return &crowd{now: time.Unix(1, 0)} }
 
-// add returns those of the new claims that may move at once.
+// add asks for slots for count new claims, and returns those that may move at once.
 func (c *crowd) add(count int, m Move) (admitted []string) {
 	for range count {
-		name := strconv.Itoa(len(c.places))
-		p := new(Place)
-		c.places = append(c.places, p)
+		name := strconv.Itoa(len(c.slots))
+		p := new(Slot)
+		c.slots = append(c.slots, p)
 		if c.Enter(c.now, name, p, m) {
 			admitted = append(admitted, name)
 		}
@@ -31,12 +31,12 @@ func (c *crowd) add(count int, m Move) (admitted []string) {
 	return admitted
 }
 
-// finish lets claims arrive after a second, as by a far witness, and returns the next ones.
+// finish completes the named moves after one second, as with a distant witness, and returns the claims that are admitted next.
 func (c *crowd) finish(names []string, lag time.Duration) []string {
 	c.now = c.now.Add(time.Second)
 	for _, name := range names {
 		i, _ := strconv.Atoi(name)
-		c.Leave(c.now, c.places[i])
+		c.Leave(c.now, c.slots[i])
 	}
 	c.Late(c.now, lag, renew)
 	return c.Advance(c.now, renew)
@@ -66,14 +66,14 @@ func TestWhoWaitsForWhom(t *testing.T) {
 	if next := c.finish(slices.Concat(failbacks, releases), 0); len(next) > 0 {
 		t.Errorf("%v move while vacant claims wait", next)
 	}
-	c.now = c.now.Add(PlaceLasts)
+	c.now = c.now.Add(SlotTimeout)
 	if next := c.Advance(c.now, renew); len(next) == 0 || next[0] != strconv.Itoa(100+First) {
 		t.Errorf("%v follow the takes that have not arrived", next)
 	}
 }
 
-// A group is off until its batch has arrived, so a wide window must not make a failback's batches ever larger.
-func TestFailbacksUseAtMost64Places(t *testing.T) {
+// During a failback a claim is offline until its whole batch has moved. So the batches must stay small even if the window grows.
+func TestFailbacksUseAtMost64Slots(t *testing.T) {
 	c := newCrowd()
 	batch := c.add(2000, Failback)
 	sizes := []int{len(batch)}
