@@ -10,7 +10,7 @@ const (
 	quickRetries = 3
 )
 
-// Pause returns how long to wait before the next attempt, after so many failures in a row.
+// Pause returns how long to wait after the given number of failures in a row: 1 s for the first three, then doubling up to 30 s.
 func Pause(failures int) time.Duration {
 	pause := pauseAtLeast
 	for n := quickRetries; n < failures && pause < pauseAtMost; n++ {

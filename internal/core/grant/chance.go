@@ -8,12 +8,16 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// Outlook asks whether a node could get permission for a claim after a loss.
+// This file has the types for forecasts. The status shows what would happen if a member failed, and for that it asks each source of
+// permission whether it could still let a node hold the claim, and how soon.
+
+// Outlook is the question that [Source.Could] answers: could Node get permission for Claim if everything in Lost failed now?
 type Outlook struct {
 	Claim, Node string
 	Holds       bool     // the node has the claim, and is to keep it
 	Lost        []string // members, and sources by their names
-	// Lacks returns the name of a member that could not vote then, with the reason if it is reachable; empty: it could.
+	// Lacks returns an empty string if the member could still vote. Otherwise it returns the member's name, with the reason if the
+	// member is reachable.
 	Lacks func(member string) string
 	// Advert is the advertisement interval, and Down the master-down interval.
 	Advert, Down time.Duration
@@ -21,7 +25,7 @@ type Outlook struct {
 
 // Chance answers an Outlook. The zero Chance is that of a source which has no part in the question.
 type Chance struct {
-	By    arbiter.By // ByNothing: it could not
+	By    arbiter.By // the kind of permission that the node would get; ByNothing if it would get none
 	Text  string     // how it would hold, as in "by its lease", or else why it could not
 	After Window     // how long after the loss of the holder it would have the claim
 	// Lag is what slow answers would add to that on this node: the last round trip, times those that a takeover may wait for.

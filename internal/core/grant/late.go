@@ -2,6 +2,6 @@ package grant
 
 import "errors"
 
-// ErrLate means that an effect came too late for the permission that it was meant for. The process was held up, and nothing on its host
-// has failed.
+// ErrLate means that an action, such as adding an address, was reached only after the deadline of its permission. The process was
+// delayed or frozen, so the error does not indicate a fault of the host.
 var ErrLate = errors.New("too late for the deadline")

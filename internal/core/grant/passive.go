@@ -9,7 +9,8 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Passive has the methods of Source and Permit that a source may do without. They do nothing.
+// Passive implements the optional methods of [Source] and [Permit] as no-ops. A source embeds it, and overrides the methods that it
+// needs.
 type Passive struct{}
 
 func (Passive) Update(time.Time)                                  {}

@@ -8,14 +8,15 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Source is one way in which a node gets permission. It has to exclude every other node for as long as a Grant of it lasts.
+// Source is one way for a node to get permission to hold a claim. While a [Grant] from it lasts, the source must ensure that no other
+// node gets permission for the same claim. That is what prevents a split brain.
 type Source interface {
 	Runner
-	// Begin returns the source's part of a claim.
+	// Begin returns the Permit through which this source handles one claim.
 	Begin(claim string) Permit
 	// Could says whether the source would give permission after a loss. It changes nothing.
 	Could(now time.Time, o Outlook) Chance
-	// State says how the source stands.
+	// State returns the condition of the source's external store.
 	State(now time.Time) State
 	// Show fills in the source's part of the status.
 	Show(now time.Time, s *status.Snapshot)
@@ -23,24 +24,24 @@ type Source interface {
 
 // Runner is the work of a source that concerns no single claim.
 type Runner interface {
-	// Update draws conclusions from the last event, before the claims are looked at.
+	// Update processes the last event. It is called in each step, before the claims are evaluated.
 	Update(now time.Time)
-	// Send sends what is due, after that.
+	// Send sends the requests that are due. It is called after the claims were evaluated.
 	Send(now time.Time)
-	// Due returns when both have to be called again; zero: only after an event.
+	// Due returns when Update and Send have to be called again, or the zero time if only an event can give them work.
 	Due(now time.Time) time.Time
 }
 
-// State is how a source stands that has a store of its own. Other sources have the zero State.
+// State is the condition of a source's external store, such as etcd or a bucket. A source without one returns the zero State.
 type State struct {
 	Name   string       // as operators know it
 	Member bool         // it runs on a member of the mesh, and is lost with it
 	Store  uint64       // as arbiter.Report.Store
 	Out    bool         // it has failed
-	Event  status.Event // what the history notes when Out changes; zero: nothing is known yet
+	Event  status.Event // what the history notes when Out changes; zero if nothing is known yet
 }
 
-// Permit is a source's part of one claim.
+// Permit is what a source does for one claim: getting permission, keeping it, and reporting on it.
 type Permit interface {
 	Taker
 	Holder
@@ -49,14 +50,14 @@ type Permit interface {
 
 // Taker gets the permission for a claim that is not held.
 type Taker interface {
-	// Foresee prepares a take while another node still holds. It returns when to call it again; zero: there is no hurry.
+	// Foresee prepares a take while another node still holds. It returns when to call it again; zero if there is no hurry.
 	Foresee(now time.Time) time.Time
 	// Retry finds out soon when a source that has failed works again. It takes nothing, and returns when to call it again.
 	Retry(now time.Time) time.Time
-	// Obtain asks for permission. With enough no further source is to be asked now.
+	// Obtain asks for permission. It returns true if no further source should be asked for now.
 	Obtain(now time.Time, w Wish) (enough bool)
-	// Take returns the token of a holding by this source. next is above all tokens that this node knows. Without granted the next
-	// source is asked. With it, the token 0 means: not yet.
+	// Take returns the fencing token for a new holding by this source. next is higher than every token that this node knows. If granted
+	// is false, the caller asks the next source. If granted is true and the token is 0, the caller has to try again later.
 	Take(now time.Time, w Wish, next arbiter.Token) (token arbiter.Token, granted bool)
 	// Drop cancels what Obtain has begun.
 	Drop()
@@ -66,9 +67,9 @@ type Taker interface {
 type Holder interface {
 	// Renew extends the permission. Each source gets the result of the one before.
 	Renew(now time.Time, h Holding) Holding
-	// RenewAt returns when Renew is due for a permission that lasts until then; zero: this source does not care.
+	// RenewAt returns when Renew is due for a permission that lasts until then; zero if this source does not care.
 	RenewAt(now, until time.Time) time.Time
-	// GiveBack ends the permission in favour of the node to; empty: of any node.
+	// GiveBack ends the permission in favour of the named node, or of any node if to is empty.
 	GiveBack(now time.Time, to string)
 	// Unfinished says what the source still has to hear of this node.
 	Unfinished(now time.Time) Unfinished
@@ -86,7 +87,7 @@ type Reporter interface {
 	Evidence(now time.Time, by arbiter.By) []fencing.Evidence
 }
 
-// Wish is how much a node wants a claim that it does not hold.
+// Wish describes a node's request for a claim that it does not hold. Sources use it to let the best candidate go first.
 type Wish struct {
 	Priority uint8
 	Before   int  // how many other nodes would take it, too, and go first
@@ -114,14 +115,14 @@ type Grant struct {
 // Record is what a source shows of a claim's holder. The zero Record is nothing.
 type Record struct {
 	Lease   arbiter.Lease // for the decision
-	Free    time.Time     // when the claim becomes free if nothing changes; zero: nothing has to expire first
+	Free    time.Time     // when the claim becomes free if nothing changes; zero if nothing has to expire first
 	Holder  string        // another node that holds the claim
 	Renewed time.Time     // when it last renewed
 	Source  string        // as State.Name
 	Lingers bool          // the record stays when the holding has ended
 }
 
-// Unfinished is what a source still has to hear of a node.
+// Unfinished says which of this node's changes a source has not recorded yet.
 type Unfinished struct {
 	Holding bool // it answers, but does not show this node as the holder
 	Release bool // it has not confirmed the release, and that is worth waiting for

@@ -6,6 +6,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file is the acceptor's side of changing the list of members. Each agreed list has a number, its epoch.
+
 // In mode quorum a majority chooses the next list by Lamport's Paxos, once for each epoch:
 //
 //  1. Prepare: a proposal without a list. An acceptor promises to ignore lower ones, and says which list it has accepted.
@@ -20,8 +22,8 @@ type unsentAnswer struct {
 	revision uint64
 }
 
-// FreezeUntil refuses all proposals until then. A node may hold for that long by a bucket or by a parting vote. A majority of the
-// next list would not know of that, and could give the claim to a second node.
+// FreezeUntil makes this member refuse all proposals until the given time. Call it while a node may be holding by a bucket or by a
+// parting vote. A majority of the next list would not know of that, and could give the claim to a second node.
 func (a *Agreement) FreezeUntil(until time.Time) { a.frozenUntil = until }
 
 // Changing reports whether this member has accepted another list, or is about to use one.
@@ -29,8 +31,9 @@ func (a *Agreement) Changing() bool {
 	return a.draft.Accepted.Members != nil || a.draft.Members.Epoch != a.disk.Members.Epoch
 }
 
-// Answer handles a request for the list, or a proposal. Without ready the answer commits this member, and Written returns it
-// later: if it left before it is on disk, a restart could make this member agree to two lists.
+// Answer handles a request for the list of members, or a Paxos proposal. If ready is false, the caller must not send the answer: it
+// commits this member, and [Agreement.Written] returns it once that commitment is on disk. Otherwise a restart could make this member
+// agree to two different lists.
 func (a *Agreement) Answer(now time.Time, q arbiter.Request) (answer arbiter.Answer, refusal Refusal, ready bool) {
 	list := a.disk.Members
 	answer = arbiter.Answer{ID: q.ID, From: a.self, To: q.From, Claim: q.Claim, Members: &list}

@@ -7,12 +7,13 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Agreement is what one member knows about the list of members.
+// Agreement is one member's state in agreeing on the list of members. Changes go into a draft first, and the member acts on them only
+// once they are on disk, so that a restart cannot take it back to a list that it has already left.
 type Agreement struct {
 	self string
 	mode arbiter.Mode // in which this process runs
 
-	disk    State
+	disk    State     // the state that is stored, by which this member acts
 	draft   State     // shares its slices with disk and with writes under way, so they are cloned before a change
 	writing uint64    // the revision that was last given to the disk
 	retryAt time.Time // no write begins before
@@ -20,7 +21,7 @@ type Agreement struct {
 	digest      string        // of the list in use
 	usedSince   time.Time     // when this run began to use that list
 	wait        time.Duration // how long a lease or a vote may last
-	removedAt   time.Time     // when a removed node may last have got permission; zero: none was removed
+	removedAt   time.Time     // when a removed node may last have got permission; zero if none was removed
 	frozenUntil time.Time     // see FreezeUntil
 	outlast     time.Duration // the disk has at least this State.Outlast
 
@@ -43,7 +44,8 @@ type Agreement struct {
 // edited since the last run, the operator wants that change.
 func New(self string, file arbiter.Members, disk State) *Agreement {
 	a := &Agreement{self: self, mode: file.Mode, disk: disk, draft: disk, contacts: map[string]contact{}}
-	// A file that has lost a member while the daemon was off may be an old copy. Taken as an edit, it would remove a healthy node.
+	// A file that has lost a member while the daemon was off may be an old copy from a backup. Treating that as an edit would remove a
+	// healthy node.
 	mayBeOldCopy := len(file.List) < len(disk.File.List) && !file.Same(disk.Members)
 	if mayBeOldCopy {
 		a.draft.File = file
@@ -87,7 +89,7 @@ func (a *Agreement) ExtendWait(wait time.Duration) { a.wait = max(a.wait, wait) 
 // ExpiryOfPrevious returns when the votes have expired that this member has given under the previous list.
 func (a *Agreement) ExpiryOfPrevious() time.Time { return a.usedSince.Add(a.wait) }
 
-// PreviousExpired reports whether they have, in this run or in an earlier one.
+// PreviousExpired reports whether all votes that this member gave under the previous list have expired.
 func (a *Agreement) PreviousExpired(now time.Time) bool {
 	return a.disk.Settled || !now.Before(a.ExpiryOfPrevious())
 }
@@ -102,8 +104,8 @@ func (a *Agreement) MarkInForce(now time.Time) {
 	}
 }
 
-// RemovedMayHold reports whether a removed node may still have something of a claim: its permission may last, and its services take
-// up to stopTime after that. Removed nodes are not asked, so only time tells.
+// RemovedMayHold reports whether a node that was removed from the list may still have a claim's VIPs or services. Its permission may not
+// have expired, and its services need up to stopTime after that. Removed nodes are not asked, so the only way to be sure is to wait.
 func (a *Agreement) RemovedMayHold(now time.Time, stopTime time.Duration) bool {
 	return !a.removedAt.IsZero() && now.Sub(a.removedAt) < a.wait+stopTime
 }

@@ -7,10 +7,13 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file queues the changes to the list of members that an operator has asked for, by a command or by editing the file, and picks the
+// next one to propose. A change waits if it would leave the cluster without a working majority.
+
 // wantedChange is a change that an operator wants.
 type wantedChange struct {
 	arbiter.Change
-	// until is when the command gives up that has asked for it; zero: it is an edit of the file, which does not expire.
+	// until is when the command gives up that has asked for it; zero if it is an edit of the file, which does not expire.
 	until time.Time
 }
 
@@ -41,7 +44,7 @@ func (a *Agreement) Delay() Delay { return a.delay }
 // Postpone notes why the result of the last PlanNext is not proposed.
 func (a *Agreement) Postpone(d Delay) { a.delay = d }
 
-// Want queues changes that an operator wants until that instant; zero: for as long as it takes.
+// Want queues changes that an operator has asked for. They are dropped if they have not been made by until. A zero until sets no limit.
 func (a *Agreement) Want(until time.Time, steps ...arbiter.Change) {
 	for _, s := range steps {
 		a.wanted = append(a.wanted, wantedChange{s, until})
@@ -56,8 +59,9 @@ func (a *Agreement) Wanted() (steps []arbiter.Change) {
 	return steps
 }
 
-// PlanNext returns the list with the first queued change that can be made now; false: there is none. On its way it drops changes
-// that are done or impossible, and notes the first Delay.
+// PlanNext returns the next list to propose, which has the first queued change that can be made now. It returns false if there is none.
+// It also drops changes that are already done or are impossible, and records the first reason for waiting, which [Agreement.Delay]
+// returns.
 func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
 	a.dropVoidChanges(now)
 	a.delay = Delay{}
@@ -120,7 +124,7 @@ func lastAbout(member string, changes []wantedChange) (last arbiter.Change) {
 // MissingVoter is a member that could not vote after a change.
 type MissingVoter struct {
 	Name  string
-	Relay string // it is reachable only through this member, which the change removes; empty: it cannot vote even now
+	Relay string // it is reachable only through this member, which the change removes; empty if it cannot vote even now
 }
 
 // LosesMajority reports whether too few members could vote after a change, and which ones could not. Then no node could hold

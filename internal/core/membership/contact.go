@@ -6,6 +6,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file tracks which members are reachable, and which list of members each one uses. Majorities of different lists need not overlap,
+// so a member has to notice when another one uses a newer or a conflicting list.
+
 const (
 	// FreshFor is how long a member's report counts as current. Several reports are sent in that time.
 	FreshFor = time.Second
@@ -72,7 +75,7 @@ type PeerList struct {
 	Founding bool   // as State.Founding
 }
 
-// NoteList notes which list another member uses. With fetch that list is newer, and the member has to be asked for it.
+// NoteList records which list another member uses. If it returns true, that list is newer, and the caller has to ask the member for it.
 func (a *Agreement) NoteList(now time.Time, p PeerList) (fetch bool) {
 	if p.Digest == "" {
 		return false
@@ -100,8 +103,9 @@ func (a *Agreement) NoteList(now time.Time, p PeerList) (fetch bool) {
 	return fetch
 }
 
-// finishFounding ends the founding when all members have confirmed the list, here or to the member p. If a majority were enough,
-// new nodes that are a majority in their own files could hold beside the cluster that they are meant to join.
+// finishFounding ends the founding phase of a new cluster once all members have confirmed the list, either to this member or to p. A
+// majority would not be enough: two new nodes whose files list themselves and one existing node could then hold VIPs beside the cluster
+// that they were meant to join.
 func (a *Agreement) finishFounding(now time.Time, p PeerList) {
 	confirmed := !p.Founding || len(a.Unconfirmed(now)) == 0
 	if a.draft.Founding && confirmed {
@@ -133,5 +137,5 @@ func (a *Agreement) conflictsWith(p PeerList) bool {
 	return !oneEditAhead
 }
 
-// Conflicting returns a member that uses another list of the same epoch; empty: there is none.
+// Conflicting returns a member that uses another list of the same epoch; empty if there is none.
 func (a *Agreement) Conflicting() string { return a.conflict.member }

@@ -1,4 +1,6 @@
-// Package membership is how one member agrees with the others on who belongs to the cluster.
+// Package membership lets the members of a cluster agree on who belongs to it. Suppose that n1 believes the members to be n1, n2 and n3,
+// while n4 believes them to be n3, n4 and n5. Each could find a majority without the other, and both would hold the same claim (a group
+// of VIPs and services). So the list is agreed on and stored, and each version of it has a number, its epoch.
 //
 // A lease or a vote excludes only nodes that use the same list of members. Two rules of docs/internals/safety.md follow:
 //

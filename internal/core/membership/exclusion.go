@@ -1,17 +1,18 @@
 package membership
 
-// Exclusion is why the list forbids this member to hold anything. In each case the others could hold without regard to it.
+// Exclusion says why the list of members forbids this member to hold any claim. In each case the other nodes could get permission
+// without asking this one, so holding would risk a split brain.
 type Exclusion uint8
 
 // The exclusions.
 const (
-	Included     Exclusion = iota
-	WrongMode              // it runs in another mode than the members have agreed on
-	MissedReset            // it is not on its list, and another member has another list of the same epoch
-	Renamed                // the list has its address under another name
-	NotANode               // the list lacks it, or has it as a witness
-	WrongAddress           // the list has another machine under its name
-	FilesDiffer            // no list is agreed on yet, and another member's file has another one
+	Included     Exclusion = iota // nothing in the list keeps this member from holding
+	WrongMode                     // it runs in another mode than the members have agreed on
+	MissedReset                   // it is not on its list, and another member has another list of the same epoch
+	Renamed                       // the list has its address under another name
+	NotANode                      // the list lacks it, or has it as a witness
+	WrongAddress                  // the list has another machine under its name
+	FilesDiffer                   // no list is agreed on yet, and another member's file has another one
 )
 
 // Exclusion returns why this member may hold nothing.

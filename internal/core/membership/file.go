@@ -6,6 +6,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// After the first start, the list of members in the configuration file is only a request: the list that the members have agreed on is
+// what counts. This file turns an edit of the file into a requested change, or rejects it.
+
 // Rejection is why an edit of the configuration file is not followed. The zero Rejection is none.
 type Rejection struct {
 	Code             RejectionCode
@@ -34,8 +37,9 @@ func (a *Agreement) FileStale() bool { return a.fileStale }
 // Rejection returns why the last edit of the file is not followed.
 func (a *Agreement) Rejection() Rejection { return a.rejection }
 
-// FileChanged handles the list in the configuration file at a start or a reload. What the operator wants is the difference to the
-// previous file. The difference to the agreed list would let a stale file undo changes that were made on other members.
+// FileChanged handles the list in the configuration file at a start or a reload. The requested change is the difference from the
+// previous file, not from the agreed list. Otherwise, after a member was added by a command on another node, a reload here with the old
+// file would remove that member again.
 func (a *Agreement) FileChanged(file arbiter.Members) {
 	previous := a.draft.File
 	agreed := a.draft.Members

@@ -64,7 +64,8 @@ func TestMayPropose(t *testing.T) {
 	}
 }
 
-// The proposer wants to remove n3, and has its own promise. A row has the second answer, and the size of the list that is proposed.
+// The proposer wants to remove n3, and has already answered its own first phase. Each row has the second member's answer, and the size
+// of the list that the proposer then proposes.
 func TestFirstPhase(t *testing.T) {
 	four := list(4, 1, 2, 3, 4)
 	for name, c := range map[string]struct {

@@ -6,9 +6,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file is the proposer's side of the Paxos round by which members in mode quorum choose their next list.
+
 // attempt is one run of Paxos by this member. acceptor.go describes the phases.
 type attempt struct {
-	request  uint64 // the ID of the present phase; 0: no attempt is running
+	request  uint64 // the ID of the present phase; 0 if no attempt is running
 	began    time.Time
 	proposal arbiter.Proposal // it has a list in the second phase
 	yes      map[string]bool  // who has agreed in the present phase
@@ -57,7 +59,8 @@ func (a *Agreement) beginPhase(id uint64) arbiter.Request {
 	}
 }
 
-// Answered counts an answer. With prepared the first phase is won, and Accept has to be called with the list.
+// Answered counts an answer to the current proposal. If prepared is true, a majority has answered the first phase, and the caller has to
+// call Accept with the returned list.
 func (a *Agreement) Answered(now time.Time, answer arbiter.Answer) (list arbiter.Members, prepared bool) {
 	if answer.Members != nil {
 		a.Learn(*answer.Members) // a newer list ends the attempt
@@ -97,7 +100,7 @@ func (a *Agreement) belongsToPhase(answer arbiter.Answer) bool {
 	return current && answer.Proposal != nil && isMember(a.disk.Members, answer.From)
 }
 
-// Due returns when a write or an attempt can begin next; zero: no timer is needed. wanted is the result of PlanNext.
+// Due returns when a write or an attempt can begin next; zero if no timer is needed. wanted is the result of PlanNext.
 func (a *Agreement) Due(now time.Time, wanted bool) time.Time {
 	switch {
 	case now.Before(a.retryAt):

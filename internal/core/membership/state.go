@@ -7,6 +7,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file has the state that a member stores. Changes are made to a draft, BeginWrite hands the draft to the disk, and only Written
+// puts it into effect. A member that acted on an unstored list could return to the old one after a crash.
+
 // State is what a member keeps on its disk about who belongs to the cluster.
 type State struct {
 	Revision uint64          `json:"revision"` // grows with each change of the fields below
@@ -29,7 +32,7 @@ type State struct {
 	Apart []string `json:"apart,omitempty"`
 	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet.
 	Unmoved []string `json:"unmoved,omitempty"`
-	// Bucket names the object and the list of members with which both nodes of a pair were seen to use the same; empty: none.
+	// Bucket names the object and the list of members with which both nodes of a pair were seen to use the same; empty means none.
 	Bucket string `json:"bucket,omitempty"`
 }
 
@@ -76,7 +79,7 @@ func (a *Agreement) SetUnmoved(names []string) {
 	}
 }
 
-// SetBucket notes the object that both nodes of a pair are known to use; empty: none.
+// SetBucket notes the object that both nodes of a pair are known to use; empty means none.
 func (a *Agreement) SetBucket(pairing string) {
 	a.draft.Bucket = pairing
 	a.draft.Revision++

@@ -7,10 +7,12 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// In mode lease the list is a record at the witness, and every write there has the condition that the writer uses that list. But a
-// node that holds by votes while the witness is unreachable may use an older one. It needs the votes of all other nodes on its list.
-// So a new list is in force only when a node of the previous list uses it, and therefore refuses everyone who does not, and when that
-// node's earlier votes have expired. Before that a new node takes nothing, and no further change is made.
+// In mode lease, the list of members is a record at the witness, and each write there succeeds only if the writer uses that list. But
+// while the witness is unreachable, a node can hold by the votes of all other nodes on its own list, which may be an old one. A newly
+// added node is not on that list, and so is not asked.
+//
+// So a new list comes into force only when a node of the previous list has adopted it, and that node's earlier votes have expired. That
+// node then refuses its vote to anyone with the old list. Until then, a new node takes nothing, and no further change is made.
 
 // Transition is what is known about the nodes of the previous list.
 type Transition struct {
@@ -53,8 +55,8 @@ const (
 	Proceed             // take and renew: the lists are the same
 )
 
-// CompareWithWitness returns what to do about the list that is recorded at the witness, and with which list. Without exists the
-// witness has none.
+// CompareWithWitness compares this member's list with the one recorded at the witness. It returns what to do, and the list to write or
+// adopt. exists is false if the witness has no list.
 func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (Sync, arbiter.Members) {
 	list := a.disk.Members
 	switch {
@@ -76,8 +78,9 @@ func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (S
 	return Proceed, list
 }
 
-// NoteOutlast drafts State.Outlast, and returns the value that a restart finds at least. mayShrink says that no permission by an
-// earlier, slower timing is left. Before that, a lower value would let a restart wait too briefly.
+// NoteOutlast updates State.Outlast in the draft, and returns a value that is certain to be on disk. mayShrink says that no permission
+// from an earlier, slower timing is left. Until then the value only grows, because a lower one would make the node wait too briefly
+// after a restart.
 func (a *Agreement) NoteOutlast(outlast time.Duration, mayShrink bool) time.Duration {
 	grows := outlast > a.draft.Outlast
 	shrinks := outlast < a.draft.Outlast && mayShrink

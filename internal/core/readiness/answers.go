@@ -8,19 +8,21 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// Failover is what would follow if the holder lost power.
+// This file answers "what if the holder failed now?" from a ranking, for the status and for checks before a stop or a reload.
+
+// Failover predicts the result of losing the holder.
 type Failover struct {
 	Taker Node   // its Name is empty if nobody would take the claim
-	Why   string // why clients would not be served; empty: they would
+	Why   string // why clients would not be served; empty if they would
 	Led   bool   // another program chooses the leader, so the ranking cannot tell
 }
 
-// Without ranks the other nodes as they would stand without the named one.
+// Without returns a new ranking of all nodes except the named one.
 func (r Ranking) Without(name string) Ranking {
 	return Rank(slices.DeleteFunc(slices.Clone(r.Nodes), func(n Node) bool { return n.Name == name }))
 }
 
-// Failover returns what would follow if the holder lost power. The ranking has to be without the holder.
+// Failover predicts what would happen if the holder lost power. Remove the holder from the ranking first, with [Ranking.Without].
 func (r Ranking) Failover() Failover {
 	next := r.first(func(Node) bool { return true })
 	taker := r.first(Node.TakesOver)
@@ -42,7 +44,7 @@ func (r Ranking) Failover() Failover {
 	return Failover{Why: quote.Reason(next.Name, cmp.Or(next.Barred.Text, next.Blocked.Text, "it holds the VIP too"))}
 }
 
-// TakesOver reports whether the node would take the claim if the holder were lost, and no better node did.
+// TakesOver reports whether the node would take the claim if the holder were lost and no better node took it.
 func (n Node) TakesOver() bool { return (n.Takes() || n.LastResort) && n.Blocked.Code == "" }
 
 // OnlyHope reports whether the holder does not serve in full, and the named backup is the only node that would.

@@ -9,7 +9,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Finding is one thing that would keep a node from serving.
+// Finding is one problem that would keep a node from serving properly. Subjects fill the placeholders in the text that [Table] has for
+// the code, such as the name of a check. Nodes send their findings to each other with [Encode] and [Decode].
 type Finding struct {
 	Code     Code
 	Subjects [3]string
@@ -42,8 +43,9 @@ func worstFirst(a, b Finding) int { return cmp.Compare(a.Code.row().Level, b.Cod
 // nameSeparator is between the names in the last subject of a finding that lowers the priority.
 const nameSeparator = ","
 
-// withFurtherNames returns the first finding of a code for a report. If it is about a tracker, its last subject gets the names of the
-// other trackers with that code. No text shows that subject, and older releases ignore it.
+// withFurtherNames prepares the first finding of a code for a report, which has room for only one finding per code. If the finding is
+// about a tracker, the names of the other failing trackers go into its last subject, so that peers can still compare trackers by name.
+// No message shows that subject, and older releases ignore it.
 func withFurtherNames(first Finding, all []Finding) Finding {
 	if !first.Code.row().Lowers {
 		return first

@@ -7,7 +7,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Member is a node as some member of the cluster knows it.
+// This file turns one member's report into a Node, which says how well that member would serve a claim (a group of VIPs and services
+// that move together). Every member judges the same reports by the same rules, so they agree on the ranking.
+
+// Member is the input of [Judge]: a member's name and its latest report.
 type Member struct {
 	Name   string
 	Report *arbiter.Report // its last one
@@ -19,7 +22,7 @@ func Sender(report *arbiter.Report, heard bool) Member {
 	return Member{Name: report.Node, Report: report, Heard: heard}
 }
 
-// Node is how one node stands for one claim.
+// Node describes how well one node would serve one claim, according to that node's report.
 type Node struct {
 	Name     string
 	Priority uint8
@@ -27,22 +30,22 @@ type Node struct {
 	Level    Level
 	Findings []Finding // the worst first
 
-	Checks Results // of the guards without a service; empty: its report does not say
+	Checks Results // the results of its health checks; empty if its report does not include them
 	VIPs   Results // of try_vip, when it last held the claim
 
-	Barred  arbiter.Reason // why it would not take the claim, or is letting it go; zero: it would
+	Barred  arbiter.Reason // why the node would not take the claim, or is releasing it; zero if it would take it
 	Blocked arbiter.Reason // why it could not take over from a holder that is lost, although a handover would work
 	// LastResort says that Barred ends as soon as no other node has the claim or would take it.
 	LastResort bool
 
-	Willing     bool // it is heard, and says that nothing bars it. It may still be between two states
-	Unreachable bool // it is not heard, and has not said that it stops
+	Willing     bool // the node is reachable and not barred, although it may still be between two VRRP states
+	Unreachable bool // the node's reports have stopped without an announced shutdown
 	Preempts    bool // it asks a holder of lower priority for the claim, or does not say
-	Older       bool // its release does not rank
-	Untold      bool // its release does not even say what it lacks
+	Older       bool // the node runs an older release that reports no findings
+	Untold      bool // that release is so old that it does not report missing addresses either
 }
 
-// Judge returns how a member stands for a claim.
+// Judge returns how well a member would serve the claim. A member that has stopped, is unreachable or lacks the claim is barred.
 func Judge(m Member, claim string) Node {
 	reported, configured := m.Report.Claim(claim)
 	n := Node{Name: m.Name, Priority: reported.Priority, Level: Ready}
@@ -60,7 +63,8 @@ func Judge(m Member, claim string) Node {
 	return n
 }
 
-// JudgeClaim is Judge for a member that is heard, by what it says of the claim. A node judges itself by what it is about to report.
+// JudgeClaim is like [Judge] for a reachable member whose report on the claim is already at hand. A node uses it to judge itself by the
+// report that it is about to send, so that it reaches the same result as its peers.
 func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 	barred := reported.Reason()
 	n := Node{
@@ -83,6 +87,7 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 	} else {
 		n.Findings = append(Decode(reported.Findings), Decode(m.Report.Findings)...)
 	}
+	// Some findings, such as a masked unit, only hinder a takeover, and so do not count against the node that already holds the claim.
 	if n.Holds {
 		n.Findings = slices.DeleteFunc(n.Findings, func(f Finding) bool { return f.Code.row().OnHolder == Harmless })
 	} else {
@@ -117,10 +122,10 @@ func (n Node) Has(code Code) bool {
 	return slices.ContainsFunc(n.Findings, func(f Finding) bool { return f.Code == code })
 }
 
-// Worst returns the finding that decides the level; zero: there is none.
+// Worst returns the finding that decides the level; zero if there is none.
 func (n Node) Worst() Finding { return n.first(func(Row) bool { return true }) }
 
-// Outage returns the worst finding that shows that clients get nothing from the node as the holder; zero: nothing shows that.
+// Outage returns the worst finding that shows that clients get nothing from the node as the holder; zero if nothing shows that.
 // An outage alone is no reason for a move: a restart may end it, or no other node may do better.
 func (n Node) Outage() Finding { return n.first(func(r Row) bool { return r.Outage }) }
 
@@ -150,10 +155,10 @@ func (n Node) Lowering() (names []string) {
 	return names
 }
 
-// Refusal returns the finding for which an operator's handover to the node is refused; zero: there is none.
+// Refusal returns the finding for which an operator's handover to the node is refused; zero if there is none.
 func (n Node) Refusal() Finding { return n.first(func(r Row) bool { return r.Refuses }) }
 
-// Unfit returns the finding for which the node, as the holder, offers the claim to a better one; zero: there is none.
+// Unfit returns the finding for which the node, as the holder, offers the claim to a better one; zero if there is none.
 func (n Node) Unfit() Finding { return n.first(func(r Row) bool { return r.OnHolder == HandsOver }) }
 
 func (n Node) first(match func(Row) bool) Finding {

@@ -9,6 +9,9 @@ import (
 	"github.com/solovip/solovip/internal/format"
 )
 
+// During a rolling upgrade, some peers run a release that reports no findings. This file derives findings from the fields that those
+// releases do send, so that such peers can be ranked too.
+
 // olderFindings reads the fields by which releases without a ranking report their trouble. What they do not report is no finding.
 func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Finding) {
 	if reported.Services == arbiter.Failing {
@@ -51,8 +54,9 @@ func WatchesService(p health.Problem) bool {
 	return p.Kind == health.Check && (kind == "script" || kind == "process")
 }
 
-// OutageBy reports whether a script or process that fails on this holder is an outage. upNowhere says that it fails on all nodes.
-// A holder up to 0.5.0 does not look at that itself, and goes on reporting a check with a positive weight as BonusMissing.
+// OutageBy reports whether the failure of the named script or process on this holder means that clients are not served. upNowhere says
+// that the check fails on all nodes. A check with a positive weight may be meant to pass on one node only, but if it passes nowhere, the
+// service is down. Releases up to 0.5.0 do not draw that conclusion themselves, and keep reporting BonusMissing.
 func (n Node) OutageBy(check string, upNowhere bool) bool {
 	for _, f := range n.Findings {
 		counts := f.Code.row().Outage || (f.Code == BonusMissing && upNowhere)

@@ -5,7 +5,10 @@ import (
 	"slices"
 )
 
-// Ranking has the nodes of a claim, the best first. Those that are barred come last.
+// This file orders the nodes for one claim (a group of VIPs and services that move together), and derives from that order whether the
+// claim should move. Handing over and taking back use the same comparison, so that two nodes cannot pass a claim back and forth.
+
+// Ranking lists the nodes for one claim, the best first. Nodes that would not take the claim come last.
 type Ranking struct {
 	Nodes      []Node
 	anyHealthy bool // some node serves in full, or would
@@ -22,7 +25,8 @@ func RankMembers(members []Member, claim string) Ranking {
 	return Rank(nodes)
 }
 
-// Rank orders the nodes, in place.
+// Rank sorts the nodes in place and returns them as a Ranking. It compares, in this order: whether a node is barred, its health, whether
+// it could take over from a lost holder, and its priority.
 func Rank(nodes []Node) Ranking {
 	r := Ranking{Nodes: nodes}
 	r.anyHealthy = slices.ContainsFunc(nodes, Node.healthy)
@@ -56,10 +60,11 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-// class returns the level by which a node is ranked. Within a class the priority decides.
+// class returns the level by which a node is ranked. Within a class, the priority decides.
 //
-// Nobody can tell whether a missing route is worse than a failing check. So an impairment counts only while some node has neither.
-// That depends on all nodes, and not on a pair of them: otherwise three nodes could each be better than the next.
+// Nobody can tell whether a missing route is worse than a failing weighted check. So an impaired node is demoted only while some node is
+// fully healthy. The condition looks at all nodes, not just the two being compared. Otherwise the order would not be transitive, and the
+// claim could circle between three nodes that are each better than the last.
 func (r Ranking) class(n Node) Level {
 	demoted := n.Level == Broken || (n.Level < Weak && r.anyHealthy)
 	if demoted {
@@ -77,7 +82,7 @@ func (r Ranking) first(match func(Node) bool) Node {
 	return Node{Level: Ready}
 }
 
-// Of returns a node by its name.
+// Of returns the named node. If there is none, the Name of the result is empty.
 func (r Ranking) Of(name string) Node { return r.first(func(n Node) bool { return n.Name == name }) }
 
 // Holder returns the node that says that it holds the claim; its Name is empty if there is none.
@@ -93,7 +98,8 @@ func (r Ranking) AnyWilling() bool {
 	return slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Holds || n.Willing })
 }
 
-// Ahead returns how many nodes would take a claim without a holder before the named one. What blocked them beside a holder is out of date.
+// Ahead returns how many nodes would take a vacant claim before the named one. It ignores Node.Blocked, which the nodes computed while
+// there was still a holder.
 func (r Ranking) Ahead(name string) (count int) {
 	self := r.Of(name)
 	for _, n := range r.Nodes {
@@ -105,8 +111,8 @@ func (r Ranking) Ahead(name string) (count int) {
 	return count
 }
 
-// MayPreempt reports whether a higher priority may move the claim from the holder to the taker. The taker asks only then, and the
-// holder agrees only then.
+// MayPreempt reports whether the taker is healthy enough to get the claim from the holder on account of its higher priority. Both sides
+// apply it: the taker before it asks, and the holder before it agrees.
 func (r Ranking) MayPreempt(taker, holder Node) bool {
 	if holder.Lowered() && !taker.Lowered() {
 		taker = taker.Beside(holder.Checks)
@@ -114,24 +120,26 @@ func (r Ranking) MayPreempt(taker, holder Node) bool {
 	if taker.Level == Broken { // the move would interrupt the service, and could not improve it
 		return false
 	}
-	if taker.Level == Unproven { // it could never show that it is repaired. Package damping limits the attempts
+	if taker.Level == Unproven { // only holding the claim can show that it is repaired; package damping limits the attempts
 		return true
 	}
 	// A taker of a worse class would hand the claim straight back.
 	return r.class(taker) >= r.class(holder)
 }
 
-// Relief returns the node to which the holder offers the claim unasked, except for the named ones; its Name is empty if the holder
-// keeps it.
+// Relief returns the node to which an unfit holder should hand the claim, skipping the names in except. The Name of the result is empty
+// if the holder should keep the claim.
 //
-// That node is of a better class, apart from the health checks that are down on both. So MayPreempt keeps the claim from coming back.
+// The node has to be of a better class, ignoring health checks that are down on both. [Ranking.MayPreempt] then keeps the old holder
+// from taking the claim straight back.
 func (r Ranking) Relief(holder Node, except ...string) Node {
 	return r.first(func(n Node) bool {
 		n = n.Beside(holder.Checks)
 		own := holder.Beside(n.Checks)
-		// An older release would hand the claim back for its own impairment, or may have the same one without saying so.
+		// A node with an older release is skipped if it would hand the claim back for a problem of its own, or may have the same problem
+		// as the holder without reporting it.
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
-		// A fault that all nodes share shows on one of them first.
+		// A node whose check has just begun to fail is skipped too. It may have the holder's fault, which merely showed there first.
 		unsure = unsure || n.Has(HealthDoubted)
 		pair := Ranking{anyHealthy: r.anyHealthy || n.healthy()}
 		better := pair.class(n) > pair.class(own) && !unsure
@@ -139,7 +147,7 @@ func (r Ranking) Relief(holder Node, except ...string) Node {
 	})
 }
 
-// Offer is the best that the other nodes offer.
+// Offer says how well the other nodes could serve a claim, from the view of a node that has failed.
 type Offer uint8
 
 // The offers, the worst first.
@@ -149,7 +157,8 @@ const (
 	Serving              // one serves, or would
 )
 
-// Offer returns the best that the nodes offer to another one that has failed. holds says that this other node has the claim.
+// Offer returns the best service that the ranked nodes can give. A node that has failed calls it on a ranking of its peers, to decide
+// how long to keep away. holds says that the calling node has the claim.
 func (r Ranking) Offer(holds bool) Offer {
 	if r.Holder().Has(CheckFails) {
 		return Failing // only a higher priority relieves it, which a willing backup may lack

@@ -57,7 +57,8 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// Whatever three nodes report, no series of offers and preemptions comes back to a former holder.
+// Whatever three nodes report, no series of handovers and preemptions leads back to an earlier holder. Otherwise the VIP would circle
+// forever.
 func TestNoClaimGoesRound(t *testing.T) {
 	kinds := map[readiness.Row]readiness.Code{{Level: readiness.Ready}: ""}
 	for code, row := range readiness.Table {

@@ -7,8 +7,12 @@ import (
 	"strings"
 )
 
-// Results has the states of health checks, separated by spaces. Each is a name with a Mark before it. It is a text, so that a report
-// can be compared.
+// This file compares nodes check by check. Suppose that a shared database is down, so that the check "api" fails on every node, and
+// "web" also fails on the holder. Both nodes are broken, but a move still helps the clients of "web". So a check that is down on both
+// nodes is left out when they are compared.
+
+// Results holds the states of health checks as text, such as "+web -api". Each name is preceded by its [Mark]. It is a string so that
+// reports can be compared with ==.
 type Results string
 
 // NoChecks says that there are none.
@@ -69,7 +73,8 @@ func (r Results) failsAlone(other Results) bool {
 	return slices.ContainsFunc(r.Marked(Down), func(name string) bool { return other.Of(name) != Down })
 }
 
-// Beside returns the node as it compares with another one: a health check that is down on both tells them nothing.
+// Beside returns the node as it should be compared with a node that has the other results. If every health check that is down here is
+// also down there, a move would not help, so the finding HealthFails is removed.
 func (n Node) Beside(other Results) Node {
 	if !n.Has(HealthFails) || n.Checks == "" || n.Checks.failsAlone(other) {
 		return n
@@ -91,7 +96,8 @@ func (n Node) apartFromChecks() Node {
 	return n.without(HealthFails, HealthRecovers, HealthPending, HealthDoubted)
 }
 
-// damage orders the broken nodes. One that only fails some health checks still serves what the others test.
+// damage orders the broken nodes, the least broken first. A node on which only some health checks fail still serves the clients of the
+// others.
 func (n Node) damage() int {
 	switch {
 	case n.Level != Broken:
@@ -102,8 +108,8 @@ func (n Node) damage() int {
 	return max(1, len(n.Checks.Marked(Down))+len(n.Checks.Marked(Unsettled)))
 }
 
-// ShouldAnswer reports whether the holder knows of no outage of what a guard checks, and suspects none. Only then is it news that its
-// VIP does not answer.
+// ShouldAnswer reports whether the holder's VIP is expected to answer the guard's request, because no outage is known or suspected. If
+// one is, a silent VIP is only a symptom, and need not be tested or reported separately.
 func (n Node) ShouldAnswer(guard string) bool {
 	n = n.without(VIPFails)
 	if n.Checks.Of(guard) == Passes {
@@ -121,10 +127,11 @@ func (n Node) ServiceIsDown() bool {
 // NotPassing returns the names that are marked, but not as passing.
 func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(Unsettled)...) }
 
-// NextToTry returns the node to which the holder hands a VIP that answers nobody; its Name is empty if the holder keeps it. That node
-// has no known fault, and one on which the VIP has answered goes first.
+// NextToTry returns the node to which the holder should hand a claim whose VIP named silent answers nobody. The Name of the result is
+// empty if the holder should keep it. The node must have no known fault, and one on which the VIP has answered before goes first.
 //
-// usedToAnswer says that the holder has seen the VIP answer. If no node has, the check is probably wrong, and clients may be served.
+// usedToAnswer says that the holder has seen the VIP answer. If no node ever has, the check is probably wrong and clients may be served,
+// so the claim stays.
 func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
 	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
 	deservesTry := func(n Node) bool {

@@ -5,7 +5,11 @@ import (
 	"time"
 )
 
-// A driver waits as long as a service may need. These deadlines end a wait earlier, but only while a healthy node would take over.
+// A guard's own timeouts are generous, because a slow start is better than none. This file has shorter deadlines, which apply only while
+// a healthy backup could take over. For example, nginx crashes, is restarted, and then fails its health check. With a backup waiting,
+// the holder gives up after about 5 s instead of keeping the clients waiting for the whole start timeout.
+
+// The time limits.
 const (
 	// repairBudget is how long a service that was healthy may be up but not healthy, in the two restarts that it gets by default. Each
 	// further restart gets half of that. The time until the service is up does not count, as it may be a database's recovery.
@@ -18,8 +22,9 @@ const (
 	hangBudget = 10 * time.Second
 )
 
-// Overdue returns the failure of services that have been up but not ready for too long. Otherwise it returns when that will be so; zero:
-// never. The caller passes the failure to Observe, like one that the driver has seen.
+// Overdue checks whether services have been running but not ready for too long. If so, it returns a failure, which the caller passes to
+// Observe. Otherwise it returns when to ask again, or the zero time if no deadline applies. backup says that a healthy node could take
+// over.
 func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Observation, at time.Time) {
 	// Without a backup a slow start is the best that clients can get.
 	mayAbort := m.state == Starting && backup
@@ -54,12 +59,13 @@ func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation
 	return &Observation{Sign: overdue, Why: why, countsAs: countsAs}, time.Time{}
 }
 
-// ColdStart returns how long the start took that has just succeeded; false: it has repaired or adopted services that ran.
+// ColdStart returns how long the start took that has just succeeded. cold is false if it was a restart after a failure, or only adopted
+// running services. Such a start says nothing about the normal start time.
 func (m *Machine) ColdStart() (took time.Duration, cold bool) {
 	return m.startedAt.Sub(m.lastStep.coldSince), !m.lastStep.coldSince.IsZero()
 }
 
-// UnhealthySince returns since when a start or a restart has been up, but unhealthy; zero: none is. A unit that is still starting is
+// UnhealthySince returns since when a start or a restart has been up, but unhealthy; zero if none is. A unit that is still starting is
 // not up.
 func (m *Machine) UnhealthySince() time.Time {
 	startsAnew := !m.lastStep.coldSince.IsZero() || m.recovering
@@ -69,13 +75,14 @@ func (m *Machine) UnhealthySince() time.Time {
 	return m.symptom.since
 }
 
-// Final returns a failure that the driver has seen as one that uses up all tries.
+// Final returns a copy of a failure that counts as using up all restarts.
 func (o Observation) Final(rules Rules) Observation {
 	o.countsAs = rules.Tries
 	return o
 }
 
-// CutShort returns the failure of such a start at its limit, for Observe. It uses up all tries, because clients wait meanwhile.
+// CutShort returns the failure to pass to Observe when a start is still unhealthy at its time limit. The failure uses up all restarts,
+// because clients are waiting and another node can take over.
 func (m *Machine) CutShort(rules Rules, limit time.Duration) Observation {
 	why := fmt.Sprintf("%s, %v after its start", m.symptom.Why, limit)
 	return Observation{Sign: overdue, Why: why, countsAs: rules.Tries}
@@ -92,8 +99,9 @@ func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observa
 	return &Observation{Sign: overdue, Why: why, countsAs: rules.Tries}, time.Time{}
 }
 
-// abandon returns the stop of services whose status command has hung for too long, or when that is due. The address stays until the stop
-// is verified. Services that are unknown for another reason are left running: it is not their fault, and their stop could not be verified.
+// abandon stops services whose status command has hung for too long, so that another node can take over. Before the deadline it returns
+// when to ask again. The address stays until the stop has been verified. Services whose state is unknown for a different reason are left
+// running, because they are probably fine, and their stop could not be verified.
 func (m *Machine) abandon(now time.Time, rules Rules, to Goal) (step Step, at time.Time) {
 	statusHangs := m.state == Unknown && m.symptom.Sign == Mute
 	// They may still serve, so a stop without a failover would only make an outage.

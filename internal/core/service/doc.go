@@ -1,5 +1,6 @@
-// Package service decides what is done next to the guarded services of a claim. It is the only place that decides on a start, a stop or a
-// rejoin, so no two of them work against each other.
+// Package service decides when a claim's guarded services are started and stopped. A claim is a group of VIPs and services that move
+// together, and a guarded service is one that solovip controls through a driver, such as a systemd unit. This is the only place that
+// decides on a start, a stop or a rejoin, so no two of them work against each other.
 //
 // A [Machine] stands for services that start and stop together. It takes what their driver has seen ([Machine.Observe]), compares that
 // with a [Goal], and returns at most one [Step]. A [Group] has the two machines of a claim, and the rules between them.

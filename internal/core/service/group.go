@@ -2,19 +2,19 @@ package service
 
 import "time"
 
-// Group is the guarded services of one claim.
+// Group holds the state of all guarded services of one claim (a group of VIPs and services that move together), in two machines.
 //
-// With roles its two machines are one service: Always is the server, and Held its role as the primary. They then take turns. The server
-// is up before it is promoted, and is restarted only after the role is off.
+// For a service with roles, such as a database, both machines act on the same server: Always runs it, and Held promotes it to primary.
+// They then have to take turns. The server must be up before it is promoted, and is restarted only after it has been demoted.
 type Group struct {
 	Held   Machine // run only where the claim is held
 	Always Machine // run on every node, unless it is fenced
 	Rejoin Rejoin
 
-	PausedUntil time.Time // an operator's pause; zero: there is none
+	PausedUntil time.Time // an operator's pause; zero if there is none
 }
 
-// Of returns one of the two machines.
+// Of returns the machine Always if always is true, and otherwise Held.
 func (g *Group) Of(always bool) *Machine {
 	if always {
 		return &g.Always
@@ -22,10 +22,10 @@ func (g *Group) Of(always bool) *Machine {
 	return &g.Held
 }
 
-// Paused reports whether an operator's pause lasts. Then nothing is started or restarted, and failures do not count.
+// Paused reports whether an operator has paused supervision. During a pause nothing is started or restarted, and failures do not count.
 func (g *Group) Paused(now time.Time) bool { return now.Before(g.PausedUntil) }
 
-// Missed reports whether services have failed during the pause, and do not run again.
+// Missed reports whether services have failed during the pause, and have not been started again.
 func (g *Group) Missed() bool { return g.Held.failedInPause || g.Always.failedInPause }
 
 // EndPause ends the pause. With restart, services that have ended meanwhile are started again. That does not touch those that run.
@@ -42,7 +42,8 @@ func (g *Group) EndPause(restart bool) {
 	g.Rejoin.Forget() // the operator may have removed the cause
 }
 
-// Excuses reports whether the observation does not matter because of the pause. It then goes to ObserveInPause.
+// Excuses reports whether an observation should not count because an operator has paused supervision. If so, pass it to
+// [Machine.ObserveInPause] instead of Observe.
 func (g *Group) Excuses(now time.Time, m *Machine, o Observation) bool {
 	// The result of a step always counts. Otherwise the machine would wait for it for ever.
 	aboutHealth := o.Sign == Up || o.Sign == Broken
@@ -74,7 +75,7 @@ func (g *Group) Observe(now time.Time, rules Rules, m *Machine, o Observation) O
 	if demoted {
 		g.Always.recheck = true // the demotion may have stopped the server
 	}
-	// A server restarts as a replica. If its role did not fail with it, nothing would promote it again.
+	// A server restarts as a replica. So its role is marked as failed too, because otherwise nothing would promote it again.
 	serverFailed := m != role && (outcome == Ended || outcome == NotStarted)
 	mayBePrimary := role.Up() || role.state == Starting || role.state == Prepared
 	if serverFailed && mayBePrimary {
@@ -109,7 +110,7 @@ func (g *Group) StepHeld(now time.Time, rules Rules, to Goal) (step Step, again 
 	return m.reconcile(now, to)
 }
 
-// endHolding forgets what says nothing about the next holding.
+// endHolding forgets the failures of a holding that has ended, so that they do not count against the next one.
 func (m *Machine) endHolding() {
 	m.why = ""
 	m.recovering = false
@@ -118,7 +119,7 @@ func (m *Machine) endHolding() {
 	}
 }
 
-// StepAlways does the same for those that run on every node.
+// StepAlways returns the next step for the services that run on every node, or when to ask again.
 func (g *Group) StepAlways(now time.Time, rules Rules, to Goal) (step Step, again time.Time) {
 	// The role, the rejoin command and this machine act on one server, and would undo each other's work.
 	demotionDue := g.Always.state == Failed && g.Held.MayRun()
@@ -130,5 +131,5 @@ func (g *Group) StepAlways(now time.Time, rules Rules, to Goal) (step Step, agai
 	return g.Always.reconcile(now, to)
 }
 
-// GiveUp notes that this node leaves the claim to others. Its next holding has all restarts again.
+// GiveUp resets the count of failures when this node leaves the claim to others, so that its next holding gets all restarts again.
 func (g *Group) GiveUp() { g.Held.failures = 0 }

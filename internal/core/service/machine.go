@@ -9,7 +9,8 @@ const (
 	promptRetry = time.Second
 )
 
-// Machine is the state of services that start and stop together. The zero value is stopped.
+// Machine is the state machine of a set of guarded services that start and stop together. observe.go updates it from what the driver
+// reports, and reconcile.go chooses the next step. The zero Machine is in the state Stopped.
 type Machine struct {
 	state     State
 	lastStep  stepEffect
@@ -28,7 +29,7 @@ type Machine struct {
 	failedInPause bool // they have failed during an operator's pause
 }
 
-// symptom is a sign of trouble that is no failure yet.
+// symptom is a sign of trouble that does not count as a failure yet, such as a first failed health check.
 type symptom struct {
 	Observation
 	since time.Time // zero: there is none
@@ -37,24 +38,25 @@ type symptom struct {
 // hidesState reports whether the driver cannot tell if the services run.
 func (s symptom) hidesState() bool { return s.Sign == Blind || s.Sign == Mute }
 
-// stepEffect describes a start or a stop.
+// stepEffect remembers what the last start or stop was for, which decides how its result is interpreted.
 type stepEffect struct {
-	partial      bool      // it ends in Prepared
+	partial      bool      // the step leaves only the guards running that come before the address
 	keepsRunning bool      // the start is under way, and only adds a guard or adopts them
-	abandons     bool      // the stop is for Abandoned
+	abandons     bool      // the stop was ordered because the status command hangs
 	coldSince    time.Time // when the start began, unless it repairs or adopts services that ran
 }
 
 // State returns the state.
 func (m *Machine) State() State { return m.state }
 
-// MayRun reports whether the services are not verified to be stopped.
+// MayRun reports whether the services might be running. It is true until a stop has been verified, because the claim must not be
+// released while they could still run beside the next holder's.
 func (m *Machine) MayRun() bool { return m.state != Stopped }
 
 // Up reports whether the services were started, and have not been seen to fail.
 func (m *Machine) Up() bool { return m.state == Running || m.state == Unknown }
 
-// Serves is Up, also while a start only adds a guard or adopts them.
+// Serves reports whether the services are up, or are running during a start that only adds a guard or adopts them.
 func (m *Machine) Serves() bool { return m.Up() || m.lastStep.keepsRunning }
 
 // Stoppable reports whether a stop could be verified, as far as that is known.
@@ -66,7 +68,7 @@ func (m *Machine) Partial() bool { return m.lastStep.partial }
 // Failures returns how many times in a row the services have failed, and the last reason.
 func (m *Machine) Failures() (count int, why string) { return m.failures, m.why }
 
-// Why returns the reason of the last failure; empty: there was none.
+// Why returns the reason of the last failure; empty if there was none.
 func (m *Machine) Why() string { return m.why }
 
 // Strays returns how often somebody else has started the services.
@@ -75,7 +77,7 @@ func (m *Machine) Strays() int { return m.strays }
 // Unseen returns the guards that were started, but cannot see their services.
 func (m *Machine) Unseen() string { return m.unseen }
 
-// Doubt returns why the last health check has failed, while that does not count yet.
+// Doubt returns why the last health check failed, if that does not count as a failure of the services yet. Otherwise it returns "".
 func (m *Machine) Doubt() string {
 	if m.symptom.Sign != Doubt {
 		return ""
@@ -83,7 +85,7 @@ func (m *Machine) Doubt() string {
 	return m.symptom.Why
 }
 
-// Blind returns why the driver cannot tell whether the services run; empty: it can.
+// Blind returns why the driver cannot tell whether the services run; empty if it can.
 func (m *Machine) Blind() string {
 	if !m.symptom.hidesState() {
 		return ""
@@ -94,13 +96,13 @@ func (m *Machine) Blind() string {
 // SteadyAt returns when the failures of services that keep running no longer count.
 func (m *Machine) SteadyAt() time.Time { return m.startedAt.Add(SteadyAfter) }
 
-// Steady reports whether that time has come.
+// Steady reports whether the services have been up for [SteadyAfter], so that earlier failures no longer count.
 func (m *Machine) Steady(now time.Time) bool { return m.Up() && !now.Before(m.SteadyAt()) }
 
-// Recheck makes a start due, because a reload has added a guard.
+// Recheck sets whether a start is due although the services are running, as after a reload has added a guard.
 func (m *Machine) Recheck(due bool) { m.recheck = due }
 
-// Rechecks reports whether such a start is due.
+// Rechecks reports whether a start is due that leaves running services alone. See [Machine.Recheck].
 func (m *Machine) Rechecks() bool { return m.recheck }
 
 // Adopt notes that an earlier run has left the services running.

@@ -6,7 +6,12 @@ import (
 	"github.com/solovip/solovip/internal/core/backoff"
 )
 
-// Observe takes what the driver has seen.
+// This file updates a Machine from what the driver of its services reports. The guiding rule is that services count as stopped only
+// after a verified stop. If they were wrongly taken for stopped, the node would release its VIPs, and the next holder would start a
+// second copy.
+
+// Observe updates the state from what the driver reports, and returns what has changed, so that the caller can log it or give the claim
+// up. Results can arrive late, so one that does not fit the current state is ignored.
 func (m *Machine) Observe(now time.Time, o Observation) Outcome {
 	switch o.Sign {
 	case Up:
@@ -26,7 +31,8 @@ func (m *Machine) observeUp(now time.Time, unseen string) Outcome {
 	m.lastStep.keepsRunning = false
 	awaitsRestart := m.state == Failed && m.inLongBackOff(now)
 	if awaitsRestart {
-		// An operator may have mended and started them. But it may also be the late result of the start that has failed.
+		// The services are up during a long pause before a restart. An operator may have repaired and started them, but this may also be
+		// the late result of the start that failed. So the state stays Failed, and only the pause is ended.
 		m.retryAt = now
 	}
 	if m.state != Starting { // otherwise the result of an aborted start would cancel the stop
@@ -62,7 +68,8 @@ func (m *Machine) observeFailure(now time.Time, o Observation) Outcome {
 	}
 	m.failures = max(m.failures+1, o.countsAs)
 	m.backOff(now)
-	// They do not count as stopped. One has failed, but the others may still run, and would do so beside the next holder's.
+	// The state is Failed and not Stopped. One service has failed, but the others may still be running, and need a stop before a
+	// release.
 	m.state = Failed
 	m.why = o.Why
 	// A first crash is restarted at once. An overdue start has had its wait already.
@@ -113,7 +120,8 @@ func (m *Machine) observeSymptom(now time.Time, o Observation) Outcome {
 	return Unchanged
 }
 
-// observeStray has services stopped that somebody else has started. They are started again if they are to run here.
+// observeStray handles services that somebody else has started, for example systemd at boot on a backup. It marks them as failed, so
+// that they are stopped, and then started properly if they should run here.
 func (m *Machine) observeStray(now time.Time) Outcome {
 	if m.MayRun() { // this node has started them, or is about to stop them anyway
 		return Unchanged

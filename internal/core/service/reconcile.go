@@ -2,6 +2,10 @@ package service
 
 import "time"
 
+// This file chooses a Machine's next step by comparing its state with the goal. Stops take precedence, and a stop that the goal demands
+// never waits for a retry pause, because the services must be off before another node starts them. Starts and restarts do wait, with a
+// pause that grows after each failure.
+
 // reconcile compares the state with the goal, and returns the next step. If it is too early for that, it returns when to ask again.
 func (m *Machine) reconcile(now time.Time, to Goal) (step Step, again time.Time) {
 	if m.Steady(now) {
@@ -10,13 +14,14 @@ func (m *Machine) reconcile(now time.Time, to Goal) (step Step, again time.Time)
 	unwanted := m.MayRun() && !to.Run
 	switch {
 	case m.state == Stopping:
-		// The result of a second step could be taken for that of the stop.
+		// Wait for the result. If a second step were ordered now, its result could be mistaken for that of the stop.
 		return Step{}, time.Time{}
 	case m.state == Unstopped:
-		// The claim is not released before a stop is verified, so they are killed until one is, whatever the goal.
+		// The claim cannot be released until a stop is verified, so the services are killed again and again, whatever the goal is.
 		return m.stopWhenDue(now, to, forcibly)
 	case unwanted:
-		// This stop waits for no pause, and the driver aborts a start that is under way. Otherwise they could outlast the permission.
+		// This stop is ordered at once, and the driver aborts any start that is under way. Otherwise the services could outlast the
+		// permission.
 		m.resetBackOff(now)
 		return m.stop(to, stopMode(to.Kill)), time.Time{}
 	case m.state == Failed:

@@ -6,8 +6,8 @@ import (
 	"github.com/solovip/solovip/internal/core/backoff"
 )
 
-// Rejoin is the state of the command by which a former primary follows the holder. The command may stop and start the server, so
-// nothing else does meanwhile.
+// Rejoin is the state of the rejoin command, which turns a database's former primary into a replica of the current holder. The command
+// may stop and start the server, so no other start or restart happens while it runs.
 type Rejoin struct {
 	runs    bool
 	pause   time.Duration // after the last failure; it doubles with each
@@ -18,13 +18,14 @@ type Rejoin struct {
 // Runs reports whether the command runs.
 func (r *Rejoin) Runs() bool { return r.runs }
 
-// Why returns why the command has failed the last time; empty: it has not.
+// Why returns why the command has failed the last time; empty if it has not.
 func (r *Rejoin) Why() string { return r.why }
 
-// Forget forgets the failures, because there is another primary to follow, or an operator has been at work.
+// Forget clears the failures and the pause. Call it when there is a new primary to follow, or an operator may have fixed the cause.
 func (r *Rejoin) Forget() { *r = Rejoin{runs: r.runs} }
 
-// StepRejoin begins a run of the command if one is due, or returns when to ask again.
+// StepRejoin reports whether the caller should run the rejoin command now, and pass its result to Rejoined. If not, again says when to
+// ask again, and is zero if that depends on an event. Call it only while a rejoin is needed.
 func (g *Group) StepRejoin(now time.Time) (run bool, again time.Time) {
 	r := &g.Rejoin
 	serverBusy := r.runs || g.Always.busy()

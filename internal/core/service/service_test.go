@@ -8,7 +8,7 @@ import (
 	"github.com/solovip/solovip/internal/core/service"
 )
 
-// bench has a group on a holder, and a clock.
+// bench is a test fixture: the guarded services of a holder, and a fake clock.
 type bench struct {
 	service.Group
 	t     *testing.T
@@ -30,7 +30,7 @@ func (b *bench) see(sign service.Sign) service.Outcome {
 	return b.Observe(b.now, b.rules, &b.Held, service.Observation{Sign: sign, Why: "why"})
 }
 
-// want lets the time pass until the next step, which has to be this one. It returns how long that has taken.
+// want advances the clock until the next step, and fails the test unless that step has the given verb. It returns the time that passed.
 func (b *bench) want(verb service.Verb) time.Duration {
 	b.t.Helper()
 	began := b.now
@@ -127,7 +127,8 @@ func TestUnknown(t *testing.T) {
 	}
 }
 
-// An operator restarts the service during a pause. The watch that had a doubt has ended with the service, and sends no Clear.
+// A health check has failed once, and then an operator restarts the service during a pause. The driver's watch ended with the old
+// process and never sends Clear, so the machine has to drop the symptom itself.
 func TestRestartDuringAPauseEndsADoubt(t *testing.T) {
 	for _, doubt := range []service.Sign{service.Doubt, service.Blind, service.Mute} {
 		b := running(t, service.Rules{Tries: 3})

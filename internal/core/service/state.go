@@ -6,15 +6,19 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// State is how far services are on their way up or down.
+// This file has the inputs and outputs of a Machine. The driver of the services reports an Observation, the node sets a Goal, and the
+// machine answers with a Step. Some services have to start "before the address": they run before the VIP is added, and stop after it is
+// removed.
+
+// State is the stage of a set of guarded services between stopped and running.
 type State uint8
 
 // The states. In all but the first the services may run.
 const (
-	Stopped   State = iota // verified
-	Starting               // or being promoted
-	Running                // and healthy
-	Stopping               // or being demoted
+	Stopped   State = iota // the stop has been verified
+	Starting               // a start or a promotion is under way
+	Running                // the services are running and healthy
+	Stopping               // a stop or a demotion is under way
 	Failed                 // one did not start or has ended: all are stopped, and then started again
 	Unstopped              // their stop could not be verified
 	Prepared               // only those that come before the address run
@@ -39,15 +43,15 @@ func (s State) String() string {
 	return fmt.Sprintf("State(%d)", uint8(s))
 }
 
-// Goal is what is wanted of services at one instant.
+// Goal says what the node wants of a set of services at this instant. The machine compares it with its state to choose a Step.
 type Goal struct {
-	Run    bool // they may run
-	Wait   bool // with Run: none is started yet
+	Run    bool // the services may run on this node
+	Wait   bool // with Run: running services stay, but none is started yet
 	Before bool // with Run: only those are started that come before the address
 	// KeepEarly says that a restart leaves those alone that come before the address.
 	KeepEarly bool
-	Kill      bool // without Run: they get no time to stop
-	Permitted bool // a stop that is no kill may take its time
+	Kill      bool // without Run: the services are killed instead of stopped
+	Permitted bool // the node may still hold the claim, so an orderly stop may take its time
 	Backup    bool // this node holds the claim, and a healthy node would take it
 }
 
@@ -67,7 +71,7 @@ type Step struct {
 	Before, After, Kill, Permitted bool
 }
 
-// Sign is a kind of thing that a driver has seen.
+// Sign is the kind of an [Observation].
 type Sign uint8
 
 // The signs.
@@ -75,7 +79,7 @@ const (
 	Up        Sign = iota // a start has succeeded, or all run again
 	Broken                // a start has failed, or a service has ended or is not healthy
 	Down                  // a stop is verified
-	NotDown               // a stop is not
+	NotDown               // a stop could not be verified
 	Stray                 // they run, and this node has not started them
 	Doubt                 // a health check has failed, which does not count yet. During a start: they are up, but not ready
 	Blind                 // the driver cannot tell whether they run
@@ -100,8 +104,8 @@ type Outcome uint8
 // The outcomes.
 const (
 	Unchanged  Outcome = iota
-	Started            // all of them
-	Ended              // by themselves, or they are not healthy
+	Started            // all services have started
+	Ended              // a service has exited by itself, or has become unhealthy
 	NotStarted         // their start has failed
 	NotStopped         // they cannot be shown to be stopped
 	Lost               // their state has become unknown
@@ -111,8 +115,8 @@ const (
 
 // Rules are the settings of a claim's services.
 type Rules struct {
-	Tries int  // how many failures in a row make this node give the claim up; 0: it never does
+	Tries int  // how many failures in a row make this node give the claim up; 0 if it never does
 	Roles bool // those that run on every node are promoted on the holder
 	Early bool // some come before the address
-	Timed bool // the file sets a start_timeout
+	Timed bool // the configuration sets a start_timeout
 }

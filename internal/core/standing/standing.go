@@ -6,7 +6,7 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// Claim is how a node stands for one claim.
+// Claim is the state of one claim (a group of VIPs and services that move together) on this node, as far as it matters for a reload.
 type Claim struct {
 	Name        string
 	Held        bool
@@ -20,21 +20,21 @@ type Claim struct {
 	Troubles Troubles
 }
 
-// Trouble is a check or an instance that is not well. It travels to other nodes.
+// Trouble is a check or a VRRP instance that has failed, or has no result yet. It is sent to other nodes as JSON.
 type Trouble struct {
 	About   string `json:"about"` // as in "guard web". It is the same before and after a reload
 	Text    string `json:"text"`
 	Pending bool   `json:"pending,omitempty"` // it has no result yet
-	Claim   string `json:"claim,omitempty"`   // whose outage would explain it; empty: none would, as with a FAULT
+	Claim   string `json:"claim,omitempty"`   // the claim whose outage would explain it; empty if none would, as with a FAULT
 }
 
 // AboutGuard returns the About of a guard's health check.
 func AboutGuard(name string) string { return "guard " + name }
 
-// Troubles are those of a node.
+// Troubles lists the troubles of one node.
 type Troubles []Trouble
 
-// Failed returns the failure of something.
+// Failed returns the trouble with the given About, and false if there is none or it is only pending.
 func (all Troubles) Failed(about string) (Trouble, bool) {
 	i := slices.IndexFunc(all, func(t Trouble) bool { return t.About == about && !t.Pending })
 	if i < 0 {
@@ -57,7 +57,9 @@ func Of(claims []Claim) (all Troubles) {
 	return all
 }
 
-// Since returns the troubles that are new. Those of a claim that was down do not count: nothing may block its correction.
+// Since returns the troubles that had not already failed in before, split into failed and pending ones. It ignores troubles of the
+// claims in down, which were down before the reload: their clients have nothing to lose, and a reload that may repair them must not be
+// blocked.
 func (all Troubles) Since(before Troubles, down []string) (failed, pending Troubles) {
 	for _, t := range all {
 		_, failedBefore := before.Failed(t.About)

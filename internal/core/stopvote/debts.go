@@ -7,10 +7,14 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// A node that shuts down while the witness is unreachable leaves a lasting vote, by which the other nodes can keep holding. When the
+// node comes back, they may not know that yet. If it took a claim then, there would be two holders. So it keeps a debt to each node
+// until that node is known to have stopped counting the vote, and then waits out a quiet time.
+
 // Debt is a node that may count a vote which this node has left.
 type Debt struct {
 	arbiter.Member
-	// Start is the node's newest known incarnation; 0: not known. If the node was removed from the members, another machine may
+	// Start is the node's newest known incarnation; 0 means not known. If the node was removed from the members, another machine may
 	// use its name now.
 	Start uint64
 }

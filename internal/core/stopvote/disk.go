@@ -1,15 +1,19 @@
 package stopvote
 
+// A node that has left a lasting vote records that on its disk, and waits after its next start. If the disk is wiped or restored from a
+// backup, the node would not know that it has to wait. This file detects that, by comparing the disk with the node's record at the
+// witness. A run is one start of the daemon.
+
 // CheckpointEvery is the number of renewals after which their count is stored, about every six minutes.
 const CheckpointEvery = 500
 
-// Disk notices that this node's disk is new, or was restored from an older copy: the witness then knows more about the node than its
-// disk does. Such a disk may have lost a lasting vote.
+// Disk detects that this node's disk is new or was restored from an older copy. The sign is that the witness knows of a later run, or of
+// many more renewals, than the disk does.
 type Disk struct {
 	run        uint64 // the present one
-	lastRun    uint64 // the last earlier one that the disk knows; 0: none
-	checkpoint uint64 // the count of renewals on disk; 0: not known
-	renewals   uint64 // the count at the witness; 0: it has shown no record of this run
+	lastRun    uint64 // the last earlier one that the disk knows; 0 means none
+	checkpoint uint64 // the count of renewals on disk; 0 means not known
+	renewals   uint64 // the count at the witness; 0 if it has shown no record of this run
 }
 
 // NewDisk returns the Disk of a run, with the last run and the count of renewals that were stored.
@@ -17,7 +21,7 @@ func NewDisk(run, lastRun, checkpoint uint64) Disk {
 	return Disk{run: run, lastRun: lastRun, checkpoint: checkpoint}
 }
 
-// Checkpoint returns the count of renewals for the disk. With due it is a new one, and has to be written.
+// Checkpoint returns the count of renewals to keep on disk. If due is true, the count has changed, and the caller has to store it.
 func (d *Disk) Checkpoint() (renewals uint64, due bool) {
 	first := d.checkpoint == 0
 	wentBack := d.renewals < d.checkpoint // the witness has lost its data, and counts anew

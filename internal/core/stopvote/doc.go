@@ -1,4 +1,6 @@
-// Package stopvote keeps the votes that a node leaves behind at a clean shutdown.
+// Package stopvote tracks the votes that a node leaves behind at a clean shutdown, so that the remaining node can keep its claims
+// (groups of VIPs and services) during maintenance. For example, an operator reboots the backup and the witness together. The holder is
+// then alone, and without such a vote it would have to drop its VIPs.
 //
 // A holder without a witness needs the votes of other nodes. One that shuts down cannot renew its vote, so it leaves one that needs no
 // renewal. It stores that before it tells anybody. When it is back, it takes nothing until no permission can rest on that vote.

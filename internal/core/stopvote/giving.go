@@ -6,7 +6,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Allows reports whether such a vote of this member could ever count. Without Always it needs the notice of the only witness.
+// This file has the questions of a node that leaves a parting vote at a clean shutdown (see the package comment): is such a vote
+// possible, would it help the peer, and, after the node's return, has the vote ended?
+
+// Allows reports whether a parting vote of this member could ever count. Unless vote.Always is set, the vote takes effect only when the
+// witness confirms it at its own shutdown, which requires exactly one witness.
 func (p *Pair) Allows(vote arbiter.PartingVote) bool {
 	confirmable := vote.Always || len(p.witnesses) == 1
 	return p.self.Votes && p.hasPeer() && confirmable

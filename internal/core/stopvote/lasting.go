@@ -6,10 +6,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// LastingVote is the lasting vote that another node has left. The zero LastingVote is none.
+// LastingVote is a vote that another node left when it shut down while the witness was unreachable. It needs no renewal, so this node
+// can keep holding although both other voters are gone. The zero LastingVote means that there is none.
 type LastingVote struct {
 	arrived     time.Time
-	witnessBack time.Time // the witness's first answer after that; zero: there was none
+	witnessBack time.Time // the witness's first answer after that; zero if there was none
 }
 
 // LastingVoteIn returns the vote in a report that arrives now. Only the last report of a run has one: a node that goes on running
@@ -21,16 +22,16 @@ func LastingVoteIn(now time.Time, r arbiter.Report) LastingVote {
 	return LastingVote{}
 }
 
-// WitnessAnswered notes the time of the witness's latest answer. Only the first one since the vote's arrival counts: each later one
-// would prolong the vote beyond the time for which its node keeps quiet.
+// WitnessAnswered records an answer from the witness. Only the first answer after the vote's arrival counts. If later ones did, the vote
+// would outlast the time for which its node keeps quiet after a restart.
 func (v *LastingVote) WitnessAnswered(at time.Time) {
 	if v.witnessBack.IsZero() && !at.Before(v.arrived) {
 		v.witnessBack = at
 	}
 }
 
-// Counts reports whether the vote is valid. It is until the witness answers, and for one wait more, which is how long it may take to
-// get a lease then.
+// Counts reports whether the vote is still valid. It lasts until the witness answers again, plus wait, which is how long it may then
+// take to get a lease.
 func (v *LastingVote) Counts(now time.Time, wait time.Duration) bool {
 	if v.arrived.IsZero() {
 		return false

@@ -125,7 +125,7 @@ func TestDiskLoss(t *testing.T) {
 	}
 }
 
-// TestRenewalsAreCountedOnDisk: their number is stored now and then, so that an old copy of the disk can be recognised.
+// The number of renewals is stored periodically, so that a disk which was restored from an old copy can be recognised.
 func TestRenewalsAreCountedOnDisk(t *testing.T) {
 	d := NewDisk(7, 0, 0)
 	var stored []uint64

@@ -13,16 +13,17 @@ const MaxDelay = 2 * time.Second
 // exitWithin is how much a parting vote may delay a shutdown.
 const exitWithin = time.Second
 
-// Given is a parting vote of this node, as its disk has it. The zero Given is none.
+// Given is a parting vote that this node has left, in the form that is stored on disk. The zero Given means that there is none.
 type Given struct {
 	arbiter.PartingVote
 	To Debt // the node that has it, and the run to which it was given
 }
 
-// OwnVote is the side of the node that leaves a parting vote. When it is back it takes nothing until the vote has ended.
+// OwnVote tracks a parting vote that this node leaves at a clean shutdown, by which its peer can keep holding while the witness is
+// rebooted too. After a restart this node takes nothing until the vote has ended, because the peer may still hold by it.
 type OwnVote struct {
 	earlier  Given     // the vote of an earlier run that may still count
-	freeAt   time.Time // when no permission rests on it for certain; zero: before Start
+	freeAt   time.Time // when it is certain that no permission rests on that vote; zero before Start
 	diskLost bool      // the disk is new, so a vote may be out that it does not know
 
 	leaving arbiter.PartingVote // the vote that this run leaves
@@ -38,10 +39,10 @@ func UnknownVote() OwnVote { return OwnVote{diskLost: true} }
 // Out reports whether a vote of an earlier run may still count.
 func (o *OwnVote) Out() bool { return o.earlier.For != 0 }
 
-// Earlier returns that vote.
+// Earlier returns the vote that an earlier run has left, or the zero Given if there is none.
 func (o *OwnVote) Earlier() Given { return o.earlier }
 
-// FreeAt returns when no permission rests on it any more; zero: none is out, or the wait has not begun.
+// FreeAt returns when no permission rests on it any more; zero if none is out, or the wait has not begun.
 func (o *OwnVote) FreeAt() time.Time { return o.freeAt }
 
 // Blocks reports whether the other node may hold by that vote now, so that this one may take nothing.
@@ -50,8 +51,8 @@ func (o *OwnVote) Blocks(now time.Time) bool {
 	return o.Out() && !waitOver
 }
 
-// Start begins the wait for a vote that is out. The disk does not say how long the node was off, so the vote may arrive only after
-// this start. It then counts for For, and the last permission by it lasts for Bind.
+// Start begins the wait for the vote of an earlier run. The disk does not say how long the node was off, so in the worst case the vote
+// reaches the peer only after this start. It then counts for the time For, and the last permission based on it lasts for Bind.
 func (o *OwnVote) Start(started time.Time) {
 	o.freeAt = started.Add(witness.WaitFor(o.earlier.For+o.earlier.Bind, MaxDelay))
 }
@@ -76,7 +77,8 @@ func (o *OwnVote) Forget() {
 	o.diskLost = false
 }
 
-// Leave begins to leave a vote to the peer, and returns what has to be stored first; false: it cannot be left.
+// Leave prepares a vote for the peer, and returns what has to be stored before the vote is announced. It returns false if no vote can be
+// left.
 func (o *OwnVote) Leave(now time.Time, vote arbiter.PartingVote, peer Report) (Given, bool) {
 	store := Given{vote, Debt{peer.From, peer.Run}}
 	// The disk has room for one vote, which has to cover an earlier one that is still out.
@@ -94,7 +96,7 @@ func (o *OwnVote) Leave(now time.Time, vote arbiter.PartingVote, peer Report) (G
 	return store, true
 }
 
-// Leaving returns the vote that this run leaves; zero: none.
+// Leaving returns the vote that this run leaves; zero means none.
 func (o *OwnVote) Leaving() arbiter.PartingVote { return o.leaving }
 
 // ExitBy returns until when that vote may delay the shutdown.

@@ -8,6 +8,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file tracks the runs of a two-node cluster and its witness, for parting votes. A run is one start of a daemon. A parting vote is
+// left by a node at a clean shutdown, and counts once the witness's last report before its own shutdown (the notice) names that node's
+// run. Runs are compared everywhere, because a vote must stop counting before the node that left it can take a claim again.
+
 // Self describes this member.
 type Self struct {
 	Name      string
@@ -30,7 +34,7 @@ type Report struct {
 type Pair struct {
 	self             Self
 	members          arbiter.Members
-	nodes            []string // both nodes, sorted; nil: the members are no pair
+	nodes            []string // both nodes, sorted; nil if the members are no pair
 	peers, witnesses []string // the other members
 	reports          map[string]Report
 
@@ -38,8 +42,8 @@ type Pair struct {
 	reliedUntil time.Time // the permissions that rest on a vote have ended by then
 
 	accepted    uint64    // the run of the witness whose notice counts
-	notice      uint64    // the run of the other node that this notice names; 0: there is none
-	witnessBack time.Time // when a later run of the witness first granted something; zero: it has not
+	notice      uint64    // the run of the other node that this notice names; 0 if there is none
+	witnessBack time.Time // when a later run of the witness first granted something; zero if it has not
 }
 
 // NewPair returns a Pair that knows no members yet.
@@ -59,7 +63,7 @@ func (p *Pair) SetMembers(members arbiter.Members) {
 // hasPeer reports whether this member is a node, and there is exactly one other.
 func (p *Pair) hasPeer() bool { return len(p.peers) == 1 && !p.self.IsWitness }
 
-// Peer returns the newest report of the only other node; zero: there is none.
+// Peer returns the newest report of the only other node; zero if there is none.
 func (p *Pair) Peer() Report {
 	if !p.hasPeer() {
 		return Report{}
@@ -67,7 +71,7 @@ func (p *Pair) Peer() Report {
 	return p.reports[p.peers[0]]
 }
 
-// Witness returns the newest report of the only witness; zero: there is none.
+// Witness returns the newest report of the only witness; zero if there is none.
 func (p *Pair) Witness() Report {
 	if len(p.witnesses) != 1 {
 		return Report{}
@@ -75,7 +79,7 @@ func (p *Pair) Witness() Report {
 	return p.reports[p.witnesses[0]]
 }
 
-// NoteReport handles a report of any member. recorded is the sender's run in the witness's records; 0: there is none.
+// NoteReport handles a report of any member. recorded is the sender's run in the witness's records; 0 if there is none.
 func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 	from, member := p.members.Member(r.Node)
 	last := p.reports[r.Node]
@@ -106,7 +110,7 @@ func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 	}
 }
 
-// runOf returns the run that a report names for a node; 0: none.
+// runOf returns the run that a report names for a node; 0 means none.
 func (p *Pair) runOf(node string, in arbiter.Parting) uint64 {
 	place := slices.Index(p.nodes, node)
 	if place < 0 {
@@ -123,8 +127,8 @@ func (p *Pair) FromReportedRun(r arbiter.Request) bool {
 	return r.ID-p.reports[r.From].incarnation < requestsOfARun
 }
 
-// Announce returns what this member's next report says. own is the vote that it leaves. To name the run of a node tells that node
-// that the vote of its earlier runs has ended.
+// Announce returns what this member's next report says about parting votes. own is the vote that it is leaving, if any. Naming a node's
+// current run tells that node that the votes of its earlier runs have ended, so a run is named only once nothing relies on them.
 func (p *Pair) Announce(now time.Time, own arbiter.PartingVote) arbiter.Parting {
 	relies := p.vote.run != 0 || now.Before(p.reliedUntil)
 	// The zero value says that this member counts no vote. So it has to wait while one is relied on, even if the pair is no more.

@@ -7,7 +7,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// reboot is n1 in run 10, with the last reports of n2 in run 20 and of w1 in run 30.
+// reboot is a test fixture for a reboot of both the backup and the witness. It has n1's state in run 10, and the last reports before the
+// shutdown of n2 (run 20) and of w1 (run 30). A run is one start of a daemon.
 type reboot struct {
 	*Pair
 	peer, witness arbiter.Report

@@ -7,6 +7,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file is the receiving side of a parting vote. For example, n2 shuts down and leaves its vote, and then the witness shuts down and
+// confirms that vote in its last report (the notice). n1 now keeps its VIPs alone, until the vote expires or one of the two is back.
+
 // receivedVote is a parting vote of the other node. The zero value is none.
 type receivedVote struct {
 	arbiter.PartingVote
@@ -38,15 +41,16 @@ func (p *Pair) inForce(now time.Time, t Terms) bool {
 	return now.Before(v.until) && confirmed && sameMembers
 }
 
-// Covers reports whether a parting vote stands in for this voter's answer now. That may only extend a holding, because the voter has
-// stored no token for it.
+// Covers reports whether a parting vote can replace this voter's answer now. The caller may use it only to renew a holding, never to
+// take a claim, because the absent voter has not stored the new token.
 func (p *Pair) Covers(now time.Time, voter string, t Terms) bool {
 	// The voter waits only for Bind when it is back. A permission by a slower timing would outlast that.
 	bindsLongEnough := t.Wait <= p.vote.Bind
 	return bindsLongEnough && slices.Contains(p.peers, voter) && p.inForce(now, t)
 }
 
-// Rely notes that a round of votes which begins now counts the parting vote. Announce does not release its node before that is over.
+// Rely records that a round of votes which begins now counts the parting vote. [Pair.Announce] does not tell the peer that its vote has
+// ended until the permission from that round has expired.
 func (p *Pair) Rely(now time.Time) {
 	until := now.Add(p.vote.Bind)
 	if until.After(p.reliedUntil) {

@@ -2,6 +2,9 @@ package stopvote
 
 import "time"
 
+// This file tracks the steps by which a node leaves a vote behind at a clean shutdown. The package comment explains the two kinds of
+// vote, lasting and parting.
+
 // Phase is how far a node is with its clean shutdown.
 type Phase uint8
 
@@ -25,7 +28,7 @@ type Shutdown struct {
 // Phase returns the present phase.
 func (s *Shutdown) Phase() Phase { return s.phase }
 
-// Begin leaves Running for StoringLasting, StoringParting or LeftNothing.
+// Begin moves the shutdown from Running to the given phase, which is StoringLasting, StoringParting or LeftNothing.
 func (s *Shutdown) Begin(phase Phase) { s.phase = phase }
 
 // Storing reports whether a vote is being left, so that the node may not exit yet.
@@ -51,7 +54,8 @@ func (s *Shutdown) WriteFailed() {
 	}
 }
 
-// FinishParting ends StoringParting when neither the disk nor the successor is waited for, and at exitBy at the latest.
+// FinishParting ends the phase StoringParting once the vote is on disk and the peer no longer needs this node to take over its claims.
+// At exitBy it stops waiting, so that a slow disk or peer cannot block the shutdown.
 func (s *Shutdown) FinishParting(now, exitBy time.Time, awaitsSuccessor bool) {
 	onDisk := s.writes <= 0
 	waiting := !onDisk || awaitsSuccessor

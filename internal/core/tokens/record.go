@@ -6,11 +6,12 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Record is what this member knows about the tokens of one claim. Each token is the highest of its kind.
+// Record is what this member knows about the fencing tokens of one claim. A token is a number that grows with each new holder, so that
+// storage can reject writes from an earlier one. Each field has the highest token of its kind.
 type Record struct {
 	known    arbiter.Token // of any holding that was heard of, or from the disk
-	reserved arbiter.Token // with which somebody may hold unseen: it was in a request for votes, or was skipped
-	held     arbiter.Token // with which a node was seen to hold in this run; unlike a token on disk, it is no failed bid
+	reserved arbiter.Token // may be in use without this member knowing: it was in a request for votes, or was skipped
+	held     arbiter.Token // seen in use by a holder during this run; a token on disk may only be from a failed attempt
 	spent    arbiter.Token // of a holding of this node that has ended
 	writing  arbiter.Token // given to the disk since the last failure
 	stored   arbiter.Token // on disk
@@ -52,8 +53,8 @@ func (r *Record) Superseded(token arbiter.Token) bool { return token < r.held }
 // HasSuccessor reports whether a holding is known that is later than this node's last one.
 func (r *Record) HasSuccessor() bool { return r.known > r.spent }
 
-// Outdated reports whether a new holding with the token would repeat a token, or go backwards. leased says that the witness has
-// granted it.
+// Outdated reports whether a new holding with this token would repeat a token or go backwards, so that storage could not tell it from an
+// earlier holding. leased says that the witness has granted the token.
 func (r *Record) Outdated(token arbiter.Token, leased bool) bool {
 	if token <= r.spent {
 		return true // a take from an earlier holding was granted late
@@ -64,7 +65,7 @@ func (r *Record) Outdated(token arbiter.Token, leased bool) bool {
 	return token <= r.Highest()
 }
 
-// Next returns the first token above floor that this node has not used up.
+// Next returns the lowest token that is above floor, and above those of this node's earlier holdings.
 func (r *Record) Next(floor arbiter.Token) arbiter.Token { return max(floor, r.spent) + 1 }
 
 // Gap is how many tokens Skip leaves out at least.

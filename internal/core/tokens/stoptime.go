@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// A holder that loses its permission may still be stopping its guarded services. The next holder has to wait that long before it starts
+// its own, so each member remembers the stop times that it has been told.
+
 // NoteStopTime notes how long the claim's guarded services take to stop at most, according to a source. It replaces what that source
 // has said before.
 func (r *Record) NoteStopTime(source string, limit time.Duration) {

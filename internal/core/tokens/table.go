@@ -10,7 +10,8 @@ import (
 // MaxNames limits the records, so that names from the network cannot fill the memory. A configured claim gets a record all the same.
 const MaxNames = 4096
 
-// Table has the records of all claims, including those that are not configured here.
+// Table holds the token Record of every claim that this member has heard of. It includes claims that are not configured here, because a
+// reload may add one or rename one, and its tokens must keep growing.
 type Table struct {
 	records      map[string]*Record
 	unconfigured arbiter.Token // the result of HighestUnconfigured

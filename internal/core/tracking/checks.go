@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Checks remembers how the tracked scripts and processes have done.
+// Checks remembers the history of tracked scripts and processes, to tell whether a failing one is a problem.
 //
 // A check with a positive weight, a bonus, may pass on one node by design, as on the primary of a database. Once it has passed on two
 // nodes at the same time it is common: it should pass everywhere, and its failure means that the service is down.
@@ -19,7 +19,7 @@ type Checks struct {
 	common   []string         // as ID.String returns them
 }
 
-// NewChecks returns the memory of a node that has stored these common checks.
+// NewChecks returns a Checks that starts from the list of common checks which an earlier run has stored.
 func NewChecks(common []string) Checks {
 	return Checks{changed: map[ID]time.Time{}, together: map[ID]time.Time{}, common: common}
 }
@@ -53,7 +53,8 @@ func (c *Checks) Passing(here Values) (names []string) {
 	return names
 }
 
-// Learn compares the bonuses that pass here with those that peers report now. If one has become common, it returns the list to store.
+// Learn compares the bonuses that pass here with those that peers currently report. If one has just become common, Learn returns the new
+// list of common checks, which the caller should store. Otherwise it returns nil.
 func (c *Checks) Learn(now time.Time, here Values, onPeers []string) (store []string) {
 	for _, r := range c.bonuses {
 		if c.isCommon(r) {
@@ -73,8 +74,8 @@ func (c *Checks) Learn(now time.Time, here Values, onPeers []string) (store []st
 	return store
 }
 
-// commonAfter is for how long a check has to pass on two nodes. After a change of the primary both pass it until the former one has
-// counted its failures.
+// commonAfter returns how long a check has to pass on two nodes before it counts as common. After a switch of the primary, a check for
+// the primary passes on both nodes until the old one has counted enough failures, and that must not be enough.
 func (r Rule) commonAfter() time.Duration { return max(15*time.Second, 4*r.FallTakes) }
 
 func (c *Checks) isCommon(r Rule) bool { return slices.Contains(c.common, r.String()) }
@@ -90,5 +91,5 @@ func (c *Checks) DownByDesign(r Rule) bool {
 // Changed notes that the result of a tracker differs from the one before.
 func (c *Checks) Changed(id ID, now time.Time) { c.changed[id] = now }
 
-// ChangedSince reports whether that has happened at an instant or later.
+// ChangedSince reports whether the tracker's result has changed at or after the given time.
 func (c *Checks) ChangedSince(id ID, at time.Time) bool { return !c.changed[id].Before(at) }

@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// This file has keepalived's rules for what one tracker does to one VRRP instance. A tracker is a script, process, file, interface or
+// BFD session that the instance watches. For example, with priority 100 and a script of weight -20, the instance has 80 while the script
+// fails. With weight 0, a failure puts it into FAULT instead, so that it cannot be master.
+
 // Kind is what a tracker watches.
 type Kind uint8
 
@@ -50,8 +54,9 @@ const (
 // Rule says how a tracker changes the priority of one instance.
 type Rule struct {
 	ID
-	// Weight is added while the tracker is up if it is positive, and while it is down if it is negative. With 0, down is a fault.
-	// The number in a file is multiplied by it. With 0, any number but 0 is a fault.
+	// Weight is added to the priority while the tracker is up if it is positive, and while the tracker is down if it is negative. If it
+	// is 0, a tracker that is down causes a fault. For a file, the number in the file is multiplied by Weight; if Weight is 0, any
+	// number other than 0 causes a fault.
 	Weight int
 	// Reverse subtracts the weight instead. With weight 0 it swaps up and down.
 	Reverse bool
@@ -112,7 +117,7 @@ type Fault struct {
 	Value   int
 }
 
-// Reading is the present value of a rule's tracker.
+// Reading is a rule together with the current value of its tracker.
 type Reading struct {
 	Rule
 	Value int

@@ -2,6 +2,10 @@ package tracking
 
 import "maps"
 
+// This file adds up the trackers of a VRRP instance into its priority and its fault. The special cases concern trackers that have no
+// result yet, as after a start or a reload. Counting those as failed would move a VIP away from a healthy node, and counting them as
+// passed could bring it to a broken one.
+
 // Instance is what the trackers need to know of a VRRP instance.
 type Instance struct {
 	Priority uint8 // as configured
@@ -64,14 +68,15 @@ func (v Values) Effective(in Instance) (priority uint8, fault Fault) {
 	return uint8(min(max(sum, lowestPriority), highestPriority)), fault
 }
 
-// State is how an instance stands before the values are applied.
+// State is the previous state of an instance, as input for [Values.Next].
 type State struct {
 	Priority uint8
 	Holds    bool
 	AtFault  bool
 }
 
-// Next is Effective for an instance that runs. After a reload some trackers have no result yet, and that alone must move no VIP.
+// Next returns the priority and the fault of a running instance, given its previous state. It differs from [Values.Effective] after a
+// reload, when some trackers have no result yet: a missing result alone must not move a VIP.
 func (v Values) Next(in Instance, was State) (priority uint8, fault Fault) {
 	priority, fault = v.Effective(in)
 	if was.Holds && priority < was.Priority {

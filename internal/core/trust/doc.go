@@ -1,4 +1,4 @@
-// Package trust decides when another etcd cluster becomes a node's witness.
+// Package trust decides when a node may accept a different etcd cluster as its witness, for example after the witness was reinstalled.
 //
 // Its rule is S9 of docs/internals/safety.md. Leases at two etcd clusters do not exclude each other. So a candidate, which is another
 // cluster that answers at the witness's endpoints, counts as no answer until every other node sees it, too. After the switch a node

@@ -2,19 +2,20 @@ package trust
 
 import "slices"
 
-// Peer is what is known about another node's witness.
+// Peer is what this node knows about which etcd cluster another node uses as its witness.
 type Peer struct {
 	Name      string
-	Cluster   uint64 // the etcd cluster that it has last reported to see; 0: not known
+	Cluster   uint64 // the etcd cluster that it has last reported to see; 0 means not known
 	Stopped   bool   // that report was its last one before a clean shutdown
 	Reachable bool   // that report is current
 }
 
-// Sees reports whether the node is known to see the cluster now. One that is unreachable may renew at the former witness. So may one
-// that has stopped, because it may be starting again.
+// Sees reports whether the peer is known to reach the given cluster now. An unreachable peer may still be renewing at the previous
+// witness. So may one that has stopped, because it may be starting again.
 func (p Peer) Sees(cluster uint64) bool { return p.Reachable && !p.Stopped && p.Cluster == cluster }
 
-// MayHoldElsewhere reports whether a lease at the trusted cluster would not exclude the node. unmoved is as in Facts.
+// MayHoldElsewhere reports whether the peer might hold a lease at a different etcd cluster, in which case a lease at the trusted cluster
+// would not exclude it. unmoved lists the nodes that have no record at the trusted cluster yet.
 func (p Peer) MayHoldElsewhere(trusted uint64, unmoved []string) bool {
 	usesAnother := p.Cluster != 0 && p.Cluster != trusted
 	// A node holds nothing after a clean shutdown. One that is merely unreachable may.
@@ -27,7 +28,7 @@ func (p Peer) MayHoldElsewhere(trusted uint64, unmoved []string) bool {
 
 // Facts are what a switch to another etcd cluster depends on.
 type Facts struct {
-	Candidate uint64   // the cluster that answers in place of the trusted one; 0: none
+	Candidate uint64   // the cluster that answers in place of the trusted one; 0 means none
 	Peers     []Peer   // all other nodes, sorted by name
 	Unmoved   []string // the nodes that are listed as having no record at the new witness yet
 	Stored    bool     // that list is on disk
@@ -45,7 +46,8 @@ const (
 	Switch                  // trust the candidate
 )
 
-// Next returns the next step.
+// Next returns the next step towards accepting a new etcd cluster as the witness. Leases at two clusters do not exclude each other, so a
+// node switches only when all nodes see the new cluster, and it has stored which of them may still hold a lease at the old one.
 func Next(f Facts) Step {
 	if f.Candidate == 0 {
 		return Keep

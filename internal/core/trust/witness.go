@@ -2,16 +2,17 @@ package trust
 
 import "github.com/solovip/solovip/arbiter"
 
-// Witness remembers what a node has stored and logged about its witness, so that it does each once for a change.
+// Witness remembers what a node last stored and logged about its etcd witness, so that each change is stored and logged only once.
 type Witness struct {
-	cluster   uint64      // the trusted etcd cluster, as it was last given to the disk; 0: none
+	cluster   uint64      // the trusted etcd cluster, as it was last given to the disk; 0 means none
 	reachable arbiter.Tri // as it was last logged
 }
 
 // NewWitness returns a Witness for the etcd cluster that the disk names.
 func NewWitness(stored uint64) Witness { return Witness{cluster: stored} }
 
-// NoteTrusted notes the trusted cluster. With changed it has to be stored, or a restart would go back to the former one.
+// NoteTrusted records the trusted cluster. If it returns true, the caller has to store the cluster, or a restart would go back to the
+// previous one.
 func (w *Witness) NoteTrusted(cluster uint64) (changed bool) {
 	changed = cluster != w.cluster
 	w.cluster = cluster

@@ -1,4 +1,5 @@
-// Package watchdog decides which timeout the watchdog device gets, and when it may be petted.
+// Package watchdog decides which timeout the hardware watchdog gets, and when it may be petted. The watchdog resets a host that hangs. A
+// claim is a group of VIPs and services that move together, and its holder is the node that has it.
 //
 // By docs/internals/safety.md a holder's guarded services have stopped before the next holder starts its own. The gate silences the
 // addresses of a machine that hangs, but only a reset stops its services. So that reset has to come in time. docs/reference/fencing.md

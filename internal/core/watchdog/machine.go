@@ -13,7 +13,7 @@ const (
 
 // Device is what the driver has answered.
 type Device struct {
-	Timeout    time.Duration // it may differ from the one that was asked for; 0: there is no device
+	Timeout    time.Duration // it may differ from the one that was asked for; 0 if there is no device
 	Pretimeout time.Duration // how long before the reset it warns the kernel, which may panic then
 	Err        string
 }
@@ -24,20 +24,22 @@ type Trouble struct {
 	Timeout, Most time.Duration // without Err: the timeout is too long
 }
 
-// Machine is the state of a node's watchdog. In the zero Machine it is closed.
+// Machine decides when a node's hardware watchdog is opened and petted. Each pet postpones the reset by the device's timeout. So the
+// Machine stops petting once a later reset would let this node's services overlap with the next holder's. In the zero Machine the device
+// is closed.
 type Machine struct {
 	asked    Timeouts
 	retryAt  time.Time
 	device   Device
 	trouble  Trouble
 	petted   time.Time
-	petUntil time.Time // the last instant at which a pet is safe; zero: there is no limit
+	petUntil time.Time // the last instant at which a pet is safe; zero if there is no limit
 }
 
-// Asked returns the timeouts with which the device was last opened; zero: it never was.
+// Asked returns the timeouts with which the device was last opened, or zero if it never was.
 func (m *Machine) Asked() Timeouts { return m.asked }
 
-// Timeout returns that of the device.
+// Timeout returns the device's actual timeout, or 0 if no device is open.
 func (m *Machine) Timeout() time.Duration { return m.device.Timeout }
 
 // IsOpen reports whether there is a device.
@@ -56,13 +58,13 @@ func (m *Machine) NeedsOpening(now time.Time, t Timeouts) bool {
 	return changed || retryDue
 }
 
-// Opening notes that the device is being opened.
+// Opening records that the caller is opening the device with these timeouts. Pass the result to Opened.
 func (m *Machine) Opening(now time.Time, t Timeouts) {
 	m.asked = t
 	m.retryAt = now.Add(retryEvery)
 }
 
-// Opened takes the result of that.
+// Opened records the result of opening the device.
 func (m *Machine) Opened(now time.Time, d Device) {
 	m.Observe(d)
 	if m.IsOpen() {
@@ -91,13 +93,14 @@ func (m *Machine) excess() time.Duration {
 	return max(0, m.device.Timeout-m.asked.Most)
 }
 
-// Limit sets by when the machine has to be reset unless something changes; zero: never.
+// Limit sets the time by which the host has to be reset, unless a later call extends it. The zero time removes the limit.
 func (m *Machine) Limit(resetBy time.Time) {
 	if resetBy.IsZero() {
 		m.petUntil = time.Time{}
 		return
 	}
-	// A device with too long a timeout cannot be in time. Without the excess it would get no pets, and reset a healthy holder.
+	// A device whose timeout is too long cannot reset the host in time anyway. The excess is added, because otherwise the device would
+	// never be petted, and would reset a healthy holder.
 	m.petUntil = resetBy.Add(m.excess() - m.device.Timeout)
 }
 
@@ -116,11 +119,11 @@ func (m *Machine) PetDue() time.Time {
 	return regular
 }
 
-// Starves reports whether the device must not be petted, because the reset could then come too late.
+// Starves reports whether petting has to stop, because after another pet the reset would come too late.
 func (m *Machine) Starves(now time.Time) bool { return !m.petUntil.IsZero() && now.After(m.petUntil) }
 
-// Pet notes a pet. It returns the latest reset that the pet may lead to, because the daemon may be frozen before it gets to the
-// device; zero: any.
+// Pet records that the device is being petted. It returns the latest time for the reset that this pet may cause, or the zero time if
+// there is no limit. The caller has to check that limit again at the device, because the daemon may be frozen before it gets there.
 func (m *Machine) Pet(now time.Time) (resetBy time.Time) {
 	m.petted = now
 	if m.petUntil.IsZero() {
@@ -129,7 +132,8 @@ func (m *Machine) Pet(now time.Time) (resetBy time.Time) {
 	return m.petUntil.Add(m.device.Timeout)
 }
 
-// Deadline returns when something has to be done with the device; zero: not before the limit changes.
+// Deadline returns when the device next has to be opened or petted. It returns the zero time if nothing is to be done until the limit
+// changes.
 func (m *Machine) Deadline(now time.Time) time.Time {
 	switch {
 	case !m.IsOpen():

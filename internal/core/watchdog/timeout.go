@@ -6,7 +6,8 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// Cluster is what the other nodes count on.
+// Cluster holds the cluster's timing, from which this file derives the watchdog's timeout and the latest safe reset. The package comment
+// explains the formula.
 type Cluster struct {
 	Permits bool // the mode has permissions that expire. Otherwise nobody relies on a deadline
 	Timing  witness.Timing
@@ -27,7 +28,7 @@ type Timeouts struct {
 // relaxed is the timeout if nothing requires a shorter one. It is long enough that a busy machine is not reset.
 const relaxed = 10 * time.Second
 
-// Timeouts returns those for a node, given the guards of each of its claims.
+// Timeouts returns the timeout to ask of the device and the longest safe one, given the guarded services of each of the node's claims.
 func (c Cluster) Timeouts(claims []Guards) Timeouts {
 	t := Timeouts{Want: relaxed}
 	if !c.Permits {
@@ -53,17 +54,17 @@ func (c Cluster) Timeouts(claims []Guards) Timeouts {
 	return t
 }
 
-// Claim is what of a claim is on this machine.
+// Claim describes what this host currently has of one claim (a group of VIPs and services), as input for [Cluster.ResetBy].
 type Claim struct {
 	Held       bool          // its addresses are on, or are being added
 	MayRun     bool          // its guarded services are not shown to be stopped
 	GuardLimit time.Duration // the longest time that they take to stop
 	Permitted  time.Time     // the end of its last permission
 	Released   time.Time     // if it is not held: since when
-	Grace      time.Time     // until when an orderly stop of the services may go on; zero: none is under way
+	Grace      time.Time     // until when an orderly stop of the services may go on; zero if none is under way
 }
 
-// ResetBy returns by when the machine has to be reset if the claim stays as it is; zero: never. timeout is that of the device.
+// ResetBy returns by when the machine has to be reset if the claim stays as it is; zero means never. timeout is that of the device.
 func (c Cluster) ResetBy(claim Claim, timeout time.Duration) time.Time {
 	switch {
 	case claim.MayRun && c.Permits:
