@@ -6,13 +6,19 @@ import (
 	"time"
 )
 
-// binding knows how long the votes of this run and of earlier ones bind this member, and what its disk knows of that.
+// A vote binds the member that gives it: for a certain time, the member may neither take the claim (a group of VIPs and services) nor
+// vote for another node. This file keeps that promise across restarts.
+//
+// Suppose that a member votes for n1, restarts at once, and then votes for n2. Both nodes could have a majority. The member does not
+// store whom it has voted for, only how long its longest vote binds. After a start it stays out for that long.
+
+// binding tracks how long this member's votes bind it, in this run of the daemon and from earlier runs.
 type binding struct {
 	promises  *Promises     // nil before Start
-	bind      time.Duration // the longest vote of any run that the disk knows
-	inherited time.Duration // bind at the start, in mode lease
-	lost      bool          // what earlier runs have voted for is not known
-	bound     time.Duration // the longest vote of this run that the disk knows: see StoreToken
+	bind      time.Duration // the longest vote of any run that is recorded on disk
+	inherited time.Duration // the value of bind at the start, in mode lease
+	lost      bool          // the disk has lost its record of the votes of earlier runs
+	bound     time.Duration // the longest vote of this run that is recorded on disk; see StoreToken
 	ahead     ahead
 }
 
@@ -22,28 +28,28 @@ func (k *Keeper) inheritVotes(now time.Time) time.Time {
 	if k.Voting() || k.set.Witness {
 		return now.Add(max(k.bind, k.set.Timing.Wait)) // a second vote could complete a second majority
 	}
-	// In mode lease it may vote at once: an asker needs all other nodes, and the one that has the old vote refuses. But it must not
-	// take a claim itself before the old vote has expired.
+	// In mode lease the member may vote at once, because a candidate needs the votes of all other nodes, and the node that got the old
+	// vote would refuse. But the member must not take a claim itself before the old vote has expired.
 	k.inherited = k.bind
 	k.keepQuiet()
 	return time.Time{}
 }
 
-// keepQuiet makes this node take nothing while a vote of its previous run may last, if its own Wait does not cover that. A reload
-// may shorten the Wait right after the start.
+// keepQuiet keeps this node from taking anything while a vote of its previous run may last. Normally the wait before a take covers that,
+// but a reload may shorten that wait right after the start.
 func (k *Keeper) keepQuiet() {
 	if k.lease != nil && k.inherited > k.set.Timing.Wait {
 		k.quietUntil = later(k.quietUntil, k.started.Add(k.inherited))
 	}
 }
 
-// LostBind is how long a vote that a disk has lost may bind its member. It is longer than any but very slow
-// timings need.
+// LostBind is how long a member assumes itself bound if its disk has lost the record of its votes, and some node has not reported its
+// timing yet. It is longer than any but very slow timings need.
 const LostBind = time.Minute
 
-// findLost finds out how long a vote that this member's disk has lost may bind it. Each node says how long it needs.
-// If one has not been heard in this run, it may hold by that vote, and its timing is not known. Once all have been
-// heard, a node that is new does not matter: it has no such vote.
+// findLost works out how long the votes that this member's disk has lost may bind it, and ends that wait when it is over. Each node
+// reports how long a vote it needs. A node that has not reported in this run may be holding by such a vote, with an unknown timing, so
+// LostBind applies. A node that joins after all others have reported cannot have such a vote.
 func (k *Keeper) findLost(now time.Time) {
 	p := k.promises
 	if p == nil || p.lost.IsZero() {
@@ -73,7 +79,7 @@ func (k *Keeper) longestLostVote() (longest time.Duration, certain bool) {
 	return longest, certain
 }
 
-// binds returns how long the votes of this member may bind its next run, now that it takes part in the cluster.
+// binds returns the value to store on disk: how long this member's votes may still bind its next run.
 func (k *Keeper) binds() time.Duration {
 	bind := max(k.bound, expired, k.ahead.bind)
 	p := k.promises
@@ -83,17 +89,18 @@ func (k *Keeper) binds() time.Duration {
 		bind = max(bind, p.Longest())
 	case p.found: // the write clears Bound.Lost, so it has to cover the lost votes
 		bind = max(bind, p.Longest(), p.lostFor)
-	default: // it holds by a forced takeover; the next run has to find out what was lost, too
+	default: // the node holds by a forced takeover, and the next run also has to find out what was lost
 		return k.bound
 	}
 	return bind
 }
 
-// ahead is what a node in mode lease stores before it is asked for a vote. The witness may fall silent because its disk
-// stalls, and then this node's disk may stall, too. In mode quorum each holder has had a vote when it took the claim.
+// ahead is the state of storing tokens and vote lengths in advance, in mode lease. Votes are needed when the witness falls silent. If
+// the cause is stalled storage that this node shares, a vote that needed a write would stall too, and the holder would lose its claims.
+// Mode quorum does not need this, because every holder got its votes when it took the claim.
 type ahead struct {
-	bind time.Duration // the longest vote that is given without a write
-	next time.Time     // when the tokens are looked at again
+	bind time.Duration // the longest vote that can be given without a write
+	next time.Time     // when to look for unstored tokens again
 }
 
 const (
@@ -103,7 +110,8 @@ const (
 	aheadRetry = 10 * time.Second
 )
 
-// storeAhead stores the tokens with which other nodes hold, and how long they would ask this node to bind itself.
+// storeAhead stores the tokens with which other nodes hold, and the longest vote that they would ask for, so that a later vote needs no
+// write.
 func (k *Keeper) storeAhead(now time.Time) {
 	bind := k.configured().Wait
 	for _, o := range k.others {

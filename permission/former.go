@@ -6,11 +6,13 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// A claim may be taken while guarded services of an earlier holder are still stopping. The sources differ in what they show of that.
+// A node may get permission for a claim (a group of VIPs and services) while the previous holder is still stopping its guarded services,
+// for example after a partition. The new holder then has to delay its own services. This file says whether that delay is needed, which
+// depends on how much the source of the permission knows about the previous holder.
 
-// FormerMayRun reports whether guarded services of an earlier holder may still be stopping. limit is the
-// longest time that they need for it. offered means that the last holder has released the claim, and that no services of an
-// earlier holder were left then either.
+// FormerMayRun reports whether guarded services of an earlier holder may still be running. limit is the longest time that they need to
+// stop. offered says that the last holder has released the claim to this node, and that no services of any earlier holder were left
+// then.
 func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) bool {
 	k := c.k
 	switch {
@@ -23,20 +25,22 @@ func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) b
 	}
 	_, leaseUnreleased := k.lease.TakenFrom(c.name)
 	voteUnreleased := k.promises.Owing(c.name) // the witness does not know of a holding by votes
-	// This run does not know for whom the previous one has voted, and a restored witness does not know the last holdings.
+	// Two things can hide an earlier holder: a restart makes this node forget whom it has voted for, and a witness that was restored
+	// from a backup does not know the latest holdings.
 	justStarted := now.Sub(k.started) < k.configured().Wait+limit
 	historyLost := justStarted || witness.Forgotten(k.lease.Lease, now, limit)
 	holderUnknown := historyLost && !offered // a node that offers the claim was its last holder
 	return leaseUnreleased || voteUnreleased || holderUnknown
 }
 
-// FormerStopped reports whether all that FormerMayRun was about has ended since: the nodes that could still run services of the
-// claim have released it.
+// FormerStopped reports whether this node has the lease, and every node that could still have been running the claim's services has
+// released the claim. The wait for those services can then end early.
 func (c *Claim) FormerStopped(now time.Time, limit time.Duration) bool {
 	return c.leased(now) && !c.FormerMayRun(now, limit, false)
 }
 
-// FormerReleased reports whether the last holder's message, that no services were left at its release, is all that was missing.
+// FormerReleased reports whether the wait can end, given that the last holder has sent word that no services were left at its release.
+// recent says that this message arrived shortly before the wait began, or later.
 func (c *Claim) FormerReleased(now time.Time, limit time.Duration, recent bool) bool {
 	witnessForgot := c.k.lease != nil && witness.Forgotten(c.k.lease.Lease, now, limit)
 	if witnessForgot && !recent {
@@ -45,13 +49,13 @@ func (c *Claim) FormerReleased(now time.Time, limit time.Duration, recent bool) 
 	return !c.FormerMayRun(now, limit, true)
 }
 
-// AllAnswer reports whether only members can have anything of the claim, so that nothing of it is left when all
-// of them say so. A node that was removed may have it until its permission has ended and limit has passed.
+// AllAnswer reports whether only current members can still be running the claim's services, so that asking all of them is proof enough.
+// A removed node is not asked, and may run them until its permission has expired and limit has passed.
 func (c *Claim) AllAnswer(now time.Time, limit time.Duration) bool {
 	return !c.k.agreement.RemovedMayHold(now, limit)
 }
 
-// Settled says that no other node has anything of the claim any more, whoever held it before.
+// Settled records that no earlier holder has the claim's addresses or services any more, so that the next holder need not wait for one.
 func (c *Claim) Settled() {
 	if c.k.promises != nil {
 		c.k.promises.Settle(c.name)
@@ -61,8 +65,8 @@ func (c *Claim) Settled() {
 	}
 }
 
-// Unsettle says that another node may still have something of the claim, which is about to be given back: the next
-// holder will wait as if nobody had released it.
+// Unsettle records that an earlier holder may still be running the claim's services. Call it before giving the claim back, so that the
+// next holder waits as if nobody had released it.
 func (c *Claim) Unsettle() {
 	if c.k.lease != nil {
 		c.k.lease.Unsettle(c.name)

@@ -7,10 +7,12 @@ import (
 	"github.com/solovip/solovip/internal/core/membership"
 )
 
-// Besides the leases the witness keeps the list of members, how long each node outlasts its last renewal, and what a holder has.
+// Besides the leases, the witness stores the list of members, and how long each node may keep holding after its last renewal. This file
+// keeps those records and this node's own state in step. A claim is a group of VIPs and services that move together.
 
-// noteOutlasting stores how long another node may go on after its last renewal, if that is longer than this
-// node's own Wait. The witness may have lost the records that say so when this node starts again.
+// noteOutlasting stores on disk how long the slowest node may keep holding after its last renewal, if that is longer than this node's
+// own Wait. Otherwise, if the witness lost its data and this node restarted, the node would wait too briefly, and take a claim that the
+// slower node still holds.
 func (l *leases) noteOutlasting(now time.Time) {
 	k := l.k
 	own := k.configured().Wait
@@ -25,7 +27,8 @@ func (l *leases) noteOutlasting(now time.Time) {
 	l.Outlasts(max(stored, own))
 }
 
-// reconcileMembers compares this node's list with the one at the witness.
+// reconcileMembers compares this node's list of members with the one at the witness, and writes or adopts a list as
+// membership.Agreement.CompareWithWitness directs.
 func (l *leases) reconcileMembers(now time.Time) {
 	k := l.k
 	recorded, version, known := l.Members()
@@ -51,11 +54,14 @@ func (l *leases) reconcileMembers(now time.Time) {
 	}
 }
 
-// acknowledge makes this node write by the list, and say at the witness that it refuses everyone who uses an older one.
+// acknowledge makes this node's writes to the witness conditional on the list. It also records there that this node uses the list, and
+// so refuses votes to nodes with an older one. New members wait for that before they take anything.
 func (l *leases) acknowledge(now time.Time, list arbiter.Members, version int64) {
 	epoch := list.Epoch
+	// This node does not acknowledge the list while a vote from its last shutdown may count. A node with the older list could be holding
+	// by that vote without asking, and a new member would take its claims.
 	if l.k.earlierVoteOut(now) {
-		epoch = 0 // a node with an older list may hold by that vote without asking, and a new member would take its claims
+		epoch = 0 // 0 acknowledges nothing
 	}
 	_, member := list.Member(l.k.set.Name)
 	l.GoBy(now, epoch, version, member)
@@ -68,9 +74,9 @@ func (l *leases) proposeNext(now time.Time) {
 	switch {
 	case !wanted:
 		l.Retract() // the command that wanted it has failed
-	case k.counts(now):
+	case k.counts(now): // the current list is in force
 		l.Agree(now, next)
-	default: // the next list would forget the nodes that may still hold by the previous one
+	default: // a further change would forget the nodes that may still hold under the previous list
 		k.agreement.Postpone(k.agreement.TransitionDelay(k.transition(now)))
 	}
 }
@@ -83,7 +89,7 @@ func (c *Claim) use() {
 	}
 }
 
-// Seen reports whether this version of the claim's record at the witness is the one that is known here.
+// Seen reports whether version is the latest version of the claim's record at the witness that this node has seen.
 func (c *Claim) Seen(version int64) bool {
 	return c.k.lease != nil && c.k.lease.Version(c.name) == version
 }

@@ -7,22 +7,24 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// rehearsal measures whether the voters answer in time. A real vote would bind them, so it asks a question that every release answers.
+// rehearsal regularly tests whether the voters answer fast enough for a takeover, so that the status can warn of a slow one before a
+// failover depends on it. A real vote would bind the voters, so the test asks a harmless question that every release answers.
 type rehearsal struct {
 	id      uint64
 	asked   time.Time
-	waiting []string      // the voters that were reachable then, and have not answered in time
-	took    time.Duration // how long the slowest answer in time took
+	waiting []string      // the voters that were reachable when asked, and have not answered in time
+	took    time.Duration // the time until the last answer, in the latest round that all voters answered in time
 }
 
-// Rehearse asks the voters, and returns one that has not answered the last question in time; empty: all have. A lease needs no votes.
+// Rehearse sends a test question to all reachable voters. It returns the name of a voter that did not answer the previous question in
+// time, or "" if all did. Call it periodically. It does nothing unless the cluster is in mode quorum.
 func (k *Keeper) Rehearse(now time.Time) (late string) {
 	if !k.Voting() {
 		return ""
 	}
 	names, _ := k.voters()
 	reachable := func(name string) bool { return k.agreement.Reachable(now, name) }
-	i := slices.IndexFunc(k.rehearsal.waiting, reachable) // an unreachable voter is reported as that
+	i := slices.IndexFunc(k.rehearsal.waiting, reachable) // an unreachable voter is reported as unreachable, not as slow
 	if i >= 0 {
 		late = k.rehearsal.waiting[i]
 	}
@@ -36,7 +38,8 @@ func (k *Keeper) Rehearse(now time.Time) (late string) {
 	return late
 }
 
-// answered notes an answer, but no further copy of it. A take waits for at most half of the hold time: see votes.overdue.
+// answered records a voter's answer, and ignores duplicates. An answer is in time if it arrives within half of the hold time, which is
+// the longest that a real take waits (see votes.overdue).
 func (r *rehearsal) answered(now time.Time, a arbiter.Answer, hold time.Duration) {
 	i := slices.Index(r.waiting, a.From)
 	awaited := a.ID == r.id && i >= 0

@@ -9,27 +9,31 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// The record of who last ran a service is kept by those who give permission. A holder reads it from enough of them after it has got
-// permission, and its own record counts when enough of them have stored it while that permission lasts. Any two such sets share a
-// member, so each holder reads the last record that has counted. Only what is on a member's disk leaves that member.
+// This file replicates the record of who last ran a stateful service, which keeps a node with outdated data from taking over.
+//
+// The record is kept by the same parties that give permission: the members, the witness or the bucket. A new holder reads it from enough
+// of them after it has got permission. Its own record "counts" once enough of them have stored it while the permission lasts. Any two
+// such sets overlap, so every holder reads the last record that counted. A member passes on only what is on its disk, because a crash
+// would otherwise take back a confirmation.
 
 // StoreRuns writes the records to disk. Runs.Stored has to be called with the result.
 type StoreRuns struct{ Kept succession.Kept }
 
 func (StoreRuns) action() {}
 
-// Runs keeps the records of who last ran the guarded services.
+// Runs is this member's copy of the records of who last ran each guarded service. A holder calls Inquire until Unread is empty, then
+// Write, and then Inquire again until Counts is true.
 type Runs struct {
 	k             *Keeper
 	known, stored succession.Kept
-	list          succession.List // of stored
+	list          succession.List // stored, encoded for reports
 	dirty         bool            // known has changed since the last StoreRuns
-	counted       bool            // its Serial has
+	counted       bool            // known.Serial has changed since the last StoreRuns
 	storing       bool
-	retry         time.Time                  // after an error nothing is stored before
+	retry         time.Time                  // after a failed write, no write begins before this
 	heard         map[string]succession.List // by member: the last report
 	recorded      map[string]succession.List // by node: its last record at the witness
-	answers       map[string]arbiter.Answer  // by member: the one to the latest request
+	answers       map[string]arbiter.Answer  // by member: its answer to the latest request
 }
 
 func newRuns(k *Keeper, kept succession.Kept) *Runs {
@@ -45,18 +49,19 @@ func (r *Runs) List() succession.List { return r.list }
 // Last returns the newest record of a guard that is known here.
 func (r *Runs) Last(guard string) succession.Run { return r.known.Book[guard] }
 
-// Keeps reports whether that record keeps this node out.
+// Keeps reports whether the newest record of the guard forbids this node to run the service, because its data may be outdated.
 func (r *Runs) Keeps(guard string) bool {
 	return r.Last(guard).Keeps(r.k.set.Name, r.known.Cleared[guard])
 }
 
-// Clear notes that this node has the data of the runs up to a mark.
+// Clear records that this node has caught up with all runs up to the mark, so that they no longer keep it out.
 func (r *Runs) Clear(guard string, upTo succession.Mark) {
 	r.known = r.known.Clear(guard, upTo)
 	r.dirty = true
 }
 
-// Write records that this node runs a service, and returns the record's mark. With alone it puts all other nodes out.
+// Write records that this node runs the guard's service, and returns the mark to pass to [Runs.Counts]. If alone is true, the record
+// keeps all other nodes out until they have caught up.
 func (r *Runs) Write(now time.Time, guard string, token arbiter.Token, alone bool) succession.Mark {
 	next := r.Last(guard).Next(r.k.set.Name, uint64(token), alone)
 	r.known.Book, _ = r.known.Book.With(succession.Book{guard: next})
@@ -75,7 +80,7 @@ func (r *Runs) learn(l succession.List) {
 	}
 }
 
-// learnFrom is learn for a source that mostly says the same as before.
+// learnFrom is like learn, but skips the decoding if the source has sent the same list as last time.
 func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succession.List) {
 	before, known := sources[name]
 	if !known || before != l {
@@ -84,7 +89,8 @@ func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succ
 	}
 }
 
-// count notes the serial of a record in the bucket. Nothing waits for the disk, which needs it only if there are records to lose.
+// count records the serial number of the object in the bucket, by which a restored older object can be recognised. The number is stored
+// only if there are records that such an object could lose, and nothing waits for that write.
 func (r *Runs) count(serial uint64) {
 	if serial > r.known.Serial {
 		r.known.Serial = serial
@@ -92,13 +98,14 @@ func (r *Runs) count(serial uint64) {
 	}
 }
 
-// flush stores what is new.
+// flush emits a StoreRuns if something has changed and no write is under way.
 func (r *Runs) flush(now time.Time) {
 	unreached := func(name string) bool {
 		_, reported := r.heard[name]
 		return !reported
 	}
-	// A new disk may have lost records. Each node has those that it wrote, so none is missing once all have reported.
+	// A new disk may have lost records, so it is not "whole". Each node keeps the records that it wrote itself, so none can be missing
+	// once all nodes have reported.
 	becomesWhole := !r.known.Whole && len(r.known.Book) > 0 && !slices.ContainsFunc(r.k.nodes, unreached)
 	if becomesWhole {
 		r.known.Whole = true
@@ -146,7 +153,7 @@ func (r *Runs) answered(a arbiter.Answer) {
 	}
 }
 
-// Inquiry is how one holder asks for the records. The zero Inquiry has not begun.
+// Inquiry is the state of one holder's requests for the records. Pass a zero Inquiry to [Runs.Inquire] to begin.
 type Inquiry struct {
 	first        uint64 // the number of its first request
 	began, asked time.Time
@@ -177,13 +184,15 @@ func (r *Runs) Inquire(now time.Time, q *Inquiry) time.Time {
 	return q.asked.Add(every)
 }
 
-// Unread returns the nodes that may have written a newer record than is known here. There is none when enough members have answered
-// an Inquiry. A witness without the record of some node may have lost its data.
+// Unread returns the nodes that may have written a newer record than this node knows. The result is empty once enough members have
+// answered the Inquiry. A read from the witness clears only the nodes that have a record there, because the witness may have lost its
+// data.
 func (r *Runs) Unread(q Inquiry) []string {
 	// An answer from before the inquiry may lack what the previous holder wrote last.
 	answered := func(name string) bool { return q.first != 0 && r.answers[name].ID > q.first }
 	missing := slices.DeleteFunc(slices.Clone(r.k.nodes), answered)
-	// A member whose records are not whole may have lost the very one that its majority was to share with this one.
+	// Only members with complete records count towards a majority. A member with a new disk may be the only one that this majority
+	// shares with the majority that stored the last record.
 	answeredWhole := func(name string) bool { return answered(name) && r.answers[name].Whole }
 	readBucket := r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.seen.read.After(q.began)
 	l := r.k.lease
@@ -197,8 +206,8 @@ func (r *Runs) Unread(q Inquiry) []string {
 	return missing
 }
 
-// Counts reports whether the record with this mark is stored so that every later holder reads it.
-// After a forced takeover this node's disk is enough.
+// Counts reports whether the record with the mark at is stored widely enough that every later holder will read it. forced says that this
+// node holds by a forced takeover, in which case its own disk is enough.
 func (r *Runs) Counts(guard string, at succession.Mark, forced bool) bool {
 	has := func(l succession.List) bool {
 		b, _ := l.Book() // it was checked when it was decoded
@@ -217,7 +226,8 @@ func (r *Runs) Counts(guard string, at succession.Mark, forced bool) bool {
 	return onAllNodes || r.majority(true, confirms)
 }
 
-// majority reports whether the cluster is in mode quorum, and a majority of its members counts.
+// majority reports whether the cluster is in mode quorum, and counts is true for a majority of its members. self says whether this
+// member is one of them.
 func (r *Runs) majority(self bool, counts func(name string) bool) bool {
 	if !r.k.Voting() {
 		return false
