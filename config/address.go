@@ -70,7 +70,7 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 		return a, false
 	}
 	if addr := prefix.Addr(); addr.IsUnspecified() || addr.Is6() && addr.IsMulticast() {
-		l.Fail(n.Words[0], "write the address of a host", "%s cannot be assigned to an interface: keepalived drops it", addr)
+		l.Fail(n.Words[0], "write a unicast host address", "%s cannot be assigned to an interface: keepalived drops it", addr)
 		return a, false
 	}
 	a.Prefix = prefix
@@ -97,7 +97,8 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 		}
 	}
 	if a.Interface == loopback && prefix.Addr().Is4() && !prefix.Addr().IsLoopback() && !prefix.IsSingleIP() {
-		l.Advise(n.Words[0], "write "+prefix.Addr().String()+"/32", "on lo all of %v is local: while this host has the address, it cannot reach any other host there", prefix.Masked())
+		l.Advise(n.Words[0], "write "+prefix.Addr().String()+"/32", "on lo, the whole network %v becomes local: while this host has "+
+			"the address, it cannot reach any other host in that network", prefix.Masked())
 	}
 	return a, true
 }
@@ -213,7 +214,8 @@ func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 		}
 		a.Scope = value.Text
 	case "-nodad", "nodad":
-		l.Warn(name, "remove it", "%s answers at once, without duplicate address detection: %s is ignored", a.Prefix.Addr(), name.Text)
+		l.Warn(name, "remove it",
+			"%s is usable immediately, without duplicate address detection: %s is ignored", a.Prefix.Addr(), name.Text)
 	case "preferred_lft":
 		if a.Prefix.Addr().Is6() {
 			a.Preferred = readPreferred(l.Reader, value)
@@ -227,7 +229,7 @@ func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 	default:
 		switch {
 		case slices.Contains(addressOptions, name.Text):
-			l.Advise(name, "remove it", "%s is held, but its option %s has no effect", a.Prefix.Addr(), name.Text)
+			l.Advise(name, "remove it", "the address %s is used, but its option %s has no effect", a.Prefix.Addr(), name.Text)
 		case isAddress(name.Text):
 			second, _ := netip.ParseAddr(name.Text) // not valid with a prefix length
 			if isMask(second) {

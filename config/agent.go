@@ -29,7 +29,8 @@ func (l *loader) readAgent(f *Fencing, block *syntax.Node) {
 		key := n.Words[0]
 		switch {
 		case n.Block || len(n.Words) != 2:
-			l.Fail(key, oneValue(n.Args(), "write KEY VALUE, a value with blanks in double quotes"), "agent %s: %s is not a key with a value", a.Name, quote(key.Text))
+			l.Fail(key, oneValue(n.Args(),
+				"write KEY VALUE, a value with spaces in double quotes"), "agent %s: %s is not a key with a value", a.Name, quote(key.Text))
 		case slices.Contains(seen, key.Text):
 			l.Fail(key, "remove one of the two", "agent %s: %s is given twice", a.Name, key.Text)
 		default:
@@ -73,7 +74,7 @@ func (l *loader) agentKey(a *Agent, key, value syntax.Word) {
 		}
 	default:
 		if strings.Contains(key.Text, "=") {
-			l.Fail(key, "write KEY VALUE, separated by a blank", "agent %s: %s is not a key", a.Name, quote(key.Text))
+			l.Fail(key, "write KEY VALUE, separated by a space", "agent %s: %s is not a key", a.Name, quote(key.Text))
 			return
 		}
 		a.Parameters = append(a.Parameters, Parameter{Key: key.Text, Value: value.Text})

@@ -55,13 +55,14 @@ func (l *loader) readAPI(block *syntax.Node) {
 		a.CertFile, a.CertKeyFile = w.CertFile, w.CertKeyFile
 	}
 	if a.CertFile == "" || a.CertKeyFile == "" {
-		l.Fail(block.Head(), "write cert_file and cert_key_file, with a certificate for this host", "api without a certificate: it is served by TLS only")
+		l.Fail(block.Head(), "write cert_file and cert_key_file, with a certificate for this host",
+			"the api block has no certificate, but the API is only served over TLS")
 	}
 	if a.CAFile == "" && a.ReadTokenFile == "" && a.WriteTokenFile == "" {
-		l.Fail(block.Head(), "write ca_file, read_token_file or write_token_file", "api that nobody may use")
+		l.Fail(block.Head(), "write ca_file, read_token_file or write_token_file", "the api block gives no client access")
 	}
 	if len(a.WriteNames) > 0 && a.CAFile == "" {
-		l.Fail(names, "write ca_file too", "write_names without ca_file: clients are not asked for a certificate")
+		l.Fail(names, "write ca_file too", "write_names has no effect without ca_file, because clients are not asked for a certificate")
 	}
 }
 

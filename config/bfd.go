@@ -110,7 +110,7 @@ func (l *loader) bfdKeyword(b *BFDInstance, n *syntax.Node) {
 			if n.Keyword() == "source_ip" {
 				what = "it"
 			}
-			l.Warn(w, "write the address of a host", "%s %s is not the address of a host: %s is ignored", n.Keyword(), quote(w.Text), what)
+			l.Warn(w, "write a unicast host address", "%s %s is not the address of a host: %s is ignored", n.Keyword(), quote(w.Text), what)
 			return
 		}
 		if n.Keyword() == "source_ip" {
@@ -156,7 +156,7 @@ func (l *loader) milliseconds(n *syntax.Node, least int, to *time.Duration) {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(w.Text, "+"), ".")
 	if whole+fraction == "" || len(whole) > 7 || strings.Trim(whole+fraction, "0123456789") != "" {
 		if d, err := time.ParseDuration(w.Text); err == nil && d > 0 {
-			remedy = fmt.Sprintf("write %g, which are milliseconds", float64(d)/float64(time.Millisecond))
+			remedy = fmt.Sprintf("write %g (the value is in milliseconds)", float64(d)/float64(time.Millisecond))
 		}
 		l.Warn(w, remedy, "%s %s is not a time in milliseconds: it is ignored", n.Keyword(), quote(w.Text))
 		return
@@ -185,9 +185,11 @@ func (l *loader) finishBFDTracks(d *draft, list []trackDraft) {
 		}
 		switch fixed := l.fixed(d, t); {
 		case b.NoVRRP:
-			l.Warn(t.word, "add vrrp to it, or remove both", "bfd_instance %s is for checkers only: the entry is ignored", quote(t.Name))
+			l.Warn(t.word, "add the keyword vrrp to the bfd_instance, or remove its keyword checker",
+				"bfd_instance %s is for checkers only: the entry is ignored", quote(t.Name))
 		case t.Weight != 0 && fixed != "":
-			l.Warn(t.word, "write weight 0 after it, so that its failure is FAULT", "the priority of %s does not change: the BFD session %s has no effect", fixed, quote(t.Name))
+			l.Warn(t.word, "add weight 0 after it, so that a failure puts the instance into FAULT",
+				"the priority of %s cannot change, so the BFD session %s has no effect", fixed, quote(t.Name))
 		default:
 			d.TrackBFD = append(d.TrackBFD, t.Track)
 		}

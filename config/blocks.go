@@ -41,7 +41,7 @@ func (l *loader) fields(block *syntax.Node, repeat, lists []string, f func(n *sy
 		}
 		seen[k] = true
 		if args := n.Args(); len(args) > 1 && !slices.Contains(lists, k) {
-			l.Fail(args[1], oneValue(args, "put a value with blanks in double quotes"), "%s takes one value", k)
+			l.Fail(args[1], oneValue(args, "put a value with spaces in double quotes"), "%s takes one value", k)
 			continue
 		}
 		if len(n.Args()) == 0 { // its value is optional
@@ -59,9 +59,9 @@ func oneValue(args []syntax.Word, usual string) string {
 		return usual
 	}
 	if _, err := time.ParseDuration(args[0].Text + args[1].Text); err == nil {
-		return "write " + args[0].Text + args[1].Text + ", without a blank"
+		return "write " + args[0].Text + args[1].Text + ", without a space"
 	}
-	return "write one value; a time has its unit without a blank, as in 500ms, 2s or 1m"
+	return "write one value; a time has its unit without a space, as in 500ms, 2s or 1m"
 }
 
 // once returns false and adds an error if one of solovip's own blocks is given a second time.
@@ -85,7 +85,8 @@ func (l *loader) plainName(w syntax.Word, what string) bool {
 // readCluster reads the cluster block.
 func (l *loader) readCluster(block *syntax.Node) {
 	if l.cfg.Cluster != nil && len(l.drafts) > 0 {
-		l.Fail(block.Head(), "merge the two", "cluster is given twice: a balancer belongs to one cluster, only a witness can serve several")
+		l.Fail(block.Head(), "merge the two",
+			"cluster is given twice: a node can belong to only one cluster; only a witness can serve several")
 		return
 	}
 	name := block.Args()[0]
@@ -129,7 +130,8 @@ func (l *loader) readCluster(block *syntax.Node) {
 	})
 	c.Kept = c.kept(l.Report.Lines(name.Pos.File))
 	if c.Metrics.Port() == c.MeshPort && !c.Metrics.Addr().IsValid() {
-		l.Fail(name, "write metrics and another port", "cluster %s has the port %d for metrics and for the mesh", quote(c.Name), c.MeshPort)
+		l.Fail(name, "give metrics a different port",
+			"cluster %s uses port %d both for metrics and for the mesh", quote(c.Name), c.MeshPort)
 	}
 	l.checkCluster(c, block)
 }
@@ -143,10 +145,10 @@ func (l *loader) checkCluster(c *Cluster, block *syntax.Node) {
 			nodes++
 		}
 	}
-	const remedy = "write node NAME ADDRESS for each balancer"
+	const remedy = "write node NAME ADDRESS for each node"
 	switch {
 	case nodes == 1 && (l.leases || c.Quorum || l.cfg.Bucket != nil): // one node is left of a cluster, for example while a machine is replaced
-		l.Advise(name, remedy, "cluster %s has 1 node: nobody can take over from it", quote(c.Name))
+		l.Advise(name, remedy, "cluster %s has 1 node, so there is no backup to take over", quote(c.Name))
 	case nodes == 1:
 		l.Fail(name, remedy+"; if this is the last node of a cluster in mode quorum, write mode quorum", "cluster %s has 1 node, but needs at least two", quote(c.Name))
 	case nodes == 0:
@@ -154,12 +156,13 @@ func (l *loader) checkCluster(c *Cluster, block *syntax.Node) {
 	}
 	switch {
 	case c.KeyFile == "" && !c.Insecure && !l.AnyBad(block, "key_file", "insecure"):
-		l.Fail(name, "make one with `solovip keygen`, copy it to all nodes and write key_file /etc/solovip/mesh.key",
-			"cluster %s has no key_file: the mesh would not be encrypted", quote(c.Name))
+		l.Fail(name, "create a key with `solovip keygen`, copy it to all nodes, and write key_file /etc/solovip/mesh.key",
+			"cluster %s has no key_file, so traffic between the members would not be encrypted", quote(c.Name))
 	case c.KeyFile != "" && c.Insecure:
-		l.Fail(name, "remove one of the two", "cluster %s has a key_file and insecure on", quote(c.Name))
+		l.Fail(name, "remove one of the two", "cluster %s has both a key_file and insecure on", quote(c.Name))
 	case c.Insecure:
-		l.Advise(name, "make a key with `solovip keygen` and name it by key_file", "the mesh is not encrypted: anybody who can reach its port can forge evidence")
+		l.Advise(name, "create a key with `solovip keygen`, and set key_file to its path",
+			"the mesh is not encrypted: anybody who can reach its port can forge messages between the members")
 	}
 }
 
@@ -200,11 +203,13 @@ func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 		return
 	}
 	if a.Is6() && a.IsLinkLocalUnicast() {
-		l.Fail(args[1], "use addresses that are not link-local, for instance from fd00::/8", "%s %s: a link-local address can be a different host on each link", n.Keyword(), args[0].Text)
+		l.Fail(args[1], "use addresses that are not link-local, for instance from fd00::/8",
+			"%s %s: a link-local address cannot be used, because it is not unique across links", n.Keyword(), args[0].Text)
 		return
 	}
 	if a.Unmap().Zone() != "" {
-		l.Fail(args[1], "remove the % and what follows it", "%s %s: a zone means something on one host only", n.Keyword(), args[0].Text)
+		l.Fail(args[1], "remove the % and what follows it",
+			"%s %s: an address with a zone (%%interface) is only valid on one host", n.Keyword(), args[0].Text)
 		return
 	}
 	if len(c.Nodes)+len(c.Witnesses) == arbiter.MaxMembers {
@@ -219,7 +224,7 @@ func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 			l.Fail(args[0], "give each member a name of its own", "%s is already a member, at %s", quote(m.Name), o.Pos)
 			return
 		case o.Addr == m.Addr:
-			l.Fail(args[1], "a witness needs a host of its own, and a node its own address", "%s is already the address of %s", m.Addr, quote(o.Name))
+			l.Fail(args[1], "give each node and each witness its own address", "%s is already the address of %s", m.Addr, quote(o.Name))
 			return
 		}
 	}
@@ -297,10 +302,10 @@ func (l *loader) readEndpoint(wit *Witness, w syntax.Word) {
 	}
 	switch {
 	case strings.ContainsAny(w.Text, ",;"):
-		l.Fail(w, "separate them by blanks", "endpoints %s: one URL at a time", quote(w.Text))
+		l.Fail(w, "separate them by spaces", "endpoints %s contains more than one URL", quote(w.Text))
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
 		strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		l.Fail(w, "write https://ADDRESS:2379", "endpoints %s is not a URL of etcd", quote(w.Text))
+		l.Fail(w, "write https://ADDRESS:2379", "endpoints %s is not a valid etcd URL", quote(w.Text))
 	case port < 1 || port > 65535:
 		l.Fail(w, "write the port too: "+strings.TrimRight(w.Text, "/:")+":2379", "endpoints %s has no port", quote(w.Text))
 	case slices.Contains(wit.Endpoints, w.Text):
@@ -397,7 +402,8 @@ func (l *loader) readFencing(block *syntax.Node) {
 				return
 			}
 			if a.Is6() && a.IsLinkLocalUnicast() && a.Zone() == "" {
-				l.Fail(w, "write its interface after it, as in "+w.Text+"%eth0", "reference %s: a link-local address can be a different host on each link", quote(w.Text))
+				l.Fail(w, "write its interface after it, as in "+w.Text+"%eth0",
+					"reference %s: a link-local address needs an interface, because it is not unique across links", quote(w.Text))
 				return
 			}
 			f.Reference = a.Unmap()
@@ -414,13 +420,14 @@ func (l *loader) readFencing(block *syntax.Node) {
 				f.ClearAfter = 0
 				return
 			}
-			if t, ok := l.Duration("clear_after", w, time.Millisecond, 24*time.Hour, "write manual if only an operator may clear it"); ok {
+			if t, ok := l.Duration("clear_after", w, time.Millisecond, 24*time.Hour,
+				"write manual if only an operator may clear a fencing"); ok {
 				f.ClearAfter = t
 			}
 		}
 	})
 	if f.OnIsolation == IsolationFence && len(f.Agents) == 0 && !l.AnyBad(block, "agent") {
-		l.Fail(isolation, "write agent NAME { ... }", "on_isolation fence without an agent: no node can be switched off")
+		l.Fail(isolation, "write agent NAME { ... }", "on_isolation fence needs an agent block: without one, no node can be powered off")
 	}
 }
 
@@ -463,7 +470,7 @@ func (l *loader) readIsolation(f *Fencing, w syntax.Word) {
 	case "fence":
 		f.OnIsolation = IsolationFence
 	default:
-		l.Fail(w, "write hold, claim or fence", "unknown on_isolation %s", quote(w.Text))
+		l.Fail(w, "write `hold`, `claim` or `fence`", "unknown on_isolation %s", quote(w.Text))
 	}
 }
 
@@ -487,7 +494,9 @@ func (l *loader) readGate(f *Fencing, w syntax.Word) {
 // the next holder would take it while this node still answers for it.
 func (l *loader) finishGate() {
 	if l.cfg.Fencing.Gate == GateOff && l.cfg.Permits() {
-		l.Fail(l.gate, "write gate lifetime: then an address is removed by its lifetime, up to 1.3 s late, and a failover waits that much longer; "+
-			"or gate on, with nf_tables in the kernel", "gate off: nothing would silence the addresses of a node whose daemon is frozen or killed")
+		l.Fail(l.gate, "write gate on, which needs nf_tables in the kernel; or write gate lifetime, which lets the VIP expire instead, "+
+			"up to 1.3 s later, and slows failover by as much",
+			"gate off: if a node's daemon froze or was killed, nothing would stop that "+
+				"node from answering on its VIPs")
 	}
 }

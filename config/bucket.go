@@ -31,7 +31,7 @@ func BucketURL(text string) (string, error) {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
 		return "", errors.New("the url does not begin with https:// and the host of the store")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return "", errors.New("the url has more than a host and a path: keys belong into the credentials file")
+		return "", errors.New("the url may contain only a host and a path: put the access keys in the credentials file")
 	case !bucketPath.MatchString(path.Clean(u.Path)):
 		return "", errors.New("the url needs the name of the bucket after the host, and only letters, digits, dots, - and _ in its path")
 	}
@@ -54,7 +54,8 @@ func (l *loader) readBucket(block *syntax.Node) {
 			if b.URL, err = BucketURL(w.Text); err != nil {
 				l.Fail(w, form, "%v", err)
 			} else if strings.HasPrefix(b.URL, "http:") {
-				l.Advise(w, "use https", "the connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold")
+				l.Advise(w, "use https",
+					"the connection to the bucket is not encrypted: anyone who impersonates the store could cause a split brain")
 			}
 		case "region":
 			if l.plainName(w, "region") {
@@ -85,8 +86,9 @@ func (l *loader) finishBucket() {
 	case l.cfg.Witness != nil:
 		l.Fail(b.head, "remove one of the two", "bucket does not work with a witness block, which selects the mode lease")
 	case l.cfg.Fencing.Gate == GateLifetime:
-		l.Fail(b.head, "write gate on, with nf_tables in the kernel", "bucket does not work with gate lifetime: an address would end too late for its timing")
+		l.Fail(b.head, "write gate on, with nf_tables in the kernel",
+			"bucket does not work with gate lifetime, because a VIP would expire too late for the bucket's timing")
 	case len(c.Nodes) != 2 || len(c.Witnesses) > 0:
-		l.Advise(b.head, "remove the bucket block", "the bucket has no vote: it is for two nodes without a witness")
+		l.Advise(b.head, "remove the bucket block", "the bucket has no vote, because a bucket is only used with two nodes and no witness")
 	}
 }

@@ -66,7 +66,7 @@ func (c *Config) Whole() error {
 	if c.Unfinished == "" {
 		return nil
 	}
-	return fmt.Errorf("%s: the file may still be being written, so it is not used until the } is there", c.Unfinished)
+	return fmt.Errorf("%s: the file may be only partly written, so it will not be used until the closing } is there", c.Unfinished)
 }
 
 // Global contains the settings of global_defs that apply to the whole daemon.

@@ -349,13 +349,13 @@ func TestIPv6(t *testing.T) {
 		{"version 2 with vrrp_strict", "strict_mode\nversion 2\nvirtual_ipaddress {\nfe80::5\n}", "warning: vrrp_strict does not allow version 2 over IPv6"},
 		{
 			"version 2 with a password", "version 2\nauthentication {\nauth_type PASS\nauth_pass abc\n}\nvirtual_ipaddress {\nfe80::5\n}",
-			"error: version 2 over IPv6 has no place for a password",
+			"error: VRRP version 2 over IPv6 cannot carry a password",
 		},
 		{
 			"version 2 with AH", "version 2\nauthentication {\nauth_type AH\nauth_pass abc\n}\nvirtual_ipaddress {\nfe80::5\n}",
 			"warning: auth_type AH does not work over IPv6",
 		},
-		{"detection of duplicates", "virtual_ipaddress {\nfe80::5 -nodad\n}", "warning: fe80::5 answers at once"},
+		{"detection of duplicates", "virtual_ipaddress {\nfe80::5 -nodad\n}", "warning: fe80::5 is usable immediately"},
 		{"an address to speak from", "virtual_ipaddress {\nfe80::5 preferred_lft forever\n}", ""},
 		{"for no time", "virtual_ipaddress {\nfe80::5 preferred_lft always\n}", `warning: preferred_lft "always" is not a time`},
 		{"none to speak from", "virtual_ipaddress {\nfe80::5 preferred_lft 0\n}", ""},
@@ -372,7 +372,8 @@ func TestIPv6(t *testing.T) {
 // TestLinkLocalHosts: the same link-local address can belong to different hosts on different links.
 func TestLinkLocalHosts(t *testing.T) {
 	for text, want := range map[string]string{
-		"cluster c {\nnode a fe80::1\n}":                                      "error: node a: a link-local address can be a different host on each link",
+		"cluster c {\nnode a fe80::1\n}": "error: node a: a link-local address cannot be used, " +
+			"because it is not unique across links",
 		"cluster c {\nnode a fe80::1%eth0\n}":                                 "error: node a: a link-local address",
 		"fencing {\nreference fe80::1\n}":                                     "remedy: write its interface after it, as in fe80::1%eth0",
 		"fencing {\nreference fe80::1%eth0\n}":                                "",
@@ -429,7 +430,7 @@ func TestScriptsThatCannotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
-		"global_defs {\n}\n":                     "write #!/bin/sh",
+		"global_defs {\n}\n":                     "add #!/bin/sh",
 		"global_defs {\nscript_user nobody\n}\n": "let nobody read and execute it",
 	} {
 		cfg, report := Load("x.conf", Options{Dir: "/", FS: oneFile(text + "vrrp_script s {\nscript " + file + "\n}\n" +
@@ -577,7 +578,7 @@ func TestManyClaimsInQuorum(t *testing.T) {
 		opt := testOptions()
 		opt.FS = oneFile(c.blocks + text.String())
 		_, report := Load("x.conf", opt)
-		warns := slices.ContainsFunc(report.Findings, func(f Finding) bool { return strings.Contains(f.Text, "more than 255 of them") })
+		warns := slices.ContainsFunc(report.Findings, func(f Finding) bool { return strings.Contains(f.Text, "more than 255 groups") })
 		if warns != c.warns || report.HasErrors() {
 			t.Errorf("%d claims after %q: warns is %t; errors: %v", c.claims, c.blocks, warns, report.Errors())
 		}

@@ -129,7 +129,8 @@ func (l *loader) holdOnce(all []entry) {
 			text += fmt.Sprintf(": %s is used", holder.Prefix)
 		}
 		if e.instance != holder.instance {
-			text = fmt.Sprintf("%s is also in %s, at %s, which holds it; here it is only advertised", e.Prefix.Addr(), quote(holder.instance), holder.Pos)
+			text = fmt.Sprintf("%s is also in %s, at %s, which manages the address; this instance only advertises it",
+				e.Prefix.Addr(), quote(holder.instance), holder.Pos)
 		}
 		l.Report.Add(Finding{Pos: e.Pos, Width: len(e.Prefix.Addr().String()), Severity: Warning, Text: text, Remedy: "remove one of the two"})
 	}
@@ -146,8 +147,10 @@ func (l *loader) crossMembers() {
 			for _, m := range slices.Concat(l.cfg.Cluster.Nodes, l.cfg.Cluster.Witnesses) {
 				if m.Addr == a.Prefix.Addr() {
 					f := Finding{
-						Pos: a.Pos, Width: len(m.Addr.String()), Severity: Error, Remedy: "give the node another address in the cluster block, or remove this one",
-						Text: fmt.Sprintf("%s is the address of %s in the cluster: the member could not be reached while another node holds the address", m.Addr, m.Name),
+						Pos: a.Pos, Width: len(m.Addr.String()), Severity: Error, Remedy: "give the node a different address in the " +
+							"cluster block, or remove this one",
+						Text: fmt.Sprintf("%s is the address of %s in the cluster block: that member would be unreachable whenever "+
+							"another node holds this VIP", m.Addr, m.Name),
 					}
 					l.Report.Add(f)
 					l.refuse(f)
@@ -195,7 +198,8 @@ func (l *loader) crossNames() {
 	for _, g := range l.groups {
 		for _, d := range l.drafts {
 			if d.Name == g.Name && !slices.Contains(g.Instances, d.Name) {
-				l.Fail(g.name, "rename one of the two", "%s is a sync group and an instance that is not in it: their names must differ", quote(g.Name))
+				l.Fail(g.name, "rename one of the two",
+					"%s is the name of both a sync group and an instance outside that group: their names must differ", quote(g.Name))
 				if l.cfg.Cluster != nil { // the members would know the claim by different names
 					l.refuse(Finding{Pos: g.Pos, Text: "two resource groups have the name " + quote(g.Name)})
 				}
@@ -233,16 +237,17 @@ func (l *loader) crossClaims() {
 	}
 	if len(names) > quorumClaims && l.cfg.Permits() && l.cfg.Witness == nil {
 		l.Advise(names[quorumClaims], "add a witness block, with which one renewal serves all VIPs, or put instances that may move together into a vrrp_sync_group",
-			"mode quorum renews each resource group separately: with more than %d of them the renewals may come too late, and no node holds the VIPs", quorumClaims)
+			"mode quorum renews each resource group separately: with more than %d groups, renewals may be too late, leaving no node "+
+				"with the VIPs", quorumClaims)
 	}
 	for i, name := range names {
 		f := Finding{Pos: name.Pos, Width: 1, Severity: Error, Remedy: "rename it, on all nodes"}
 		switch {
 		case i == arbiter.MaxClaims:
-			f.Text = fmt.Sprintf("a cluster has at most %d resource groups, and this is one more", arbiter.MaxClaims)
+			f.Text = fmt.Sprintf("a cluster can have at most %d resource groups, and this one exceeds the limit", arbiter.MaxClaims)
 			f.Remedy = "put instances that may move together into a vrrp_sync_group"
 		case len(name.Text) > arbiter.MaxClaimName:
-			f.Text = fmt.Sprintf("this name has %d bytes: in a cluster it may have %d", len(name.Text), arbiter.MaxClaimName)
+			f.Text = fmt.Sprintf("this name is %d bytes long, but the limit in a cluster is %d", len(name.Text), arbiter.MaxClaimName)
 		case !utf8.ValidString(name.Text):
 			f.Text, f.Remedy = "this name is not in UTF-8, which a cluster needs", "rename it, or convert the file with iconv, on all nodes"
 		default:
@@ -273,7 +278,11 @@ func (l *loader) crossPorts() {
 	} else if !clashes(netip.AddrPortFrom(netip.Addr{}, c.MeshPort)) {
 		return
 	}
-	f := Finding{Pos: api.Pos, Width: len("api"), Severity: Error, Text: fmt.Sprintf("the API and %s have the same port %d", other, api.Listen.Port()), Remedy: "write listen and another port"}
+	f := Finding{
+		Pos: api.Pos, Width: len("api"), Severity: Error,
+		Text:   fmt.Sprintf("the API and %s have the same port %d", other, api.Listen.Port()),
+		Remedy: "set listen to a different port",
+	}
 	l.Report.Add(f)
 	l.refuse(f)
 }

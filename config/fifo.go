@@ -71,7 +71,8 @@ func (l *loader) namedPipe(n *syntax.Node, to *FIFO) {
 		l.Warn(path, "remove one of the two", "%s is given twice: %s is used", n.Keyword(), to.Path)
 		return
 	case !strings.HasPrefix(path.Text, "/"):
-		l.Advise(path, "write its full path", "%s %s: this is relative to the directory in which the daemon was started: no pipe is used", n.Keyword(), quote(path.Text))
+		l.Advise(path, "write its full path",
+			"%s %s: a relative path depends on where the daemon was started, so no FIFO is used", n.Keyword(), quote(path.Text))
 		return
 	}
 	to.Path, to.Pos = args[0].Text, args[0].Pos
@@ -86,7 +87,8 @@ func (l *loader) finishFIFOs() {
 		at, keyword := r.script.Head(), r.script.Keyword()
 		switch {
 		case r.of.Path == "":
-			l.Advise(at, "write "+strings.TrimSuffix(keyword, "_script")+" and the path of a pipe", "%s has no pipe to read: it is not started", keyword)
+			l.Advise(at, "write "+strings.TrimSuffix(keyword, "_script")+" and the path of a pipe",
+				"%s has no FIFO to read from, so the script is not started", keyword)
 		case len(r.of.Script.Args) > 0:
 			l.Warn(at, "remove one of the two", "%s is given twice: %s is used", keyword, r.of.Script)
 		default:

@@ -90,12 +90,15 @@ func (l *loader) finishVersion(d *draft) {
 	if given := d.AdvertInt; d.Version == 2 {
 		d.AdvertInt = max(given.Round(time.Second), time.Second)
 		if d.AdvertInt != given {
-			l.Warn(d.advert, "write whole seconds, or version 3", "version 2 adverts count whole seconds: advert_int %s is used", reading.InSeconds(d.AdvertInt))
+			l.Warn(d.advert, "write whole seconds, or version 3",
+				"version 2 only supports whole seconds: advert_int %s is used", reading.InSeconds(d.AdvertInt))
 		}
 	} else {
 		d.AdvertInt = min(given.Round(10*time.Millisecond), maxAdvertV3)
 		if d.AdvertInt != given {
-			l.Warn(d.advert, "write hundredths of a second, 40.95 at most", "version 3 adverts count hundredths of a second, up to 40.95 seconds: advert_int %s is used", reading.InSeconds(d.AdvertInt))
+			l.Warn(d.advert, "write hundredths of a second, 40.95 at most",
+				"version 3 only supports hundredths of a second, up to 40.95 seconds: advert_int %s is used",
+				reading.InSeconds(d.AdvertInt))
 		}
 	}
 	switch {
@@ -111,7 +114,9 @@ func (l *loader) finishVersion(d *draft) {
 		l.Advise(d.auth, "remove the block", "auth_type AH does not work over IPv6: the block is ignored, as in keepalived")
 		d.AuthPass, d.AuthAH = "", false
 	case d.family.Is6() && d.authPass:
-		l.Fail(d.auth, "remove the authentication block on all nodes", "version 2 over IPv6 has no place for a password: keepalived nodes reject each other's adverts, and all of them hold the addresses")
+		l.Fail(d.auth, "remove the authentication block on all nodes",
+			"VRRP version 2 over IPv6 cannot carry a password: keepalived nodes would reject each other's adverts, and all of them "+
+				"would hold the addresses")
 	case !d.authPass && !d.AuthAH && d.AuthPass != "":
 		l.Advise(d.auth, "write auth_type PASS", "auth_pass without auth_type PASS: adverts have no authentication")
 		d.AuthPass = ""
@@ -130,10 +135,12 @@ func (d *draft) fits(a netip.Addr) bool {
 // finishTransport sets how adverts are sent.
 func (l *loader) finishTransport(d *draft) {
 	if d.Interface == "" && d.iface.Pos.IsZero() && len(d.UnicastPeers) == 0 {
-		l.Fail(d.name, "write interface and the name of the interface that sends adverts", "vrrp_instance %s has no interface: keepalived drops it", quote(d.Name))
+		l.Fail(d.name, "add \"interface NAME\" with the interface that sends the adverts",
+			"vrrp_instance %s has no interface: keepalived drops it", quote(d.Name))
 	}
 	if d.Interface == "" && slices.ContainsFunc(append(d.UnicastPeers, d.UnicastSrc), netip.Addr.IsLinkLocalUnicast) {
-		l.Fail(d.name, "write interface and the name of their interface", "vrrp_instance %s has link-local addresses and no interface: keepalived drops it", quote(d.Name))
+		l.Fail(d.name, "add \"interface NAME\" with the interface of those addresses",
+			"vrrp_instance %s has link-local addresses and no interface: keepalived drops it", quote(d.Name))
 	}
 	if len(d.UnicastPeers) == 0 && !d.unicast.Pos.IsZero() {
 		l.Warn(d.unicast, "write unicast_peer { ... } with the address of each other node", "unicast without a peer: adverts are sent by multicast")

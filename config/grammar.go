@@ -93,7 +93,7 @@ func (l *loader) checkEntries(entries []*syntax.Node, r row, section string, aft
 			if c.Open.Line != at.Pos.Line {
 				at = syntax.Word{Pos: c.Open, Width: 1}
 			}
-			l.Add(sev, at, "close the block before it, or remove the {", "a block inside %s, which only has entries", r.keyword)
+			l.Add(sev, at, "close the block before it, or remove the {", "%s can only contain entries, not a nested block", r.keyword)
 			l.Bad[c] = len(c.Words) > 0 && !isAddress(c.Words[0].Text) // the address is held all the same
 		}
 		switch {
@@ -101,7 +101,8 @@ func (l *loader) checkEntries(entries []*syntax.Node, r row, section string, aft
 			l.Bad[c], l.Through[c] = true, true
 			l.checkEntries(c.Children, r, section, after)
 		case !c.Block && r.keyword != "agent" && commentSign(c.Keyword()):
-			l.Warn(c.Head(), "begin a comment with #", "a comment does not begin with %s in this file: keepalived reads it as an entry of %s", quote(c.Keyword()), r.keyword)
+			l.Warn(c.Head(), "begin a comment with #",
+				"%s does not start a comment in this file: keepalived reads the line as an entry of %s", quote(c.Keyword()), r.keyword)
 			l.Bad[c] = true
 		case strings.HasPrefix(r.keyword, "track_") && isAddress(c.Keyword()): // the } of the addresses may be missing above
 			l.Fail(c.Head(), "write it in virtual_ipaddress { ... }", "%s is in %s: this node does not hold the address", quote(c.Keyword()), r.keyword)
@@ -189,7 +190,8 @@ func (l *loader) checkQuote(n *syntax.Node, r row, section string) bool {
 func (l *loader) checkWords(n *syntax.Node, r row, section string) bool {
 	args := n.Args()
 	if r.args != "0" && len(args) > 1 && args[0].Text == "=" {
-		l.Warn(args[0], fmt.Sprintf("no equals sign: %s %s", r.keyword, shown(r.keyword, args[1].Text)), "keepalived reads = as the value of %s; solovip reads it as intended", r.keyword)
+		l.Warn(args[0], fmt.Sprintf("remove the equals sign: %s %s",
+			r.keyword, shown(r.keyword, args[1].Text)), "keepalived reads = as the value of %s; solovip reads it as intended", r.keyword)
 		n.Words = slices.Delete(n.Words, 1, 2)
 		args = n.Args()
 	}
@@ -224,10 +226,12 @@ func (l *loader) checkWords(n *syntax.Node, r row, section string) bool {
 	case r.args == "0" && len(args) > 0 && !isKeyword(section, args[0]): // otherwise checkNext has reported it
 		l.Advise(args[0], "remove it", "%s takes no value: %s is ignored", r.keyword, quote(args[0].Text))
 	case r.keyword == "vrrp_sync_group" && len(args) > 1:
-		l.Warn(args[1], "one name, without blanks or in double quotes", "vrrp_sync_group takes one name: the group is ignored, as in keepalived")
+		l.Warn(args[1],
+			"write one name, without spaces or in double quotes", "vrrp_sync_group takes one name: the group is ignored, as in keepalived")
 		return false
 	case slices.Contains(named, r.keyword) && len(args) > 1:
-		l.Fail(args[1], "one name, without blanks or in double quotes", "%s takes one name%s", r.keyword, inKeepalived(section, r, ": keepalived drops a block with more"))
+		l.Fail(args[1], "write one name, without spaces or in double quotes", "%s takes one name%s", r.keyword, inKeepalived(section, r,
+			": keepalived drops a block that has more than one"))
 	}
 	return true
 }
@@ -247,7 +251,8 @@ func (l *loader) checkNext(n *syntax.Node, r row, section string) {
 			if slices.Contains(ours, section) {
 				sev = Error
 			}
-			l.Add(sev, w, "write it on a line of its own", "%s is in the line of %s: it is not read as a statement%s", quote(w.Text), r.keyword, inKeepalived(section, r, ", as in keepalived"))
+			l.Add(sev, w, "write it on a line of its own", "%s is on the same line as %s, so it is not read as a statement%s",
+				quote(w.Text), r.keyword, inKeepalived(section, r, ", as in keepalived"))
 			return
 		}
 	}
@@ -270,7 +275,8 @@ func (l *loader) checkBlock(n *syntax.Node, r row, section string, supported boo
 		return false
 	case !r.block() && n.Block:
 		l.Add(l.lost(section, after), syntax.Word{Pos: n.Open, Width: 1}, "remove the { and its }",
-			"%s has no block%s", r.keyword, inKeepalived(section, r, ": keepalived ignores the {, and its } closes the surrounding block"))
+			"%s does not take a block%s",
+			r.keyword, inKeepalived(section, r, ": keepalived ignores the {, and its } closes the surrounding block"))
 		l.Through[n] = true
 		l.check(n.Children, section, supported)
 	}
@@ -351,7 +357,7 @@ const mostFindings = 1 << 17
 func (l *loader) giveUp(n *syntax.Node, limit int, what string) {
 	const examples = 10
 	l.Report.Findings = l.Report.Findings[:min(len(l.Report.Findings), examples)]
-	l.Fail(n.Head(), "name the right file", "more than %d %s: this is no configuration", limit, what)
+	l.Fail(n.Head(), "check that this is the right file", "more than %d %s: this does not look like a configuration file", limit, what)
 	l.hopeless = true
 }
 
@@ -373,7 +379,7 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 		meant, remedy = unknownRow(), found
 	}
 	if args := n.Args(); strings.HasPrefix(word.Text, "$") && len(args) > 0 && strings.HasPrefix(args[0].Text, "=") {
-		remedy = "write a definition without blanks around its equals sign"
+		remedy = "write a definition without spaces around its equals sign"
 	}
 	if remedy == "" && section == "vrrp_sync_group" {
 		remedy = "write the names of the instances in group { ... }"
@@ -399,7 +405,7 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 			sev = Error
 		}
 	case slices.Contains(ours, section):
-		sev, effect = Error, "in this block that is an error"
+		sev, effect = Error, "that is not allowed in this block"
 	case (section == "root" || section == "vrrp_instance") && isAddress(word.Text):
 		sev, effect, remedy = Error, "keepalived drops the address", "write it in virtual_ipaddress { ... }"
 	case section == "root" && len(home) > 0 && !slices.ContainsFunc(home, func(h string) bool { return !slices.Contains(ours, h) }):

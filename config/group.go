@@ -64,7 +64,8 @@ func (l *loader) readGroup(block *syntax.Node) {
 		}
 	}
 	for _, other := range slices.Sorted(maps.Keys(taken)) {
-		l.Warn(g.name, "an instance can be in one group", "already in the group %s, so not added to %s: %s", quote(other), quote(g.Name), strings.Join(taken[other], ", "))
+		l.Warn(g.name, "an instance can be in only one group",
+			"already in the group %s, so not added to %s: %s", quote(other), quote(g.Name), strings.Join(taken[other], ", "))
 	}
 	if len(g.Instances) == 0 {
 		if len(g.members) == 0 && len(l.Good(block)) == len(block.Children) { // else the reason was already reported

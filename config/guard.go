@@ -180,7 +180,7 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 	case "restart":
 		if w.Text == "always" {
 			g.Restarts = -1
-		} else if v, ok := l.Number(Error, k, w, 0, 1000, "write always if its failures must never give up the VIP"); ok {
+		} else if v, ok := l.Number(Error, k, w, 0, 1000, "write always if failures of the service must never move the VIP"); ok {
 			g.Restarts = v
 		}
 	default:
@@ -194,8 +194,11 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 
 // guardComplete checks that a guard has everything it needs.
 func (l *loader) guardComplete(block *syntax.Node, name syntax.Word, g Guard, has func(keyword string) bool) {
+	if !mentionsService(block) && l.AnyBad(block, "health") {
+		return // the guard is only a check with a mistyped health line, and further errors would hide that one
+	}
 	if !has("protects") && !l.AnyBad(block, "protects") {
-		l.Fail(name, "write protects and the name of an instance or a sync group", "guard %s protects nothing", quote(g.Name))
+		l.Fail(name, "add \"protects NAME\" with the name of an instance or a sync group", "guard %s protects nothing", quote(g.Name))
 	}
 	commands := has("start") || has("stop") || has("status") && !has("systemd") || has("pid_file")
 	switch {

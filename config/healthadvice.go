@@ -35,7 +35,7 @@ func warnOfCutURL(r *reading.Reader, url syntax.Word, options []syntax.Word) {
 		if len(lostOptions) > 0 {
 			lost = "the rest of the URL and the options after it are ignored"
 		}
-		remedy := "put a blank before a comment, or the URL in double quotes: " + strings.Join(words, " ")
+		remedy := "put a space before a comment, or the URL in double quotes: " + strings.Join(words, " ")
 		r.Advise(url, remedy, "a comment begins at the %c in this URL: %s", lostEnd[0], lost)
 		return
 	}

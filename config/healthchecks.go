@@ -30,16 +30,16 @@ type urlGuards []urlGuard
 
 // onlyChecks reports whether a guard block has a health line, and no keyword about a service.
 func onlyChecks(block *syntax.Node) bool {
-	keywords := []string{"protects", "replaces", "health", "health_interval", "health_timeout", "health_fall"}
-	hasHealth := false
-	for _, n := range block.Children {
+	return !mentionsService(block) && slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return n.Keyword() == "health" })
+}
+
+// mentionsService reports whether a guard block has a keyword about a service.
+func mentionsService(block *syntax.Node) bool {
+	ofChecks := []string{"protects", "replaces", "health", "health_interval", "health_timeout", "health_fall"}
+	return slices.ContainsFunc(block.Children, func(n *syntax.Node) bool {
 		_, known := find("guard", n.Keyword()) // a mistyped one has its own error
-		if known && !slices.Contains(keywords, n.Keyword()) {
-			return false
-		}
-		hasHealth = hasHealth || n.Keyword() == "health"
-	}
-	return hasHealth
+		return known && !slices.Contains(ofChecks, n.Keyword())
+	})
 }
 
 // has reports whether one of the guards has this name.
@@ -69,7 +69,7 @@ func (all urlGuards) finish(r *reading.Reader, cfg *Config) {
 		for _, check := range g.triesOfVIPs(r, cfg, protected) {
 			tried++
 			if tried > maxTriedVIPs {
-				r.Fail(*g.tryVIP, "name the most important VIPs after try_vip", "a backup tries at most %d VIPs", maxTriedVIPs)
+				r.Fail(*g.tryVIP, "list the most important VIPs after try_vip", "a backup tests at most %d VIPs", maxTriedVIPs)
 				return
 			}
 			check.Balanced = mayBalance(cfg.Virtual, check.Endpoint.Address)
@@ -86,12 +86,13 @@ func (g urlGuard) check() healthcheck.Check {
 func (g urlGuard) checkPlace(r *reading.Reader, cfg *Config, protected claimInstances) {
 	runsWithoutVIP := g.onlyChecks || g.Always || g.HasRoles() || g.Stateful.BeforeAddress
 	if addr := g.endpoint.Address.Addr(); runsWithoutVIP && protected.claimOf(addr) != "" {
-		const remedy = "write 127.0.0.1 or this node's own address; add try_vip to have a backup try the VIP"
-		r.Fail(g.url, remedy, "%v is a VIP, but this check also runs where the VIP is not: it would not test that node's service", addr)
+		const remedy = "write 127.0.0.1 or this node's own address; add try_vip to have a backup test the VIP as well"
+		r.Fail(g.url, remedy,
+			"%v is a VIP, but this check also runs on the backups, where it would test the holder's service instead of their own", addr)
 	}
 	if g.onlyChecks && cfg.Cluster == nil {
-		r.Advise(g.url, "make a cluster with `solovip init`",
-			"without a cluster a failure of this check only lowers the priority to 1, so with nopreempt the VIP stays")
+		r.Advise(g.url, "set up a cluster with `solovip init`",
+			"without a cluster, a failure of this check only lowers the priority to 1, so with nopreempt the VIP does not move")
 	}
 }
 
@@ -101,7 +102,8 @@ func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimIns
 		return nil
 	}
 	if cfg.Cluster == nil {
-		r.Advise(*g.tryVIP, "make a cluster with `solovip init`", "try_vip is ignored, because only a cluster tells a backup who holds")
+		r.Advise(*g.tryVIP, "set up a cluster with `solovip init`",
+			"try_vip is ignored, because without a cluster a backup does not know which node holds the VIP")
 		return nil
 	}
 	add := func(claim string, vip netip.Addr) {
@@ -116,7 +118,8 @@ func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimIns
 	for _, w := range g.vips {
 		claim := protected.claimOf(addressOf(w))
 		if claim == "" {
-			r.Fail(w, "write a VIP of what the guard protects, which is not link-local", "try_vip cannot try %s", quote(w.Text))
+			r.Fail(w,
+				"write one of the VIPs that this guard protects, other than a link-local one", "try_vip cannot test %s", quote(w.Text))
 			continue
 		}
 		add(claim, addressOf(w))
@@ -131,7 +134,7 @@ func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimIns
 	}
 	mayBeMistyped := r.Report.HasErrors() // the VIP's own error is then the one to read
 	if len(checks) == 0 && len(protected) > 0 && !mayBeMistyped {
-		r.Fail(*g.tryVIP, "remove try_vip", "there is no VIP to try: what the guard protects has none, or only link-local ones")
+		r.Fail(*g.tryVIP, "remove try_vip", "try_vip has no VIP to test: the guard protects no VIPs, or only link-local ones")
 	}
 	return checks
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // checkedSite is a cluster with the instance V, and the group G of the instances A and B.
@@ -47,7 +48,7 @@ func TestMistakesInAHealthLine(t *testing.T) {
 	for line, want := range map[string]string{
 		"127.0.0.1:80":                                  "has no protocol",
 		"u:hunter2@127.0.0.1/":                          "has no protocol",
-		`"MYSQL_PWD=x mysqladmin ping"`:                 "names no program",
+		`"MYSQL_PWD=x mysqladmin ping"`:                 "does not specify a program",
 		"/bin/true try_vip":                             "only for a URL",
 		"http:/127.0.0.1/":                              "not valid",
 		"htp://127.0.0.1/":                              "unknown protocol",
@@ -57,12 +58,12 @@ func TestMistakesInAHealthLine(t *testing.T) {
 		"http://u:hunter2/x@127.0.0.1/":                 "not valid",
 		"tcp://127.0.0.1":                               "port",
 		"tcp://127.0.0.1:25/health":                     "only connects",
-		"dns://127.0.0.1":                               "no name",
+		"dns://127.0.0.1":                               "no DNS name",
 		"dns://127.0.0.1/a?type=AXFR":                   "type of record",
-		`"http://127.0.0.1/ try_vip"`:                   "blank",
+		`"http://127.0.0.1/ try_vip"`:                   "space",
 		"http://10.0.0.3/":                              "is a VIP",
 		"http://127.0.0.1/ tryvip":                      "no option",
-		"http://127.0.0.1/ try_vip 10.0.0.99":           "cannot try",
+		"http://127.0.0.1/ try_vip 10.0.0.99":           "cannot test",
 		"http://127.0.0.1/ virtualhost":                 "no value",
 		`http://127.0.0.1/ virtualhost "a b"`:           "name of a host",
 		"http://127.0.0.1/ status_code 299-200":         "not valid",
@@ -131,4 +132,12 @@ func FuzzHealthURL(f *testing.F) {
 			t.Errorf("%q gives %#v", text, e)
 		}
 	})
+}
+
+func TestMistypedHealthIsTheOnlyError(t *testing.T) {
+	const text = "guard web {\n    helth http://127.0.0.1/\n}\n"
+	_, report := Load("/a.conf", Options{FS: fstest.MapFS{"a.conf": {Data: []byte(text)}}})
+	if all := report.Errors(); len(all) != 1 || !strings.Contains(all[0].Text, `unknown keyword "helth"`) {
+		t.Errorf("want only the mistyped keyword, got %+v", all)
+	}
 }

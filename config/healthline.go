@@ -56,7 +56,7 @@ func (line *healthLine) readOption(r *reading.Reader, option syntax.Word, rest [
 		}
 		return rest
 	case !ofHTTP:
-		const options = "write try_vip, virtualhost NAME, or status_code with one code or range; other keywords have lines of their own"
+		const options = "write try_vip, virtualhost NAME, or status_code with one code or range; put other keywords on their own lines"
 		remedy := cmp.Or(reading.DidYouMean(option.Text, healthOptions), options)
 		r.Fail(option, remedy, "health has no option %s", quote(option.Text))
 	case line.endpoint.Request == "":
@@ -114,7 +114,8 @@ func (l *loader) readHealthCommand(n *syntax.Node) *healthLine {
 	case urlWithoutScheme().MatchString(first.Text):
 		l.Fail(first, urlExamples, "the URL of health has no protocol")
 	case strings.ContainsAny(program, "=:"): // the status names the program, and this may be a password
-		l.Fail(first, "write a URL with its protocol, or a program; to set a variable, begin with /usr/bin/env", "health names no program")
+		l.Fail(first, "write a URL with its protocol, or a program; to set a variable, begin with /usr/bin/env",
+			"health does not specify a program to run")
 	case slices.Contains(healthOptions, last.Text):
 		l.Fail(last, "remove it, or write a second guard with a URL", "%s is only for a URL", last.Text)
 	default:

@@ -41,7 +41,7 @@ func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 		return e, &urlMistake{"is too long", "write at most " + strconv.Itoa(maxURL) + " bytes"}
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) { // it would end the line of the request
-		return e, &urlMistake{"has a blank or a special character", "write options outside the quotes, and a blank in a path as %20"}
+		return e, &urlMistake{"has a space or a special character", "write options outside the quotes, and a space in a path as %20"}
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {
@@ -66,7 +66,8 @@ func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 	case healthcheck.TCP, healthcheck.Exec:
 	}
 	if u.User != nil || u.RequestURI() != "/" {
-		return e, &urlMistake{"has more than an address and a port, but tcp only connects", "remove the rest, or write http://"}
+		return e, &urlMistake{"may contain only an address and a port, because a tcp check only connects",
+			"remove the rest, or write http://"}
 	}
 	return e, nil
 }
@@ -113,7 +114,7 @@ func withRequest(e healthcheck.Endpoint, u *url.URL) healthcheck.Endpoint {
 func withQuestion(e healthcheck.Endpoint, u *url.URL) (healthcheck.Endpoint, *urlMistake) {
 	e.Name = strings.TrimPrefix(u.Path, "/")
 	if u.User != nil || !isDomainName(e.Name) {
-		return e, &urlMistake{"has no name to ask for", "write a name that the server knows, as in dns://127.0.0.1/example.com"}
+		return e, &urlMistake{"has no DNS name to query", "write a name that the server knows, as in dns://127.0.0.1/example.com"}
 	}
 	recordType, isType := strings.CutPrefix(strings.ToUpper(cmp.Or(u.RawQuery, "type=A")), "TYPE=")
 	if !isType || !slices.Contains(recordTypes, recordType) {

@@ -140,8 +140,9 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 			d.iface = syntax.Word{}
 		}
 		if d.Interface == loopback {
-			l.Fail(w, "write the interface that leads to the other nodes, or, with unicast_peer, none; an address may still be on lo: ADDRESS/32 dev lo",
-				"interface lo leads to no other node, so each node would hold the addresses: keepalived does not start")
+			l.Fail(w, "use the interface that connects to the other nodes, or omit it when using unicast_peer; a VIP can still be on "+
+				"lo: ADDRESS/32 dev lo",
+				"interface lo cannot reach any other node, so every node would hold the addresses: keepalived does not start")
 		}
 		d.InterfacePos = d.iface.Pos
 	case "virtual_router_id":
@@ -161,7 +162,7 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 			d.advert, d.AdvertInt = w, t
 		}
 	case "version":
-		v, ok := l.Number(Warning, n.Keyword(), w, 2, 3, "the one of global_defs is used")
+		v, ok := l.Number(Warning, n.Keyword(), w, 2, 3, "the value from global_defs is used")
 		switch {
 		case !ok:
 		case d.Version != 0 && v != d.Version:
@@ -179,7 +180,7 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 			d.delay, d.PreemptDelay = w, t
 		}
 	case "down_timer_adverts":
-		if v, ok := l.Number(Warning, n.Keyword(), w, 1, 100, "the one of global_defs is used"); ok {
+		if v, ok := l.Number(Warning, n.Keyword(), w, 1, 100, "the value from global_defs is used"); ok {
 			d.DownAdverts = v
 		}
 	default:
@@ -345,7 +346,8 @@ func (l *loader) readAuth(d *draft, n *syntax.Node) {
 				return
 			}
 			d.auth = syntax.Word{} // reported only once
-			l.Warn(w, "write PASS, in capitals, and nothing behind it", "unknown auth_type %s: adverts have no authentication", quote(w.Text))
+			l.Warn(w,
+				"write PASS, in capitals, and nothing after it", "unknown auth_type %s: adverts have no authentication", quote(w.Text))
 		}
 	case "auth_pass":
 		d.AuthPass = w.Text
@@ -354,7 +356,7 @@ func (l *loader) readAuth(d *draft, n *syntax.Node) {
 			l.Mistake(Warning, w, "write only the first 8 characters", "auth_pass is longer than 8 characters: the rest is cut off, as in keepalived")
 		}
 		if w.Quoted && len(n.Args()) > 1 && n.Args()[1].Glued || !w.Quoted && len(n.Args()) > 1 {
-			l.Advise(n.Args()[1], "put a password with blanks in double quotes", "auth_pass is one word: the text after it is ignored")
+			l.Advise(n.Args()[1], "put a password with spaces in double quotes", "auth_pass is one word: the text after it is ignored")
 		}
 	}
 }

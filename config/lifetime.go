@@ -29,7 +29,7 @@ func (p *permanentVIPs) read(r *reading.Reader, value syntax.Word) {
 
 // finish makes the VIPs permanent, unless the configuration relies on their lifetimes.
 func (p *permanentVIPs) finish(r *reading.Reader, cfg *Config) {
-	const why = "only their lifetime ends the VIPs of a frozen or killed daemon"
+	const why = "in this setup, only an expiring lifetime removes the VIPs if the daemon freezes or is killed"
 	switch {
 	case !p.on:
 	case cfg.Fencing.Gate == GateLifetime:

@@ -110,7 +110,8 @@ func (l *loader) mailbox(w syntax.Word, effect string) (string, bool) {
 func (l *loader) readRelay(m *Mail, args []syntax.Word) {
 	m.Relay, m.Pos = args[0].Text, args[0].Pos
 	if host, port, err := net.SplitHostPort(m.Relay); err == nil && len(args) == 1 {
-		l.Warn(args[0], fmt.Sprintf("write host and port separated by a blank: %s %s", host, port), "keepalived does not find the relay %s and sends no mail; solovip reads it as intended", quote(m.Relay))
+		l.Warn(args[0], fmt.Sprintf("write host and port separated by a space: %s %s",
+			host, port), "keepalived does not find the relay %s and sends no mail; solovip reads it as intended", quote(m.Relay))
 		behind := args[0]
 		m.Relay, behind.Text = host, port
 		args = append(args, behind)
@@ -182,6 +183,7 @@ func (l *loader) readAlert(c *Cluster, n *syntax.Node, w syntax.Word) {
 	if c.AlertMail = w.Text == "smtp" && len(n.Args()) == 1; !c.AlertMail {
 		c.Alert = l.guardCommand(n)
 	} else if m := l.cfg.Global.Mail; m.Relay == "" || len(m.To) == 0 {
-		l.Advise(w, "write smtp_server and notification_email into global_defs", "there is no relay or no recipient: this host tells nobody about incidents")
+		l.Advise(w, "write smtp_server and notification_email into global_defs",
+			"no SMTP server or no recipient is configured, so this host sends no mail about incidents")
 	}
 }

@@ -83,7 +83,8 @@ func TestAlertByMailNeedsARelay(t *testing.T) {
 		opt := testOptions()
 		opt.FS = oneFile(global + cluster)
 		cfg, report := Load("x.conf", opt)
-		if got := strings.Contains(fmt.Sprint(report.Warnings()), "tells nobody about incidents"); got != warned || !cfg.Cluster.AlertMail {
+		if got := strings.Contains(fmt.Sprint(report.Warnings()), "sends no mail about incidents"); got != warned ||
+			!cfg.Cluster.AlertMail {
 			t.Errorf("%q: by mail %t, %v", global, cfg.Cluster.AlertMail, report.Findings)
 		}
 	}

@@ -25,7 +25,8 @@ func (c *Cluster) NetworkOf(a netip.Addr) (found MeshNetwork, ok bool) {
 
 // readMeshNetwork reads mesh_network NETWORK, mesh_network NETWORK off, or mesh_network off.
 func (l *loader) readMeshNetwork(c *Cluster, n *syntax.Node) {
-	const form = "write a network such as 10.8.0.0/24, and off after it to keep the mesh out of it; off alone stands for all networks"
+	const form = "write a network such as 10.8.0.0/24; add off after it to keep mesh traffic off that network, or write only off for " +
+		"all networks"
 	args := n.Args()
 	off := args[len(args)-1].Text == "off"
 	prefixes := []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}

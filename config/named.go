@@ -75,7 +75,7 @@ func addOwn(tree *syntax.Tree, report *Report, file string, how syntax.Options) 
 		}
 		report.Add(Finding{ // without its place, or its line would be shown with any password in it
 			Severity: Warning, Remedy: "move the others into keepalived's file, or remove them",
-			Text: "under the name keepalived only solovip's own blocks of " + n.Pos().File + " are read",
+			Text: "when solovip runs under the name keepalived, it reads only its own blocks from " + n.Pos().File,
 		})
 	}
 }

@@ -99,6 +99,7 @@ func (l *loader) interfaceName(keyword string, w syntax.Word, to *string) {
 // noLabel warns if the name is the label of an address, which ifconfig shows like an interface.
 func (l *loader) noLabel(iface syntax.Word) {
 	if name, _, is := strings.Cut(iface.Text, ":"); is {
-		l.Warn(iface, "write "+name+", and label "+iface.Text+" after the address", "%s is the label of an address, not an interface: what depends on it stays in FAULT", quote(iface.Text))
+		l.Warn(iface, "write "+name+", and label "+iface.Text+" after the address",
+			"%s is an address label, not an interface: anything that depends on it stays in FAULT", quote(iface.Text))
 	}
 }

@@ -97,7 +97,8 @@ func (l *loader) readOwn(n *syntax.Node) bool {
 		if w := n.Args()[0]; strings.HasPrefix(w.Text, "/") {
 			p.SaveDir = w.Text
 		} else {
-			l.Advise(w, "write its full path", "%s %s: this is relative to the directory in which the daemon was started: nothing is saved", n.Keyword(), quote(w.Text))
+			l.Advise(w, "write its full path",
+				"%s %s: a relative path depends on where the daemon was started, so nothing is saved", n.Keyword(), quote(w.Text))
 		}
 	default:
 		return l.readFavour(n)

@@ -58,7 +58,8 @@ func (l *loader) readProcess(block *syntax.Node) {
 		p.Most = math.MaxInt
 	}
 	if p.Pattern.ByName() && len(p.Pattern.Command) > processes.MaxName {
-		l.Advise(command, "write its first 15 characters: "+p.Pattern.Command[:processes.MaxName], "the kernel only keeps 15 characters of the name of a process: none will ever match %s", quote(command.Text))
+		l.Advise(command, "write its first 15 characters: "+p.Pattern.Command[:processes.MaxName],
+			"the kernel keeps only 15 characters of a process name, so no process will ever match %s", quote(command.Text))
 	}
 	l.cfg.TrackProcesses = append(l.cfg.TrackProcesses, p)
 }

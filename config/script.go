@@ -46,8 +46,9 @@ func (l *loader) readScript(block *syntax.Node) {
 		l.Warn(name, `write script "/path/to/program arguments"`, "vrrp_script %s has no script: keepalived removes it", quote(name.Text))
 	}
 	s.Timeout = cmp.Or(s.Timeout, s.Interval)
-	l.scripts[s.Name] = usable && l.Runnable(command, s.Command, s.User, "a start or reload in this state disables the script, so it never fails") &&
-		l.MayRun(command, s.Command, s.User, "it is ignored, and so never fails")
+	l.scripts[s.Name] = usable && l.Runnable(command, s.Command, s.User,
+		"if solovip is started or reloaded now, it will skip this script, and the check will always count as passing") &&
+		l.MayRun(command, s.Command, s.User, "the script is skipped, so the check always counts as passing")
 	l.cfg.Scripts = append(l.cfg.Scripts, s)
 }
 
@@ -86,7 +87,8 @@ func (l *loader) scriptKeyword(s *Script, n *syntax.Node) {
 			return
 		}
 		if s.Weight = v; v < -253 || v > 253 {
-			l.Warn(n.Args()[0], "write a number from -253 to 253", "weight %d is more than a priority can change: the priority becomes 1 or 254", v)
+			l.Warn(n.Args()[0], "write a number from -253 to 253",
+				"weight %d exceeds the range of priorities: the priority becomes 1 or 254", v)
 		}
 		if more := n.Args()[1:]; len(more) > 0 {
 			if s.Reverse = more[0].Text == "reverse"; !s.Reverse {

@@ -60,7 +60,8 @@ func (l *loader) readSigning(d *draft, block *syntax.Node) {
 func (l *loader) keyNumber(w syntax.Word) (uint8, bool) {
 	number, err := strconv.ParseUint(w.Text, 10, 8)
 	if err != nil || number == 0 {
-		l.Fail(w, "write the number first, and the same one on all nodes", "keys have numbers from 1 to 255, and this is none")
+		l.Fail(w, "write the number first, and the same one on all nodes",
+			"this is not a valid key number: keys are numbered from 1 to 255")
 		return 0, false
 	}
 	return uint8(number), true
@@ -79,7 +80,7 @@ func (l *loader) readKey(d *draft, n *syntax.Node) {
 		l.Fail(n.Behind(), keyRemedy, "key %d has no value", number)
 	default:
 		if len(args) > 2 {
-			l.Advise(args[2], "put a key with blanks in double quotes", "key %d is one word: the text after it is ignored", number)
+			l.Advise(args[2], "put a key with spaces in double quotes", "key %d is one word: the text after it is ignored", number)
 		}
 		d.Signing.Keys[number], ok = l.key(number, args[1])
 	}
@@ -89,7 +90,7 @@ func (l *loader) readKey(d *draft, n *syntax.Node) {
 // dropAuthentication removes the authentication of an instance with auth_hmac, before anything depends on it.
 func (l *loader) dropAuthentication(d *draft) {
 	if d.Signing != nil && !d.auth.Pos.IsZero() {
-		l.Advise(d.auth, "remove the block on all nodes", "authentication is ignored beside auth_hmac, as in keepalived")
+		l.Advise(d.auth, "remove the block on all nodes", "authentication is ignored when auth_hmac is used, as in keepalived")
 		d.auth = syntax.Word{}
 	}
 }

@@ -39,7 +39,8 @@ func (l *loader) key(number uint8, w syntax.Word) (vrrp.Key, bool) {
 		}
 		text = strings.TrimRight(read.text, "\r\n")
 	} else if _, err := l.opt.stat(text); err == nil {
-		l.Advise(w, "write file: before the path", "key %d is this text itself, not what the file of that name has", number)
+		l.Advise(w, "write file: before the path",
+			"this text itself is used as key %d, not the contents of the file with that name", number)
 	}
 	if digits, is := strings.CutPrefix(text, "hex:"); is {
 		if last := len(digits) - 1; len(digits)%2 == 1 { // as in keepalived, an odd digit is a byte of its own
@@ -47,7 +48,7 @@ func (l *loader) key(number uint8, w syntax.Word) (vrrp.Key, bool) {
 		}
 		decoded, err := hex.DecodeString(digits)
 		if err != nil {
-			l.Fail(w, keyRemedy, "key %d has other characters than hexadecimal digits", number)
+			l.Fail(w, keyRemedy, "key %d contains characters that are not hexadecimal digits", number)
 			return "", false
 		}
 		text = string(decoded)
@@ -70,13 +71,13 @@ func (l *loader) keyFile(w syntax.Word, file string) keyFile {
 	switch {
 	case err != nil:
 	case !info.Mode().IsRegular() || info.Size() > longestKeyFile:
-		err = fmt.Errorf("it is no regular file of at most %d bytes", longestKeyFile)
+		err = fmt.Errorf("it is not a regular file of at most %d bytes", longestKeyFile)
 	default:
 		var text []byte
 		text, err = fs.ReadFile(l.opt.files(), file[1:])
 		read.text, l.cfg.KeyFiles = string(text), append(l.cfg.KeyFiles, file)
 		if info.Mode().Perm()&0o077 != 0 && !strings.HasPrefix(file, credentials) { // systemd's access lists look like rights of the group
-			l.Advise(w, "chmod 600 "+file, "other users than its owner have rights to the file of a key")
+			l.Advise(w, "chmod 600 "+file, "the key file is accessible to users other than its owner")
 		}
 	}
 	if pe, ok := errors.AsType[*fs.PathError](err); ok {

@@ -68,9 +68,10 @@ func (l *loader) readOCF(a *ocf.Agent, block *syntax.Node, w syntax.Word) {
 	for _, n := range l.Good(block) {
 		switch name, args := n.Head(), n.Args(); {
 		case !ocf.IsParameter(name.Text):
-			l.Fail(name, "write a name, a blank and the value", "%s is not the name of a parameter", quote(name.Text))
+			l.Fail(name, "write a name, a space and the value", "%s is not the name of a parameter", quote(name.Text))
 		case len(args) != 1:
-			l.Fail(name, "write each parameter on a line of its own, and put a value with blanks in double quotes", "the parameter %s takes one value", name.Text)
+			l.Fail(name, "write each parameter on a line of its own, and put a value with spaces in double quotes",
+				"the parameter %s takes one value", name.Text)
 		case slices.ContainsFunc(a.Parameters, func(p ocf.Parameter) bool { return p.Name == name.Text }):
 			l.Fail(name, "remove one of the two", "%s is given twice", name.Text)
 		default:
@@ -85,15 +86,18 @@ func (l *loader) statefulComplete(name syntax.Word, g Guard, has func(keyword st
 	s, guard := g.Stateful, quote(g.Name)
 	switch {
 	case has("ocf") && byCommands:
-		l.Fail(name, "write promotable instead: the agent promotes and demotes", "guard %s has both an agent and commands for its roles", guard)
+		l.Fail(name, "write promotable instead: the agent promotes and demotes",
+			"guard %s has both an ocf agent and its own promote, demote or role commands", guard)
 	case g.OCF.Promotable && !has("ocf"):
 		l.Fail(name, `write promote "..." and role "..." instead`, "guard %s is promotable, but has no ocf agent", guard)
 	case byCommands && (!has("promote") || !has("role")):
-		l.Fail(name, `write both promote "..." and role "..."`, "guard %s has only a part of the commands for roles", guard)
+		l.Fail(name, `write both promote "..." and role "..."`,
+			"guard %s has only some of the commands needed to promote its service", guard)
 	case has("rejoin") && !s.StayOut:
-		l.Fail(name, "write stay_out", "guard %s has a rejoin command, but no node would stay out", guard)
+		l.Fail(name, "add stay_out to the guard", "guard %s has a rejoin command, which is never run without stay_out", guard)
 	case g.Always && (g.HasRoles() || s.BeforeAddress || s.StayOut):
-		l.Fail(name, "remove run_on always: a service with roles runs on every node anyway", "guard %s has run_on always, so nothing of it follows the VIP", guard)
+		l.Fail(name, "remove run_on always: a service with roles runs on every node anyway",
+			"guard %s has run_on always, so its service does not follow the VIP", guard)
 	case g.MayOverlap && (g.HasRoles() || s.StayOut):
 		l.Fail(name, "remove may_overlap", "guard %s has may_overlap, which would allow two primaries", guard)
 	}
@@ -105,7 +109,7 @@ func (l *loader) crossStateful() {
 		word := syntax.Word{Text: g.Name, Pos: g.Pos, Width: len(g.Name)}
 		if (g.HasRoles() || g.Stateful.StayOut) && !l.cfg.Permits() {
 			l.Fail(word, "add a witness on a third host: see docs/reference/modes.md",
-				"guard %s has roles or stay_out, which need the mode lease or quorum", quote(g.Name))
+				"guard %s uses roles or stay_out, which require mode lease or mode quorum", quote(g.Name))
 		}
 		if g.OCF.Promotable {
 			l.cfg.Guards[i].Stateful.Pacemaker = ocf.PacemakerPart(g.OCF.Path())
@@ -116,7 +120,8 @@ func (l *loader) crossStateful() {
 		}
 		second := func(o Guard) bool { return o.Protects == g.Protects && o.Stateful.StayOut }
 		if g.Stateful.StayOut && slices.ContainsFunc(l.cfg.Guards[:i], second) {
-			l.Fail(word, "keep it in one guard: it keeps the node out of the whole resource group", "guard %s is the second one of %s with stay_out", quote(g.Name), g.Protects)
+			l.Fail(word, "keep stay_out in only one guard: it applies to the whole resource group",
+				"guard %s is the second guard of %s that has stay_out", quote(g.Name), g.Protects)
 		}
 	}
 }

@@ -121,7 +121,8 @@ func (l *loader) finishTracks(d *draft) {
 			t.Reverse = s.Reverse
 		}
 		if fixed := l.fixed(d, t); t.Weight != 0 && fixed != "" {
-			l.Warn(t.word, "track it without a weight, so that its failure is FAULT", "the script %s has no effect: its weight cannot change the priority of %s", quote(t.Name), fixed)
+			l.Warn(t.word, "track it without a weight, so that a failure puts the instance into FAULT",
+				"the script %s has no effect: its weight cannot change the priority of %s", quote(t.Name), fixed)
 			l.dropped.add(d.Name, scriptBlock, t.Name, t.Pos, dropWeighted)
 			continue
 		}
@@ -135,7 +136,8 @@ func (l *loader) finishTracks(d *draft) {
 			}
 			continue
 		case t.Weight != 0 && d.Priority == 255:
-			l.Warn(t.word, "track it without a weight, so that its failure is FAULT", "the priority of %s does not change: the entry is ignored", owner)
+			l.Warn(t.word, "track it without a weight, so that a failure puts the instance into FAULT",
+				"the priority of %s cannot change, so the entry is ignored", owner)
 			continue
 		}
 		d.TrackIfaces = append(d.TrackIfaces, t.Track)
@@ -179,7 +181,7 @@ func tracked[T any](l *loader, d *draft, t trackDraft, kind string, all []T, abo
 		l.Warn(t.word, reading.DidYouMean(t.Name, names), "there is no %s %s: the entry is ignored", kind, quote(t.Name))
 		l.dropped.add(d.Name, kind, t.Name, t.Pos, dropUndefined)
 	case l.places[places[i]] > l.places[block]:
-		l.Warn(t.word, "move it above this block, and try what happens when it fails",
+		l.Warn(t.word, "move the definition above this block, and test what happens when it fails",
 			"%s %s is defined below, at %s: the entry is ignored, as in keepalived", kind, quote(t.Name), places[i])
 		l.dropped.add(d.Name, kind, t.Name, places[i], dropLate)
 		return -1
@@ -198,7 +200,9 @@ func (l *loader) finishFileTracks(d *draft, files []trackDraft) {
 			t.Weight, t.Reverse = f.Weight, f.Reverse
 		}
 		if fixed := l.fixed(d, t); t.Weight != 0 && fixed != "" {
-			l.Warn(t.word, "write weight 0 after it if that is intended", "the priority of %s does not change: the weight is ignored, and any number except 0 in the file %s puts the instance into FAULT", fixed, quote(t.Name))
+			l.Warn(t.word, "write weight 0 after it if that is intended",
+				"the priority of %s cannot change: the weight is ignored, and any number except 0 in the file %s puts the instance "+
+					"into FAULT", fixed, quote(t.Name))
 			t.Weight, t.Reverse = 0, false
 		}
 		d.TrackFiles = append(d.TrackFiles, t.Track)
@@ -216,7 +220,8 @@ func (l *loader) finishProcessTracks(d *draft, list []trackDraft) {
 			t.Weight, t.Reverse = p.Weight, p.Reverse
 		}
 		if t.Weight != 0 && d.Priority == 255 {
-			l.Advise(t.word, "write weight 0 after it, so that its failure is FAULT", "the priority of %s does not change: the process %s has no effect", owner, quote(t.Name))
+			l.Advise(t.word, "add weight 0 after it, so that a failure puts the instance into FAULT",
+				"the priority of %s cannot change, so the process %s has no effect", owner, quote(t.Name))
 			l.dropped.add(d.Name, processBlock, t.Name, t.Pos, dropWeighted)
 			continue
 		}

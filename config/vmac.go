@@ -168,7 +168,8 @@ func (l *loader) linkName(d *draft, six bool, prefix, name string) string {
 	prefix = cmp.Or(prefix, "vrrp")
 	taken := func() bool { return name == "" || l.links[name] }
 	if name != "" && l.opt.Interface(name) {
-		l.Warn(d.name, "give use_vmac or use_ipvlan another name, or none", "this host has an interface %s already: %s gets one with another name, as in keepalived", name, d.Name)
+		l.Warn(d.name, "give use_vmac or use_ipvlan a different name, or none",
+			"this host already has an interface %s, so %s gets an interface with a different name, as in keepalived", name, d.Name)
 		name = ""
 	}
 	for i := -1; taken() && i < 1000; i++ {

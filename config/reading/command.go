@@ -43,7 +43,7 @@ func (r *Reader) NotifyCommand(n *syntax.Node) Command {
 		}
 		if _, err := r.host.User(w.Text, group); err != nil {
 			r.Advise(w, "if it is an argument, "+c.QuoteAll(n.Keyword()),
-				"keepalived reads what follows the script as its user and group, finds none of that name, and ignores the script")
+				"keepalived reads the words after the script as a user and group, finds no such user or group, and ignores the script")
 			return Command{}
 		}
 		c.User = w.Text
@@ -78,7 +78,8 @@ func (r *Reader) Command(none syntax.Severity, n *syntax.Node) (c Command, more 
 		if sev == syntax.Error {
 			effect = "it cannot be run, and keepalived may crash"
 		}
-		r.Mistake(sev, n.Args()[0], "put the command in double quotes, and arguments with blanks in single quotes", "the command of %s has a %v: %s", n.Keyword(), err, effect)
+		r.Mistake(sev, n.Args()[0], "put the command in double quotes, and arguments with spaces in single quotes",
+			"the command of %s has a %v: %s", n.Keyword(), err, effect)
 		return Command{}, nil, false
 	case len(words) == 0 || len(c.Args) == 0 || c.Args[0] == "":
 		r.add(n.Keyword() == trackedScript, none, n.Args()[0], "write a command, or remove the line", "%s has no command: it is ignored", n.Keyword())
@@ -86,11 +87,23 @@ func (r *Reader) Command(none syntax.Severity, n *syntax.Node) (c Command, more 
 	}
 	c.Text, c.Pos = words[0].Text, words[0].Pos
 	if why, shell := script.NeedsShell(c.Text); why != "" {
-		r.Advise(words[0], "to make it work in keepalived as well, write it into a file, or: "+shellRemedy(shell, c.Text),
-			"keepalived runs no shell, so %s would not work there; solovip runs it with %s -c", shellSign(why), shell)
+		r.adviseShell(n.Keyword(), words[0], why, shell)
 		c.Args = []string{shell, "-c", c.Text}
 	}
 	return c, words[1:], true
+}
+
+// adviseShell warns that a command needs a shell because of the word why. It mentions keepalived only if keepalived has the keyword.
+func (r *Reader) adviseShell(keyword string, command syntax.Word, why, shell string) {
+	remedy := "put the command in a script file, or write: " + shellRemedy(shell, command.Text)
+	switch keyword {
+	case "start", "stop", "status", "health", "promote", "demote", "role", "rejoin", "alert":
+		r.Advise(command, "to avoid this warning, "+remedy,
+			"%s needs a shell, so solovip runs this command with %s -c", shellSign(why), shell)
+	default:
+		r.Advise(command, "to make it work in keepalived as well, "+remedy,
+			"keepalived runs no shell, so %s would not work there; solovip runs it with %s -c", shellSign(why), shell)
+	}
 }
 
 // shellRemedy returns the form of a command with which keepalived would run the shell.

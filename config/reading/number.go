@@ -76,7 +76,7 @@ func numberRemedy(word, usual string) string {
 		return "define " + strings.Trim(word, "${}") + " in a line before its use"
 	}
 	if d, err := time.ParseDuration(word); err == nil && d > 0 {
-		return "write " + InSeconds(d) + ", which are seconds"
+		return "write " + InSeconds(d) + " (the value is in seconds)"
 	}
 	if cut := strings.TrimRight(word, "abcdefghijklmnopqrstuvwxyz;,%"); cut != word && cut != "" && strings.Trim(cut, "0123456789.") == "" {
 		return "write " + cut

@@ -50,7 +50,7 @@ func (r *Reader) ScriptUser() string {
 	case r.userExists(defaultScriptUser):
 		rules.user = defaultScriptUser
 	case !rules.secure.Pos.IsZero():
-		rules.noUser = "enable_script_security without a script_user, and without a user " + defaultScriptUser + " on this host"
+		rules.noUser = "enable_script_security is set, but there is no script_user, and this host has no user " + defaultScriptUser
 	}
 	return rules.user
 }
@@ -82,12 +82,14 @@ func (r *Reader) MayRun(n *syntax.Node, c Command, user, effect string) bool {
 	case !rules.secure.Pos.IsZero() && r.host.Program(c.Args[0], user) != nil:
 		return false // already reported
 	case !rules.secure.Pos.IsZero():
-		r.Advise(n.Args()[0], "make root the owner of the file and of the directories above it, and let nobody else write there; or name another user to run it as",
+		r.Advise(n.Args()[0],
+			"make the file and its parent directories owned and writable only by root, or run the script as a different user",
 			"%s is not run as root: %v: %s", n.Keyword(), err, effect)
 		return false
 	case !rules.warned && !errors.Is(err, fs.ErrNotExist):
 		rules.warned = true
-		r.Advise(n.Args()[0], "make root the owner of the file and of the directories above it; enable_script_security in global_defs prevents such scripts from running",
+		r.Advise(n.Args()[0], "make the file and its parent directories owned by root; enable_script_security in global_defs prevents "+
+			"such scripts from running",
 			"%s runs as root, and other users can change what it does: %v", n.Keyword(), err)
 	}
 	return true
@@ -106,7 +108,8 @@ func (r *Reader) reportNoUser() {
 	if at.Pos.IsZero() {
 		at = r.rules.secure
 	}
-	r.Warn(at, "write script_user and a user of this host: root, if the scripts need it", "%s: scripts without a user are not run, as in keepalived", r.rules.noUser)
+	r.Warn(at, "set script_user to a user that exists on this host (root, if the scripts need it)",
+		"%s: scripts without a user are not run, as in keepalived", r.rules.noUser)
 }
 
 // isRoot reports whether a "user[:group]" is root. An empty user is root too.
@@ -127,7 +130,7 @@ func (r *Reader) OwnProgram(w syntax.Word, what string, args []string) {
 		return
 	}
 	if err := r.host.Safe(args); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.Fail(w, "make root the owner of the file and of the directories above it, and let nobody else write there",
+		r.Fail(w, "make the file and its parent directories owned and writable only by root",
 			"%s runs as root, and enable_script_security forbids it: %v", what, err)
 	}
 }
@@ -140,7 +143,7 @@ func (r *Reader) User(args []syntax.Word, effect string) (string, bool) {
 		group = strings.TrimPrefix(args[1].Text, ":")
 	}
 	if _, err := r.host.User(name, group); err != nil {
-		r.Warn(args[0], "name a user (and a group) of this host", "%v: %s", err, effect)
+		r.Warn(args[0], "specify a user (and optionally a group) that exists on this host", "%v: %s", err, effect)
 		return "", false
 	}
 	if group == "" {

@@ -107,7 +107,7 @@ func (in inclusion) find(alternatives []string) (files []string) {
 		case !wild:
 			remedy := "relative names start at the directory of the file with the include"
 			if strings.HasPrefix(pattern, "/") {
-				remedy = "write the file, or remove the include"
+				remedy = "create the file, or remove the include"
 			}
 			if strings.ContainsAny(pattern, `"' `) {
 				remedy = "an include takes one name without quotes: the rest of the line is the name"
@@ -130,7 +130,8 @@ func (in inclusion) read(files []string) {
 		l.work.lookups++
 		full := l.resolve(src, name)
 		if slices.ContainsFunc(l.stack[:bottom], func(s *source) bool { return s.path == full && s.next > 0 }) {
-			in.add(Error, fmt.Sprintf("%s %s: the file includes itself: keepalived reads it without end", in.word, name), "remove it here, or write a pattern that does not match this file")
+			in.add(Error, fmt.Sprintf("%s %s: the file includes itself: keepalived would read it in an endless loop",
+				in.word, name), "remove it here, or write a pattern that does not match this file")
 			if l.circles++; l.circles >= maxCircles {
 				l.giveUp()
 				return
@@ -163,7 +164,7 @@ func (l *lexer) skipped(fspath string) string {
 	switch info, err := fs.Stat(l.opt.FS, fspath); {
 	case err != nil:
 	case !info.Mode().IsRegular():
-		return "no regular file"
+		return "not a regular file"
 	case info.Mode()&0o111 != 0:
 		return executable
 	}

@@ -174,7 +174,7 @@ func (l *lexer) tooDeep(it item) bool {
 func (l *lexer) endless(t text) {
 	pos, via := t.at(0)
 	l.report.Add(Finding{
-		Pos: pos, Via: via, Text: "definition that uses itself, or uses too many others: the line is not read",
+		Pos: pos, Via: via, Text: "this definition refers to itself, or to too many other definitions: the line is skipped",
 		Remedy: "remove the circular reference",
 	})
 	l.circles++
@@ -233,7 +233,7 @@ func (l *lexer) define(src *source, it item, name string, value text) {
 		pos, via := first.at(0)
 		l.report.Add(Finding{
 			Pos: pos, Via: via, Width: len([]rune(first.s)),
-			Text:   "text after the = of a definition with several lines: keepalived drops the other lines",
+			Text:   "text after the = of a multi-line definition: keepalived drops the other lines",
 			Remedy: fmt.Sprintf(`nothing but a backslash may follow: $%s= \`, name),
 		})
 		def.lines = []text{first}
@@ -298,7 +298,7 @@ func (l *lexer) substitute(src *source, t text, kept bool) (out text, more []tex
 				pos, via := tail.trim().at(0)
 				l.report.Add(Finding{
 					Pos: pos, Via: via, Severity: Warning,
-					Text:   fmt.Sprintf("text after %s, a definition with several lines: keepalived would drop it", t.s[i:end]),
+					Text:   fmt.Sprintf("text after the multi-line definition %s: keepalived would drop it", t.s[i:end]),
 					Remedy: "give the definition a line of its own",
 				})
 			}
@@ -385,7 +385,7 @@ func (l *lexer) value(src *source, t text, i int, name, args string) ([]text, bo
 		variable := strings.Trim(args, blanks)
 		v, ok := l.opt.Getenv(variable)
 		if !ok || strings.ContainsAny(v, "\n\x00") {
-			remedy := "set it for the daemon, for instance by Environment= in its unit"
+			remedy := "set it for the daemon, for example with Environment= in its systemd unit"
 			if variable == "CREDENTIALS_DIRECTORY" {
 				remedy = "give the daemon's unit a LoadCredential= line; while that unit is stopped, set the variable for this command"
 			}

@@ -115,7 +115,7 @@ func (l *lexer) reportOddities(minor func(*oddity) bool) {
 		const notAs = "keepalived does not treat it as a "
 		switch as {
 		case " ":
-			f.Text += notAs + "blank, so words run together"
+			f.Text += notAs + "space, so words run together"
 			f.Remedy = "pasted from a web page: replace it by a plain space"
 		case "":
 			f.Text += "it becomes part of the word beside it"
@@ -124,7 +124,7 @@ func (l *lexer) reportOddities(minor func(*oddity) bool) {
 				f.Remedy += ": save the file as UTF-8 without a byte order mark"
 			}
 		case `"`, "'":
-			f.Text += notAs + "quote, so the text is split at its blanks"
+			f.Text += notAs + "quote, so the text is split at its spaces"
 			f.Remedy = "typographic quotes, pasted from a web page or a word processor: write " + as + " instead"
 		default:
 			f.Text += notAs + fmt.Sprintf("%q", as)

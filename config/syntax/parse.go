@@ -195,7 +195,7 @@ func parseOnce(name string, opt Options, files map[string][]string, first *parse
 	if err := p.open(name, full, 0); err != nil {
 		p.report.Add(Finding{
 			Pos: Pos{File: name, Line: 1, Col: 1}, Text: fmt.Sprintf("open %s: %v", name, err),
-			Remedy: remedyFor(err, "name a file that this user can read"),
+			Remedy: remedyFor(err, "specify a file that this user can read"),
 		})
 		return p
 	}
@@ -345,8 +345,8 @@ func (p *parser) placeholder(t text, i int) {
 	pos, via := t.at(i)
 	p.report.Add(Finding{
 		Pos: pos, Via: via, Width: length + len(closing), Cause: true,
-		Text:   "a placeholder of a template: keepalived reads its braces as blocks",
-		Remedy: "check the file that Ansible, Salt or the like makes of the template",
+		Text:   "this is an unexpanded template placeholder: keepalived reads its braces as blocks",
+		Remedy: "check the rendered file instead of the Ansible or Salt template",
 	})
 }
 
@@ -415,7 +415,8 @@ func (p *parser) openUnopened() {
 	last := n.Words[len(n.Words)-1]
 	f := Finding{
 		Pos: last.Pos, Via: last.Via, Width: last.Width, Severity: Warning,
-		Text: fmt.Sprintf("{ is missing after %q", n.title()), Remedy: "write it: solovip and keepalived read the block as if it were there",
+		Text: fmt.Sprintf("{ is missing after %q", n.title()), Remedy: "add the brace; solovip and keepalived read the block as if it " +
+			"were there",
 	}
 	if slices.Contains(p.opt.Strict, append(p.path(), n.Keyword())[0]) {
 		f.Severity = Error

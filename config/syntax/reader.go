@@ -49,7 +49,7 @@ func remedyFor(err error, other string) string {
 }
 
 // divide is the remedy for a configuration that is too large.
-const divide = "name the right file, or divide the configuration among several pairs of hosts"
+const divide = "check that this is the right file, or divide the configuration among several pairs of hosts"
 
 // open reads the file at fspath and makes it the current source.
 func (l *lexer) open(name, fspath string, depth int) error {

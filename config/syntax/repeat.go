@@ -200,7 +200,7 @@ func cutGroup(s string) (group []string, rest, why string) {
 	for i, v := range group {
 		group[i] = strings.Trim(v, blanks)
 		if strings.ContainsAny(group[i], blanks+`"'{}`) {
-			return nil, "", fmt.Sprintf("a value must not contain blanks, quotes or braces: %q", group[i])
+			return nil, "", fmt.Sprintf("a value must not contain spaces, quotes or braces: %q", group[i])
 		}
 	}
 	return group, rest, ""

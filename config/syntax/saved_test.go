@@ -58,7 +58,7 @@ func TestIncludesLoseNothingInSilence(t *testing.T) {
 		"too large":          {one(strings.Repeat("a", maxTotalBytes), 0o644), false, "", "error: include d/a.conf: more than 64 MiB"},
 		"executable":         {one("a", 0o645), false, "[a]", "warning: include d/a.conf: it is executable: solovip reads it"},
 		"executable, skips":  {one("a", 0o744), true, "", "warning: include d/a.conf: it is executable, so it is skipped"},
-		"not regular, skips": {one("a", fs.ModeNamedPipe), true, "", "it is no regular file"},
+		"not regular, skips": {one("a", fs.ModeNamedPipe), true, "", "it is not a regular file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.files["k.conf"] = &fstest.MapFile{Data: []byte("include d/*.conf\n")}

@@ -66,7 +66,7 @@ func TestACheckGoesOnlyForAnEqualOne(t *testing.T) {
 	const (
 		lines   = "notify_master \"START\"\nnotify_backup \"HALT\"\ntrack_script {\nweb\n}"
 		request = "curl -f http://localhost/"
-		stays   = "no equal for the check web"
+		stays   = "no equivalent of the check web"
 	)
 	for _, c := range []struct{ more, script, want string }{
 		{"interval 2\nfall 3", request, "health \"/my.sh\"\n    health_interval 2\n    health_timeout 2\n    health_fall 3\n"},

@@ -139,7 +139,8 @@ func stopRemedy(s config.Script, tracks []config.Track) string {
 		slices.Sort(weights)
 		change += ", and track the script without a weight (delete it " + strings.Join(slices.Compact(weights), " and ") + ")"
 	}
-	return change + ": the instance then goes to FAULT, and another node takes over. While all is well the script has to exit with 0"
+	return change + ": the instance then goes to FAULT, and another node takes over. The script must exit with 0 while the service is " +
+		"healthy"
 }
 
 // CheckScripts returns a warning for each tracked vrrp_script that gives the address up by stopping keepalived. Under
@@ -160,7 +161,8 @@ func CheckScripts(cfg *config.Config, readFile func(path string) ([]byte, error)
 			}
 			all = append(all, config.Finding{
 				Pos: s.Command.Pos, Severity: config.Warning, Remedy: remedy,
-				Text: fmt.Sprintf("vrrp_script %q gives the address up by stopping keepalived (%s): that does not stop solovip, so a sick node keeps the address", s.Name, where),
+				Text: fmt.Sprintf("vrrp_script %q releases the VIP by stopping keepalived (%s): that does not stop solovip, so an "+
+					"unhealthy node would keep the VIP", s.Name, where),
 			})
 		}
 	}

@@ -39,7 +39,7 @@ type writer struct {
 }
 
 // ErrCluster means that the configuration already has a cluster block.
-var ErrCluster = errors.New("it already has a cluster block, so it is a configuration of solovip")
+var ErrCluster = errors.New("it already has a cluster block, so it is already a solovip configuration")
 
 // Write returns the text of a configuration file that turns the old configuration into one for a cluster. All
 // hosts of the cluster use the same file.
@@ -77,22 +77,25 @@ func (w *writer) line(format string, args ...any) { fmt.Fprintf(&w.out, format+"
 func (w *writer) head() {
 	w.line("# solovip for %s, which is included below. Leave that file as it is, except where a comment here asks for a change.", w.File)
 	w.line("#")
-	w.line("# 1. Put this file on each balancer as /etc/solovip/solovip.conf.")
+	w.line("# 1. Put this file on each node as /etc/solovip/solovip.conf.")
 	w.line("# 2. Create a key on one of them and copy it to the others: solovip keygen -o /etc/solovip/mesh.key")
 	step := 3
 	switch {
 	case w.Witness != nil && w.Quorum:
-		w.line("# 3. %s needs no %s: give it only the cluster block, and run: systemctl enable --now solovip-witness", w.Witness.Name, w.File)
+		w.line("# 3. %s does not need %s: give it only the cluster block, and run: systemctl enable --now solovip-witness",
+			w.Witness.Name, w.File)
 		step++
 	case w.Witness != nil:
 		w.line("# 3. Put certificates into /etc/solovip/tls on each: deploy/README.md has the commands.")
-		w.line("#    %s needs no %s: give it only the cluster and witness blocks, and run: systemctl enable --now solovip-witness", w.Witness.Name, w.File)
+		w.line("#    %s does not need %s: give it only the cluster and witness blocks, and run: systemctl enable --now solovip-witness",
+			w.Witness.Name, w.File)
 		step++
 	}
 	w.line("# %d. On each: solovip config check", step)
-	w.line("# %d. On all balancers: systemctl disable --now keepalived", step+1)
-	w.line("#    It does not know the cluster and would hold the addresses as well. While solovip is enabled, nothing starts it.")
-	w.line("#    From here until the next step nobody has the addresses. To change over one host at a time: docs/tasks/migrating.md.")
+	w.line("# %d. On all nodes: systemctl disable --now keepalived", step+1)
+	w.line("#    keepalived knows nothing about the cluster, and would hold the VIPs as well. While solovip is enabled, nothing starts " +
+		"keepalived.")
+	w.line("#    No node holds the VIPs between this step and the next. To switch one host at a time, see docs/tasks/migrating.md.")
 	w.line("# %d. On all at once: systemctl enable --now solovip; then check `solovip status`.", step+2)
 	w.line("")
 	w.line("include %s", w.File)
@@ -105,7 +108,7 @@ func (w *writer) cluster() {
 	for _, n := range w.Nodes {
 		hint := ""
 		if strings.HasPrefix(n.Name, "node-") { // made from the address
-			hint = "    # DNS has no name for it: write the one that you use; a certificate has to have the same"
+			hint = "    # This address has no DNS name: write the host's name here. Its certificate must have the same name"
 		}
 		w.line("    node %s %s%s", n.Name, n.Addr, hint)
 	}
@@ -174,7 +177,7 @@ func (w *writer) whyNoGuard(s service) string {
 		return "the scripts do not clearly stop it for BACKUP"
 	}
 	if _, unequal := w.healthOf(s); unequal != "" {
-		return "a guard has no equal for the check " + unequal
+		return "a guard has no equivalent of the check " + unequal
 	}
 	return ""
 }
@@ -211,13 +214,13 @@ func (w *writer) guards() {
 		name := s.title()
 		if len(s.claims) > 1 {
 			w.line("# %s is started and stopped for %s. A guard can protect only one of them, so the scripts stay in charge.", name, strings.Join(s.claims, " and "))
-			w.line("# If it must run only once, put their instances into one vrrp_sync_group, and write this file again.")
+			w.line("# If it must run only once, put their instances into one vrrp_sync_group, and generate this file again.")
 			continue
 		}
 		claim := s.claims[0]
 		w.line("# %s runs where %s is held. The guard starts it there, and stops it before another node starts its own.", name, claim)
-		w.line("# Take these commands out, which start and stop it as well, and leave the rest of the scripts. Where a branch would be")
-		w.line("# empty then, write true:")
+		w.line("# Remove these commands, which also start and stop it, and keep the rest of the scripts. If that leaves a branch")
+		w.line("# empty, write true in it:")
 		for _, l := range s.by {
 			w.line("#   %s: %s", l.at, l.text)
 		}
@@ -230,7 +233,8 @@ func (w *writer) guards() {
 			w.line("    %s", l)
 		}
 		if isProxy(name) {
-			w.line("    # A proxy does no harm beside the one of a node that has failed, so it starts at once. Take this line out if it writes to shared storage.")
+			w.line("    # A proxy can safely overlap with the one on a failed node, so it starts immediately. Remove this line if it " +
+				"writes to shared storage.")
 			w.line("    may_overlap")
 		}
 		w.replaced(name, claim)
@@ -246,7 +250,7 @@ func (w *writer) leftOver() {
 	for _, s := range w.cfg.Scripts {
 		if stops := w.stops(s); len(stops) > 0 && !slices.Contains(w.replaces, s.Name) {
 			w.line("")
-			w.line("# %s stops keepalived, which does not run any more:", s.Name)
+			w.line("# %s stops keepalived, which will no longer be running:", s.Name)
 			for _, l := range stops {
 				w.line("#   %s: %s", l.at, l.text)
 			}
@@ -263,7 +267,7 @@ func (w *writer) leftOver() {
 	}
 	if len(w.unread) > 0 {
 		w.line("")
-		w.line("# These scripts cannot be read here. If they start, stop or check services, write this file on a host that has them:")
+		w.line("# These scripts cannot be read here. If they start, stop or check services, generate this file on a host that has them:")
 		w.line("#   %s", strings.Join(w.unread, " "))
 	}
 }

@@ -219,7 +219,8 @@ func (l *loader) takeServices(d *serverDraft) {
 			l.services[k] = d.Pos
 		case !shared[other]:
 			shared[other] = true
-			l.Advise(d.head[0], "merge the two virtual servers", "the virtual_server at %[2]s has the same service %[1]s: the service gets the real servers of both, and all other settings from there", s, other)
+			l.Advise(d.head[0], "merge the two virtual servers", "the virtual_server at %[2]s has the same service %[1]s: the service "+
+				"gets the real servers of both, and all other settings from that earlier block", s, other)
 		}
 	}
 }

@@ -339,7 +339,8 @@ func (l *loader) readBFD(c *checkerDraft, own []*syntax.Node) bool {
 		names = append(names, b.Name)
 		if b.Name == check.Name {
 			if b.NoChecker {
-				l.Fail(word, "add checker to it, or remove both", "bfd_instance %s is for VRRP only: keepalived drops the checker", quote(b.Name))
+				l.Fail(word, "add the keyword checker to the bfd_instance, or remove its keyword vrrp",
+					"bfd_instance %s is for VRRP only: keepalived drops the checker", quote(b.Name))
 			}
 			return !b.NoChecker
 		}

@@ -116,7 +116,7 @@ func (l *loader) syncOption(d *syncDraft, name string, w syntax.Word) {
 	case "inst":
 		d.instance = w
 	case "id":
-		if v, ok := l.Number(syntax.Warning, "id", w, 0, 255, "the one of the instance is used"); ok {
+		if v, ok := l.Number(syntax.Warning, "id", w, 0, 255, "the instance's value is used"); ok {
 			d.ID, d.id = uint8(v), true
 		}
 	case "maxlen":
@@ -175,7 +175,8 @@ func (l *loader) finishSync() {
 		}
 	}
 	l.cfg.Global.Sync = nil
-	l.Advise(d.instance, reading.DidYouMean(d.instance.Text, names), "there is no vrrp_instance %s: there is no sync daemon", quote(d.instance.Text))
+	l.Advise(d.instance, reading.DidYouMean(d.instance.Text, names),
+		"there is no vrrp_instance %s, so no sync daemon is started", quote(d.instance.Text))
 }
 
 // readSSL reads the SSL block.

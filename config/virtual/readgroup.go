@@ -99,7 +99,8 @@ func (l *loader) groupRange(g *serverGroup, n *syntax.Node) {
 	}
 	for a := first; ; a = a.Next() {
 		if len(g.members) >= maxGroup {
-			l.Fail(n.Words[0], "use a firewall mark for that many", "with this line the group has more than %d services", maxGroup)
+			l.Fail(n.Words[0],
+				"use a firewall mark (fwmark) for this many addresses", "with this line the group has more than %d services", maxGroup)
 			g.bad = true
 			return
 		}
@@ -171,7 +172,7 @@ func (l *loader) plainAddress(w syntax.Word, text, effect string) (netip.Addr, b
 	}
 	remedy := "write an address without a prefix, for instance 10.0.0.1"
 	if ap, err := netip.ParseAddrPort(text); err == nil {
-		remedy = fmt.Sprintf("write address and port separated by a blank: %s %d", ap.Addr(), ap.Port())
+		remedy = fmt.Sprintf("write address and port separated by a space: %s %d", ap.Addr(), ap.Port())
 	}
 	l.Fail(w, remedy, "%s is not an address: %s", quote(w.Text), effect)
 	return netip.Addr{}, false

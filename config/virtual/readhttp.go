@@ -142,7 +142,8 @@ func (l *loader) digest(u *URL, w syntax.Word) {
 	d := strings.ToLower(w.Text)
 	switch {
 	case len(d) != 32 || strings.Trim(d, "0123456789abcdef") != "":
-		l.Warn(w, "write the 32 hexadecimal digits that solovip genhash prints", "digest %s is not an MD5 sum: it is ignored, and any page will do", quote(w.Text))
+		l.Warn(w, "write the 32 hexadecimal digits that solovip genhash prints",
+			"digest %s is not an MD5 sum: it is ignored, and any page content passes", quote(w.Text))
 	case u.Digest != "" && u.Digest != d:
 		l.Warn(w, "remove one of the two", "digest is given twice: the first one is used")
 	default:
@@ -168,7 +169,8 @@ func (l *loader) statusCode(u *URL, w syntax.Word) {
 	}
 	r := StatusRange{number(low), number(high)}
 	if r.First < 100 || r.Last > 599 || r.First > r.Last {
-		l.Warn(w, "write codes from 100 to 599 and ranges, separated by blanks: 200 204 301-302", "%s is not a valid status_code: it is ignored", quote(w.Text))
+		l.Warn(w, "write codes from 100 to 599 and ranges, separated by spaces: 200 204 301-302",
+			"%s is not a valid status_code: it is ignored", quote(w.Text))
 		return
 	}
 	u.Status = append(u.Status, r)

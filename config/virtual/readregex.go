@@ -19,7 +19,8 @@ func (l *loader) readRegex(n *syntax.Node, flags string) (source string, ok bool
 	_, err := pcre.Compile(flags + source)
 	if (err != nil || !closed) && strings.Count(n.Rest(), `"`) <= 2 { // else the word is only a part of it
 		if _, wrong := pcre.Compile(flags + w.Text); wrong == nil && !strings.HasPrefix(w.Text, "'") {
-			l.Warn(w, "write it "+quoting, "keepalived cannot use this regex, for its quotes or backslashes: solovip takes it as it is written")
+			l.Warn(w, "write it "+quoting,
+				"keepalived cannot use this regex because of its quotes or backslashes; solovip uses it as written")
 			return flags + w.Text, true
 		}
 	}
@@ -31,7 +32,8 @@ func (l *loader) readRegex(n *syntax.Node, flags string) (source string, ok bool
 		l.Warn(w, "write it "+quoting, "a quote is not closed: keepalived cannot use this regex, and solovip reads it to the end of the line")
 	}
 	if kept != "" {
-		l.Advise(w, `write each backslash twice, as in "\\d+"`, "keepalived takes the backslash off %s in a regex, which changes its meaning; solovip keeps it", kept)
+		l.Advise(w, `write each backslash twice, as in "\\d+"`,
+			"keepalived removes the backslash from %s in a regex, which changes its meaning; solovip keeps it", kept)
 	}
 	return flags + source, true
 }

@@ -22,7 +22,7 @@ func withRegex(written string) string {
 // TestRegexIsUnquoted: a regex that was written for keepalived is read as there. One that was written for an earlier release keeps its
 // meaning, with a warning.
 func TestRegexIsUnquoted(t *testing.T) {
-	const lost, unusable = "takes the backslash off", "keepalived cannot use"
+	const lost, unusable = "removes the backslash from", "keepalived cannot use"
 	for _, row := range []struct{ written, source, warning string }{
 		{`ok`, `ok`, ""},
 		{`"state: (?!ill)"`, `state: (?!ill)`, ""},
