@@ -54,11 +54,11 @@ func NewAuthority(dir, cluster string, now time.Time) (*Authority, error) {
 		return nil, err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the certificate authority's directory: %w", err)
+		return nil, fmt.Errorf("cannot create the certificate authority's directory: %w", err)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate authority's key: %w", err)
+		return nil, fmt.Errorf("cannot create the certificate authority's key: %w", err)
 	}
 	cert := &x509.Certificate{
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: "solovip " + cluster}, NotBefore: now.Add(-early), NotAfter: now.Add(authorityLasts),
@@ -66,7 +66,7 @@ func NewAuthority(dir, cluster string, now time.Time) (*Authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate authority: %w", err)
+		return nil, fmt.Errorf("cannot create the certificate authority: %w", err)
 	}
 	keyText, err := keyPEM(key)
 	if err != nil {
@@ -74,7 +74,7 @@ func NewAuthority(dir, cluster string, now time.Time) (*Authority, error) {
 	}
 	for name, text := range map[string][]byte{authorityCert: certPEM(der), authorityKey: keyText} {
 		if err := durable.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			return nil, fmt.Errorf("store the certificate authority: %w", err)
+			return nil, fmt.Errorf("cannot store the certificate authority: %w", err)
 		}
 	}
 	return OpenAuthority(dir)
@@ -84,11 +84,11 @@ func NewAuthority(dir, cluster string, now time.Time) (*Authority, error) {
 func OpenAuthority(dir string) (*Authority, error) {
 	text, err := os.ReadFile(filepath.Join(dir, authorityCert))
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate authority: %w", err)
+		return nil, fmt.Errorf("cannot read the certificate authority: %w", err)
 	}
 	keyText, err := os.ReadFile(filepath.Join(dir, authorityKey))
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate authority's key: %w", err)
+		return nil, fmt.Errorf("cannot read the certificate authority's key: %w", err)
 	}
 	pair, err := parsePair(text, keyText)
 	if err != nil {
@@ -122,7 +122,7 @@ func hostTemplate(name string, addr netip.Addr, now time.Time) *x509.Certificate
 func (a *Authority) sign(public crypto.PublicKey, cert *x509.Certificate) ([]byte, error) {
 	der, err := x509.CreateCertificate(rand.Reader, cert, a.cert, public, a.key)
 	if err != nil {
-		return nil, fmt.Errorf("sign a certificate for %s: %w", cert.Subject.CommonName, err)
+		return nil, fmt.Errorf("cannot sign a certificate for %s: %w", cert.Subject.CommonName, err)
 	}
 	return certPEM(der), nil
 }

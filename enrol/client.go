@@ -75,7 +75,8 @@ func dialAsRoot(ctx context.Context, network, address string) (conn net.Conn, er
 func (t Token) verify(chain []*x509.Certificate) error {
 	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return sha256.Sum256(c.Raw) == t.Fingerprint })
 	if i < 1 {
-		return fmt.Errorf("what answers at %v has another certificate authority than the join token says: either the token is from another cluster, or somebody answers in its place", t.Server)
+		return fmt.Errorf("the host at %v has a different certificate authority than the join token expects: either the token is from "+
+			"a different cluster, or another host is impersonating the right one", t.Server)
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(chain[i])
@@ -143,7 +144,7 @@ func (id Identity) trust() (*tls.Config, tls.Certificate, error) {
 func ask(ctx context.Context, server netip.AddrPort, what string, trust *tls.Config, dial func(context.Context, string, string) (net.Conn, error), q any) (Host, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
-		return Host{}, fmt.Errorf("encode the request: %w", err)
+		return Host{}, fmt.Errorf("cannot encode the request: %w", err)
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+server.String()+"/v1/"+what, bytes.NewReader(body))
 	if err != nil {
@@ -157,7 +158,7 @@ func ask(ctx context.Context, server netip.AddrPort, what string, trust *tls.Con
 	defer answer.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 	if err != nil {
-		return Host{}, fmt.Errorf("read the answer of %v: %w", server, err)
+		return Host{}, fmt.Errorf("cannot read the response from %v: %w", server, err)
 	}
 	if answer.StatusCode != http.StatusOK {
 		return Host{}, fmt.Errorf("%v refuses: %s", server, strings.TrimSpace(string(text)))
@@ -178,12 +179,14 @@ func unanswered(server netip.AddrPort, err error) error {
 	rejected := ok && op.Op == "dial"
 	dropped := errors.Is(err, context.DeadlineExceeded)
 	if rejected || dropped {
-		return fmt.Errorf("the host that invites cannot be reached: open TCP port %d there for this host; if it is open, "+
-			"run `solovip invite` there, which starts what answers, and see `journalctl -u solovip-enrolment`: %w", server.Port(), err)
+		return fmt.Errorf("the host that issued the token cannot be reached. Open TCP port %d on that host. If the port is open, run "+
+			"`solovip invite` on that host to start the join service, and see `journalctl -u solovip-enrolment`. The error was: %w",
+			server.Port(), err)
 	}
 	if cert, ok := errors.AsType[x509.CertificateInvalidError](err); ok && cert.Reason == x509.Expired {
-		return fmt.Errorf("the clock of this host and that of the witness's host differ by more than a day: here it is %s. Set the wrong one, and run this again: %w",
+		return fmt.Errorf("the clocks of this host and the witness differ by more than a day (this host's says %s). Correct the wrong "+
+			"clock, and run this again: %w",
 			time.Now().UTC().Format("2006-01-02 15:04 MST"), cert)
 	}
-	return fmt.Errorf("ask the witness's host: %w", err)
+	return fmt.Errorf("the request to the witness failed: %w", err)
 }

@@ -115,7 +115,8 @@ func TestJoinAndRenew(t *testing.T) {
 	if text, err := MeshKey(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || len(text) > 0 {
 		t.Errorf("a removed node gets the mesh key %q", text)
 	}
-	if _, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || !strings.Contains(err.Error(), "no member of the cluster any more") {
+	if _, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || !strings.Contains(err.Error(),
+		"no longer a member of the cluster") {
 		t.Errorf("a removed node gets a certificate: %v", err)
 	}
 }
@@ -140,7 +141,8 @@ func TestSeveralClusters(t *testing.T) {
 		t.Errorf("a flaw of another cluster matters: %v", err)
 	}
 	s.members = nil
-	if _, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, cert, h.Key}); err == nil || !strings.Contains(err.Error(), "no member of the cluster any more") {
+	if _, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, cert, h.Key}); err == nil || !strings.Contains(err.Error(),
+		"no longer a member of the cluster") {
 		t.Errorf("a removed node gets the certificate of its namesake: %v", err)
 	}
 }
@@ -165,7 +167,7 @@ func TestWhoIsRefused(t *testing.T) {
 			token.Secret = [16]byte{1}
 			return token
 		}},
-		{"another authority answers", "another certificate authority", func() Token {
+		{"another authority answers", "a different certificate authority", func() Token {
 			token := s.invite(t, time.Minute)
 			token.Server = another.service.Addr
 			return token
@@ -202,10 +204,10 @@ func TestWhyNobodyAnswers(t *testing.T) {
 		listens bool
 		want    string
 	}{
-		{"the port is closed", 0, false, "open TCP port"},
+		{"the port is closed", 0, false, "Open TCP port"},
 		{"its clock is ahead by a time zone", 14 * time.Hour, true, ""},
-		{"its clock is ahead by days", 72 * time.Hour, true, "Set the wrong one"},
-		{"its clock is years behind", -40 * 365 * 24 * time.Hour, true, "Set the wrong one"},
+		{"its clock is ahead by days", 72 * time.Hour, true, "Correct the wrong clock"},
+		{"its clock is years behind", -40 * 365 * 24 * time.Hour, true, "Correct the wrong clock"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, err := NewAuthority(filepath.Join(dir, c.name), "edge", now.Add(c.clock))
@@ -377,7 +379,7 @@ func TestOnlyRootJoins(t *testing.T) {
 // A firewall that drops gives no error but a timeout.
 func TestTimeoutNamesThePort(t *testing.T) {
 	err := unanswered(netip.MustParseAddrPort("192.0.2.13:7947"), context.DeadlineExceeded)
-	if !strings.Contains(err.Error(), "open TCP port 7947") {
+	if !strings.Contains(err.Error(), "Open TCP port 7947") {
 		t.Error(err)
 	}
 }

@@ -47,7 +47,7 @@ func parsePair(cert, key []byte) (tls.Certificate, error) {
 func request(key crypto.Signer) ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
-		return nil, fmt.Errorf("ask for a certificate: %w", err)
+		return nil, fmt.Errorf("cannot request a certificate: %w", err)
 	}
 	return der, nil
 }

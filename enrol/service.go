@@ -162,7 +162,9 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 		return nil, fmt.Errorf("the address of the host cannot be read: %w", err)
 	}
 	if from.Port() >= firstUnprivileged { // every user of a balancer has its address, and may have seen the token
-		return nil, fmt.Errorf("the request comes from the port %d, and only root may join, from a port below %d: run `solovip join` as root, and let no NAT change its port", from.Port(), firstUnprivileged)
+		return nil, fmt.Errorf("the request came from port %d, but only root may join, from a port below %d: run `solovip join` as "+
+			"root, and make sure that no NAT changes the source port",
+			from.Port(), firstUnprivileged)
 	}
 	all, err := s.Clusters()
 	if err != nil {
@@ -170,15 +172,16 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	}
 	c, m, ok := find(all, func(m Member) bool { return m.Addr == from.Addr().Unmap() })
 	if !ok {
-		return nil, fmt.Errorf("no member of a cluster here has the address %v. "+
+		return nil, fmt.Errorf("no member of a cluster here has the address %v.\n"+
 			"If `solovip init` was given a wrong address for this host, and another node has already joined the witness, "+
-			"run `solovip member replace NAME NAME %[1]v` on that node, and then `solovip invite` on the witness. "+
-			"If there is no witness, or no node has joined it yet, run `solovip init` again with the right address, and follow its advice. "+
+			"run `solovip member replace NAME NAME %[1]v` on that node, and then `solovip invite` on the witness.\n"+
+			"If there is no witness, or no node has joined it yet, run `solovip init` again with the right address, "+
+			"and follow its advice.\n"+
 			"To add a further node, run `solovip invite NAME=%[1]v` on the witness",
 			from.Addr().Unmap())
 	}
 	if m.Witness {
-		return nil, errors.New("this host is the cluster's witness: balancers join, not the witness")
+		return nil, errors.New("this host is the cluster's witness: run `solovip join` on the nodes instead")
 	}
 	if c.Flaw != nil {
 		return nil, c.Flaw
@@ -224,7 +227,8 @@ func (s *Service) meshKey(_ *Authority, r *http.Request) (any, error) {
 // identify returns the member that a request comes from, by its certificate, and its cluster.
 func (s *Service) identify(r *http.Request) (Cluster, Member, error) {
 	if len(r.TLS.VerifiedChains) == 0 {
-		return Cluster{}, Member{}, errors.New("this host shows no valid certificate of the cluster: `solovip invite` on the witness's host makes a join token, with which it can join again")
+		return Cluster{}, Member{}, errors.New("this host has no valid certificate for the cluster: run `solovip invite` on the " +
+			"witness to get a join token, and join again")
 	}
 	all, err := s.Clusters()
 	if err != nil {
@@ -244,7 +248,7 @@ func (s *Service) identify(r *http.Request) (Cluster, Member, error) {
 	if _, m, ok := find(all, is); ok {
 		return Cluster{}, Member{}, m.Doubt
 	}
-	return Cluster{}, Member{}, fmt.Errorf("%s is no member of the cluster any more", name)
+	return Cluster{}, Member{}, fmt.Errorf("%s is no longer a member of the cluster", name)
 }
 
 // find returns the first member that matches, and its cluster.

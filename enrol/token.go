@@ -44,7 +44,7 @@ func ParseToken(text string) (Token, error) {
 		parts = parts[1:]
 	}
 	if len(parts) != 3 {
-		return t, errors.New("this is no join token: copy the whole line after `solovip join` that the witness's host has printed")
+		return t, errors.New("this is not a join token: copy the whole `solovip join` command that init or invite printed")
 	}
 	var err error
 	if t.Server, err = netip.ParseAddrPort(parts[0]); err != nil {
@@ -87,7 +87,7 @@ func (a *Authority) Invite(server netip.AddrPort, now time.Time, lasts time.Dura
 		next.Guests[addr] = now
 	}
 	if err := durable.WriteJSON(filepath.Join(a.dir, invitationFile), next, 0o600); err != nil {
-		return t, fmt.Errorf("store the invitation: %w", err)
+		return t, fmt.Errorf("cannot store the invitation: %w", err)
 	}
 	return t, nil
 }
@@ -98,7 +98,7 @@ func (a *Authority) Withdraw(now time.Time) (bool, error) {
 		return false, nil
 	}
 	if err := os.Remove(filepath.Join(a.dir, invitationFile)); err != nil {
-		return false, fmt.Errorf("end the invitation: %w", err)
+		return false, fmt.Errorf("cannot remove the invitation: %w", err)
 	}
 	return true, nil
 }
@@ -117,16 +117,16 @@ func (a *Authority) Guests(now time.Time, left map[netip.Addr]time.Time) []netip
 func (a *Authority) invitation() (i invitation, err error) {
 	text, err := os.ReadFile(filepath.Join(a.dir, invitationFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return i, errors.New("nobody is invited: `solovip invite` on the witness's host makes a join token")
+		return i, errors.New("there is no open invitation: run `solovip invite` on the witness to get a join token")
 	}
 	if err != nil {
-		return i, fmt.Errorf("read the invitation: %w", err)
+		return i, fmt.Errorf("cannot read the invitation: %w", err)
 	}
 	switch err := format.Decode(text, &i); {
 	case format.Refused(err):
-		return i, fmt.Errorf("read the invitation: %w", err)
+		return i, fmt.Errorf("cannot read the invitation: %w", err)
 	case err != nil:
-		return i, fmt.Errorf("the invitation is damaged, `solovip invite` on the witness's host makes another join token: %w", err)
+		return i, fmt.Errorf("the invitation is damaged; run `solovip invite` on the witness to get a new join token: %w", err)
 	}
 	return i, nil
 }
@@ -140,9 +140,9 @@ func (a *Authority) invited(secret []byte, now time.Time) error {
 	hash := sha256.Sum256(secret)
 	switch {
 	case subtle.ConstantTimeCompare(hash[:], i.Hash) != 1:
-		return errors.New("the join token is not the latest one: `solovip invite` on that host makes another")
+		return errors.New("the join token is not the latest one: run `solovip invite` on the host that issued it to get a new one")
 	case !now.Before(i.Until):
-		return errors.New("the join token has expired: `solovip invite` on that host makes another")
+		return errors.New("the join token has expired: run `solovip invite` on the host that issued it to get a new one")
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func TestFileReports(t *testing.T) {
 	put(t, path, "-3")
 	next(-6)
 	put(t, path, "no number")
-	await.That(t, "a word about it", func() bool { return strings.Contains(await.Seen(t, log.String()), "is no number") })
+	await.That(t, "a word about it", func() bool { return strings.Contains(await.Seen(t, log.String()), "is not a number") })
 	put(t, path, "1")
 	next(2)
 	if err := os.Remove(path); err != nil {

@@ -50,7 +50,7 @@ func Read() (now time.Time, suspended time.Duration) {
 func ID() (string, error) {
 	text, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
-		return "", fmt.Errorf("read the boot ID: %w", err)
+		return "", fmt.Errorf("cannot read the boot ID: %w", err)
 	}
 	return strings.TrimSpace(string(text)), nil
 }

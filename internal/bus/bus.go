@@ -171,7 +171,7 @@ func (b *Bus) serve(ctx context.Context, cfg Config, change <-chan string) error
 	case err != nil:
 		return err
 	case reply != dbus.RequestNameReplyPrimaryOwner:
-		return fmt.Errorf("another program has the name %s: write dbus_service_name", cfg.Service)
+		return fmt.Errorf("another program owns the D-Bus name %s: choose a different one with dbus_service_name", cfg.Service)
 	}
 	for {
 		select {

@@ -31,7 +31,7 @@ type Journal struct {
 func Open(socket string) (*Journal, error) {
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil, fmt.Errorf("open a socket for the journal: %w", err)
+		return nil, fmt.Errorf("cannot open a socket for the journal: %w", err)
 	}
 	return &Journal{fd: fd, to: &unix.SockaddrUnix{Name: socket}, entry: entry}, nil
 }

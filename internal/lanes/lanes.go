@@ -113,7 +113,7 @@ func (l *Lanes) hurry() {
 }
 
 // ErrHangs means that some work did not end in time.
-var ErrHangs = errors.New("something does not answer, perhaps a disk; ending without it")
+var ErrHangs = errors.New("timed out waiting for background work, perhaps because a disk hangs; exiting anyway")
 
 // Wait waits for a group like its method Wait, but after done is closed only for the limit. Work that hangs in the
 // kernel must not keep the program from ending.

@@ -70,7 +70,7 @@ func (r *Reader[T]) begin() {
 	r.begun, r.busy, r.slow = r.asked, true, false
 	turn := r.turn
 	if r.stuck >= maxStuck {
-		r.deliver(Result[T]{Err: fmt.Errorf("%w: %d earlier readings still hang", ErrSlow, r.stuck), Asked: r.begun})
+		r.deliver(Result[T]{Err: fmt.Errorf("%w: %d earlier reads are still hanging", ErrSlow, r.stuck), Asked: r.begun})
 		return
 	}
 	r.stuck++

@@ -176,7 +176,7 @@ func number(text string) (int, error) {
 	}
 	text = text[:len(text)-len(strings.TrimLeft(text, digits))]
 	if text == "" {
-		return 0, fmt.Errorf("%.40q is no number: write 0 into the file if all is well", line)
+		return 0, fmt.Errorf("%.40q is not a number: write 0 into the file if all is well", line)
 	}
 	n, err := strconv.ParseInt(text, base, 64)
 	if n *= sign; err != nil || n < math.MinInt32 || n > math.MaxInt32 {

@@ -11,7 +11,7 @@ import (
 
 // The reasons why a file that exists gives no number, besides those of the system.
 var (
-	errNoFile  = errors.New("it is no regular file")
+	errNoFile  = errors.New("it is not a regular file")
 	errEmpty   = errors.New("it is empty: write 0 into it if all is well")
 	errWritten = errors.New("it is being written")
 )

@@ -127,7 +127,7 @@ func (c Code) Error() string {
 		Promoted: "promoted", FailedPromoted: "promoted, and failed", Degraded: "degraded", DegradedPromoted: "promoted, and degraded",
 	}[c]
 	if !known {
-		meaning = "no code of OCF"
+		meaning = "not an OCF exit code"
 	}
 	return fmt.Sprintf("exit status %d (%s)", int(c), meaning)
 }

@@ -31,7 +31,7 @@ func (ns Network) Open() (*os.File, error) {
 	}
 	f, err := os.Open(filepath.Join(namespaces, ns.Name))
 	if errors.Is(err, os.ErrNotExist) {
-		err = fmt.Errorf("there is no network namespace %s: `ip netns add %s` makes it", ns.Name, ns.Name)
+		err = fmt.Errorf("there is no network namespace %s: create it with `ip netns add %s`", ns.Name, ns.Name)
 	}
 	return f, err
 }
@@ -62,10 +62,10 @@ func (ns Network) Enter() error {
 	runtime.LockOSThread() // Setns changes only this thread, and exec keeps only this thread
 	defer runtime.UnlockOSThread()
 	if err := unix.Setns(int(f.Fd()), unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("enter the network namespace %s: %w", ns.Name, err)
+		return fmt.Errorf("cannot enter the network namespace %s: %w", ns.Name, err)
 	}
 	defer smallpages.Usual()()
-	return fmt.Errorf("restart in the network namespace %s: %w", ns.Name, syscall.Exec(program, os.Args, os.Environ()))
+	return fmt.Errorf("cannot restart in the network namespace %s: %w", ns.Name, syscall.Exec(program, os.Args, os.Environ()))
 }
 
 // Favour is how the kernel schedules a process. The zero value changes nothing.
@@ -102,7 +102,7 @@ func (f Favour) Apply() error {
 
 func named(what string, err error) error {
 	if err != nil {
-		return fmt.Errorf("set %s of this process: %w", what, err)
+		return fmt.Errorf("cannot set %s of this process: %w", what, err)
 	}
 	return nil
 }

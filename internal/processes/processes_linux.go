@@ -57,7 +57,7 @@ func (p Pattern) count(names []string, read func(path string) ([]byte, error)) (
 	}
 	pids := slices.DeleteFunc(names, func(name string) bool { return name[0] < '1' || name[0] > '9' })
 	if len(pids) == 0 {
-		return 0, errors.New("count processes: /proc shows none, not even this one: mount it")
+		return 0, errors.New("cannot count processes: /proc is empty; mount it")
 	}
 	n := 0
 	for _, pid := range pids {

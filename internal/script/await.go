@@ -14,7 +14,7 @@ const (
 	unlimited = 100 * 365 * 24 * time.Hour
 )
 
-var errOutlived = errors.New("the script has outlived its state")
+var errOutlived = errors.New("the state changed while the script was still running")
 
 // State is what a notify script is run for.
 type State struct {
@@ -49,7 +49,7 @@ func (s Script) AwaitIn(ctx context.Context, patience time.Duration, state State
 	case err := <-ended:
 		return err
 	case <-late.C:
-		return fmt.Errorf("%s: still runs after %v: the next script does not wait for it", s.Args[0], patience)
+		return fmt.Errorf("%s: still running after %v: the next script does not wait for it", s.Args[0], patience)
 	}
 }
 

@@ -36,7 +36,7 @@ func Runnable(name, user string) error {
 	if user != "" && !permitted(path, user) {
 		return &NotRunnableError{
 			Why:    fmt.Sprintf("the user %s may not execute it", user),
-			Remedy: fmt.Sprintf("let %s read and execute it, and enter the directories above it; or name another user", user),
+			Remedy: fmt.Sprintf("let %s read and execute it, and enter the directories above it; or run it as a different user", user),
 		}
 	}
 	return readable(path)
@@ -77,13 +77,13 @@ func readable(path string) error {
 		return err
 	}
 	head = head[:n]
-	const remedy = "write #!/bin/sh, or the program that reads it, at the beginning of its first line"
+	const remedy = "add #!/bin/sh, or the right interpreter, as its first line"
 	line, shebang := bytes.CutPrefix(head, []byte("#!"))
 	if !shebang {
 		if bytes.IndexByte(head, 0) >= 0 {
 			return nil // no text
 		}
-		return &NotRunnableError{Why: "it is a text that does not begin with #!, so the kernel cannot run it", Remedy: remedy}
+		return &NotRunnableError{Why: "it is a text file that does not begin with #!, so the kernel cannot run it", Remedy: remedy}
 	}
 	line, _, _ = bytes.Cut(line, []byte("\n"))
 	reader, _, _ := strings.Cut(strings.Trim(string(line), " \t"), " ")
@@ -92,7 +92,8 @@ func readable(path string) error {
 	case err == nil:
 		return nil
 	case strings.HasSuffix(reader, "\r"):
-		return &NotRunnableError{Why: "its lines end as on Windows, so the kernel cannot run it", Remedy: "convert it: sed -i 's/\\r$//' " + path}
+		return &NotRunnableError{Why: "it has Windows line endings, so the kernel cannot run it",
+			Remedy: "convert it: sed -i 's/\\r$//' " + path}
 	default:
 		return &NotRunnableError{Why: fmt.Sprintf("its first line names %q, which cannot be run", reader), Remedy: remedy}
 	}

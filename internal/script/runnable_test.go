@@ -50,7 +50,7 @@ func TestRunnable(t *testing.T) {
 		"an empty line first":            {open, 0o755, "\n#!/bin/sh\n", "", "does not begin with #!"},
 		"empty":                          {open, 0o755, "", "", "does not begin with #!"},
 		"an interpreter that is missing": {open, 0o755, "#!/bin/nosuch -e\n", "", `names "/bin/nosuch"`},
-		"from Windows":                   {open, 0o755, "#!/bin/sh\r\nexit 0\r\n", "", "as on Windows"},
+		"from Windows":                   {open, 0o755, "#!/bin/sh\r\nexit 0\r\n", "", "Windows line endings"},
 		"a binary":                       {open, 0o755, "\x7fELF\x02\x00", "", ""},
 	} {
 		path := filepath.Join(tt.dir, strings.ReplaceAll(name, " ", "-"))

@@ -78,7 +78,7 @@ func (c *Chooser) bind(ctx context.Context, _, address string, raw syscall.RawCo
 func (c *Chooser) insteadOf(virtual, to netip.Addr) (netip.Addr, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("find another source than the virtual address %v: %w", virtual, err)
+		return netip.Addr{}, fmt.Errorf("cannot find a source address other than the VIP %v: %w", virtual, err)
 	}
 	var near netip.Addr
 	for _, a := range all {

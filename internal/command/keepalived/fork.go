@@ -44,7 +44,7 @@ func Fork(ctx context.Context, args []string, runDir string, console bool) error
 		result <- nil
 	}()
 	if err := <-result; err != nil {
-		return fmt.Errorf("the daemon has ended at its start (%w): see syslog, or add -nl to the command line", err)
+		return fmt.Errorf("the daemon exited during startup (%w): see syslog, or add -nl to the command line", err)
 	}
 	return nil
 }

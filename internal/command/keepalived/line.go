@@ -26,14 +26,14 @@ func Flags() []cli.Flag {
 	own := []cli.Flag{
 		file,
 		on("dont-fork", "n", "stay in the foreground"),
-		on(launch.ConfigTestFlag, "t", "check the configuration and exit; with =FILE the findings go there"),
+		on(launch.ConfigTestFlag, "t", "check the configuration and exit; with =FILE, write the results to that file"),
 		on("log-console", "l", "log to standard error in place of syslog"),
 		on("no-syslog", "G", "do not log to syslog"),
 		with("log-facility", "S", "log with `FACILITY`: 0 to 7, local0 to local7, user or daemon"),
 		with("log-file", "g", "log to `FILE` in place of syslog"),
 		on("check", "C", "ignore the VRRP instances"),
 		on("no_bfd", "B", "ignore the BFD sessions"),
-		on("all-config", "e", "an included file that is missing is an error"),
+		on("all-config", "e", "treat a missing include file as an error"),
 		with("namespace", "s", "run in the network namespace `NAME`"),
 		with("umask", "u", "create files with this `MASK`"),
 		on("version", "v", "print the version"),
@@ -63,7 +63,7 @@ func LongForm(flags []cli.Flag, args []string) ([]string, error) {
 		case len(word) > 1 && word[0] == '-':
 			err = l.letters(flags, word[1:])
 		default:
-			err = fmt.Errorf("%q is no flag", word)
+			err = fmt.Errorf("%q is not a flag", word)
 		}
 		if err != nil {
 			return nil, err

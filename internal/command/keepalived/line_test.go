@@ -19,7 +19,7 @@ func TestLongForm(t *testing.T) {
 		"-nz":                    "there is no flag -z",
 		"-f":                     "--use-file needs a value",
 		"--vrrp=1":               "--vrrp takes no value",
-		"-n start":               `"start" is no flag`,
+		"-n start":               `"start" is not a flag`,
 	} {
 		long, err := keepalived.LongForm(keepalived.Flags(), strings.Fields(line))
 		got := strings.Join(long, " ")

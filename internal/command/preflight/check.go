@@ -24,7 +24,8 @@ func Check(site *config.Site, self string) []config.Finding {
 	cfg := site.Config
 	host, err := checkedHost(cfg, self)
 	if err != nil {
-		return []config.Finding{checked(cfg.Cluster.Pos, err, "write --node and the name of one of: "+strings.Join(memberNames(cfg.Cluster), ", "))}
+		return []config.Finding{checked(cfg.Cluster.Pos, err,
+			"add --node with one of these names: "+strings.Join(memberNames(cfg.Cluster), ", "))}
 	}
 	var found []config.Finding
 	served := false
@@ -48,7 +49,7 @@ func Check(site *config.Site, self string) []config.Finding {
 		remedy := ""
 		if c := cfg.Cluster; c != nil && self == "" {
 			if _, _, ok := c.Host(host); !ok {
-				remedy = "to check for one of its nodes from another host, write --node " + c.Nodes[0].Name
+				remedy = "to check the file for one of its nodes from a different host, add --node " + c.Nodes[0].Name
 			}
 		}
 		return []config.Finding{refusal(err, remedy)}

@@ -71,8 +71,8 @@ func TestCheckOpensFiles(t *testing.T) {
 		"a certificate's key that others read": {"mesh.key", "read", "off", "remedy: chmod o= " + file("read-key.pem")},
 		"another node's":                       {"mesh.key", "b", "off", "is for CN=b, and this node is a"},
 		"one for servers":                      {"mesh.key", "server", "off", "incompatible key usage"},
-		"no watchdog":                          {"mesh.key", "host", "required /dev/nothing", "nothing would ever be held"},
-		"a watchdog that is a file":            {"mesh.key", "host", "preferred " + file("mesh.key"), "is no device"},
+		"no watchdog":                          {"mesh.key", "host", "required /dev/nothing", "would never hold a VIP"},
+		"a watchdog that is a file":            {"mesh.key", "host", "preferred " + file("mesh.key"), "is not a device"},
 	} {
 		text := fmt.Sprintf("cluster c {\nnode a 127.0.0.1\nnode b 10.0.0.12\nkey_file %s\n}\nwitness {\nendpoints https://127.0.0.1:1\nca_file %s\ncert_file %s\ncert_key_file %s\n}\nfencing {\nwatchdog %s\n}\n",
 			file(tt.key), file("ca.pem"), file(tt.cert+".pem"), file(tt.cert+"-key.pem"), tt.watchdog)

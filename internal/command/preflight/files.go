@@ -36,7 +36,7 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 	}
 	if w := cfg.Witness; w != nil && cfg.Cluster != nil {
 		if err := checkCertificate(w, cfg.Cluster.Name, usage); err != nil {
-			found = append(found, checked(w.Pos, err, "the files are those of this host: deploy/README.md says how to make them"))
+			found = append(found, checked(w.Pos, err, "these files must exist on this host: deploy/README.md explains how to create them"))
 		}
 		found = append(found, checkSecret(w.Pos, "cert_key_file", w.CertKeyFile)...)
 	}
@@ -45,8 +45,9 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 	}
 	if a := cfg.API; a != nil {
 		if err := remote.Check(a); err != nil {
-			found = append(found, doubted(a.Pos, err, "until then the API is not served on TCP"))
-		} else if err := member.Expires(a.CertFile, "", "clients refuse the API", time.Now()); err != nil && (cfg.Witness == nil || a.CertFile != cfg.Witness.CertFile) {
+			found = append(found, doubted(a.Pos, err, "until that is fixed, the API is not served over TCP"))
+		} else if err := member.Expires(a.CertFile, "", "clients will refuse to connect to the API",
+			time.Now()); err != nil && (cfg.Witness == nil || a.CertFile != cfg.Witness.CertFile) {
 			found = append(found, doubted(a.Pos, err, ""))
 		}
 		for keyword, path := range map[string]string{"cert_key_file": a.CertKeyFile, "read_token_file": a.ReadTokenFile, "write_token_file": a.WriteTokenFile} {
@@ -58,13 +59,13 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 	if dog := cfg.Fencing.Watchdog; dog.Mode != config.WatchdogOff && cfg.Cluster != nil {
 		info, err := os.Stat(dog.Device)
 		if err == nil && info.Mode()&fs.ModeCharDevice == 0 {
-			err = fmt.Errorf("%s is no device", dog.Device)
+			err = fmt.Errorf("%s is not a device", dog.Device)
 		}
 		if err != nil {
-			f := checked(cfg.Fencing.Pos, fmt.Errorf("watchdog: %w", err), "load the module of this machine's watchdog, or softdog")
+			f := checked(cfg.Fencing.Pos, fmt.Errorf("watchdog: %w", err), "load the kernel module for this machine's watchdog, or softdog")
 			if f.Severity = config.Warning; dog.Mode == config.WatchdogRequired {
 				f.Severity = config.Error
-				f.Text += ": it is required, so nothing would ever be held"
+				f.Text += ": the watchdog is required, so this node would never hold a VIP"
 			}
 			found = append(found, f)
 		}
@@ -107,7 +108,8 @@ func checkOutlets(global config.Global) []config.Finding {
 			continue
 		}
 		if err := fifo.Check(f.Path); err != nil && !errors.Is(err, fs.ErrPermission) {
-			found = append(found, doubted(f.Pos, fmt.Errorf("no events are written to the notify FIFO %s: %w", f.Path, err), "solovip creates the pipe itself, in a directory that exists"))
+			found = append(found, doubted(f.Pos, fmt.Errorf("no events are written to the notify FIFO %s: %w", f.Path, err),
+				"solovip creates the FIFO itself, but its directory must exist"))
 		}
 	}
 	return found
@@ -167,6 +169,8 @@ func checkCommonName(cfg *config.Config, host []netip.Addr) []config.Finding {
 		return nil
 	}
 	// An etcd without authentication accepts it.
-	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, and this node is %s: the witness will refuse it, unless the cluster comes from a release of format 1", w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
-		fmt.Sprintf("make one with CN=%s or CN=%s: deploy/README.md says how", names[0], names[1]))}
+	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, and this node is %s: the witness will reject it, "+
+		"unless the cluster was set up by an old release (format 1)",
+		w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
+		fmt.Sprintf("create a certificate with CN=%s or CN=%s: deploy/README.md explains how", names[0], names[1]))}
 }

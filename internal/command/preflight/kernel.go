@@ -40,14 +40,14 @@ func checkRelease(cfg *config.Config, release string) []config.Finding {
 	var found []config.Finding
 	if before(4, 18) {
 		found = append(found, config.Finding{
-			Severity: config.Warning, Text: "this host has Linux " + release + ": solovip is made for 4.18 and newer, and may fail here",
+			Severity: config.Warning, Text: "this host has Linux " + release + ": solovip supports 4.18 and newer, and may fail here",
 			Remedy: "use a newer kernel",
 		})
 	}
 	for _, v := range cfg.Virtual.Servers {
 		if before(5, 3) && slices.ContainsFunc(v.RealServers, func(r virtual.RealServer) bool { return r.Forwarding.Tunnel != virtual.IPIP }) {
 			found = append(found, doubted(v.Pos, fmt.Errorf("this host has Linux %s: before 5.3 IPVS may use ipip instead of gue or gre", release),
-				"see with ipvsadm -Ln --tun-info whether this kernel has them; if not, use type ipip or a newer kernel"))
+				"check with ipvsadm -Ln --tun-info whether this kernel supports them; if not, use type ipip or a newer kernel"))
 		}
 	}
 	return found
@@ -59,7 +59,9 @@ func checkRules(cfg *config.Config) []config.Finding {
 	if i := slices.IndexFunc(cfg.Instances, func(in config.Instance) bool { return in.NoAccept }); i >= 0 {
 		firewall := cfg.Global.Firewall
 		if err := gate.MissingRouted(gate.RoutedConfig{Priority: firewall.Priority, Counters: firewall.Counters}); err != nil {
-			found = append(found, doubted(cfg.Instances[i].Pos, fmt.Errorf("addresses with no_accept will answer: %w", err), hostnet.AnotherKernel))
+			found = append(found, doubted(cfg.Instances[i].Pos, fmt.Errorf("no_accept cannot be enforced, so those addresses will "+
+				"accept packets: %w",
+				err), hostnet.AnotherKernel))
 		}
 	}
 	hasMAC := func(in config.Instance) bool {
@@ -67,7 +69,9 @@ func checkRules(cfg *config.Config) []config.Finding {
 	}
 	if i := slices.IndexFunc(cfg.Instances, hasMAC); i >= 0 {
 		if err := vmac.Missing(); err != nil {
-			found = append(found, doubted(cfg.Instances[i].Pos, fmt.Errorf("switches may look for the virtual MAC at a backup for a moment: %w", err), hostnet.AnotherKernel))
+			found = append(found, doubted(cfg.Instances[i].Pos, fmt.Errorf("switches may briefly send traffic for the virtual MAC to a "+
+				"backup: %w",
+				err), hostnet.AnotherKernel))
 		}
 	}
 	return found

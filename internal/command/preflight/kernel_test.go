@@ -14,8 +14,8 @@ import (
 func TestCheckWarnsOfAnOldKernel(t *testing.T) {
 	const gue = "virtual_server 10.0.0.3 80 {\nprotocol TCP\nlvs_method TUN type gue port 6080\nreal_server 10.0.0.4 80 {\n}\n}\n"
 	for _, tt := range []struct{ release, text, want string }{ // want: part of the only finding; empty: none
-		{"3.10.0-1160.el7.x86_64", "", "made for 4.18 and newer"},
-		{"4.9.0-19-amd64", "", "made for 4.18 and newer"},
+		{"3.10.0-1160.el7.x86_64", "", "supports 4.18 and newer"},
+		{"4.9.0-19-amd64", "", "supports 4.18 and newer"},
 		{"4.18.0-553.el8_10.x86_64", "", ""},
 		{"5.4.0-216-generic", gue, ""},
 		{"10.1", gue, ""},

@@ -75,7 +75,7 @@ func (v *inventory) link(name string, at config.Pos) *lack {
 		return &lack{}
 	}
 	return v.note(&lack{
-		link: true, at: at, text: "this host has no interface " + name + ": %s until there is one",
+		link: true, at: at, text: "this host has no interface " + name + ": %s until it exists",
 		remedy: fmt.Sprintf("write one of %s, or dynamic_interfaces in global_defs if it appears later", strings.Join(v.names, ", ")),
 	})
 }
@@ -86,7 +86,8 @@ func (v *inventory) source(a netip.Addr, keyword, packets string, at config.Pos)
 		return &lack{}
 	}
 	return v.note(&lack{
-		at: at, text: "this host does not have the address " + a.String() + ", the source of " + packets + ": %s until it has",
+		at: at, text: "this host does not have the address " + a.String() + ", the source of " + packets + ": %s until the address is " +
+			"added",
 		remedy: "write an address of this host, or remove " + keyword,
 	})
 }
@@ -174,7 +175,8 @@ func checkPlaces(cfg *config.Config) []config.Finding {
 	for _, f := range cfg.TrackFiles {
 		dir := filepath.Dir(f.Path)
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-			found = append(found, doubted(f.Pos, fmt.Errorf("there is no directory %s: track_file %s counts as 0 until its file is there", dir, f.Name),
+			found = append(found, doubted(f.Pos, fmt.Errorf("there is no directory %s: track_file %s counts as 0 until its file exists",
+				dir, f.Name),
 				"create the directory, or correct the path"))
 		}
 	}
@@ -200,6 +202,6 @@ func checkCapabilities() []config.Finding {
 	}
 	return []config.Finding{{
 		Severity: config.Error, Text: "root lacks " + strings.Join(missing, " and ") + " here: a node cannot start",
-		Remedy: "start the container with --cap-add NET_ADMIN --cap-add NET_RAW; to check the file for another host, write --node and its name",
+		Remedy: "start the container with --cap-add NET_ADMIN --cap-add NET_RAW; to check the file for another host, add --node NAME",
 	}}
 }

@@ -28,8 +28,8 @@ func CheckPrograms(cfg *config.Config) []config.Finding {
 	if !pauses && !cfg.Process.Permanent && len(running("ntpd")) > 0 {
 		found = append(found, config.Finding{
 			Pos: vips[0].Pos, Severity: config.Warning,
-			Text:   "ntpd runs on this host, and does not answer on a VIP whose lifetime is extended each second",
-			Remedy: "if clients ask the VIP for the time, " + permanentRemedy(cfg),
+			Text:   "ntpd is running on this host, and does not answer on a VIP whose lifetime is renewed every second",
+			Remedy: "if clients use the VIP as their time server, " + permanentRemedy(cfg),
 		})
 	}
 	return append(found, checkRouterAdverts(cfg, vips)...)

@@ -24,7 +24,7 @@ import (
 func (h Host) InitPair(ctx context.Context, opt InitOptions, b config.Bucket) (err error) {
 	name, nodes := opt.Cluster, opt.Nodes
 	if len(nodes) != 2 {
-		return UsageError{errors.New("a bucket is for two balancers: three or more decide among themselves, with `mode quorum`")}
+		return UsageError{errors.New("a bucket works only with two nodes: three or more vote among themselves, with `mode quorum`")}
 	}
 	if b.URL, err = config.BucketURL(b.URL); err != nil {
 		return UsageError{fmt.Errorf("--bucket: %w", err)}
@@ -65,18 +65,22 @@ func (h Host) TestBucket(ctx context.Context, b *config.Bucket) error {
 	case err != nil:
 		return withRemedy(err)
 	case took >= bucket.Timeout:
-		return fmt.Errorf("the store is too slow: a write takes %v, and a node gives up after %v.\nnext: use a store that answers within %v", took, bucket.Timeout, bucket.Slow)
+		return fmt.Errorf("the store is too slow: a write takes %v, and a node times out after %v.\n"+
+			"next: use a store that answers within %v",
+			took, bucket.Timeout, bucket.Slow)
 	case took > bucket.Slow:
-		h.progress("The store is slow: a write takes %v. Above %v a node that holds alone may lose its VIPs. Use a store that is nearer.", took, bucket.Slow)
+		h.progress("The store is slow: a write takes %v. Above %v, the holder may lose its VIPs while the other node is down. Use a "+
+			"store that is closer.", took, bucket.Slow)
 	}
 	if habits.Versions {
-		h.progress("The bucket keeps old versions, and a node that holds alone writes 86,400 a day. Some stores refuse writes after 50,000. " +
-			"Turn versioning off, or add a lifecycle rule that deletes noncurrent versions after a day.")
+		h.progress("The bucket keeps old versions, and the holder writes 86,400 a day while the other node is down. Some stores refuse " +
+			"writes after 50,000. Turn versioning off, or add a lifecycle rule that deletes noncurrent versions after a day.")
 	}
 	if strings.HasPrefix(b.URL, "http://") {
-		h.progress("The connection to the bucket is not encrypted: whoever answers in its place can let both nodes hold. Use https:// if the store has it.")
+		h.progress("The connection to the bucket is not encrypted: anyone who impersonates the store could cause a split brain. Use " +
+			"https:// if the store supports it.")
 	}
-	return h.report("The store keeps the conditions of writes, so %s can vote.", b.URL)
+	return h.report("The store supports conditional writes, so %s can vote.", b.URL)
 }
 
 func withRemedy(err error) error {
@@ -151,7 +155,7 @@ func (h Host) invitePair(ctx context.Context, c *config.Cluster, b *config.Bucke
 		return withRemedy(err)
 	}
 	t.url = at.String()
-	return h.report("Within an hour, run this on each balancer, first on the one that does not hold the addresses:\n\n  solovip join %s", t)
+	return h.report("Within an hour, run this on each node, starting with the one that does not hold the VIP:\n\n  solovip join %s", t)
 }
 
 // fetch gets this host's configuration and keys by the token. The mesh key is not among the files that it returns.
@@ -176,7 +180,8 @@ func (j joiner) fetch(ctx context.Context) (got enrol.Host, secrets map[string][
 		for _, m := range nodes {
 			names = append(names, fmt.Sprintf("%s at %v", m.Name, m.Addr))
 		}
-		return got, nil, fmt.Errorf("this host has no address of the cluster %s: the token is for %s", sent.Cluster.Name, strings.Join(names, " and "))
+		return got, nil, fmt.Errorf("this host's addresses do not match any node of the cluster %s: the token is for %s",
+			sent.Cluster.Name, strings.Join(names, " and "))
 	}
 	if secrets = map[string][]byte{j.bucketKeys(): i.Credentials}; len(i.CA) > 0 {
 		secrets[j.bucketCA()] = i.CA

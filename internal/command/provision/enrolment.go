@@ -56,13 +56,13 @@ func (h Host) Invite(ctx context.Context, guest string, addrs ...netip.Addr) err
 	if site, err = h.syncMembers(ctx, site); err != nil { // after the invitation, so that the guests stay in the block
 		return err
 	}
-	whom := "each balancer, first on the one that does not hold the addresses"
+	whom := "each node, starting with the one that does not hold the VIP"
 	for _, cluster := range site.Clusters {
 		switch {
 		case slices.ContainsFunc(cluster.Nodes, func(m config.Member) bool { return m.Name == guest }):
 			whom = guest
 		case cluster.Name == guest && len(site.Clusters) > 1:
-			whom = "each balancer of " + guest + ", first on the one that does not hold the addresses"
+			whom = "each node of " + guest + ", starting with the one that does not hold the VIP"
 		}
 	}
 	return h.report("Within an hour, run this on %s:\n\n  solovip join %s", whom, token)
@@ -90,8 +90,8 @@ func awaitEnrolment(ctx context.Context, at netip.AddrPort) error {
 // witness has one cluster.
 func (h Host) AddNode(ctx context.Context, name string, m config.Member) error {
 	if h.pair() != nil || h.vetoCluster() != nil {
-		return UsageError{errors.New("a pair without a witness takes no further node. " +
-			"Give a new machine the name and address of the one that it replaces, and run `solovip invite` without a name")}
+		return UsageError{errors.New("a pair without a witness cannot have a third node. To replace a node, give the new machine the " +
+			"same name and address, and run `solovip invite` without arguments")}
 	}
 	site, err := h.witnessSite()
 	if err != nil {
@@ -109,7 +109,7 @@ func (h Host) AddNode(ctx context.Context, name string, m config.Member) error {
 	}
 	cluster := clusterNamed(site, name)
 	if cluster == nil {
-		return UsageError{errors.New("say by --cluster which cluster gets the balancer: " + strings.Join(names, " or "))}
+		return UsageError{errors.New("use --cluster to say which cluster the node should join: " + strings.Join(names, " or "))}
 	}
 	file, files, err := h.withNode(site, cluster, m)
 	if err != nil || files == nil {
@@ -118,7 +118,7 @@ func (h Host) AddNode(ctx context.Context, name string, m config.Member) error {
 	if err := files.write(file); err != nil {
 		return err
 	}
-	h.progress("%s is in the cluster block in %s now.", m.Name, file)
+	h.progress("%s has been added to the cluster block in %s.", m.Name, file)
 	if site.Witness == nil {
 		return nil // in mode quorum a reload would make it a member at once, which counts as missing until it runs
 	}
@@ -132,7 +132,9 @@ func (d Dir) withNode(site *config.Site, cluster *config.Cluster, m config.Membe
 		case o.Name == m.Name && o.Addr == m.Addr:
 			return "", nil, nil
 		case o.Name == m.Name:
-			return "", nil, fmt.Errorf("%s has the address %v in the cluster %s: first run `solovip member replace %[1]s %[1]s %[4]v` on a balancer", m.Name, o.Addr, cluster.Name, m.Addr)
+			return "", nil, fmt.Errorf("%s has the address %v in the cluster %s: first run `solovip member replace %[1]s %[1]s %[4]v` "+
+				"on a node",
+				m.Name, o.Addr, cluster.Name, m.Addr)
 		}
 	}
 	if err := checkAddressesFree(site, m); err != nil {
@@ -178,7 +180,7 @@ func (h Host) ServeEnrolment(ctx context.Context, logger *slog.Logger) error {
 // witnessSite returns the configuration of a witness that `solovip init` has set up.
 func (d Dir) witnessSite() (*config.Site, error) {
 	if !enrol.Exists(d.enrolment()) {
-		return nil, fmt.Errorf("this host has no certificate authority in %s: `solovip init` makes it, on the witness's host", d.enrolment())
+		return nil, fmt.Errorf("this host has no certificate authority in %s: `solovip init` creates one on the witness", d.enrolment())
 	}
 	site, _ := d.site(nil)
 	switch {
@@ -266,9 +268,11 @@ func eligibleNodes(cluster *config.Cluster, state *control.WitnessCluster, guest
 		m := enrol.Member{Name: n.Name, Addr: n.Addr, Guest: agreed && !hasMember(state.Agreed, n)}
 		switch {
 		case state == nil:
-			m.Doubt = fmt.Errorf("the witness does not say who belongs to the cluster %s: `solovip status` on its host says why", cluster.Name)
+			m.Doubt = fmt.Errorf("the witness did not report the members of the cluster %s: run `solovip status` on the witness to see why",
+				cluster.Name)
 		case m.Guest && !slices.Contains(guests, n.Addr):
-			m.Doubt = fmt.Errorf("%s is no member of the cluster: it was removed, or `solovip member add` has not let it in yet", n.Name)
+			m.Doubt = fmt.Errorf("%s is not a member of the cluster: it was removed, or has not been added with `solovip member add` yet",
+				n.Name)
 		}
 		all = append(all, m)
 	}

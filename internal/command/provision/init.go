@@ -85,7 +85,7 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 		return UsageError{err}
 	}
 	blocks := opt.blocks(self)
-	conf := config.Keep([]byte("# The members of the cluster. The balancers have these blocks as cluster.conf.\n\n" + blocks))
+	conf := config.Keep([]byte("# The members of the cluster. The nodes have these blocks in cluster.conf.\n\n" + blocks))
 	if err := h.checkServed(drafts{h.conf(): conf}, opt.Cluster); err != nil {
 		return UsageError{err}
 	}
@@ -137,7 +137,7 @@ func localWitness(name, address string, nodes []config.Member) (self config.Memb
 	}
 	if address != "" {
 		if self.Addr, err = argument.Address(address); err == nil && !isLocal(self.Addr) {
-			err = fmt.Errorf("this host does not have the address %v: name one of its own, by which the balancers reach it", self.Addr)
+			err = fmt.Errorf("this host does not have the address %v: specify one of its own addresses that the nodes can reach", self.Addr)
 		}
 	} else {
 		self.Addr, err = sourceAddress(nodes[0].Addr)
@@ -165,7 +165,8 @@ func sourceAddress(to netip.Addr) (netip.Addr, error) {
 func (h Host) addCluster(ctx context.Context, opt InitOptions) error {
 	site, err := h.witnessSite()
 	if err != nil {
-		return fmt.Errorf("%s configures something already, and not what `solovip init` has written: to add a cluster by hand, see \"One witness for many clusters\" in deploy/README.md: %w", h.conf(), err)
+		return fmt.Errorf("%s already has a configuration that `solovip init` did not write: to add a cluster by hand, see \"One "+
+			"witness for many clusters\" in deploy/README.md: %w", h.conf(), err)
 	}
 	self := site.Clusters[0].Witnesses[0]
 	if cmp.Or(opt.Name, self.Name) != self.Name || cmp.Or(opt.Address, self.Addr.String()) != self.Addr.String() {
@@ -194,7 +195,7 @@ func (h Host) addCluster(ctx context.Context, opt InitOptions) error {
 	h.progress("%s is the witness of the cluster %s, too. Its members are in %s. Back up %s again.", self.Name, opt.Cluster, conf, h.Dir)
 	h.printTraffic(ctx, self, opt.meshPort(), site.Witness != nil)
 	if site.Witness != nil && site.Witness.Timing.Name == "fast" {
-		h.progress("The cluster gets `timing fast` from this host's witness block: a stall of a second moves its VIPs.")
+		h.progress("The cluster inherits `timing fast` from this host's witness block, so a one-second stall of the holder moves its VIPs.")
 	}
 	return h.reloadWitness(ctx)
 }
@@ -210,21 +211,24 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 	_, err := os.Stat(conf)
 	switch {
 	case filepath.Dir(conf) != d.clusters():
-		return nil, fmt.Errorf("%q is no name of a cluster: use letters, digits, - and _", opt.Cluster)
+		return nil, fmt.Errorf("%q is not a valid cluster name: use letters, digits, - and _", opt.Cluster)
 	case slices.ContainsFunc(site.Clusters, func(other *config.Cluster) bool { return other.Name == opt.Cluster }):
-		return nil, fmt.Errorf("this host is the witness of the cluster %s already. For another join token run `solovip invite`, for one more balancer `solovip invite NAME=ADDRESS`, and for another cluster `solovip init --cluster NAME ...`. "+
-			"If a name or an address was wrong, and no node has joined yet, remove %s and run this again. "+
-			"Once a node has joined, run `solovip member replace OLD NAME ADDRESS` on that node, and then `solovip invite` here",
+		return nil, fmt.Errorf("this host is the witness of the cluster %s already.\n"+
+			"  For a new join token, run `solovip invite`.\n"+
+			"  To add a node, run `solovip invite NAME=ADDRESS`.\n"+
+			"  To add another cluster, run `solovip init --cluster NAME ...`.\n"+
+			"  To correct a name or an address before any node has joined, remove %s and run this again.\n"+
+			"  Once a node has joined, run `solovip member replace OLD NAME ADDRESS` on that node, and then `solovip invite` here",
 			opt.Cluster, d.conf())
 	case err == nil:
-		return nil, fmt.Errorf("%s is there already, and its cluster is not served: `solovip config check` says why", conf)
+		return nil, fmt.Errorf("%s already exists, but the witness is not serving its cluster: `solovip config check` says why", conf)
 	case opt.Quorum && site.Witness != nil:
-		return nil, errors.New("the clusters of a witness are in the same mode, and here that is lease: leave out --quorum")
+		return nil, errors.New("all clusters of a witness must use the same mode, and this witness uses mode lease: leave out --quorum")
 	case opt.Fast && site.Witness == nil:
-		return nil, errors.New("the clusters of a witness are in the same mode, and here that is quorum: leave out --fast")
+		return nil, errors.New("all clusters of a witness must use the same mode, and this witness uses mode quorum: leave out --fast")
 	case opt.Fast && site.Witness.Timing.Name != "fast":
-		return nil, errors.New("the clusters of a witness get the same witness block: leave out --fast, " +
-			"and write `timing fast` into that block on each new balancer after it has joined")
+		return nil, errors.New("all clusters of a witness share one witness block: leave out --fast, and add `timing fast` to that " +
+			"block on each new node after it has joined")
 	}
 	if err := checkAddressesFree(site, opt.Nodes...); err != nil {
 		return nil, err

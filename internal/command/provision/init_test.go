@@ -121,10 +121,10 @@ func TestWhichClusterIsRefused(t *testing.T) {
 		want string
 	}{
 		{"there already", InitOptions{Cluster: "main", Nodes: free}, "the witness of the cluster main already"},
-		{"a file is there", InitOptions{Cluster: "broken", Nodes: free}, "is there already, and its cluster is not served"},
+		{"a file is there", InitOptions{Cluster: "broken", Nodes: free}, "already exists, but the witness is not serving its cluster"},
 		{"another mode", InitOptions{Cluster: "edge", Nodes: free, Quorum: true}, "leave out --quorum"},
 		{"another timing", InitOptions{Cluster: "edge", Nodes: free, Fast: true}, "leave out --fast"},
-		{"a name that is a path", InitOptions{Cluster: "../edge", Nodes: free}, "is no name of a cluster"},
+		{"a name that is a path", InitOptions{Cluster: "../edge", Nodes: free}, "is not a valid cluster name"},
 		{"a bad name", InitOptions{Cluster: "ed ge", Nodes: free}, "nothing was changed"},
 		{"a balancer of another cluster", InitOptions{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}}, "192.0.2.12 is lb02 of the cluster main already"},
 	} {

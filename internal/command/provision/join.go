@@ -53,7 +53,7 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return err
 	}
 	if peer := h.pairedWith(ctx, opt.Token.Server.Addr()); peer != "" {
-		return h.report("This host runs in the pair with %s already. `solovip status` shows who holds what.", peer)
+		return h.report("This host is already paired with %s. `solovip status` shows which node holds each VIP.", peer)
 	}
 	j := joiner{Host: h, opt: opt}
 	if j.got, j.secrets, err = j.fetch(ctx); err != nil {
@@ -111,7 +111,8 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	case standalone:
 		return j.start(ctx, func() error { return nil })
 	case moves:
-		h.progress("solovip restarts in the new cluster. Run the same join command on the other balancers at once, unless they have joined: they may lose their VIPs.")
+		h.progress("solovip is restarting in the new cluster. Run the same join command right away on any node that has not joined " +
+			"yet, because it may lose its VIPs.")
 		return systemctl(ctx, "restart", unitname.Unit())
 	}
 	return j.rejoin(ctx)
@@ -120,16 +121,16 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 // rejoin applies the new files to a daemon that is in this cluster already.
 func (j joiner) rejoin(ctx context.Context) error {
 	if now, err := j.opt.Status(ctx); err == nil && now.Node != j.got.Name {
-		j.progress("solovip restarts, because this host had the name %s until now.", now.Node)
+		j.progress("solovip is restarting, because this host was previously named %s.", now.Node)
 		return systemctl(ctx, "restart", unitname.Unit())
 	}
-	j.progress("solovip runs already, and reads the new files.")
+	j.progress("solovip is already running, and will reload the new files.")
 	err := systemctl(ctx, "reload", unitname.Unit())
 	switch now, _ := j.opt.Status(ctx); {
 	case err != nil && now.Reload != nil && now.Reload.Error != "":
-		return fmt.Errorf("solovip goes on with its former configuration: %s", now.Reload.Error)
+		return fmt.Errorf("solovip is still using its previous configuration: %s", now.Reload.Error)
 	case err != nil && now.Members != nil && now.Members.Refused:
-		return fmt.Errorf("solovip goes on with its former members: %s", now.Members.Trouble)
+		return fmt.Errorf("solovip is still using its previous member list: %s", now.Members.Trouble)
 	case err == nil && notAdmitted(now):
 		return j.report("%s", j.nextSteps(now, nil))
 	}
@@ -140,11 +141,12 @@ func (j joiner) rejoin(ctx context.Context) error {
 func (j joiner) confirmMove(ctx context.Context) error {
 	now, _ := j.opt.Status(ctx)
 	if left := leftBehind(now, j.cfg); len(left) > 0 {
-		return fmt.Errorf("nothing was changed: %[1]s would stay in the present cluster with the same virtual addresses, and each cluster would have a holder for them. "+
-			"Take %[1]s along: `solovip invite NAME=ADDRESS` on the new witness's host; or first remove the addresses from the configuration here", strings.Join(left, " and "))
+		return fmt.Errorf("nothing was changed: %[1]s would stay in the current cluster with the same VIPs, so both clusters would "+
+			"hold them.\n  To move %[1]s as well, run `solovip invite NAME=ADDRESS` on the new witness.\n"+
+			"  Otherwise, first remove the VIPs from this host's configuration", strings.Join(left, " and "))
 	}
-	if !j.opt.Confirm("This host takes part in another cluster. solovip restarts to leave that one, and releases its VIPs. " +
-		"Nobody can take over until all balancers have done the same. Go on?") {
+	if !j.opt.Confirm("This host belongs to another cluster. To leave it, solovip will restart and release its VIPs. No node can take " +
+		"over until all nodes have done the same. Go on?") {
 		return errors.New("nothing was changed")
 	}
 	return nil
@@ -237,13 +239,14 @@ func (j joiner) copyAdvice() string {
 			from = m
 		}
 	}
-	return fmt.Sprintf("There is no virtual address here yet. If no balancer has one, write a vrrp_instance into %[4]s on each.\n"+
-		"If %[1]s has a keepalived.conf, copy it instead. On %[1]s run\n\n  scp -p %[2]s root@%[3]v:%[2]s\n\n"+
-		"and copy the scripts and files that it names. Copy %[4]s too, if it has guards or other blocks of its own.\n"+
-		"Then change in the copy of %[2]s here:\n"+
-		"  priority                        each balancer has its own\n"+
-		"  unicast_src_ip, unicast_peer    if they are there: this host's address, and those of the others\n"+
-		"Then run this again.", from.Name, j.opt.KeepalivedConf, j.self.Addr, j.conf())
+	return fmt.Sprintf("This host has no VIP configured yet. If no node has one, add a vrrp_instance to %[4]s on each node.\n"+
+		"If %[1]s has a keepalived.conf, copy it instead. On %[1]s run\n\n"+
+		"  scp -p %[2]s root@%[3]v:%[2]s\n\nand copy the scripts and files that it refers to. Copy %[4]s too, if it has guards or "+
+		"other blocks of its own.\nThen adjust these lines in this host's copy of %[2]s:\n"+
+		"  priority                        each node has its own\n"+
+		"  unicast_src_ip, unicast_peer    if present: this host's address, and those of the others\n"+
+		"Then run this again.",
+		from.Name, j.opt.KeepalivedConf, j.self.Addr, j.conf())
 }
 
 const (
@@ -256,9 +259,9 @@ const (
 // install writes the files that wait for the operator's yes.
 func (j joiner) start(ctx context.Context, install func() error) error {
 	if others := j.inOtherCluster(ctx); !j.runs && len(others) > 0 {
-		return fmt.Errorf("nothing was started: the mesh port %d answers on %s, which is not reachable in this cluster. "+
-			"If solovip has just started there, run this again in some seconds. "+
-			"Else it may hold an address for another cluster: run this there first, then again here",
+		return fmt.Errorf("nothing was started: the mesh port %d answers on %s, but that host is not reachable as a member of this "+
+			"cluster.\n  If solovip has just started on that host, run this again in a few seconds.\n"+
+			"  Otherwise it may hold a VIP for a different cluster: run this command on that host first, then again here",
 			j.cfg.Cluster.MeshPort, strings.Join(others, " and "))
 	}
 	if err := j.checkTraffic(ctx); err != nil {
@@ -284,7 +287,7 @@ func (j joiner) startConfirmed(ctx context.Context, install func() error) error 
 	if err := j.switchUnits(ctx); err != nil || !hasSystemd() {
 		return err
 	}
-	j.progress("solovip runs; waiting until it could take over...")
+	j.progress("solovip is running; waiting until this node is ready to take over...")
 	now, err := j.awaitReady(ctx)
 	if err != nil {
 		return err
@@ -300,7 +303,7 @@ func (j joiner) startQuestion() string {
 	if !hasSystemd() {
 		return "There is no systemd here, so you will have to stop keepalived and start solovip yourself. Go on?"
 	}
-	return "Stop keepalived, if it runs, and start solovip now?"
+	return "Stop keepalived, if it is running, and start solovip now?"
 }
 
 // switchUnits disables keepalived and the units that guards start, and enables solovip, restarting it if it runs.
@@ -360,7 +363,7 @@ func (j joiner) awaitReady(ctx context.Context) (status.Snapshot, error) {
 			return s, nil
 		}
 		if !wait.Pause(ctx, 200*time.Millisecond) {
-			return s, errors.New("solovip runs, but could not take over yet: `solovip status` says why")
+			return s, errors.New("solovip is running, but this node is not ready to take over yet: `solovip status` says why")
 		}
 	}
 }
@@ -370,32 +373,38 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 	if now.Members != nil && now.Members.Epoch > 0 { // the block may still name one that was replaced
 		others = slices.DeleteFunc(others, func(name string) bool { return MemberNamed(now, name).Address == "" })
 	}
-	text := j.self.Name + " is ready to take over. `solovip status` shows who holds what."
+	text := j.self.Name + " is ready to take over. `solovip status` shows which node holds each VIP."
 	if why := barredFrom(now); why != "" {
 		text = j.self.Name + " cannot take " + why + ". `solovip status` says what to do."
 	} else if advice := j.checkAdvice(now); advice != "" {
 		text = advice
 	} else if b := now.Bucket; b != nil && !b.Votes {
-		text = j.self.Name + " could not take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
+		text = j.self.Name + " cannot take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
 	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
-		text = fmt.Sprintf("%s is ready to take over, but the configurations differ. %s: %s.\nCompare %s with that of another balancer: guards are not copied by themselves.",
+		text = fmt.Sprintf("%s is ready to take over, but the configurations differ. %s: %s.\n"+
+			"Compare %s with the same file on another node: guards are not copied automatically.",
 			j.self.Name, now.Problems[i].Member, now.Problems[i].Text, j.conf())
 	}
 	switch {
 	case now.Mode == arbiter.ModeQuorum.String() && len(others) > 0 && !j.got.Guest:
-		text = "It runs, and takes no VIP until it has reached all members once."
+		text = "solovip is running, but will take no VIP until it has reached all members once."
 	case j.got.Guest || notAdmitted(now):
-		text = fmt.Sprintf("It runs, and is not a member of the cluster yet. If %s on the other balancers has guards or other blocks that are missing here, copy them and restart solovip. "+
-			"Then one command is left, on any other balancer:\n\n  solovip member add %s %v", j.conf(), j.self.Name, j.self.Addr)
+		text = fmt.Sprintf("solovip is running, but this host is not a member of the cluster yet.\n"+
+			"If %s on the other nodes has guards or other blocks that are missing here, copy them and restart solovip.\n"+
+			"Then run this on any other node:\n\n  solovip member add %s %v",
+			j.conf(), j.self.Name, j.self.Addr)
 		for _, name := range others {
 			text += fmt.Sprintf("\n\n%s does not answer. If this host takes its place, run this instead:\n\n  solovip member replace %s %s %v", name, name, j.self.Name, j.self.Addr)
 		}
 		return text
 	case isolated(now):
-		text = fmt.Sprintf("It runs, but reaches no other member. Open TCP and UDP %d between all hosts.", j.cfg.Cluster.MeshPort)
+		text = fmt.Sprintf("solovip is running, but reaches no other member. Open TCP and UDP %d between all hosts.",
+			j.cfg.Cluster.MeshPort)
 	}
 	if len(others) > 0 {
-		text += fmt.Sprintf("\nJoin %s now, too. As long as keepalived, or solovip without the cluster, runs there, a failover can leave a VIP on two nodes.", strings.Join(others, " and "))
+		text += fmt.Sprintf("\nJoin %s now, too. Until then, a failover can leave a VIP on two nodes, if keepalived or a standalone "+
+			"solovip is running there.",
+			strings.Join(others, " and "))
 	}
 	return text
 }
@@ -405,8 +414,10 @@ func (j joiner) checkAdvice(s status.Snapshot) string {
 	for _, c := range s.Claims {
 		for _, check := range c.Checks {
 			if !check.VIP && check.Result == arbiter.Fails {
-				return fmt.Sprintf("%s runs, but its check %s fails (%s).\nStart and enable the service. If the check is wrong, "+
-					"join all nodes, correct %s on each, and run `solovip reload --all`.", j.self.Name, check.Target, check.Why, j.conf())
+				return fmt.Sprintf("%s is running, but its check %s fails (%s).\n"+
+					"Start and enable the service.\nIf the check itself is wrong, join all nodes, correct %s on each, and run `solovip "+
+					"reload --all`.",
+					j.self.Name, check.Target, check.Why, j.conf())
 			}
 		}
 	}

@@ -71,9 +71,10 @@ func (j joiner) checkMeshPort(ctx context.Context) error {
 	if !taken(ctx, netip.AddrPortFrom(j.cfg.Cluster.Nodes[i].Addr, port)) {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: another program has the mesh port %[1]d on this host; `ss -lntup sport = %[1]d` names it. "+
-		"If no balancer has joined yet, remove the cluster's file on the witness's host, if there is one, and run `solovip init` again with --mesh-port %[2]d. "+
-		"Otherwise free the port, or set mesh_port in the cluster block of all members", port, max(port, enrol.Port)+1)
+	return fmt.Errorf("nothing was changed: another program is using the mesh port %[1]d on this host; `ss -lntup sport = %[1]d` shows "+
+		"which.\n  If no node has joined yet, remove the cluster's file on the witness (if any), and run `solovip init` again with "+
+		"--mesh-port %[2]d.\n  Otherwise free the port, or set mesh_port in the cluster block of all members",
+		port, max(port, enrol.Port)+1)
 }
 
 // taken reports whether a program listens at the address, by TCP or UDP.
@@ -104,7 +105,8 @@ func (j joiner) checkNothingIsLost(ctx context.Context) error {
 	}
 	old, _ := LoadForAnyHost(j.opt.KeepalivedConf, config.Options{}) // keepalived runs with what is sound in it
 	if lost := lacking(old, j.cfg); len(lost) > 0 {
-		return fmt.Errorf("nothing was changed: keepalived serves %[1]s from its file %[2]s, and %[3]s lacks that. Add it there, or remove %[3]s: then solovip goes on with %[2]s",
+		return fmt.Errorf("nothing was changed: keepalived serves %[1]s from its file %[2]s, but that is missing in %[3]s. Either add "+
+			"it to that file, or remove %[3]s so that solovip uses %[2]s",
 			strings.Join(lost, ", "), j.opt.KeepalivedConf, j.conf())
 	}
 	return nil
@@ -127,7 +129,7 @@ func (j joiner) checkScripts(unit string, standalone bool) error {
 		j.progress("%s", found.String())
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: a failed check would not move the VIP.\n%sChange that on each balancer, and run this again",
+	return fmt.Errorf("nothing was changed: a failed check would not move the VIP.\n%sChange that on each node, and run this again",
 		found.String())
 }
 
@@ -142,8 +144,8 @@ func (j joiner) confirmDrops(found trial.Report) error {
 	if len(dropped.Pools) == 0 || j.opt.Insist("These real servers get traffic now, and would get none from solovip. Go on?") {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: solovip would drop real servers that get traffic now. Fix them or their checks until `solovip lvs check %s` "+
-		"names none, or answer y; --yes does not answer this question", j.opt.KeepalivedConf)
+	return fmt.Errorf("nothing was changed: solovip would drop real servers that get traffic now. Fix them or their checks until "+
+		"`solovip lvs check %s` passes, or answer y; --yes does not answer this question", j.opt.KeepalivedConf)
 }
 
 // lacking returns the VIPs and virtual servers that only the old configuration has.
@@ -189,8 +191,10 @@ func (j joiner) checkPeerCanHold(ctx context.Context) error {
 	if len(others) < len(j.cfg.Cluster.Nodes)-1 || heldElsewhere(ctx, j.cfg) {
 		return nil
 	}
-	return fmt.Errorf("this host holds %v now, and no other balancer answers at TCP port %d: join %s first, with the same token, then run this again. If it has joined, open that port between the balancers. "+
-		"If it says the same, stop keepalived on one of the two", vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
+	return fmt.Errorf("this host holds %v now, and no other node answers at TCP port %d: join %s first, with the same token, then run "+
+		"this again.\n  If that node has already joined, open the port between the nodes.\n"+
+		"  If it prints this same message, stop keepalived on one of the two",
+		vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
 }
 
 // heldElsewhere reports whether another station answers for the first VIP of some instance.

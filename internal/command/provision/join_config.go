@@ -142,7 +142,7 @@ func (j joiner) validate(files drafts) (*config.Config, error) {
 	site, report := j.site(files)
 	switch {
 	case sent.Cluster == nil:
-		return nil, errors.New("nothing was changed: the witness's host has sent no cluster block. Upgrade solovip there, and run this again")
+		return nil, errors.New("nothing was changed: the witness sent no cluster block. Upgrade solovip on the witness, and run this again")
 	case site.Cluster != nil && site.Cluster.Name != sent.Cluster.Name:
 		return nil, fmt.Errorf("nothing was changed: %s has a block of the cluster %s, and this token is for %s: write `include cluster.conf` in its place, and run this again", site.Cluster.Pos.File, site.Cluster.Name, sent.Cluster.Name)
 	}
@@ -204,7 +204,8 @@ func (j joiner) backUpClusterConf(next []byte) error {
 	if err := writeSecrets(map[string][]byte{backup: present}); err != nil {
 		return err
 	}
-	j.progress("%s gets the blocks of the cluster that the token is for. This host's metrics, alert and other blocks stay. The former file is kept as %s.", j.cluster(), backup)
+	j.progress("%s will get the blocks of the new cluster. This host's metrics, alert and other blocks are kept. The previous file is "+
+		"saved as %s.", j.cluster(), backup)
 	return nil
 }
 
@@ -269,7 +270,7 @@ func commandLineOf(mainPID string) []string {
 // read from the file. chosen says that the operator has named the file.
 func checkKeepalivedArgs(args []string, file string, chosen bool) error {
 	if other := hostcheck.OptionValue(args, "-f", "--use-file"); other != "" && other != file && !chosen {
-		return fmt.Errorf("nothing was changed: keepalived runs with %s here: run this again with --config %[1]s", other)
+		return fmt.Errorf("nothing was changed: keepalived on this host uses %s: run this again with --config %[1]s", other)
 	}
 	id := hostcheck.OptionValue(args, "-i", "--config-id")
 	host, _ := Hostname() // without a name no line is for this host
@@ -281,6 +282,6 @@ func checkKeepalivedArgs(args []string, file string, chosen bool) error {
 	if slices.EqualFunc(theirs.Nodes, nobodys.Nodes, func(a, b *syntax.Node) bool { return a.String() == b.String() }) {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: keepalived runs with -i %s here, and %s depends on that. solovip goes by the host's name: "+
-		"write @%s for @%[1]s in the file, on all balancers, and run this again", id, file, host)
+	return fmt.Errorf("nothing was changed: keepalived is running with -i %s, and %s depends on that. solovip uses the host name "+
+		"instead: write @%s in place of @%[1]s in the file on all nodes, and run this again", id, file, host)
 }

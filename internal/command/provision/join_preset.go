@@ -114,7 +114,7 @@ func (j joiner) besideOwnInstances() (string, error) {
 	present, _ := config.Load(j.conf(), config.Options{})
 	isOutdated := offer.Change == preset.OtherVIPs || offer.Change == preset.OtherCheck
 	if present.Cluster != nil || isOutdated {
-		j.progress("This host keeps the VIPs and checks of its own files. It does not use those of `solovip init`.")
+		j.progress("This host keeps the VIPs and checks from its own files, and ignores those given to `solovip init`.")
 		return "", nil
 	}
 	if offer.Change == preset.Untold {
@@ -123,8 +123,8 @@ func (j joiner) besideOwnInstances() (string, error) {
 	for _, vip := range offer.Addrs() {
 		own := instanceWith(j.cfg, vip)
 		if own.Name == "" {
-			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and they lack the VIP %v: "+
-				"add it there on each node, move that file away, or leave out --vip", file, vip))
+			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and they lack the VIP %v: add the VIP to that "+
+				"file on each node, move the file away, or leave out --vip", file, vip))
 		}
 		peerHasPreset := offer.Peer != "" && offer.Change == preset.Unchanged
 		if peerHasPreset && own.VRID != offer.RouterID {
@@ -138,7 +138,7 @@ func (j joiner) besideOwnInstances() (string, error) {
 		return "", nil
 	}
 	if len(j.cfg.Guards)+len(j.cfg.HealthChecks) > 0 {
-		j.progress("It has guards of its own, so --check was not added: docs/tasks/health.md says how to.")
+		j.progress("It has guards of its own, so --check was not added: see docs/tasks/health.md to add the check yourself.")
 		return "", nil
 	}
 	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr).Name, j.vipCheck()), nil
@@ -167,16 +167,16 @@ func (j joiner) outdatedPreset(node string, change preset.Change) error {
 	what := "other values"
 	switch change {
 	case preset.Untold:
-		return fmt.Errorf("nothing was changed: %s runs, but has not said which VIPs it has. "+
-			"See `solovip status` there, and run this again", node)
+		return fmt.Errorf("nothing was changed: %s is running, but has not reported its VIPs. Check `solovip status` on that node, and "+
+			"run this again", node)
 	case preset.OtherVIPs:
 		what = "other VIPs"
 	case preset.OtherCheck:
 		what = "other checks"
 	case preset.OtherRouterID:
-		what = "another router ID"
+		what = "a different router ID"
 	case preset.Unchanged:
 	}
-	return fmt.Errorf("nothing was changed: %s has %s than `solovip init` was given. "+
-		"Copy %s from there, with any keepalived.conf and scripts, and run this again", node, what, j.conf())
+	return fmt.Errorf("nothing was changed: %s has %s than `solovip init` was given. Copy %s from that node, along with any "+
+		"keepalived.conf and scripts, and run this again", node, what, j.conf())
 }

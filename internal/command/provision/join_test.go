@@ -85,7 +85,7 @@ func TestConfigure(t *testing.T) {
 // TestJoinChecksWhatItGets: a balancer does not replace its files by such with which it could not start.
 func TestJoinChecksWhatItGets(t *testing.T) {
 	for _, c := range []struct{ name, present, sent, want string }{
-		{"the file of a witness of several clusters", "", "include /etc/solovip/clusters/*.conf\n" + witnessBlock, "has sent no cluster block"},
+		{"the file of a witness of several clusters", "", "include /etc/solovip/clusters/*.conf\n" + witnessBlock, "sent no cluster block"},
 		{"a cluster without this host", "", strings.Replace(mainCluster, "lb01", "lb09", 1), `no node "lb01"`},
 		{"a mistake", "", strings.Replace(mainCluster, "192.0.2.12", "192.0.2", 1), "is not the address of a host"},
 		{"a cluster block of the host's own", strings.Replace(mainCluster, "main", "other", 1), mainCluster, "has a block of the cluster other"},
@@ -290,8 +290,8 @@ func TestJoinSeesTheOptionsOfKeepalived(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                              "",
 		"--dont-fork -i first":          "",
-		"-n -i second":                  "for @second",
-		"--config-id=second":            "for @second",
+		"-n -i second":                  "in place of @second",
+		"--config-id=second":            "in place of @second",
 		"-f " + file:                    "",
 		"--use-file /etc/other.conf -D": "--config /etc/other.conf",
 	} {

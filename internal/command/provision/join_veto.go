@@ -60,8 +60,9 @@ func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Clust
 func checkKeepsPair(pair, next *config.Cluster, ifOutdated string) error {
 	for _, n := range pair.Nodes {
 		if !slices.ContainsFunc(next.Nodes, func(m config.Member) bool { return m.Addr == n.Addr }) {
-			return fmt.Errorf("nothing was changed: the cluster block in %s has the node %v, and the new cluster lacks it. "+
-				"Invite it; or if that block is outdated, %s", pair.Pos.File, n.Addr, ifOutdated)
+			return fmt.Errorf("nothing was changed: the cluster block in %s lists the node %v, which is not in the new cluster. Invite "+
+				"that node, or, if the block is outdated, %s",
+				pair.Pos.File, n.Addr, ifOutdated)
 		}
 	}
 	return nil
@@ -87,7 +88,8 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, unjoin
 	if err := j.checkHandOver(now, peers); err != nil {
 		return err
 	}
-	if !j.opt.Confirm("solovip restarts as a member of the cluster, and leaves all VIPs to " + peers + " until that has joined. Go on?") {
+	if !j.opt.Confirm("solovip will restart as a member of the cluster, and leave all VIPs to " + peers + " until that node has joined " +
+		"too. Go on?") {
 		return j.report("Nothing was changed. To join later, run this again.")
 	}
 	// The same question may have been open on the other node, and answered there first. That node then waits in standby mode for
@@ -164,10 +166,10 @@ func (j joiner) checkHandOver(now status.Snapshot, peers string) error {
 		switch {
 		case c.Phase != status.Held:
 		case !hasTaker:
-			return fmt.Errorf("nothing was changed: %s would not take %s over: join there first, then run this again", peers, c.Name)
+			return fmt.Errorf("nothing was changed: %s would not take %s over: join that node first, then run this again", peers, c.Name)
 		case exclusive:
-			return fmt.Errorf("nothing was changed: the guarded services of %s run here: join %s first, then run this again. "+
-				"If it says the same, move all VIPs to one node by `solovip handover`", c.Name, peers)
+			return fmt.Errorf("nothing was changed: the guarded services of %s are running on this node: join %s first, then run this "+
+				"again. If that node prints the same message, move all VIPs to one node with `solovip handover`", c.Name, peers)
 		}
 	}
 	return nil

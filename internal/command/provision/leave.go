@@ -17,7 +17,9 @@ import (
 func (d Dir) CheckLeave(s status.Snapshot) error {
 	switch {
 	case s.Members == nil:
-		return fmt.Errorf("in mode %s nobody has to agree: run `systemctl disable --now solovip` here, and take this node out of the cluster block of the others", s.Mode)
+		return fmt.Errorf("in mode %s a node is removed by hand:\n"+
+			"  1. Run `systemctl disable --now solovip` on this node.\n"+
+			"  2. Remove this node from the cluster block on the other nodes", s.Mode)
 	case MemberNamed(s, s.Node).Address == "":
 		return fmt.Errorf("this node is not a member of the cluster. To stop solovip here and remove its keys, run %s", d.manualLeave())
 	}
@@ -31,11 +33,12 @@ func (d Dir) CheckLeave(s status.Snapshot) error {
 		}
 		others = append(others, m.Name)
 	}
-	why := fmt.Sprintf("%s is the last balancer, and a cluster needs one. To keep the addresses, let another one join first: `solovip invite NAME=ADDRESS` on the witness's host", s.Node)
+	why := fmt.Sprintf("%s is the last node, and a cluster needs at least one. To keep the VIPs, add another node first: run `solovip "+
+		"invite NAME=ADDRESS` on the witness", s.Node)
 	if len(others) > 0 {
-		why = "no other balancer is reachable, so nobody would hold the addresses. Start solovip on " + strings.Join(others, " or ") + " first"
+		why = "no other node is reachable, so no node would hold the VIPs. Start solovip on " + strings.Join(others, " or ") + " first"
 	}
-	return fmt.Errorf("nothing was changed: %s. To give up the cluster and its addresses, run %s", why, d.manualLeave())
+	return fmt.Errorf("nothing was changed: %s. To abandon the cluster and its VIPs, run %s", why, d.manualLeave())
 }
 
 // checkSuccessors returns an error if this balancer holds a claim that none of the others would take.
@@ -48,7 +51,9 @@ func (d Dir) checkSuccessors(s status.Snapshot) error {
 		for _, next := range c.Next {
 			fmt.Fprintf(&why, "; %s: %s", next.Name, next.Barred)
 		}
-		return fmt.Errorf("nothing was changed: no other balancer would take %s%s. Fix that first, as `solovip status` says. To give up the addresses, run %s", c.Name, why.String(), d.manualLeave())
+		return fmt.Errorf("nothing was changed: no other node would take %s%s. Fix that first, as `solovip status` says. To abandon "+
+			"the VIPs instead, run %s",
+			c.Name, why.String(), d.manualLeave())
 	}
 	return nil
 }
@@ -62,7 +67,9 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 		_, err = client.Standby(ctx, false) // standby would outlast a restart, and a later join
 	}
 	if err = errors.Join(resignErr, err); err != nil {
-		return fmt.Errorf("%w. solovip goes on here, with its keys. `solovip member list` shows whether it is still a member: if so, fix what `solovip status` names and run this again; if not, run %s", err, h.manualLeave())
+		return fmt.Errorf("%w.\nsolovip is still running on this host, and keeps its keys. Run `solovip member list` to see whether it "+
+			"is still a member.\n  If it is, fix what `solovip status` reports, and run this again.\n"+
+			"  If it is not, run %s", err, h.manualLeave())
 	}
 	if err := systemctl(ctx, "disable", "--now", unitname.Unit(), "solovip-renew.timer"); err != nil {
 		return err
@@ -70,8 +77,10 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 	if err := errors.Join(os.RemoveAll(h.tls()), os.RemoveAll(h.bucketKeys()), os.Remove(h.meshKey())); err != nil {
 		return err
 	}
-	return h.report("%s has left. The cluster blocks of the others follow by themselves, except where the members were written or edited by hand.\n"+
-		"solovip cannot start here without its keys. To come back, run `solovip invite %[1]s=ADDRESS` on the witness's host, and here the `solovip join` that it prints.", node)
+	return h.report("%s has left. The other members update their cluster blocks automatically, unless their member list was written or "+
+		"edited by hand.\nsolovip cannot start on this host without its keys. To rejoin:\n"+
+		"  1. Run `solovip invite %[1]s=ADDRESS` on the witness.\n"+
+		"  2. Run the `solovip join` command that it prints on this host.", node)
 }
 
 // manualLeave returns the commands that stop solovip for good and remove its keys.

@@ -62,7 +62,8 @@ func (h Host) syncCluster(name string, agreed []status.Member, guests []netip.Ad
 	}
 	list := strings.Join(lines, ", ")
 	if !c.Kept {
-		h.progress("%s does not have the balancers that the members have agreed on. Its members were written or edited by hand, so solovip does not change it. Write into its cluster block: %s", c.Pos.File, list)
+		h.progress("%s does not list the cluster's current nodes. Its member list was written or edited by hand, so solovip does not "+
+			"change it. Put these lines in its cluster block: %s", c.Pos.File, list)
 		return false, nil
 	}
 	text, err := os.ReadFile(c.Pos.File)
@@ -73,7 +74,7 @@ func (h Host) syncCluster(name string, agreed []status.Member, guests []netip.Ad
 	if err := h.checkServed(files, name); err != nil {
 		return false, err
 	}
-	h.progress("%s has the balancers that the members have agreed on: %s", c.Pos.File, list)
+	h.progress("%s now lists the cluster's current nodes: %s", c.Pos.File, list)
 	return true, files.write(c.Pos.File)
 }
 

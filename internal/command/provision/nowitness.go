@@ -16,9 +16,9 @@ import (
 
 // This file sets up the first node of a pair in mode veto.
 
-const vetoRisk = "Without a witness this pair runs in mode veto. Lost adverts cause no split brain there, but two faults still can:\n" +
-	"if the nodes lose every path to each other, or the holder's daemon freezes, both may hold the VIP and run a guarded service.\n" +
-	"The line `mode veto` in %s accepts this. A witness prevents it, and can be added later.\n"
+const vetoRisk = "Without a witness this pair runs in mode veto. Lost adverts cannot cause a split brain in this mode, but two faults " +
+	"still can:\nif the nodes lose every path to each other, or the holder's daemon freezes, both may hold the VIP and run a guarded " +
+	"service.\nThe line `mode veto` in %s accepts this risk. A witness prevents it, and can be added later.\n"
 
 // InitWithoutWitness makes this host the first node of a pair in mode veto, and prints a token for the other one.
 func (h Host) InitWithoutWitness(ctx context.Context, opt InitOptions, how JoinOptions) (err error) {
@@ -91,8 +91,9 @@ func (h Host) checkNoMember(ctx context.Context, nodes []config.Member) error {
 }
 
 func (h Host) pairedAlready() error {
-	return fmt.Errorf("nothing was changed: this host is in a pair already. For another join token run `solovip invite`. "+
-		"If a value was wrong, and the other node has not joined, run `systemctl stop solovip`, remove %s, and run this again", h.conf())
+	return fmt.Errorf("nothing was changed: this host is in a pair already.\n"+
+		"  For a new join token, run `solovip invite`.\n"+
+		"  To correct a value before the other node has joined, run `systemctl stop solovip`, remove %s, and run this again", h.conf())
 }
 
 // pairPreset returns the preset for a pair. A node that runs keeps its blocks, so its peer has to get the same values as before.
@@ -147,7 +148,8 @@ func (j joiner) found(ctx context.Context) error {
 		return err
 	}
 	if len(j.cfg.Instances) == 0 {
-		return UsageError{fmt.Errorf("nothing was changed: this host has no VIP in %s: name one by --vip ADDRESS", j.opt.KeepalivedConf)}
+		return UsageError{fmt.Errorf("nothing was changed: this host has no VIP in %s: specify one with --vip ADDRESS",
+			j.opt.KeepalivedConf)}
 	}
 	mode, err := j.runningMode(ctx)
 	if err != nil {
@@ -161,14 +163,16 @@ func (j joiner) found(ctx context.Context) error {
 		return err
 	}
 	if up, _ := j.probePeers(ctx); len(up) > 0 {
-		return fmt.Errorf("nothing was changed: %s answers at the mesh port %d. If solovip runs there, run `solovip invite` there, "+
-			"and here the `solovip join` that it prints. If another program has that port, add --mesh-port",
+		return fmt.Errorf("nothing was changed: %s answers at the mesh port %d.\n"+
+			"  If solovip is running on that host, run `solovip invite` there, and then run the join command that it prints here.\n"+
+			"  If another program is using that port, add --mesh-port",
 			up[0], j.cfg.Cluster.MeshPort)
 	}
 	j.showConf(files, "will be")
 	j.progress(vetoRisk, j.cluster())
 	if slices.ContainsFunc(vipsOf(j.cfg), func(a config.Address) bool { return isLocal(a.Prefix.Addr()) }) {
-		j.progress("This host holds a VIP now. If the other node cannot take it, it is down for some seconds. It is safer to begin there.")
+		j.progress("This host holds a VIP now. If the other node cannot take over, the VIP will be down for a few seconds. It is safer " +
+			"to start with the other node.")
 	}
 	replacesKeepalived, err := keepalivedRuns(ctx)
 	if err != nil {
@@ -182,8 +186,8 @@ func (j joiner) found(ctx context.Context) error {
 		return err
 	}
 	if err := j.startFirst(ctx); err != nil {
-		return fmt.Errorf("%w.\nOnce that is mended, `solovip invite` prints the token for the other node. "+
-			"`solovip leave --to-keepalived` is the way back", err)
+		return fmt.Errorf("%w.\nOnce that is fixed, run `solovip invite` to get the token for the other node.\n"+
+			"To go back instead, run `solovip leave --to-keepalived`", err)
 	}
 	return nil
 }
@@ -200,7 +204,7 @@ func (j joiner) startFirst(ctx context.Context) error {
 	for _, c := range now.Claims {
 		for _, in := range c.Instances {
 			if in.Fault != "" {
-				return fmt.Errorf("solovip runs, but %s is in the state FAULT here: %s", in.Name, in.Fault)
+				return fmt.Errorf("solovip is running, but %s is in the state FAULT here: %s", in.Name, in.Fault)
 			}
 		}
 	}

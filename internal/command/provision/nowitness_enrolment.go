@@ -35,7 +35,7 @@ func (h Host) invitePeer(ctx context.Context, c *config.Cluster) error {
 			"run `systemctl enable --now solovip`, or `solovip init --no-witness` again")
 	}
 	if reachable(now, peer.Name) {
-		return fmt.Errorf("%s runs in this pair already, so nobody is left to invite", peer.Name)
+		return fmt.Errorf("%s has already joined this pair, so nobody is left to invite", peer.Name)
 	}
 	if err := os.RemoveAll(h.pairAuthority()); err != nil {
 		return err
@@ -50,7 +50,7 @@ func (h Host) invitePeer(ctx context.Context, c *config.Cluster) error {
 		return err
 	}
 	if !hasSystemd() {
-		h.progress("There is no systemd here. Run `solovip enrolment`: it ends when %s has joined.", peer.Name)
+		h.progress("There is no systemd here. Run `solovip enrolment`: it exits when %s has joined.", peer.Name)
 	} else if err := systemctl(ctx, "restart", "solovip-enrolment.service"); err != nil {
 		return err
 	}
@@ -58,7 +58,8 @@ func (h Host) invitePeer(ctx context.Context, c *config.Cluster) error {
 		return err
 	}
 	flows := slices.Concat(firewall.ToBalancer(c.MeshPort), []firewall.Flow{{Protocol: firewall.TCP, Port: enrol.Port}})
-	h.progress("solovip changes no firewall. If there are any, open them now. TCP %d is only for the join.\n\n%s",
+	h.progress("solovip changes no firewall rules. If you use a firewall, allow this traffic now. TCP %d is only needed for the "+
+		"join.\n\n%s",
 		enrol.Port, firewall.Advice("both nodes", flows, firewall.Running(ctx, interfaceOf(self.Addr))))
 	return h.report("Within an hour, run this on %s:\n\n  solovip join %s", peer.Name, token)
 }

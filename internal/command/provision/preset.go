@@ -42,7 +42,7 @@ func (d Dir) loadPreset(cluster string) (p preset.Preset, err error) {
 		err = format.Decode(text, &p)
 	}
 	if err != nil {
-		return p, fmt.Errorf("%s cannot be read: remove it, and give the new node the solovip.conf of another: %w",
+		return p, fmt.Errorf("%s cannot be read: remove it, and copy solovip.conf to the new node from an existing node: %w",
 			d.presetFile(cluster), err)
 	}
 	return p, nil
@@ -101,7 +101,7 @@ func (opt InitOptions) completePreset(ctx context.Context) (preset.Preset, error
 		ofNode := slices.ContainsFunc(opt.Nodes, func(n config.Member) bool { return n.Addr == vip })
 		ofWitness := isLocal(vip) && !isNode
 		if ofNode || ofWitness {
-			return p, UsageError{fmt.Errorf("--vip %v is the address of a member: name a free address", vip)}
+			return p, UsageError{fmt.Errorf("--vip %v is the address of a member: choose a free address", vip)}
 		}
 	}
 	instances, _ := p.Place(localNetworks(), netip.Addr{}) // each node looks for itself, too
@@ -110,7 +110,7 @@ func (opt InitOptions) completePreset(ctx context.Context) (preset.Preset, error
 		p.RouterID = p.PickRouterID(seen.routerIDs())
 	}
 	if p.RouterID == 0 {
-		return p, errors.New("nothing was changed: all 255 router IDs are in use: name a VIP on another network")
+		return p, errors.New("nothing was changed: all 255 router IDs are in use: choose a VIP on a different network")
 	}
 	if err := seen.checkStrangers(p); err != nil {
 		return p, fmt.Errorf("nothing was changed: %w", err)
@@ -206,13 +206,14 @@ func (d Dir) correctsPreset(site *config.Site, opt InitOptions) bool {
 func (h Host) correctPreset(ctx context.Context, c *config.Cluster, p preset.Preset) error {
 	now, _ := h.witnessStatus(ctx) // without an answer the next join still compares the values
 	if node := runningNode(c, clusterStatus(now, c)); node != "" {
-		return fmt.Errorf("nothing was changed: %s runs in the cluster %s already. To change a VIP or a check, edit %s on each node, "+
-			"and run `solovip reload --all`. For another join token run `solovip invite`", node, c.Name, h.conf())
+		return fmt.Errorf("nothing was changed: %s has already joined the cluster %s.\n"+
+			"  To change a VIP or a check, edit %s on each node, and run `solovip reload --all`.\n"+
+			"  For a new join token, run `solovip invite`", node, c.Name, h.conf())
 	}
 	if p.IsSet() {
 		h.progress("The nodes of %s now get the VIPs %v with the router ID %d.", c.Name, p.Addrs(), p.RouterID)
 	} else {
-		h.progress("The nodes of %s now get no VIP and no check from here: each needs its own keepalived.conf.", c.Name)
+		h.progress("The nodes of %s will get no VIP and no check when they join: each needs its own keepalived.conf.", c.Name)
 	}
 	return h.storePreset(c.Name, p)
 }

@@ -173,7 +173,7 @@ func TestWitnessMustKnowBothNodesOfAPair(t *testing.T) {
 	pair := strings.Replace(mainCluster, "witness w1 192.0.2.13", "mode veto", 1)
 	here := install(t, map[string]string{"solovip.conf": "include cluster.conf\n" + oldConf, "cluster.conf": pair})
 	mistyped := strings.NewReplacer("DIR", string(here), "192.0.2.12", "192.0.2.21").Replace(mainCluster + witnessBlock)
-	if _, _, _, err := joining(here, []byte(mistyped)).draft(t.Context()); !strings.Contains(fmt.Sprint(err), "the new cluster lacks it") {
+	if _, _, _, err := joining(here, []byte(mistyped)).draft(t.Context()); !strings.Contains(fmt.Sprint(err), "is not in the new cluster") {
 		t.Errorf("got %v", err)
 	}
 }

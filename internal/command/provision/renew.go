@@ -47,7 +47,7 @@ func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
 	ca, caErr := os.ReadFile(h.ca())
 	key, keyErr := os.ReadFile(h.key())
 	if err := cmp.Or(certErr, caErr, keyErr); err != nil {
-		return fmt.Errorf("this host has not joined by `solovip join`: %w", err)
+		return fmt.Errorf("this host was not set up with `solovip join`: %w", err)
 	}
 	id := enrol.Identity{Cert: cert, CA: ca, Key: key}
 	site, _ := h.site(nil)
@@ -67,7 +67,7 @@ func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
 	}
 	switch onWitness := enrol.Exists(h.enrolment()); {
 	case !onWitness && opt.MeshKey:
-		return UsageError{errors.New("the mesh key is changed on the witness's host: run `solovip renew --mesh-key` there")}
+		return UsageError{errors.New("the mesh key can only be changed from the witness: run `solovip renew --mesh-key` there")}
 	case !onWitness:
 		return h.fetchMeshKey(limited, site, id)
 	case opt.MeshKey:
@@ -89,7 +89,7 @@ func (h Host) revokeToken() error {
 	}
 	ended, err := a.Withdraw(time.Now())
 	if ended {
-		h.progress("The last join token has expired. If a host still has to join, `solovip invite` makes another.")
+		h.progress("The last join token has expired. If a host still has to join, run `solovip invite` for a new one.")
 	}
 	return err
 }
@@ -102,7 +102,7 @@ func (h Host) renewCertificate(ctx context.Context, site *config.Site, id enrol.
 	if err := cmp.Or(err, dueErr); err != nil {
 		return nil, err
 	}
-	const join = "run `solovip invite` on the witness's host, and here the `solovip join` that it prints"
+	const join = "run `solovip invite` on the witness, and then run the join command that it prints on this host"
 	var next []byte
 	switch onWitness := enrol.Exists(h.enrolment()); {
 	case now.Before(from) && (!force || !onWitness): // a wrong clock must not replace a good certificate
@@ -175,7 +175,7 @@ func (h Host) fetchMeshKey(ctx context.Context, site *config.Site, id enrol.Iden
 	}
 	text, err := enrol.MeshKey(ctx, enrolmentAddr(site), id)
 	if err != nil {
-		_, err = fmt.Fprintln(h.ErrOut, "the mesh key was not looked up:", err)
+		_, err = fmt.Fprintln(h.ErrOut, "could not check for a new mesh key:", err)
 		return err
 	}
 	present, err := mesh.LoadKeys(cluster.KeyFile)
@@ -187,9 +187,12 @@ func (h Host) fetchMeshKey(ctx context.Context, site *config.Site, id enrol.Iden
 	case err != nil:
 		return fmt.Errorf("the mesh key from %v cannot be used: %w", enrolmentAddr(site), err)
 	case !bytes.Equal(next.First, present.First):
-		return errors.New("the witness's host has the mesh key of another cluster: run `solovip join` here, with a join token from `solovip invite` there")
+		return errors.New("the witness has the mesh key of a different cluster: run `solovip invite` on the witness, and then `solovip " +
+			"join` on this host with the new token")
 	case next.Step < present.Step: // it might be the key that got lost
-		return fmt.Errorf("the witness's host has an older mesh key than this one, as after a restore: copy %s from here to %v, and run `solovip renew` on all hosts", cluster.KeyFile, enrolmentAddr(site).Addr())
+		return fmt.Errorf("the witness has an older mesh key than this host, perhaps after a restore: copy %s from this host to %v, "+
+			"and run `solovip renew` on all hosts",
+			cluster.KeyFile, enrolmentAddr(site).Addr())
 	case next.Fingerprint() == present.Fingerprint():
 		return nil
 	}
@@ -248,14 +251,16 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 	}
 	missing, err := awaitKey(witness, wait, cluster, keys.Fingerprint())
 	if err != nil {
-		return "", fmt.Errorf("the mesh key of %s is not changed yet: who has it is not known: %w", cluster.Name, err)
+		return "", fmt.Errorf("the mesh key of %s is not changed yet, because it is not known which nodes have the current key: %w",
+			cluster.Name, err)
 	}
 	again := ""
 	if wanted && keys.Turning() {
-		again = ". Another change follows this one, because --mesh-key was given meanwhile"
+		again = ". A second change will follow, because --mesh-key was given while this one was in progress"
 	}
 	if len(missing) > 0 {
-		message = "the mesh key is not changed yet. That goes on by itself once the present key has been fetched by " + strings.Join(missing, " and ") + ": run `solovip renew` there, and then here" + again
+		message = "the mesh key is not changed yet. The change continues automatically once the current key has been fetched by " +
+			strings.Join(missing, " and ") + ". To speed it up, run `solovip renew` there, and then on this host" + again
 		if keys.Turning() && age > stepTimeout || wanted && now.Sub(requested.ModTime()) > stepTimeout {
 			return "", errors.New(cluster.Name + ": " + message)
 		}
@@ -274,7 +279,8 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 	if wanted && !keys.Turning() {
 		err = os.Remove(marker)
 	}
-	return "the mesh key is being changed: `solovip renew` on the balancers and then here takes the next step, and does so by itself within two hours" + again, err
+	return "the mesh key is being changed. The next step happens automatically within two hours; to speed it up, run `solovip renew` " +
+		"on the nodes and then on this host" + again, err
 }
 
 // awaitKey waits until all balancers use the mesh key with the fingerprint, and returns those that still do not.

@@ -59,7 +59,8 @@ func TestMeshKeyTurns(t *testing.T) {
 	for step := 1; keys().Turning(); step++ {
 		before := keys()
 		has["lb01"] = before.Fingerprint()
-		if said, err := turn(time.Hour, true); !strings.Contains(said, "fetched by lb02:") || err != nil || keys().Fingerprint() != before.Fingerprint() {
+		if said, err := turn(time.Hour, true); !strings.Contains(said, "fetched by lb02.") || err != nil ||
+			keys().Fingerprint() != before.Fingerprint() {
 			t.Errorf("step %d does not wait for lb02: %q, %v", step, said, err)
 		}
 		if _, err := turn(2*stepTimeout, false); err == nil || !strings.Contains(err.Error(), "lb02") {
@@ -117,8 +118,8 @@ func TestWishForAMeshKeyIsKept(t *testing.T) {
 	}{
 		{true, false, "is not changed yet"},
 		{false, true, "is being changed"},
-		{true, true, "Another change follows"},
-		{false, true, "is changed. Another change follows"},
+		{true, true, "A second change will follow"},
+		{false, true, "is changed. A second change will follow"},
 		{false, true, "is being changed"},
 		{false, true, "is being changed"},
 		{false, true, "is changed"},

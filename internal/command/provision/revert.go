@@ -56,7 +56,7 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	if running {
-		return h.report("keepalived runs here already.")
+		return h.report("keepalived is already running on this host.")
 	}
 	r := reverter{Host: h, opt: opt}
 	r.cfg, _ = LoadForAnyHost(h.conf(), config.Options{})                  // its errors may be the reason to go back
@@ -72,8 +72,8 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 	if err := r.checkAdverts(ctx); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	effect := "solovip stops here, and keepalived starts."
-	next := "When all balancers are back, the witness is no longer needed for them."
+	effect := "solovip will be stopped on this host, and keepalived will be started."
+	next := "Once all nodes are back on keepalived, they no longer need the witness."
 	var awaited []peer
 	switch {
 	case len(others) == 0:
@@ -81,7 +81,8 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 		next = "Run the same command on " + namesOf(others) + " now. Until then a failover can leave a VIP on two nodes."
 	default:
 		awaited = others
-		effect = "solovip stops here. keepalived starts when you have run the same command on " + namesOf(others) + "." + opt.Warning(r.now)
+		effect = "solovip will be stopped on this host. keepalived will start once you have run the same command on " + namesOf(others) +
+			"." + opt.Warning(r.now)
 	}
 	if err := opt.Confirm(effect); err != nil {
 		return err
@@ -92,7 +93,7 @@ func (h Host) Revert(ctx context.Context, opt RevertOptions) error {
 	if err := r.switchOrUndo(ctx, awaited); err != nil {
 		return err
 	}
-	return h.report("keepalived runs here, and solovip is disabled. %s", next)
+	return h.report("keepalived is running on this host, and solovip is disabled. %s", next)
 }
 
 // checkStillSafe returns an error if keepalived could take a VIP from a member that this host is not going to wait for.
@@ -124,10 +125,11 @@ func (r reverter) switchOrUndo(ctx context.Context, awaited []peer) error {
 	if wasEnabled {
 		undo = append(undo, []string{"enable", unitname.OwnUnit})
 	}
-	outcome := "solovip did not run here, and stays stopped"
+	outcome := "solovip was not running on this host, and stays stopped"
 	if wasActive {
 		undo = append(undo, []string{"start", unitname.OwnUnit})
-		outcome = "solovip runs here again. If another balancer runs keepalived, a failover can leave a VIP on two nodes: try again soon"
+		outcome = "solovip is running on this host again. If another node is running keepalived, a failover can leave a VIP on two " +
+			"nodes, so try again soon"
 	}
 	cause := r.switchUnits(ctx, awaited)
 	if cause == nil {
@@ -142,7 +144,7 @@ func (r reverter) switchOrUndo(ctx context.Context, awaited []peer) error {
 		err = errors.Join(err, systemctl(lasting, args...))
 	}
 	if err != nil {
-		return fmt.Errorf("%w.\nNot all was undone, so see `systemctl status solovip keepalived`: %w", cause, err)
+		return fmt.Errorf("%w.\nThe rollback was incomplete, so check `systemctl status solovip keepalived`: %w", cause, err)
 	}
 	return fmt.Errorf("%w.\n%s", cause, outcome)
 }
@@ -173,7 +175,7 @@ func (r reverter) switchUnits(ctx context.Context, awaited []peer) error {
 		err = runSystemctl(lasting, systemctlQuery("is-active", unitname.KeepalivedUnit))
 	}
 	if err != nil {
-		return fmt.Errorf("keepalived does not start, and `journalctl -u keepalived` says why: %w", err)
+		return fmt.Errorf("keepalived failed to start; `journalctl -u keepalived` says why: %w", err)
 	}
 	return nil
 }
@@ -221,7 +223,7 @@ func (r reverter) awaitStopped(ctx context.Context, peers []peer) error {
 			return nil
 		}
 		if !wait.Pause(ctx, 100*time.Millisecond) {
-			return fmt.Errorf("keepalived was not started, because solovip may still run on %s", namesOf(running))
+			return fmt.Errorf("keepalived was not started, because solovip may still be running on %s", namesOf(running))
 		}
 	}
 }

@@ -38,7 +38,8 @@ func checkRealKeepalived(ctx context.Context) error {
 	}
 	program, _ = filepath.EvalSymlinks(program) // it has just been found
 	if filepath.Base(program) == "solovip" {
-		return errors.New("solovip has the name keepalived here, until the package solovip-keepalived is removed: " + wayBackByHand)
+		return errors.New("solovip runs under the name keepalived on this host until the package solovip-keepalived is removed: " +
+			wayBackByHand)
 	}
 	return nil
 }
@@ -49,12 +50,13 @@ func (r reverter) checkConfig(ctx context.Context) error {
 	lost := lacking(r.cfg, r.keepalived)
 	switch {
 	case len(r.cfg.Instances) == 0 && len(r.cfg.Virtual.Servers) == 0:
-		return fmt.Errorf("%s has no VIP and no virtual server: run this as root on a balancer", r.conf())
+		return fmt.Errorf("%s has no VIP and no virtual server: run this as root on a node", r.conf())
 	case len(lost) > 0:
-		return fmt.Errorf("solovip serves %s, and %s lacks that: add it there, or name keepalived's file by --config",
+		return fmt.Errorf("solovip serves %s, but that is missing in %s: add it to that file, or specify keepalived's file with --config",
 			strings.Join(lost, ", "), file)
 	case r.cfg.Cluster == nil && r.now.Members != nil:
-		return fmt.Errorf("this host is a member of a cluster, and %s has no cluster block: put it back, and run this again", r.conf())
+		return fmt.Errorf("this host is a member of a cluster, and %s has no cluster block: restore the block, and run this again",
+			r.conf())
 	case r.cfg.Cluster != nil && r.cfg.Cluster.KeyFile == "":
 		return errors.New("this cluster has no mesh key: " + wayBackByHand)
 	}
@@ -62,7 +64,8 @@ func (r reverter) checkConfig(ctx context.Context) error {
 		return err
 	}
 	guarded := strings.Join(guardedServices(r.cfg), ", ")
-	if guarded != "" && !r.opt.Insist("These guarded services stop with solovip: "+guarded+". Do keepalived's notify scripts start them?") {
+	if guarded != "" && !r.opt.Insist("These guarded services will stop with solovip: "+guarded+". Do keepalived's notify scripts "+
+		"start them?") {
 		return fmt.Errorf("let notify scripts in %s start and stop %s, then answer y; --yes does not answer this question", file, guarded)
 	}
 	return nil
@@ -79,7 +82,7 @@ func (r reverter) checkWithKeepalived(ctx context.Context, timeout time.Duration
 	test := tool.Call{
 		Args:    []string{"keepalived", "-t", "-f", file},
 		Timeout: timeout,
-		Remedy:  "run that command yourself. If it never ends, keepalived may hang on this file at its start too",
+		Remedy:  "run that command yourself. If it hangs, keepalived may also hang on this file when it starts",
 	}
 	said, err := test.CombinedOutput(ctx)
 	exit, exited := errors.AsType[*exec.ExitError](err)
@@ -90,7 +93,7 @@ func (r reverter) checkWithKeepalived(ctx context.Context, timeout time.Duration
 		if !r.opt.Insist(err.Error() + ".\nGo on although keepalived has not checked " + file + "?") {
 			return fmt.Errorf("%w. To go on without that test, answer y; --yes does not answer this question", err)
 		}
-	case !r.opt.Insist(said + err.Error() + "\nkeepalived finds fault with " + file + ". Go on?"):
+	case !r.opt.Insist(said + err.Error() + "\nkeepalived reports problems in " + file + ". Go on?"):
 		return fmt.Errorf("correct the file until `keepalived -t -f %s` passes, or answer y; --yes does not answer this question", file)
 	}
 	return nil
@@ -166,10 +169,11 @@ func (r reverter) runningPeers(ctx context.Context) (running []peer, err error) 
 		case holds: // a firewall may refuse in its place
 			return nil, fmt.Errorf("%s holds a VIP, and does not answer at TCP %s: open that port, and run this again", p.name, p.addr)
 		case state == peerUnknown:
-			question := p.name + " does not answer. If solovip runs there, now or after a boot, both hosts may hold a VIP. Is it off?"
+			question := p.name + " does not answer. If solovip is running on that host, now or after a reboot, both hosts may hold a " +
+				"VIP. Is it powered off?"
 			if !r.opt.Insist(question) {
-				return nil, fmt.Errorf("solovip may run on %s: open TCP %s, or switch that host off and answer y; "+
-					"--yes does not answer this question", p.name, p.addr)
+				return nil, fmt.Errorf("solovip may still be running on %s: open TCP %s, or power that host off and answer y; --yes "+
+					"does not answer this question", p.name, p.addr)
 			}
 		}
 	}

@@ -117,13 +117,14 @@ func (s survey) checkStrangers(p preset.Preset) error {
 			_, isAnnounced := l.nodeAdvert(v.Addr()) // then it may have a virtual MAC address
 			strangers := slices.DeleteFunc(slices.Clone(l.stations[v.Addr()]), l.isNode)
 			if len(strangers) > 0 && !isAnnounced {
-				return fmt.Errorf("the VIP %v is in use: the device %v on %s answers for it. Free it, or name another address by --vip",
+				return fmt.Errorf("the VIP %v is in use: the device %v on %s answers for it. Free it, or choose a different address "+
+					"with --vip",
 					v.Addr(), strangers[0], l.Interface)
 			}
 		}
 		for _, a := range l.adverts {
 			if a.routerID == p.RouterID && !l.sentByNode(a) {
-				return fmt.Errorf("the router ID %d is in use: %v sends adverts with it on %s. Name a free one, as by --router-id %d",
+				return fmt.Errorf("the router ID %d is in use: %v sends adverts with it on %s. Choose a free one, such as --router-id %d",
 					a.routerID, a.source, l.Interface, p.PickRouterID(s.routerIDs()))
 			}
 		}

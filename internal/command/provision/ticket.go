@@ -86,7 +86,7 @@ func (t Ticket) seal(i invitation) ([]byte, error) {
 }
 
 // anotherTicket is the remedy for a ticket that does not work any more.
-const anotherTicket = "`solovip invite` on a balancer that has joined makes another; if none has, run `solovip init` again"
+const anotherTicket = "run `solovip invite` on a node that has joined to get a new one; if none has joined, run `solovip init` again"
 
 // redeem fetches and decrypts the invitation.
 func (t Ticket) redeem(ctx context.Context) (i invitation, err error) {
@@ -126,7 +126,8 @@ func (t Ticket) fetch(ctx context.Context) ([]byte, error) {
 	}
 	defer func() { _ = answer.Body.Close() }() // only read
 	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the store refuses the token with status %d, as it does after an hour: %s", answer.StatusCode, anotherTicket)
+		return nil, fmt.Errorf("the store rejected the token with status %d (tokens expire after an hour): %s",
+			answer.StatusCode, anotherTicket)
 	}
 	return io.ReadAll(io.LimitReader(answer.Body, maxInvitation))
 }

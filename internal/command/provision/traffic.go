@@ -23,13 +23,14 @@ const probeTimeout = 2 * time.Second
 
 // printTraffic says what the hosts of a new cluster have to let in.
 func (h Host) printTraffic(ctx context.Context, self config.Member, meshPort uint16, lease bool) {
-	h.progress("\nsolovip changes no firewall. If there are any, open them on all hosts before the first balancer joins.\n\n%s\n%s",
+	h.progress("\nsolovip changes no firewall rules. If you use a firewall, allow this traffic on all hosts before the first node "+
+		"joins.\n\n%s\n%s",
 		firewall.Advice("this host", firewall.ToWitness(meshPort, lease), firewall.Running(ctx, interfaceOf(self.Addr))),
 		balancersAdvice(meshPort))
 }
 
 func balancersAdvice(meshPort uint16) string {
-	return firewall.Advice("each balancer", firewall.ToBalancer(meshPort), firewall.Usual())
+	return firewall.Advice("each node", firewall.ToBalancer(meshPort), firewall.Usual())
 }
 
 // withAllTraffic adds the whole list to the error of a join whose first connection is blocked. The other ports are then likely to be
@@ -95,8 +96,8 @@ func (j joiner) findBlockages(ctx context.Context) []blockage {
 func (j joiner) adviceFor(ctx context.Context, host config.Member) string {
 	port := j.cfg.Cluster.MeshPort
 	if !slices.ContainsFunc(j.cfg.Cluster.Nodes, func(n config.Member) bool { return n.Name == host.Name }) {
-		return firewall.Advice(host.Name, firewall.ToWitness(port, j.cfg.Witness != nil), firewall.Usual()) +
-			"If that is open, see `systemctl status solovip-witness` there.\n"
+		return firewall.Advice(host.Name, firewall.ToWitness(port, j.cfg.Witness != nil), firewall.Usual()) + "If that port is open, " +
+			"check `systemctl status solovip-witness` on the witness.\n"
 	}
 	flows := firewall.ToBalancer(port)
 	if slices.ContainsFunc(j.cfg.Instances, func(in config.Instance) bool { return in.AuthAH }) {

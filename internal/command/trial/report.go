@@ -122,7 +122,7 @@ func (r Report) Summary() string {
 	case !r.HasTable:
 		return text + "this host has no IPVS table to compare with\n"
 	}
-	return text + fmt.Sprintf("of those that get traffic now, solovip would drop %d\n", r.Dropped().Count(Down))
+	return text + fmt.Sprintf("of the real servers that get traffic now, solovip would drop %d\n", r.Dropped().Count(Down))
 }
 
 // printable replaces the characters with which a server's answer could move the cursor or break the table.

@@ -87,7 +87,7 @@ func judge(r lvs.RealServer, checks map[lvs.CheckID]virtual.Checker, outcomes ma
 func attempt(ctx context.Context, c virtual.Checker) probe.Outcome {
 	switch check := c.Check.(type) {
 	case virtual.BFDCheck:
-		return probe.Outcome{Unknown: true, Why: "only a running node has BFD sessions"}
+		return probe.Outcome{Unknown: true, Why: "BFD can only be checked by a running node"}
 	case virtual.FileCheck:
 		check.File.Init = nil // nothing is written
 		c.Check = check

@@ -62,7 +62,8 @@ func TestVerdicts(t *testing.T) {
 	}, got); diff != "" {
 		t.Error(diff)
 	}
-	if got, want := report.Summary(), "real servers: 2 up, 7 down, 1 not checked\nof those that get traffic now, solovip would drop 5\n"; got != want {
+	if got, want := report.Summary(),
+		"real servers: 2 up, 7 down, 1 not checked\nof the real servers that get traffic now, solovip would drop 5\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	for _, why := range []string{"/ill: status 503", "regex: missing closing )", "it is not in the configuration"} {

@@ -50,7 +50,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 	var shown []string
 	for _, n := range networks {
 		if n.Prefix.Addr() == vip {
-			return n, fmt.Errorf("this host has the VIP %v on %s already: remove it there, and from the network's settings",
+			return n, fmt.Errorf("this host has the VIP %v on %s already: remove it from the interface, and from the host's network "+
+				"configuration",
 				vip, n.Interface)
 		}
 		if n.Prefix.Contains(vip) {
@@ -59,8 +60,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 		shown = append(shown, fmt.Sprintf("%v on %s", n.Prefix, n.Interface))
 	}
 	if len(fitting) == 0 {
-		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (it has %s): "+
-			"correct the VIP, or give an interface an address there",
+		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (it has %s): correct the VIP, or give "+
+			"an interface an address in that network",
 			vip, strings.Join(shown, ", "))
 	}
 	best := slices.MaxFunc(fitting, func(a, b Network) int { return a.Prefix.Bits() - b.Prefix.Bits() })
@@ -69,7 +70,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 		return fitting[i], nil
 	}
 	if i := slices.IndexFunc(fitting, func(n Network) bool { return n.Interface != best.Interface }); i >= 0 {
-		return best, fmt.Errorf("both %s and %s are in the network of the VIP %v: write a vrrp_instance with the right one on each node",
+		return best, fmt.Errorf("both %s and %s are in the network of the VIP %v: write a vrrp_instance with the right interface on "+
+			"each node",
 			best.Interface, fitting[i].Interface, vip)
 	}
 	return best, nil

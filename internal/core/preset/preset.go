@@ -94,7 +94,7 @@ func (p Preset) Validate() error {
 	for i, addr := range addrs {
 		isOrdinary := addr.IsGlobalUnicast() && addr.Zone() == "" && !addr.Is4In6()
 		if !isOrdinary {
-			return fmt.Errorf("--vip %.60q cannot be a VIP: name a free address of the nodes' network", addr)
+			return fmt.Errorf("--vip %.60q cannot be a VIP: choose a free address in the nodes' network", addr)
 		}
 		if slices.Contains(addrs[:i], addr) {
 			return fmt.Errorf("--vip %v is given twice: name each address once", addr)
@@ -115,12 +115,12 @@ func validateCheck(text string) error {
 		return errors.New("--check takes no user or password: " + later)
 	}
 	if strings.Trim(text, urlLetters) != "" {
-		return errors.New("--check takes one URL without blanks, options or special characters: encode them as %XX, or " + later)
+		return errors.New("--check takes one URL without spaces, options or special characters: encode them as %XX, or " + later)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme == "" || !isLoopback(u.Hostname()) {
-		return errors.New("--check takes a URL with 127.0.0.1 or [::1], since each node asks its own service: " +
-			"write one like http://127.0.0.1/")
+		return errors.New("--check takes a URL with 127.0.0.1 or [::1], since each node checks its own service: for example, " +
+			"http://127.0.0.1/")
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (l *Loader) AwaitAddress(ctx context.Context, socket net.Listener, first Co
 		if err := l.parts.Recovery.CleanUpAll(l.bg.Ctx); err != nil {
 			return first, err
 		}
-		l.bg.Log.Error("this node takes no part yet: it holds no VIP until the cause is gone", "why", why)
+		l.bg.Log.Error("this node is not active yet: it will hold no VIP until the cause is fixed", "why", why)
 		l.opt.Notify("STATUS=" + why)
 		l.opt.Notify(sd.SdNotifyReady) // the boot does not have to wait, and the virtual servers go on
 		end := control.Excuse(socket, why, reload)

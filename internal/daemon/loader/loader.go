@@ -95,9 +95,17 @@ type Configuration struct {
 
 func (c Configuration) warnings() (lines []string) {
 	for _, f := range c.findings {
-		lines = append(lines, fmt.Sprintf("%v: %s", f.Pos, f.Text))
+		lines = append(lines, fmt.Sprintf("%s%v: %s", errorMark(f), f.Pos, f.Text))
 	}
 	return lines
+}
+
+// errorMark returns the prefix by which `solovip reload` tells errors from warnings: a preview has one list for both.
+func errorMark(f config.Finding) string {
+	if f.Severity == config.Error {
+		return "error: "
+	}
+	return ""
 }
 
 // readConfig reads the configuration and logs its findings.
@@ -146,10 +154,10 @@ func (l *Loader) Read(ctx context.Context) (*config.Config, error) {
 }
 
 // ErrStopped is returned when the daemon is stopped before it has a configuration.
-var ErrStopped = errors.New("stopped before there was a configuration")
+var ErrStopped = errors.New("stopped before a configuration was loaded")
 
 // Partly is logged at a start with a configuration that has errors.
-const Partly = "the configuration has errors: this node goes on without the broken parts"
+const Partly = "the configuration has errors: this node is running without the broken parts"
 
 // First returns the configuration to start with. While one of its files does not answer, First cleans
 // up what the previous run left in place as soon as that can no longer be adopted. If the previous run died, its
@@ -180,7 +188,7 @@ func (l *Loader) First(ctx context.Context) (Configuration, error) {
 		case r := <-former.Results():
 			if r.Err == nil {
 				l.bg.Log.Warn("starting with the configuration of the previous run; `solovip reload` reads the file again")
-				l.Why = "a file of the configuration does not answer; this node uses the configuration of its previous run"
+				l.Why = "timed out reading a configuration file; this node uses the configuration of its previous run"
 				l.At = boottime.Now()
 				return r.Value, nil
 			}
@@ -193,8 +201,8 @@ func (l *Loader) First(ctx context.Context) (Configuration, error) {
 			}
 			if told && !asked {
 				asked = true
-				l.bg.Log.Error("a file of the configuration does not answer: this node waits for it", "file", l.opt.File)
-				l.opt.Notify("STATUS=waiting for a file of the configuration that does not answer")
+				l.bg.Log.Error("timed out reading a configuration file: this node is waiting for it", "file", l.opt.File)
+				l.opt.Notify("STATUS=waiting for a configuration file; reading it has timed out")
 				if _, err := os.Stat(control.ConfigCopy(l.opt.RunDir)); err == nil {
 					former.Ask()
 				}
@@ -221,7 +229,8 @@ func (l *Loader) KeepCopy(r Configuration) {
 	l.watchEdits(r)
 	l.bg.Lanes.Run(copyLane, func(context.Context) {
 		if err := r.read.Write(control.ConfigCopy(l.opt.RunDir)); err != nil {
-			l.bg.Log.Warn("the copy of the configuration cannot be written: if this process dies, its successor has to wait until the configuration can be read", "err", err)
+			l.bg.Log.Warn("cannot save a copy of the configuration: if this process dies, its replacement has to wait until the "+
+				"configuration files can be read", "err", err)
 		}
 		if r.Config.Process.SaveDir == "" {
 			return

@@ -34,8 +34,8 @@ type offer struct {
 }
 
 var (
-	errNoOffer = errors.New("its preview is out of date, or another one has followed it")
-	errEdited  = errors.New("a file was edited after its preview; nothing was changed")
+	errNoOffer = errors.New("the preview of the reload is out of date, or a newer preview has replaced it")
+	errEdited  = errors.New("a file was edited after the preview; nothing was changed")
 )
 
 // judge ends an ordered reload. It returns why what was read must not be used, which is err unless that is nil.
@@ -132,17 +132,17 @@ const maxChanges = 200
 
 // withholdQuotes leaves only the places of findings. Their texts quote the file, where a password may be in the wrong line.
 func (s sighting) withholdQuotes(plan *rollout.Plan) {
-	const more = "`solovip reload --dry-run` on that node says more"
+	const more = "run `solovip reload --dry-run` on that node for details"
 	plan.Warnings = nil
 	for _, f := range s.next.findings[:min(len(s.next.findings), maxChanges)] {
 		kind := "a warning"
 		if f.Severity == config.Error {
 			kind = "an error"
 		}
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%v has %s: %s", f.Pos, kind, more))
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s%v has %s: %s", errorMark(f), f.Pos, kind, more))
 	}
 	if _, inOurWords := errors.AsType[refusalError](s.refusal); s.refusal != nil && !inOurWords {
-		plan.Refusal = "they have a mistake. " + more
+		plan.Refusal = "they contain an error; " + more
 	}
 }
 

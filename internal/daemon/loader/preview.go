@@ -73,7 +73,7 @@ func (p *Previewer) look(ctx context.Context) (sighting, error) {
 	return background.Within(member.ReloadLimit, func() (sighting, error) {
 		defer p.running.Add(-1)
 		if p.running.Add(1) > maxPreviews {
-			return sighting{}, errors.New("earlier readings of the configuration have not ended")
+			return sighting{}, errors.New("earlier attempts to read the configuration are still hanging")
 		}
 		seen := p.read(ctx)
 		return seen, ctx.Err()

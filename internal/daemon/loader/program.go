@@ -39,7 +39,8 @@ type program struct {
 type filesError struct{ path, finding string }
 
 func (e filesError) Error() string {
-	return fmt.Sprintf("%s refuses the configuration (%s): correct that, or install a release that accepts it", e.path, e.finding)
+	return fmt.Sprintf("%s rejects the configuration (%s): correct the configuration, or install a release that accepts it",
+		e.path, e.finding)
 }
 
 // try has the program check the files. Its own file may be damaged, too, for example by a full disk.
@@ -52,10 +53,10 @@ func (p program) try(ctx context.Context) error {
 	}
 	found, err := p.errorsBy(ctx, path)
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s has not checked the configuration within %v: try `solovip config check`", path, member.ReloadLimit)
+		return fmt.Errorf("%s timed out checking the configuration after %v: try `solovip config check`", path, member.ReloadLimit)
 	}
 	if err != nil {
-		return fmt.Errorf("%s does not run: %w: install it again", path, err)
+		return fmt.Errorf("%s cannot be run: %w: reinstall it", path, err)
 	}
 	mayBeUnused := len(found) > 0 && p.opt.Keepalived != nil // that test also covers blocks which this daemon does not read
 	if mayBeUnused {

@@ -92,7 +92,9 @@ func (l *Loader) Verify(r latest.Result[Configuration]) error {
 	}
 	if from, to := s.Node.Mode, r.Value.Next.Node.Mode; from != to && s.Config.Permits() {
 		return refusalError{
-			fmt.Errorf("the file results in mode %v, and after a restart this node would take nothing, as it runs in mode %v; %s; nothing was changed", to, from, permission.ModeBack(from, to)),
+			fmt.Errorf("the file selects mode %v, but the cluster is running in mode %v, so after a restart this node would take no "+
+				"VIP; %s; nothing was changed",
+				to, from, permission.ModeBack(from, to)),
 			status.IfBlocksLost + status.Join + "; or " + putBack,
 		}
 	}
@@ -114,7 +116,7 @@ func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node
 	if err != nil {
 		l.Why, l.Next = err.Error(), remedyOf(err)
 		l.bg.Log.Error("reload refused; the running configuration stays", "err", err)
-		l.opt.Notify("STATUS=reload refused, the configuration before it stays: " + strings.ReplaceAll(l.Why, "\n", "; "))
+		l.opt.Notify("STATUS=reload refused, keeping the previous configuration: " + strings.ReplaceAll(l.Why, "\n", "; "))
 		return false
 	}
 	l.bg.Log.Info("configuration reloaded", "file", l.opt.File)
@@ -167,7 +169,9 @@ func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
 	for _, c := range running.Snapshot(boottime.Now()).Claims {
 		if c.PausedMS > 0 && slices.Contains(changed, c.Name) {
 			return refusalError{
-				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end that; run `solovip guard resume %s` first; nothing was changed", c.Name, shellword.Quote(c.Name)),
+				fmt.Errorf("the guarded services of %s are paused by an operator, and the new configuration would end the pause; run "+
+					"`solovip guard resume %s` first; nothing was changed",
+					c.Name, shellword.Quote(c.Name)),
 				"solovip guard resume " + shellword.Quote(c.Name) + "; then repeat the reload",
 			}
 		}
@@ -178,7 +182,7 @@ func (l *Loader) endsPause(next *settings.Settings, running *node.Node) error {
 // What to type after a reload was refused.
 const (
 	checkFile = "solovip config check; correct the configuration, then: solovip reload"
-	putBack   = "put the former file back, then: solovip reload"
+	putBack   = "restore the previous file, then: solovip reload"
 	restart   = "systemctl restart solovip"
 )
 
@@ -189,4 +193,5 @@ var errCluster = errors.New("the cluster, witness, bucket or fencing block, or n
 var errEmpty = errors.New("the file has no vrrp_instance, no virtual_server and no cluster block; nothing was changed")
 
 // errKey refuses a reload after the file with the mesh key was replaced.
-var errKey = errors.New("the mesh key is another one than at the start; restart solovip for that, or put the former one back; nothing was changed")
+var errKey = errors.New("the mesh key has changed since solovip started; restart solovip to use the new key, or restore the previous " +
+	"one; nothing was changed")

@@ -21,10 +21,10 @@ const (
 )
 
 var (
-	errDiskHangs = errors.New("the disk of the state directory does not answer, and no program could start until it does: " +
-		"repair it, or move the VIPs with `solovip standby on` and reboot")
-	errDiskSlow = errors.New("the disk of the state directory is too slow for the next program to keep the VIPs: " +
-		"try again later, or move them first with `solovip standby on`")
+	errDiskHangs = errors.New("the disk with the state directory is not responding, so the new program could not start: repair the " +
+		"disk, or move the VIPs with `solovip standby on` and reboot")
+	errDiskSlow = errors.New("the disk with the state directory is too slow for the new program to keep the VIPs: try again later, or " +
+		"move them first with `solovip standby on`")
 )
 
 // TrySuccessors tries the installed program and the disk for each request of a live upgrade, and sends the result to Successors.
@@ -48,7 +48,7 @@ func (l *Loader) trySuccessor(ctx context.Context, write func() error) error {
 	// The next program has to start within one permission, so that must not get shorter during the checks.
 	go background.Every(ctx, time.Second, func() { l.bg.Post(node.Busy{}) })
 	if err := l.installed().try(ctx); err != nil {
-		return fmt.Errorf("a successor could not run: %w", err)
+		return fmt.Errorf("the new program would not be able to start: %w", err)
 	}
 	if err := l.previewer.Load().checkUnloadedEdit(ctx); err != nil {
 		return err

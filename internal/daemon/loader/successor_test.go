@@ -29,7 +29,7 @@ func TestSuccessorChecksTheFiles(t *testing.T) {
 		"keepalived's warning":   {`echo "x.conf:1:1: warning: it says: error: no"; exit 5`, ""},
 		"an error":               {`printf 'x.conf:2:1: error: no\n  auth_pass secret\n'; exit 2`, "(x.conf:2:1: error: no)"},
 		"an error without place": {`echo "error: no"; exit 2`, "(error: no)"},
-		"a crash":                {`echo "fatal error: fault"; exit 2`, "does not run"},
+		"a crash":                {`echo "fatal error: fault"; exit 2`, "cannot be run"},
 	} {
 		got := ""
 		if err := installScript(t, row.script).try(t.Context()); err != nil {

@@ -69,7 +69,7 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 			m.state = control.NotReloaded
 			return halt{why: m.name + " has not loaded its files", next: look + "; " + again}
 		case p.Stage != Loaded:
-			return halt{why: m.name + " was restarted, or another `solovip reload --all` runs", next: look + "; " + again}
+			return halt{why: m.name + " was restarted, or another `solovip reload --all` is running", next: look + "; " + again}
 		case loadedAt.IsZero():
 			loadedAt = time.Now()
 			m.state = control.Reloaded
@@ -77,13 +77,13 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 		failed, pending := p.Troubles.Since(m.plan.Troubles, m.plan.Down)
 		switch {
 		case len(failed) > 0:
-			const next = "correct the files on each node, " + again + "; if that is meant, " + byHand
-			return halt{why: m.name + " has got worse: " + failed[0].Text, next: next}
+			const next = "correct the files on each node, " + again + "; if this is intended, " + byHand
+			return halt{why: m.name + " has a new problem after the reload: " + failed[0].Text, next: next}
 		case len(pending) > 0:
 			awaited = pending[0].Text
 		case time.Since(loadedAt) >= atLeast:
 			return halt{}
 		}
 	}
-	return halt{why: fmt.Sprintf("%s is not shown to be well after %v: %s", m.name, nodeLimit, awaited), next: look}
+	return halt{why: fmt.Sprintf("%s has not been confirmed healthy after %v: %s", m.name, nodeLimit, awaited), next: look}
 }

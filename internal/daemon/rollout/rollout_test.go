@@ -55,12 +55,12 @@ func TestWhereARunStops(t *testing.T) {
 		"all is well":    {both, "", func(*pair) {}},
 		"a dry run":      {none, "", func(p *pair) { p.request.DryRun = true }},
 		"unchanged":      {"not-needed reloaded", "", func(p *pair) { p.backup.plan.Unchanged = true }},
-		"silent":         {none, "no preview", func(p *pair) { p.backup.planErr = silent }},
-		"refusal":        {none, "a refuses", func(p *pair) { p.holder.plan.Refusal = "no" }},
+		"silent":         {none, "did not return a preview", func(p *pair) { p.backup.planErr = silent }},
+		"refusal":        {none, "a rejects", func(p *pair) { p.holder.plan.Refusal = "no" }},
 		"difference":     {none, "differ", func(p *pair) { p.holder.plan.Outline = confdiff.Outline{"VI_2": {}} }},
 		"loss":           {none, "lose service", func(p *pair) { p.holder.plan.Outcome.Losses = []string{"a VIP"} }},
-		"worse":          {first, "b has got worse", func(p *pair) { p.backup.troubles = fails }},
-		"no result":      {first, "not shown", func(p *pair) { p.backup.troubles = standing.Troubles{{Pending: true}} }},
+		"worse":          {first, "b has a new problem", func(p *pair) { p.backup.troubles = fails }},
+		"no result":      {first, "not been confirmed healthy", func(p *pair) { p.backup.troubles = standing.Troubles{{Pending: true}} }},
 		"lost reply":     {both, "", func(p *pair) { p.backup.loadErr = silent }},
 		"edited again":   {none, "not loaded", func(p *pair) { p.backup.stage = Refused }},
 		"restarted node": {"unconfirmed not-reloaded", "restarted", func(p *pair) { p.backup.stage = Unknown }},
@@ -68,16 +68,16 @@ func TestWhereARunStops(t *testing.T) {
 			p.holder.plan.Outcome.Losses = []string{"a VIP"}
 			p.request.AcceptLoss = true
 		}},
-		"nobody means a flaw": {none, "would get worse", func(p *pair) {
+		"nobody means a flaw": {none, "would cause a problem", func(p *pair) {
 			p.holder.plan.Outcome.Flaws = []string{"no unit"}
 			p.request.AcceptLoss = true
 		}},
-		"a slow script": {first, "worse", func(p *pair) {
+		"a slow script": {first, "has a new problem", func(p *pair) {
 			p.backup.troubles = fails
 			p.backup.delay = 9 * time.Second
 			p.backup.plan.Outcome.ShowsWithin = 9 * time.Second
 		}},
-		"worse once it has the VIP": {both, "b has got worse", func(p *pair) {
+		"worse once it has the VIP": {both, "b has a new problem", func(p *pair) {
 			p.backup.troubles = fails
 			p.backup.delay = calm + time.Second
 		}},
@@ -100,7 +100,7 @@ func TestWhereARunStops(t *testing.T) {
 			p.backup.plan.Outcome.Hopeless = map[string]string{"VI_1": "no unit"}
 			p.holder.plan.Outcome.Hopeless = map[string]string{"VI_1": "no unit"}
 		}},
-		"a second run": {"not-needed not-reloaded", "which has loaded it", func(p *pair) {
+		"a second run": {"not-needed not-reloaded", "which has already loaded the change", func(p *pair) {
 			p.backup.plan = Plan{Unchanged: true, Troubles: fails}
 			p.holder.plan.Outcome.Untried = []string{"script web"}
 		}},

@@ -76,7 +76,7 @@ const (
 func absence(members []*member) halt {
 	for _, m := range members {
 		if m.err != nil {
-			return halt{why: m.name + " has given no preview: " + m.err.Error(), next: byHand}
+			return halt{why: m.name + " did not return a preview: " + m.err.Error(), next: byHand}
 		}
 	}
 	return halt{}
@@ -85,7 +85,7 @@ func absence(members []*member) halt {
 func refusal(members []*member) halt {
 	for _, m := range members {
 		if m.plan.Refusal != "" {
-			return halt{why: m.name + " refuses its files: " + m.plan.Refusal, next: "on " + m.name + ": " + m.plan.Remedy}
+			return halt{why: m.name + " rejects its files: " + m.plan.Refusal, next: "on " + m.name + ": " + m.plan.Remedy}
 		}
 	}
 	return halt{}
@@ -95,10 +95,10 @@ func flaw(members []*member) halt {
 	const next = "correct the files or the hosts, " + again + "; to load them as they are, " + byHand
 	for _, m := range members {
 		if flaws := m.plan.Outcome.Flaws; len(flaws) > 0 {
-			return halt{why: m.name + " would get worse: " + flaws[0], next: next}
+			return halt{why: "the change would cause a problem on " + m.name + ": " + flaws[0], next: next}
 		}
 		if why := m.failsWhereLoaded(members); why != "" {
-			return halt{why: m.name + " would probably get worse: " + why, next: next}
+			return halt{why: "the change would probably cause a problem on " + m.name + ": " + why, next: next}
 		}
 	}
 	hopeless := members[0].plan.Outcome.Hopeless
@@ -121,7 +121,7 @@ func (m *member) failsWhereLoaded(members []*member) string {
 			t, fails := other.plan.Troubles.Failed(about)
 			keepsIt := !slices.Contains(other.plan.Outcome.Untried, about)
 			if fails && keepsIt {
-				return t.Text + " on " + other.name + ", which has loaded it"
+				return t.Text + " on " + other.name + ", which has already loaded the change"
 			}
 		}
 	}
@@ -144,7 +144,7 @@ func difference(members []*member) halt {
 		return halt{}
 	}
 	return halt{
-		why:  "the nodes would differ, as the peer lines of " + members[0].name + " say",
+		why:  "the nodes' configurations would differ: see the \"peer\" lines of " + members[0].name,
 		next: "make the same change on each node, " + again + "; if they are meant to differ, " + byHand,
 	}
 }
@@ -152,7 +152,7 @@ func difference(members []*member) halt {
 func loss(members []*member) halt {
 	for _, m := range members {
 		if losses := m.plan.Outcome.Losses; len(losses) > 0 {
-			const next = "correct the files; if that is meant: solovip reload --all --yes"
+			const next = "correct the files; if this is intended: solovip reload --all --yes"
 			return halt{why: "clients would lose service. On " + m.name + ", " + losses[0], next: next, loss: true}
 		}
 	}

@@ -79,16 +79,16 @@ func (t *trial) tryHealth(ctx context.Context) {
 	troubles := standing.Of(t.Claims)
 	for _, c := range checks {
 		result := results[c.Check]
-		name := fmt.Sprintf("%v of guard %s", c.Endpoint, c.Name)
+		name := fmt.Sprintf("check %q (%v)", c.Name, c.Endpoint)
 		fails := name + " FAILS here (" + result.Failure.Detail + ")"
 		_, failedBefore := troubles.Failed(standing.AboutGuard(c.Name))
 		switch {
 		case result.Redirect != "":
 			t.effect(name + " gets only a redirect, which does not test the site")
 		case result.Failure == healthcheck.Failure{}:
-			t.effect(name + " passes here")
+			t.effect(name + " passes on this node")
 		case c.mayBeStopped && result.Failure.Cause != healthcheck.WrongAnswer:
-			t.effect(name + " is NOT TRIED, because its service does not run yet")
+			t.effect(name + " is NOT TESTED, because its service is not running yet")
 		case failedBefore, t.claims[c.claim].Down:
 			t.effect(fails + ", but the service is down already")
 		default:

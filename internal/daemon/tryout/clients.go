@@ -49,7 +49,7 @@ func (t *trial) noteAddresses() {
 			case next.dropped && !before[addr].dropped:
 				t.loss(stops + ", because no_accept or vrrp_strict drops the packets to it")
 			case next.link != before[addr].link && isOffNetwork(next.link, addr):
-				t.loss(stops + " on " + a.Interface + ": it goes to " + next.link + ", which has no address in that network")
+				t.loss(stops + " on " + a.Interface + ": the VIP moves to " + next.link + ", which has no address in that network")
 			}
 		}
 	}
@@ -103,7 +103,7 @@ func (t *trial) noteHolders() {
 		switch {
 		case !c.Held:
 		case !remains:
-			t.effect(c.Name + " ends here: VIPs that go on in another resource group may be down for a moment")
+			t.effect(c.Name + " is removed from this node: VIPs that move to a different resource group may be down for a moment")
 		case t.harms[c.Name] == failsService:
 			t.serviceLoss(c.Name, "the guarded service of "+c.Name+" FAILS here, and "+t.successor(c))
 		case t.harms[c.Name] == letsGo && !t.isRelieved(c):
@@ -111,9 +111,10 @@ func (t *trial) noteHolders() {
 		case t.isReleased(c.Name) && t.isRelieved(c):
 			t.effect("this node releases " + c.Name + " for the change, and " + t.successor(c))
 		case t.isReleased(c.Name):
-			t.loss("this node releases " + c.Name + " for the change, and nobody serves it for a few seconds, until it takes it again")
+			t.loss("this node releases " + c.Name + " for the change, and no node serves it for a few seconds, until this node takes " +
+				"it again")
 		case t.harms[c.Name] == handsOver && t.isRelieved(c):
-			t.effect("this node gives " + c.Name + " up for its failed check, and " + t.successor(c))
+			t.effect("this node gives up " + c.Name + " because of the failed check, and " + t.successor(c))
 		}
 	}
 }

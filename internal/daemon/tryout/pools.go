@@ -28,7 +28,7 @@ func (t *trial) tryPools(ctx context.Context) {
 	}
 	deadBefore := p.Dead(ctx, onlyPools(p.Running(), func(name string) bool { return slices.Contains(dead, name) }))
 	if ctx.Err() != nil {
-		t.effect("the changed virtual servers are NOT TRIED, because their checks take too long: solovip lvs check")
+		t.effect("the changed virtual servers are NOT TESTED, because their checks take too long; test them with: solovip lvs check")
 		return
 	}
 	for _, name := range dead {

@@ -67,7 +67,7 @@ func (t *trial) tryUnits(ctx context.Context) {
 		var why string
 		switch {
 		case err != nil:
-			why = fmt.Sprintf("systemd cannot be asked about %s (%v)", g.Systemd, err)
+			why = fmt.Sprintf("cannot query systemd about %s (%v)", g.Systemd, err)
 		case u.load == "not-found":
 			why = "systemd has no unit " + g.Systemd
 		case u.load != "loaded":
@@ -131,9 +131,9 @@ func (t *trial) noteServices() {
 		next, stays := sameService(t.Next.Config, old)
 		switch {
 		case !stays:
-			t.serviceLoss(old.Protects, stops+", and with this file no guard brings it back")
+			t.serviceLoss(old.Protects, stops+", and no guard in the new file starts it again")
 		case !startsAlike(old, next):
-			t.serviceLoss(old.Protects, stops+", and its new way to start cannot be tried beforehand")
+			t.serviceLoss(old.Protects, stops+", and its new start command cannot be tested in advance")
 		case !t.isReleased(old.Protects):
 		case !t.isRelieved(t.claims[old.Protects]):
 			t.serviceLoss(old.Protects, stops+" for the change, and no other node serves meanwhile")
