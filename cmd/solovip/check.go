@@ -31,7 +31,8 @@ func configCommand() *cli.Command {
 			Flags: []cli.Flag{
 				launch.ConfigIDFlag(),
 				&cli.BoolFlag{Name: "strict", Usage: "exit with 1 when there are warnings"},
-				&cli.StringFlag{Name: "node", Usage: "check for the cluster node `NAME`, on any host: files and devices of this host are not checked"},
+				&cli.StringFlag{Name: "node", Usage: "check the file for the node `NAME` from any host; skips the checks of local " +
+					"files and devices"},
 			},
 			Action: func(c *cli.Context) error {
 				return checkConfig(c, fileOf(c), c.Bool("strict"))
@@ -57,16 +58,17 @@ func timingCommand() *cli.Command {
 			fastest := t.Fastest(witness.LateBy(0))
 			text := timingText(fastest) + followText(t)
 			if cfg.Cluster == nil {
-				text = "no cluster block: mode vrrp, which needs no permission and has no such timing\n"
+				text = "this file has no cluster block, so solovip runs plain VRRP (mode vrrp), and there is no lease timing to show\n"
 			}
 			if cfg.Cluster != nil && len(cfg.Instances) == 0 && (cfg.Witness == nil || cfg.Witness.Timing.Name == "auto") {
-				text += "that is for advert_int 1, as this file has no vrrp_instance: the nodes' own files decide, so run this on a node\n"
+				text += "these figures assume advert_int 1, because this file has no vrrp_instance; run this command on a node for the " +
+					"real ones"
 			}
 			text += takeoverText(settings.Takeovers(cfg, fastest))
 			if cfg.Cluster != nil && slices.ContainsFunc(cfg.Guards, func(g config.Guard) bool { return !g.Always && !g.MayOverlap }) {
-				text += "guarded services start up to their kill_timeout and half a second later, or their stop_timeout if they have only that: " +
-					"the former holder may still be stopping them; " +
-					"`may_overlap` in their guards spares that\n"
+				text += "guarded services start later, because the previous holder may still be stopping them: by up to their " +
+					"kill_timeout plus half a second, or by their stop_timeout if only that is set. Add `may_overlap` to a guard to " +
+					"skip this wait"
 			}
 			if cfg.Cluster != nil && cfg.Fencing.Watchdog.Mode != config.WatchdogOff {
 				more, err := watchdogText(cfg)
@@ -95,10 +97,12 @@ L >= (R + X)(1 + 2 rho): %v >= %v
 func followText(t witness.Timing) string {
 	text := ""
 	if t.Quickens() {
-		text = fmt.Sprintf("that is the best case, on a quick network and a kernel that blocks the VIP on time; until a node has measured both, its timing is %v\n", t)
+		text = fmt.Sprintf("these figures are the best case, with a fast network and a kernel that blocks the VIP on time; until a "+
+			"node has measured both, it uses the timing %v", t)
 	}
 	if t.Follow != 0 {
-		text += fmt.Sprintf("while renewals are slow the timing gets slower by itself, up to %v; `solovip status --verbose` shows the present one\n", t.Slowest())
+		text += fmt.Sprintf("if renewals are slow, solovip automatically lengthens the timing, up to %v; `solovip status --verbose` "+
+			"shows the current values", t.Slowest())
 	}
 	return text
 }
@@ -125,7 +129,7 @@ func watchdogText(cfg *config.Config) (string, error) {
 	text := fmt.Sprintf("T  %-6v  watchdog: from the last keepalive to the reset\n", timeout)
 	switch {
 	case most == 0:
-		return text + "there is no guarded service that it would have to stop, so T has no upper limit\n", nil
+		return text + "no guarded service depends on the watchdog to stop it, so T has no upper limit\n", nil
 	case timeout > most:
 		return text + fmt.Sprintf("T <= R + X + G - P, G being how long the guarded services take to stop: %v is MORE than %v\n"+
 			"A watchdog counts whole seconds, so another node could start the guarded services first: raise hold, or the guards' kill_timeout.\n", timeout, most), nil
@@ -141,12 +145,13 @@ func checkWatchdog(cfg *config.Config, report *config.Report) {
 	}
 	f := config.Finding{
 		Pos: cfg.Fencing.Pos, Severity: config.Warning,
-		Text:   fmt.Sprintf("a watchdog needs a timeout of at least %v, and may have %v at most here: it could reset this machine after another node has started the guarded services", timeout, most),
-		Remedy: "raise hold in the witness's timing, or the guards' kill_timeout: `solovip config timing` shows the sum",
+		Text: fmt.Sprintf("the watchdog timeout must be at least %v, but this timing allows at most %v: the watchdog could reset "+
+			"this machine only after another node has started the guarded services", timeout, most),
+		Remedy: "raise hold in the witness's timing, or the guards' kill_timeout: `solovip config timing` shows the calculation",
 	}
 	if cfg.Fencing.Watchdog.Mode == config.WatchdogRequired {
 		f.Severity = config.Error
-		f.Text += "; it is required, so nothing would ever be held"
+		f.Text += "; the watchdog is required, so this node would never hold a VIP"
 	}
 	report.Add(f)
 }
@@ -213,7 +218,8 @@ func printFindings(c *cli.Context, file string, opt config.Options) (*config.Con
 	if away != nil {
 		f := config.Finding{Pos: site.Process.Pos, Severity: config.Error, Text: away.Error()}
 		if errors.Is(away, os.ErrPermission) {
-			f.Severity, f.Remedy = config.Warning, "check as root: interfaces and addresses are looked up in another namespace"
+			f.Severity, f.Remedy = config.Warning,
+				"run this check as root, because the interfaces and addresses are in a different network namespace"
 		}
 		report.Add(f)
 	}
@@ -227,7 +233,8 @@ func printFindings(c *cli.Context, file string, opt config.Options) (*config.Con
 	if !report.HasErrors() && site.Cluster == nil && site.Static.Empty() && len(site.Instances)+len(site.Virtual.Servers)+len(site.BFDInstances) == 0 {
 		report.Add(config.Finding{
 			Pos: config.Pos{File: file, Line: 1, Col: 1}, Severity: config.Warning,
-			Text: "there is nothing to run: no vrrp_instance and no virtual_server", Remedy: "name the right file, and look at its includes and @ conditions",
+			Text: "there is nothing to run: no vrrp_instance and no virtual_server", Remedy: "check that this is the right file, and " +
+				"check its include lines and @ conditions",
 		})
 		report.Findings[len(report.Findings)-1].Line = "" // it may have a password
 	}

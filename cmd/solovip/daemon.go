@@ -68,10 +68,10 @@ func catchSignals(parent context.Context, log *slog.Logger, errOut io.Writer) (c
 				case s == syscall.SIGHUP:
 					wait.Wake(wishes)
 				case ctx.Err() == nil:
-					log.Info("signal: shutting down cleanly; a second one ends at once", "signal", s.String())
+					log.Info("received a signal: shutting down cleanly; a second signal exits immediately", "signal", s.String())
 					cancel()
 				default:
-					log.Error("second signal: ended without releasing anything", "signal", s.String())
+					log.Error("received a second signal: exiting without releasing the VIPs", "signal", s.String())
 					launch.Flush(errOut)
 					os.Exit(exitFailed)
 				}

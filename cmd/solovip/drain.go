@@ -65,7 +65,7 @@ func awaitDrained(c *cli.Context, end time.Time) error {
 }
 
 var (
-	errNotDrained = errors.New("somebody has ended the drain, or removed the server from the configuration")
+	errNotDrained = errors.New("the drain was cancelled, or the server was removed from the configuration")
 	errNoCounters = errors.New("the kernel's counters cannot be read")
 )
 

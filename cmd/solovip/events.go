@@ -35,11 +35,12 @@ func eventsCommand() *cli.Command {
 		Name: "events",
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
-			&cli.StringFlag{Name: "since", Usage: "only events since `WHEN`: as for journalctl: 90m, 7d, yesterday, 03:00, 2026-11-21 03:00"},
+			&cli.StringFlag{Name: "since", Usage: "show only events since `WHEN`, written as for journalctl: 90m, 7d, yesterday, " +
+				"03:00, 2026-11-21 03:00"},
 			&cli.StringFlag{Name: "claim", Usage: "only events about the resource group `GROUP`"},
-			&cli.BoolFlag{Name: "follow", Usage: "go on with new events until interrupted"},
+			&cli.BoolFlag{Name: "follow", Usage: "keep printing new events until interrupted"},
 			&cli.BoolFlag{Name: "json", Usage: "print this member's own events, one JSON object per line"},
-			&cli.BoolFlag{Name: "merged", Usage: "with --json: print the history of the whole cluster, as the text has it"},
+			&cli.BoolFlag{Name: "merged", Usage: "with --json: print the history of the whole cluster, like the text output"},
 		},
 		Action: showEvents,
 	}
@@ -163,7 +164,8 @@ func (l *listing) next() error {
 // empty says that there is nothing to print, and why that may be.
 func (l *listing) empty() string {
 	if _, err := os.Stat(history.Dir(l.stateDir)); err != nil {
-		return "no member has noted any events in " + l.stateDir + " yet: run this command on a member, or name another directory with --state-dir\n"
+		return "no events have been recorded in " + l.stateDir + " yet: run this command on a cluster member, or specify a different " +
+			"directory with --state-dir\n"
 	}
-	return "there are no such events\n"
+	return "no matching events\n"
 }

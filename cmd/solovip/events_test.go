@@ -28,7 +28,8 @@ func noteEvents(t *testing.T, dir string, events ...status.Event) {
 
 func TestEvents(t *testing.T) {
 	dir := t.TempDir()
-	if code, out, _ := solovip(t, "events", "--state-dir", dir); code != 0 || !strings.Contains(out, "run this command on a member") {
+	if code, out, _ := solovip(t, "events", "--state-dir", dir); code != 0 || !strings.Contains(out,
+		"run this command on a cluster member") {
 		t.Errorf("without a history: code %d, %s", code, out)
 	}
 	noteEvents(t, dir, held(3*time.Hour, "web", "lb01", 7), held(2*time.Minute, "web", "lb02", 8), held(time.Minute, "mail", "lb02", 3))
@@ -39,7 +40,7 @@ func TestEvents(t *testing.T) {
 		{"", []string{"web   lb01 holds it (fencing token 7)", "web   lb02 holds it (fencing token 8)", "mail  lb02 holds it (fencing token 3)"}},
 		{"--since 1h --claim web", []string{"web  lb02 holds it (fencing token 8)"}},
 		{"--claim mail --json", []string{`"event":"holds","claim":"mail","member":"lb02","token":3`}},
-		{"--claim ftp", []string{"there are no such events"}},
+		{"--claim ftp", []string{"no matching events"}},
 	} {
 		code, out, errOut := solovip(t, append([]string{"events", "--state-dir", dir}, strings.Fields(c.args)...)...)
 		lines := strings.Split(strings.TrimSpace(out), "\n")

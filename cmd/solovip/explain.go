@@ -18,7 +18,7 @@ func explainCommand() *cli.Command {
 		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), clusterFlag(),
-			&cli.StringFlag{Name: "if-lost", Usage: "say only what follows if the node or witness `NAME` is lost now"},
+			&cli.StringFlag{Name: "if-lost", Usage: "show only what would happen if the node or witness `NAME` failed now"},
 			&cli.BoolFlag{Name: "json", Usage: "print this resource group's part of the status as JSON"},
 		},
 		Action: func(c *cli.Context) error {

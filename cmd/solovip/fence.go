@@ -77,7 +77,7 @@ func claimOf(c *cli.Context, snap status.Snapshot) (status.Claim, error) {
 		}
 		names = append(names, claim.Name)
 	}
-	return status.Claim{}, cli.Exit("name one of the resource groups: "+strings.Join(names, ", "), exitUsage)
+	return status.Claim{}, cli.Exit("specify one of the resource groups: "+strings.Join(names, ", "), exitUsage)
 }
 
 func fenceHistoryCommand() *cli.Command {
@@ -85,8 +85,9 @@ func fenceHistoryCommand() *cli.Command {
 		Name: "history",
 		Flags: []cli.Flag{
 			launch.StateDirFlag(),
-			&cli.StringFlag{Name: "claim", Usage: "only those of the resource group `GROUP`"},
-			&cli.StringFlag{Name: "since", Usage: "only those since `WHEN`: as for journalctl: 90m, 7d, yesterday, 03:00, 2026-11-21 03:00"},
+			&cli.StringFlag{Name: "claim", Usage: "show only the fencings of the resource group `GROUP`"},
+			&cli.StringFlag{Name: "since", Usage: "show only the fencings since `WHEN`, written as for journalctl: 90m, 7d, yesterday, " +
+				"03:00, 2026-11-21 03:00"},
 			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line, as in the fencing history"},
 		},
 		Action: func(c *cli.Context) error {
@@ -152,7 +153,9 @@ func fenceNowCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			effect := fmt.Sprintf("This node releases %s at once: it blocks and removes the VIPs, and stops the guarded services. It does not take them again until `solovip fence clear %s`.", claim, shellword.Quote(claim))
+			effect := fmt.Sprintf("This node will release %s immediately: it will block and remove the VIPs, and stop the guarded "+
+				"services. It will not take them again until you run `solovip fence clear %s`.",
+				claim, shellword.Quote(claim))
 			if err := confirm(c, effect); err != nil {
 				return err
 			}
@@ -183,7 +186,8 @@ func fenceClearCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "clear",
 		ArgsUsage: "[GROUP]",
-		Flags:     []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "accepted as by 'fence now'; this command never asks"}},
+		Flags: []cli.Flag{launch.RunDirFlag(), &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "has no effect, because " +
+			"this command never asks for confirmation"}},
 		Action: func(c *cli.Context) error {
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
 				return client.ClearFence(ctx, c.Args().First())

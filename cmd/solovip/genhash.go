@@ -25,13 +25,13 @@ func genhashCommand() *cli.Command {
 			&cli.StringFlag{Name: "server", Aliases: []string{"s"}, Usage: "`ADDRESS` to connect to"},
 			&cli.UintFlag{Name: "port", Aliases: []string{"p"}, Usage: "`PORT` to connect to", DefaultText: "80, with -S 443"},
 			&cli.StringFlag{Name: "url", Aliases: []string{"u"}, Usage: "`PATH` of the page", Value: "/"},
-			&cli.BoolFlag{Name: "use-ssl", Aliases: []string{"S"}, Usage: "fetch it over TLS, as SSL_GET"},
-			&cli.BoolFlag{Name: "use-sni", Aliases: []string{"I"}, Usage: "name the host in TLS too"},
-			&cli.StringFlag{Name: "use-virtualhost", Aliases: []string{"V"}, Usage: "`HOST` to ask for"},
+			&cli.BoolFlag{Name: "use-ssl", Aliases: []string{"S"}, Usage: "fetch the page over TLS, as SSL_GET does"},
+			&cli.BoolFlag{Name: "use-sni", Aliases: []string{"I"}, Usage: "also send the host name in the TLS handshake (SNI)"},
+			&cli.StringFlag{Name: "use-virtualhost", Aliases: []string{"V"}, Usage: "`HOST` to send in the Host header"},
 			&cli.StringFlag{Name: "protocol", Aliases: []string{"P"}, Usage: "`VERSION` of HTTP: 1.0, 1.0c, 1.1, or 2 with -S", Value: "1.0"},
-			&cli.UintFlag{Name: "timeout", Aliases: []string{"t"}, Usage: "`SECONDS` that it may take", Value: 5},
-			&cli.UintFlag{Name: "fwmark", Aliases: []string{"m"}, Usage: "`MARK` of the packets"},
-			&cli.BoolFlag{Name: "fail", Usage: "exit with 1 unless the status of the page is 2xx, for a vrrp_script"},
+			&cli.UintFlag{Name: "timeout", Aliases: []string{"t"}, Usage: "timeout in `SECONDS`", Value: 5},
+			&cli.UintFlag{Name: "fwmark", Aliases: []string{"m"}, Usage: "firewall `MARK` to set on the packets"},
+			&cli.BoolFlag{Name: "fail", Usage: "exit with 1 unless the HTTP status is 2xx (for use in a vrrp_script)"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print the header and the body too"},
 		},
 		Action: func(c *cli.Context) error {
@@ -71,7 +71,7 @@ func genhashChecker(c *cli.Context) (virtual.Checker, error) {
 	check.Version = virtual.HTTPVersion(max(version, 0))
 	switch {
 	case c.String("server") == "":
-		return virtual.Checker{}, errors.New("which server? Write -s ADDRESS")
+		return virtual.Checker{}, errors.New("no server was specified: add -s ADDRESS")
 	case port == 0 || port > 65535:
 		return virtual.Checker{}, fmt.Errorf("port %d is not between 1 and 65535", port)
 	case version < 0:
@@ -79,7 +79,7 @@ func genhashChecker(c *cli.Context) (virtual.Checker, error) {
 	case check.Version == virtual.HTTP2 && check.TLS == nil:
 		return virtual.Checker{}, errors.New("protocol 2 needs TLS: add -S")
 	case !strings.HasPrefix(check.URLs[0].Path, "/"):
-		return virtual.Checker{}, fmt.Errorf("url %q: write the path of the page, /index.html", check.URLs[0].Path)
+		return virtual.Checker{}, fmt.Errorf("invalid url %q: write only the path of the page, such as /index.html", check.URLs[0].Path)
 	case uint64(c.Uint("fwmark")) > 1<<32-1:
 		return virtual.Checker{}, fmt.Errorf("fwmark %d is more than 4294967295", c.Uint("fwmark"))
 	}

@@ -21,7 +21,8 @@ func guardCommand() *cli.Command {
 			{
 				Name:      "pause",
 				ArgsUsage: "[GROUP|SERVICE]",
-				Flags:     []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "for", Value: pauseFor, Usage: "end the pause after that `TIME`"}},
+				Flags: []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "for", Value: pauseFor, Usage: "end the pause after " +
+					"this `TIME`"}},
 				Action: func(c *cli.Context) error {
 					if c.Duration("for") < time.Second {
 						return cli.Exit("--for has to be at least 1s", exitUsage)
@@ -36,7 +37,9 @@ func guardCommand() *cli.Command {
 				Action:    func(c *cli.Context) error { return pauseGuards(c, 0) },
 			},
 			guardOrder("clear",
-				"This node may take over with the data that it has. What only another node has is lost then.", (*control.Client).ClearGuard),
+				"This node will be allowed to take over with the data it has now. If it does, any data that exists only on another "+
+					"node will be lost.",
+				(*control.Client).ClearGuard),
 			guardOrder("exclude",
 				"", (*control.Client).ExcludeOthers),
 		},

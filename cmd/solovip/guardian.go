@@ -102,7 +102,8 @@ func signum(c *cli.Context) error {
 		"STOP": syscall.SIGTERM, "RELOAD": syscall.SIGHUP, "DATA": syscall.SIGUSR1, "STATS": syscall.SIGUSR2, "STATS_CLEAR": launch.SigStatsClear, "JSON": launch.SigJSON,
 	}[c.String(launch.SignumFlag)]
 	if !known {
-		return cli.Exit(fmt.Sprintf("there is no signal %q: write STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON", c.String(launch.SignumFlag)), exitUsage)
+		return cli.Exit(fmt.Sprintf("unknown signal %q: write STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON",
+			c.String(launch.SignumFlag)), exitUsage)
 	}
 	_, err := fmt.Fprintln(c.App.Writer, int(number))
 	return err
@@ -137,20 +138,22 @@ func takeOver(c *cli.Context) error {
 		switch lost, known := released(before, after); {
 		case gone != nil || silent != nil: // the old worker has ended and the new one has not started yet
 		case now != old && (known || late):
-			text := fmt.Sprintf("process %d has taken over from %d\n", now, old)
+			text := fmt.Sprintf("live upgrade complete: solovip is now running as process %d (previously %d)\n", now, old)
 			if len(lost) > 0 {
-				text += fmt.Sprintf("it could not keep %s: its log says why, and `solovip status` who holds it now\n", someOf(lost))
+				text += fmt.Sprintf("this node lost %s during the upgrade: the log says why, and `solovip status` shows the current "+
+					"holder\n", someOf(lost))
 			}
 			_, err = fmt.Fprint(c.App.Writer, text)
 			return err
 		case now == old && refusals(after) > refusals(before):
-			return fmt.Errorf("refused, the node continues with its running program: %s", after.TakeOver.Error)
+			return fmt.Errorf("live upgrade refused; the node keeps running the previous program: %s", after.TakeOver.Error)
 		case now == old && time.Since(began) < upgradeChecked:
 			end = time.Now().Add(takenOver)
 			continue
 		}
 		if late {
-			return fmt.Errorf("process %d has not been replaced within %v: see its log", old, time.Since(began).Round(time.Second))
+			return fmt.Errorf("the live upgrade timed out: process %d has not been replaced within %v; see its log",
+				old, time.Since(began).Round(time.Second))
 		}
 	}
 }
@@ -240,10 +243,10 @@ func reload(c *cli.Context) error {
 		if m := now.Members; m != nil && m.Refused {
 			return fmt.Errorf("%s. The rest of the configuration is in effect", m.Trouble)
 		} else if m != nil && m.Trouble != "" {
-			_, err = fmt.Fprintln(c.App.Writer, "the node uses the present configuration, except for this:", m.Trouble)
+			_, err = fmt.Fprintln(c.App.Writer, "configuration reloaded, except for the following:", m.Trouble)
 			return err
 		}
-		_, err = fmt.Fprintln(c.App.Writer, "the node uses the present configuration")
+		_, err = fmt.Fprintln(c.App.Writer, "configuration reloaded")
 		return err
 	}
 }
@@ -258,7 +261,7 @@ func signalNode(dir string, sig syscall.Signal) (worker int, err error) {
 		return 0, err
 	}
 	if err := syscall.Kill(parent, sig); err != nil {
-		return 0, fmt.Errorf("signal the supervisor, process %d: %w", parent, err)
+		return 0, fmt.Errorf("cannot signal the supervisor (process %d): %w", parent, err)
 	}
 	return worker, nil
 }
@@ -267,18 +270,18 @@ func signalNode(dir string, sig syscall.Signal) (worker int, err error) {
 func guardianOf(worker int) (int, error) {
 	process, err := procfs.NewProc(worker)
 	if err != nil {
-		return 0, fmt.Errorf("look at process %d: %w", worker, err)
+		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
 	}
 	args, err := process.CmdLine()
 	if err != nil {
-		return 0, fmt.Errorf("look at process %d: %w", worker, err)
+		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
 	}
 	if !slices.Contains(args, "--"+launch.WorkerFlag) {
-		return 0, fmt.Errorf("process %d is not the worker of a node", worker)
+		return 0, fmt.Errorf("process %d is not a solovip worker process", worker)
 	}
 	stat, err := process.Stat()
 	if err != nil {
-		return 0, fmt.Errorf("look at process %d: %w", worker, err)
+		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
 	}
 	return stat.PPID, nil
 }

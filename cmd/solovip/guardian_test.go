@@ -77,7 +77,7 @@ func TestNodeCommandLines(t *testing.T) {
 		{"node --help", "--use-file", 0},
 		{"node --what", "lists the flags", exitUsage},
 		{"node --pid /nowhere/pid -V", "not supported", exitUsage},
-		{"node --pid /nowhere/pid word", "not understood", exitUsage},
+		{"node --pid /nowhere/pid word", "unexpected argument", exitUsage},
 		{"node --pid /nowhere/pid -t -f /nowhere/conf", "/nowhere/conf", exitUsage},
 		{"node --pid /nowhere/pid -f " + launch.CompletionFlag, "", 0},
 	} {

@@ -21,7 +21,8 @@ func handoverCommand() *cli.Command {
 		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), yesFlag(),
-			&cli.StringFlag{Name: "to", Usage: "hand it over to `NODE`, whichever node holds it (default: from this node to the best one)"},
+			&cli.StringFlag{Name: "to", Usage: "move the VIP to `NODE`, whichever node holds it now (default: from this node to the " +
+				"best backup)"},
 		},
 		Action: handOver,
 	}

@@ -87,8 +87,8 @@ func overview(app *cli.App) string {
 			fmt.Fprintf(&out, "  %-14s %s\n", t.command, t.summary)
 		}
 	}
-	return out.String() + "\n'solovip COMMAND --help' has the details, the flags and an example.\n" +
-		"'man solovip' also has the commands for systemd's units and a set-up by hand.\n"
+	return out.String() + "\nRun 'solovip COMMAND --help' for details, flags and an example.\n" +
+		"'man solovip' also covers the commands for systemd units and manual setup.\n"
 }
 
 // commandHelp returns the help of one command.

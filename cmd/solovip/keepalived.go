@@ -84,7 +84,7 @@ func asKeepalived(c *cli.Context, args []string) error {
 		return err
 	}
 	if opt.Keepalived = how; c.Bool("dont-release-vrrp") && !c.IsSet(launch.WorkerFlag) {
-		opt.Logger.Warn("--dont-release-vrrp has no effect: after a stop another node would hold the addresses as well")
+		opt.Logger.Warn("--dont-release-vrrp has no effect: keeping the VIPs after a stop would leave them on two nodes")
 	}
 	return runNode(c, opt)
 }
@@ -100,12 +100,12 @@ func prepareDaemon(c *cli.Context, args []string, by config.Options) (done bool,
 		return true, err
 	}
 	if pid, err := control.Owner(places.RunDir); err == nil {
-		return true, fmt.Errorf("another solovip (process %d) runs with run directory %s: stop it first", pid, places.RunDir)
+		return true, fmt.Errorf("another solovip (process %d) is already using the run directory %s: stop it first", pid, places.RunDir)
 	}
 	if c.IsSet("umask") {
 		mask, err := strconv.ParseUint(c.String("umask"), 0, 9)
 		if err != nil {
-			return true, fmt.Errorf("%q is no umask: write it in octal, such as 022", c.String("umask"))
+			return true, fmt.Errorf("%q is not a valid umask: write it in octal, such as 022", c.String("umask"))
 		}
 		syscall.Umask(int(mask))
 	}
@@ -146,10 +146,11 @@ func testAsKeepalived(c *cli.Context, by config.Options) error {
 	case err != nil:
 		return err
 	case cfg.Global.Insecure:
-		_, _ = fmt.Fprintln(c.App.Writer, "scripts are run, and global_defs has no enable_script_security") // the exit code says it, too
+		_, _ = fmt.Fprintln(c.App.Writer,
+			"the configuration runs scripts, but global_defs does not set enable_script_security") // the exit code says it, too
 		return cli.Exit("", exitInsecure)
 	case slices.ContainsFunc(report.Findings, func(f config.Finding) bool { return f.Severity == config.Error || f.Mistake }):
-		return cli.Exit("keepalived's test fails because of these findings, and so does this one", exitMistakes)
+		return cli.Exit("the configuration test failed: keepalived also rejects a file with these problems", exitMistakes)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func TestUnderTheNameKeepalived(t *testing.T) {
 	}{
 		{"-v", "", 0, "", "Keepalived v2.2.7 (solovip "},
 		{"--signum=JSON", "", 0, "36\n", ""},
-		{"--signum=X", "", 1, "", "there is no signal"},
+		{"--signum=X", "", 1, "", "unknown signal"},
 		{"--bogus", "", 1, "", "there is no flag --bogus"},
 		{"--help", "", 0, "--dont-fork", ""},
 		{"version", "", 0, "solovip ", ""},

@@ -12,8 +12,9 @@ import (
 
 func keygenCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "keygen",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "write it to a new `FILE` with mode 0600, instead of stdout"}},
+		Name: "keygen",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "write the key to a new `FILE` with mode " +
+			"0600, instead of stdout"}},
 		Action: func(c *cli.Context) error {
 			key, err := mesh.NewKey(rand.Reader)
 			if err != nil {

@@ -52,7 +52,8 @@ func lvsListCommand() *cli.Command {
 func lvsFlags() []cli.Flag {
 	return []cli.Flag{
 		launch.RunDirFlag(), yesFlag(),
-		&cli.StringFlag{Name: "server", Usage: "only in the virtual server `NAME`, as 'solovip lvs list' shows it (default: in all that have the real server)"},
+		&cli.StringFlag{Name: "server", Usage: "apply only to the virtual server `NAME`, as shown by 'solovip lvs list' (default: all " +
+			"that use the real server)"},
 	}
 }
 
@@ -75,7 +76,8 @@ func lvsWeightCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			weight, err := strconv.Atoi(c.Args().Get(1))
 			if err != nil || weight < 0 || weight > lvs.MaxWeight {
-				return cli.Exit(fmt.Sprintf("%q is no WEIGHT: write a number from 0 to %d", c.Args().Get(1), lvs.MaxWeight), exitUsage)
+				return cli.Exit(fmt.Sprintf("%q is not a valid weight: write a number from 0 to %d",
+					c.Args().Get(1), lvs.MaxWeight), exitUsage)
 			}
 			return sayOf(c, lvs.Override{Kind: lvs.OverrideWeight, Weight: weight})
 		},
@@ -89,7 +91,8 @@ func realServerOf(word string) (netip.AddrPort, error) {
 	}
 	addr, err := netip.ParseAddr(word)
 	if err != nil {
-		return netip.AddrPort{}, cli.Exit(fmt.Sprintf("%q is no real server: write ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT", word), exitUsage)
+		return netip.AddrPort{}, cli.Exit(fmt.Sprintf("%q is not a valid real server: write ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT",
+			word), exitUsage)
 	}
 	return netip.AddrPortFrom(addr, 0), nil
 }
@@ -103,7 +106,7 @@ func sayOf(c *cli.Context, o lvs.Override) error {
 	}
 	said := control.OperateRequest{Server: c.String("server"), Real: addr, Override: o}
 	if o.Kind == lvs.Disable {
-		if err := confirm(c, word+" is removed from the IPVS table, and its connections end."); err != nil {
+		if err := confirm(c, word+" will be removed from the IPVS table, and its connections will be dropped."); err != nil {
 			return err
 		}
 	}

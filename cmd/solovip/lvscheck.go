@@ -27,7 +27,7 @@ func tryChecks(c *cli.Context) error {
 	case findings.HasErrors() && (cfg == nil || cfg.Start() != nil || len(cfg.Virtual.Servers) == 0):
 		return cli.Exit(errs, exitUsage)
 	case len(cfg.Virtual.Servers) == 0:
-		return cli.Exit(file+" has no virtual_server: name the file that has them", exitUsage)
+		return cli.Exit(file+" has no virtual_server: specify the file that defines your virtual servers", exitUsage)
 	}
 	report := trial.Run(c.Context, cfg)
 	obstacles := config.Report{Findings: preflight.CheckForwarding(cfg)}

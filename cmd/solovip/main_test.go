@@ -71,14 +71,15 @@ func TestUsage(t *testing.T) {
 		{"unknown command", "fly", 2, "", "solovip: there is no command 'solovip fly': 'solovip --help' lists them\n"},
 		{"unknown subcommand", "config fly", 2, "", "solovip: there is no command 'solovip config fly': 'solovip config --help' lists them\n"},
 		{"unknown flag", "status --fly", 2, "", "solovip: flag provided but not defined: -fly: 'solovip status --help' lists the flags\n"},
-		{"unknown word", "status all", 2, "", "solovip: \"all\" is not understood: 'solovip status --help' shows the usage\n"},
+		{"unknown word", "status all", 2, "", "solovip: unexpected argument \"all\": 'solovip status --help' shows the usage\n"},
 		{"two files", "config check a b", 2, "", "solovip: say 'solovip config check [FILE]'\n"},
 		{
 			"too many claims", "fence why a b", 2, "",
 			"solovip: say 'solovip fence why [GROUP]': 'solovip status' shows the resource groups\n",
 		},
 		{"too few balancers", "init lb01=10.0.0.11", 2, "", "solovip: say 'solovip init NAME=ADDRESS NAME=ADDRESS...': for instance lb01=10.0.0.11 lb02=10.0.0.12\n"},
-		{"a word that no command reads", "trust-witness w1 --yes", 2, "", "solovip: \"w1\" is not understood: 'solovip trust-witness --help' shows the usage\n"},
+		{"a word that no command reads", "trust-witness w1 --yes", 2, "",
+			"solovip: unexpected argument \"w1\": 'solovip trust-witness --help' shows the usage\n"},
 		{"keepalived's flags", "node -t -nlD -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{"keepalived's long flags", "witness --config-test --dont-fork --log-console --log-detail --config-id a --use-file /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{"keepalived's flags without an effect", "node -t -DdGXRam -S 0 -x -P -r /run/v.pid -c /run/c.pid -b /run/b.pid -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
@@ -205,11 +206,11 @@ func TestConfigTimingShowsTheInequality(t *testing.T) {
 		code int
 		want string
 	}{
-		{plainConfig, 0, "no cluster block: mode vrrp"},
+		{plainConfig, 0, "no cluster block, so solovip runs plain VRRP"},
 		{plainConfig + dog, 0, "VI_1 is taken over 2.609s to 3.609s after its holder loses power\n"},
 		{plainConfig + cluster, 0, "P  150ms   renew"},
 		{plainConfig + cluster, 0, "VI_1 is taken over 565ms to 715ms after its holder loses power (by VRRP alone: 2.609s to 3.609s)\n"},
-		{voters, 0, "this file has no vrrp_instance: the nodes' own files decide"},
+		{voters, 0, "this file has no vrrp_instance; run this command on a node"},
 		{plainConfig + voters, 0, "2.29s to 3s after its holder loses power (by VRRP alone: 2.609s to 3.609s)\n"},
 		{plainConfig + cluster, 0, "L >= (R + X)(1 + 2 rho): 715ms >= 714ms\n"},
 		{plainConfig + strings.Replace(cluster, "fast", "0.1 1 1.05", 1), 2, "is not safe"},
@@ -228,7 +229,8 @@ func TestConfigTimingShowsTheInequality(t *testing.T) {
 			t.Errorf("exit code %d, want %d; output, want %q:\n%s%s", code, c.code, c.want, out, errOut)
 		}
 		if strings.Contains(c.want, "MORE") {
-			if code, out, _ := solovip(t, "config", "check", "--node", "a", file); code != exitUsage || !strings.Contains(out, "nothing would ever be held") {
+			if code, out, _ := solovip(t, "config", "check", "--node", "a", file); code != exitUsage || !strings.Contains(out,
+				"would never hold a VIP") {
 				t.Errorf("config check of a watchdog that is too slow: exit code %d:\n%s", code, out)
 			}
 			continue

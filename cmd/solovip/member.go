@@ -22,7 +22,7 @@ import (
 )
 
 func memberCommand() *cli.Command {
-	witnessFlag := &cli.BoolFlag{Name: "witness", Usage: "the member votes and relays, but holds nothing"}
+	witnessFlag := &cli.BoolFlag{Name: "witness", Usage: "add a witness, which votes and relays messages but never holds a VIP"}
 	change := func(name, args string, flags []cli.Flag, steps func(*cli.Context) ([]arbiter.Change, error)) *cli.Command {
 		return &cli.Command{
 			Name: name, ArgsUsage: args, Flags: append([]cli.Flag{launch.RunDirFlag(), yesFlag()}, flags...),
@@ -63,7 +63,8 @@ func memberOf(c *cli.Context, first int) (arbiter.Member, error) {
 		return arbiter.Member{}, cli.Exit(err, exitUsage)
 	}
 	if a.Is6() && a.IsLinkLocalUnicast() {
-		return arbiter.Member{}, cli.Exit(fmt.Sprintf("%v is link-local, which can be a different host on each link: write another address of the member", a), exitUsage)
+		return arbiter.Member{}, cli.Exit(fmt.Sprintf("%v is link-local, so it is not unique across links: use a different address of "+
+			"the member", a), exitUsage)
 	}
 	return arbiter.Member{Name: c.Args().Get(first), Address: a.Unmap(), Witness: c.Bool("witness")}, nil
 }
@@ -74,7 +75,7 @@ func listMembers(c *cli.Context) error {
 		return err
 	}
 	if s.Members == nil {
-		return fmt.Errorf("in mode %s the members are those that the cluster block names, and nobody has to agree", s.Mode)
+		return fmt.Errorf("in mode %s this command is not needed: to change the members, edit the cluster block on each node", s.Mode)
 	}
 	heard := map[string]string{}
 	for _, p := range s.Peers {
@@ -115,7 +116,8 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		witness = witness || before.Witness
 		last.Add.Witness = last.Add.Witness || len(wanted) > 1 && before.Witness // a replacement has the role of the old member
 		if s.Members != nil && s.Members.Has(last.Add) {
-			return cli.Exit(fmt.Sprintf("%v is a member already, with this address: there is nothing to replace. If it is another machine, start solovip there", last.Add), exitUsage)
+			return cli.Exit(fmt.Sprintf("%v is a member already, with this address, so there is nothing to replace. If you have "+
+				"replaced the machine, just start solovip on the new one", last.Add), exitUsage)
 		}
 		if err := confirm(c, leaves(s, before, last.Add)); err != nil {
 			return err
@@ -136,20 +138,24 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		for _, step := range wanted {
 			done = append(done, step.String())
 		}
-		return fmt.Sprintf("agreed on, epoch %d: %s", s.Members.Epoch, strings.Join(done, ", ")), true
+		return fmt.Sprintf("members changed (epoch %d): %s", s.Members.Epoch, strings.Join(done, ", ")), true
 	})
 	if errors.Is(err, errUnfinished) {
-		return fmt.Errorf("%w. The change was given up, unless somebody has already agreed to it and only the answer is late. `solovip member list` shows who belongs to the cluster", err)
+		return fmt.Errorf("%w. The change was abandoned, unless another member had already accepted it and its answer is delayed. Run "+
+			"`solovip member list` to see the current members", err)
 	}
 	if err != nil {
 		return err
 	}
-	text := "Write the same into the cluster block of every member" + also + "."
+	text := "Make the same change in the cluster block of every member" + also + "."
 	if !witness && c.String("run-dir") == launch.DefaultRunDir && keepsBlock() {
-		text = "The cluster blocks follow by themselves: on the other nodes now, on the witness's host within some hours. " +
-			"Where the members were written or edited by hand, write the same there."
+		text = "The cluster blocks are updated automatically: now on the other nodes, and within a few hours on the witness.\n" +
+			"If you wrote or edited the member list by hand on any host, make the same change there."
 		if gone := wanted[0].Remove; gone != "" && last.Add.Name != "" && last.Add.Name != gone {
-			text += fmt.Sprintf("\nThe host at %v gets the name %s, with a certificate for it, by `solovip invite` on the witness's host and then `solovip join` on itself.", last.Add.Address, last.Add.Name)
+			text += fmt.Sprintf("\nThe host at %v needs a certificate for the name %s:\n"+
+				"  1. Run `solovip invite` on the witness.\n"+
+				"  2. Run the `solovip join` command that it prints on that host.",
+				last.Add.Address, last.Add.Name)
 		}
 	}
 	_, err = fmt.Fprintln(c.App.Writer, text)
@@ -167,7 +173,8 @@ func awaited(c *cli.Context, next arbiter.Member) error {
 		return nil
 	}
 	if err := provision.Probe(c.Context, netip.AddrPortFrom(next.Address, cfg.Cluster.MeshPort).String(), 2*time.Second); err != nil {
-		return fmt.Errorf("nothing was changed: a cluster of two voters needs both, and %s does not answer. Start solovip there first, with all members in its cluster block: %w", next.Name, err)
+		return fmt.Errorf("nothing was changed: a cluster of two voters needs both, and %s does not answer. First start solovip on "+
+			"that host, with all members in its cluster block: %w", next.Name, err)
 	}
 	return nil
 }
@@ -183,24 +190,27 @@ func alsoWrite(s status.Snapshot) string {
 	if s.Mode != arbiter.ModeQuorum.String() || len(s.Members.List) > 2 || s.Bucket != nil {
 		return ""
 	}
-	return ", and the line `mode quorum`: without that line, fewer than three members select another mode"
+	return ", and add the line `mode quorum`: without it, a cluster of fewer than three members uses a different mode"
 }
 
 // leaves describes the effect of removing a member; next is its replacement, if it has a name.
 func leaves(s status.Snapshot, gone status.Member, next arbiter.Member) string {
-	text := gone.Name + " no longer belongs to the cluster, and hands over its VIPs."
+	text := gone.Name + " will hand over its VIPs and leave the cluster."
 	switch {
 	case next.Name != "" && gone.Witness:
-		return fmt.Sprintf("%s no longer belongs to the cluster; %v takes its place.", gone.Name, next)
+		return fmt.Sprintf("%s will leave the cluster, and %v will take its place.", gone.Name, next)
 	case next.Name == gone.Name:
-		return fmt.Sprintf("%s hands over its VIPs, and takes part again from %v.", gone.Name, next.Address)
+		return fmt.Sprintf("%s will hand over its VIPs, and rejoin from the address %v.", gone.Name, next.Address)
 	case gone.Witness && s.Mode == arbiter.ModeQuorum.String():
-		text = fmt.Sprintf("%s is a witness, and no longer votes: a majority of %d voters is needed from then on.", gone.Name, len(s.Members.List)-1)
+		text = fmt.Sprintf("The witness %s will no longer vote, so decisions will need a majority of the remaining %d voters.",
+			gone.Name, len(s.Members.List)-1)
 	case gone.Witness:
-		return gone.Name + " is a witness: nodes that are cut off from each other no longer reach each other through it. Its etcd remains in use as long as the witness blocks name it."
+		return gone.Name + " is a witness. Without it, nodes that are cut off from each other cannot relay messages through it. Its " +
+			"etcd remains in use as long as the witness blocks list it."
 	}
 	if s.Mode == arbiter.ModeQuorum.String() && next.Name == "" && len(s.Members.List) == 3 && s.Bucket == nil {
-		text += " After that both remaining members are needed: if one of them fails, nobody holds anything. To replace the member instead, use `solovip member replace`."
+		text += " After that, both remaining members are needed: if either one fails, no node can hold a VIP. To replace the member " +
+			"instead, use `solovip member replace`."
 	}
 	return text
 }
@@ -243,7 +253,7 @@ func resets(s status.Snapshot) string {
 		}
 		return " " + what + ": " + strings.Join(names, ", ") + "."
 	}
-	return "The cluster starts again with the members in the cluster block of this node, which are not those that were agreed on." +
-		without(s.Members.List, s.Members.File, "No longer in it") + without(s.Members.File, s.Members.List, "New in it") +
-		" If that is wrong, correct the block and run `solovip reload` first. "
+	return "The cluster will start again with the members listed in this node's cluster block, which differ from the current members." +
+		without(s.Members.List, s.Members.File, "Removed") + without(s.Members.File, s.Members.List, "Added") + " If that " +
+		"is wrong, correct the block and run `solovip reload` first. "
 }

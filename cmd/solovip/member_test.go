@@ -16,7 +16,7 @@ func TestResetNamesTheDifference(t *testing.T) {
 		t.Errorf("nothing changes, and it says %q", got)
 	}
 	s.Members.File = []status.Member{lb01, lb03}
-	if got := resets(s); !strings.Contains(got, "No longer in it: lb02 (192.0.2.12). New in it: lb03 (192.0.2.14).") {
+	if got := resets(s); !strings.Contains(got, "Removed: lb02 (192.0.2.12). Added: lb03 (192.0.2.14).") {
 		t.Errorf("it says %q", got)
 	}
 }

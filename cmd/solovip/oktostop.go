@@ -16,8 +16,9 @@ import (
 
 func okToStopCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "ok-to-stop",
-		Flags: []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "wait", Usage: "wait for up to `DURATION` until it is, such as 10m"}},
+		Name: "ok-to-stop",
+		Flags: []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "wait", Usage: "wait for up to `DURATION` until this host can " +
+			"be stopped, such as 10m"}},
 		Action: func(c *cli.Context) error {
 			for end := time.Now().Add(c.Duration("wait")); ; {
 				stop, err := stopOfThisHost(c)
@@ -27,7 +28,7 @@ func okToStopCommand() *cli.Command {
 				}
 				switch {
 				case err == nil && stop.OK:
-					_, err = fmt.Fprintln(c.App.Writer, "yes: stopping this host now costs no service")
+					_, err = fmt.Fprintln(c.App.Writer, "yes: this host can be stopped now without an outage")
 					return err
 				case !over && wait.Pause(c.Context, retryEvery): // the daemon may be starting
 				case err != nil:
@@ -55,7 +56,7 @@ func warnOfUnloadedEdit(c *cli.Context) {
 	}
 }
 
-var errCannotTell = errors.New("the daemon that runs here cannot tell: upgrade it, or wait until `solovip status` exits with 0")
+var errCannotTell = errors.New("the running daemon is too old to answer this: upgrade it, or wait until `solovip status` exits with 0")
 
 // stopOfThisHost asks the node or the witness here. A witness can be stopped if each of its clusters can do without it.
 func stopOfThisHost(c *cli.Context) (*status.Stop, error) {

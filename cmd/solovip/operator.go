@@ -25,14 +25,14 @@ import (
 // permission.ChangeWithin. The time in which guarded services stop does not count.
 const moveLimit = 30 * time.Second
 
-var errUnfinished = fmt.Errorf("not finished after %v: 'solovip status' shows the present state", moveLimit)
+var errUnfinished = fmt.Errorf("not finished after %v: 'solovip status' shows the current state", moveLimit)
 
 // whatMoves begins the question before a handover.
 func whatMoves(s status.Snapshot, claim string) string {
 	if slices.ContainsFunc(s.Claims, func(c status.Claim) bool { return c.Name == claim && c.Guards != "" }) {
-		return claim + " and its guarded services move"
+		return claim + " and its guarded services will move"
 	}
-	return claim + " moves"
+	return claim + " will move"
 }
 
 // moved returns who holds the claim, once that is another node.
@@ -67,7 +67,7 @@ func standbyCommand() *cli.Command {
 			on := c.Args().First() == "on"
 			if on {
 				s, _ := snapshot(c) // if the daemon does not answer, the command itself says so
-				const question = "This node hands over all its VIPs, and takes none until 'solovip standby off'."
+				const question = "This node will hand over all its VIPs, and take none until you run 'solovip standby off'."
 				if err := confirmMove(c, s, question, standbyWarning); err != nil {
 					return err
 				}
@@ -94,7 +94,8 @@ func takeCommand() *cli.Command {
 		Name:      "take",
 		ArgsUsage: "[GROUP]",
 		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag(), &cli.BoolFlag{
-			Name: "forged", Usage: "take it although adverts, or packets with another mesh key, come from the address of a node that is off",
+			Name: "forged", Usage: "take over even if packets still arrive from the address of a powered-off node (use only if you " +
+				"believe they are forged)",
 		}},
 		Action: func(c *cli.Context) error {
 			claim, err := claimArgument(c)
@@ -106,12 +107,16 @@ func takeCommand() *cli.Command {
 				return err
 			}
 			off := unheard(s, claim)
-			effect := fmt.Sprintf("This node takes %s. All other members are reachable.", claim)
+			effect := fmt.Sprintf("This node will take %s. All other members are reachable.", claim)
 			if len(off) > 0 {
-				effect = fmt.Sprintf("This node takes %s. You confirm that these hosts are off, or hold nothing: %s. If one of them still serves, there will be two holders.", claim, strings.Join(off, ", "))
+				effect = fmt.Sprintf("This node will take %s. You confirm that these hosts are powered off, or hold no VIP: %s. If one "+
+					"of them still serves, there will be two holders.",
+					claim, strings.Join(off, ", "))
 			}
 			if slices.ContainsFunc(s.Claims, func(of status.Claim) bool { return of.Name == claim && of.StartsInMS > 0 }) && len(off) > 0 {
-				effect = fmt.Sprintf("This node starts the guarded services of %s now. You confirm that these hosts are off: %s. If one of them is on, a service may run twice.", claim, strings.Join(off, ", "))
+				effect = fmt.Sprintf("This node will start the guarded services of %s now. You confirm that these hosts are powered "+
+					"off: %s. If one of them is on, a service may run twice.",
+					claim, strings.Join(off, ", "))
 			}
 			if err := confirm(c, effect); err != nil {
 				return err
@@ -170,8 +175,8 @@ func trustWitnessCommand() *cli.Command {
 		Name:  "trust-witness",
 		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
-			if err := confirm(c, "You confirm that every node that 'solovip status' does not show as reachable is off, or holds nothing. "+
-				"If one of them still serves, there will be two holders."); err != nil {
+			if err := confirm(c, "You confirm that every node that 'solovip status' does not show as reachable is powered off, or "+
+				"holds no VIP. If one of them still serves, there will be two holders."); err != nil {
 				return err
 			}
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
@@ -196,7 +201,7 @@ func holdsNothing(s status.Snapshot) (string, bool) {
 }
 
 func yesFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask"}
+	return &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"}
 }
 
 // confirm prints the effect and asks for confirmation, unless --yes is given. Without a terminal --yes is required.
@@ -205,7 +210,8 @@ func confirm(c *cli.Context, effect string) error {
 		return nil
 	}
 	if !isTerminal(c.App.Reader) {
-		return cli.Exit(effect+" Nothing was done: add --yes where there is no terminal", exitUsage)
+		return cli.Exit("Nothing was done: add --yes to confirm, because there is no terminal to ask on.\nIf you confirm: "+effect,
+			exitUsage)
 	}
 	if _, err := fmt.Fprintf(c.App.Writer, "%s Go on? [y/N] ", effect); err != nil {
 		return err
@@ -287,7 +293,7 @@ func operatePatiently(
 	case errors.Is(err, errDone) && outcome == "":
 		return nil
 	case errors.Is(err, errDone):
-		_, err := fmt.Fprintf(c.App.Writer, "%s, after %v\n", outcome, time.Since(begun).Round(time.Millisecond))
+		_, err := fmt.Fprintf(c.App.Writer, "%s, after %.1f s\n", outcome, time.Since(begun).Seconds())
 		return err
 	case err == nil:
 		return errUnfinished

@@ -55,7 +55,7 @@ func TestOneOfSeveralClaimsHasToBeNamed(t *testing.T) {
 	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
 	for _, command := range []string{"handover -y", "take -y", "fence now -y", "guard pause", "guard clear -y"} {
 		code, _, said := solovip(t, append(strings.Fields(command), "--run-dir", dir)...)
-		if code != exitUsage || !strings.Contains(said, "name one of the resource groups: mail, web") {
+		if code != exitUsage || !strings.Contains(said, "specify one of the resource groups: mail, web") {
 			t.Errorf("%s: exit code %d: %s", command, code, said)
 		}
 	}
@@ -65,7 +65,7 @@ func TestHandoverNamesGuardedServices(t *testing.T) {
 	dir, snap := t.TempDir(), *lease().Load()
 	snap.Claims[0].Guards = status.GuardsRunning
 	serveAs(t, dir, control.Server{Snapshot: func() status.Snapshot { return snap }})
-	const want = "VI_1 and its guarded services move from this node to another node."
+	const want = "VI_1 and its guarded services will move from this node to another node."
 	if _, _, asked := solovip(t, "handover", "VI_1", "--run-dir", dir); !strings.Contains(asked, want) {
 		t.Errorf("the question is %q, want %q", asked, want)
 	}
@@ -80,10 +80,10 @@ func TestOperatorsCommands(t *testing.T) {
 	}{
 		{"handover", "handover VI_1 --to lb02 --yes", 0, "handing VI_1 over to lb02\nVI_1 is held by lb02, after ", "", 1},
 		{"refused", "handover VI_9 -y", 1, "", "solovip: there is no instance or sync group VI_9\n", 1},
-		{"nobody to ask", "handover VI_1 --to lb02", 2, "", "solovip: VI_1 moves from this node to lb02. Nothing was done", 0},
+		{"nobody to ask", "handover VI_1 --to lb02", 2, "", "ask on.\nIf you confirm: VI_1 will move from this node to lb02.", 0},
 		{"the only claim needs no name", "handover --to lb02 -y", 0, "handing VI_1 over to lb02\n", "", 1},
 		{"standby on", "standby on --yes", 0, "standby\nthis node holds nothing, after ", "", 1},
-		{"standby on, nobody to ask", "standby on", 2, "", "This node hands over all its VIPs", 0},
+		{"standby on, nobody to ask", "standby on", 2, "", "This node will hand over all its VIPs", 0},
 		{"standby off needs no yes", "standby off", 0, "standby is over\n", "", 1},
 		{"standby what", "standby maybe -y", 2, "", "say 'solovip standby on|off'", 0},
 	} {
@@ -104,15 +104,15 @@ func TestQuestionsBeforeAMovePrintTheRanking(t *testing.T) {
 	well := status.Candidate{Name: "lb02"}
 	sick := status.Candidate{Name: "lb03", Finding: "script web is down (-60)"}
 	away := status.Candidate{Name: "lb04", Barred: "it is unreachable"}
-	const unserved = ". Clients of VI_1 may get no service, because on lb03 script web is down (-60). Nothing was done"
+	const unserved = ". Clients of VI_1 may get no service, because on lb03 script web is down (-60).\n"
 	for _, c := range []struct {
 		args string
 		next []status.Candidate
 		want string
 	}{
-		{"handover VI_1", []status.Candidate{well, sick}, "to another node. Nothing was done"},
+		{"handover VI_1", []status.Candidate{well, sick}, "to another node.\n"},
 		{"handover VI_1 --to lb03", []status.Candidate{well, sick}, unserved},
-		{"standby on", []status.Candidate{well, away}, "standby off'. Nothing was done"},
+		{"standby on", []status.Candidate{well, away}, "standby off'.\n"},
 		{"standby on", []status.Candidate{sick, away}, unserved},
 		{"standby on", []status.Candidate{away}, "NO other node is ready for VI_1, so it may be DOWN (lb04: it is unreachable)."},
 	} {
@@ -138,11 +138,13 @@ func TestStandbyWarnsOnABackupWhileNobodyServes(t *testing.T) {
 // TestMemberReplaceKeepsTheRole: a witness that was replaced by a balancer would not count.
 func TestMemberReplaceKeepsTheRole(t *testing.T) {
 	for _, c := range []struct{ args, steps, asks string }{
-		{"replace w1 w2 10.0.0.14", "[remove w1 add witness w2 10.0.0.14]", "w1 no longer belongs to the cluster; witness w2 10.0.0.14 takes its place."},
-		{"replace lb02 lb03 10.0.0.14", "[remove lb02 add node lb03 10.0.0.14]", "lb02 no longer belongs to the cluster, and hands over its VIPs."},
-		{"replace lb02 lb02 10.0.0.14", "[remove lb02 add node lb02 10.0.0.14]", "lb02 hands over its VIPs, and takes part again from 10.0.0.14."},
+		{"replace w1 w2 10.0.0.14", "[remove w1 add witness w2 10.0.0.14]",
+			"w1 will leave the cluster, and witness w2 10.0.0.14 will take its place."},
+		{"replace lb02 lb03 10.0.0.14", "[remove lb02 add node lb03 10.0.0.14]", "lb02 will hand over its VIPs and leave the cluster."},
+		{"replace lb02 lb02 10.0.0.14", "[remove lb02 add node lb02 10.0.0.14]",
+			"lb02 will hand over its VIPs, and rejoin from the address 10.0.0.14."},
 		{"replace --witness lb02 w2 10.0.0.14", "[remove lb02 add witness w2 10.0.0.14]", ""},
-		{"remove w1", "[remove w1]", "w1 is a witness: nodes that are cut off"},
+		{"remove w1", "[remove w1]", "w1 is a witness. Without it, nodes that are cut off"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			snap := lease()
@@ -190,7 +192,7 @@ func TestOperatorIsAsked(t *testing.T) {
 		}
 		_ = tty.Close() // the child has its own copy
 		seen := &reader{t: t, r: terminal}
-		seen.until("VI_1 moves from this node to another node. Go on? [y/N] ")
+		seen.until("VI_1 will move from this node to another node. Go on? [y/N] ")
 		if _, err := terminal.WriteString(c.answer); err != nil {
 			t.Fatal(err)
 		}
@@ -224,8 +226,8 @@ func TestMembersOfAQuorum(t *testing.T) {
 		args, asks string
 		line       bool
 	}{
-		{"remove w1", "After that both remaining members are needed", true},
-		{"remove lb02", "After that both remaining members are needed", true},
+		{"remove w1", "After that, both remaining members are needed", true},
+		{"remove lb02", "After that, both remaining members are needed", true},
 		{"add lb03 10.0.0.14", "", false},
 	} {
 		t.Run(c.args, func(t *testing.T) {
@@ -257,7 +259,8 @@ func TestMembersOfAQuorum(t *testing.T) {
 					t.Errorf("asked %q, want %q", errOut, c.asks)
 				}
 			}
-			if _, out, _ := solovip(t, append(args, "--yes")...); !strings.Contains(out, "agreed on, epoch 2") || strings.Contains(out, "the line `mode quorum`") != c.line {
+			if _, out, _ := solovip(t, append(args, "--yes")...); !strings.Contains(out, "members changed (epoch 2)") ||
+				strings.Contains(out, "the line `mode quorum`") != c.line {
 				t.Errorf("said %q, want it to name the line: %t", out, c.line)
 			}
 		})

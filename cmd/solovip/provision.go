@@ -47,21 +47,28 @@ func initCommand() *cli.Command {
 		ArgsUsage: "NAME=ADDRESS NAME=ADDRESS...",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "vip", Usage: "a free `ADDRESS` in the nodes' network; repeat it for VIPs that move together"},
-			&cli.StringFlag{Name: "check", Usage: "with --vip: the health `URL` that each node asks, such as http://127.0.0.1/"},
-			&cli.Uint64Flag{Name: "router-id", Usage: "with --vip: the virtual_router_id, a `NUMBER` to 255", DefaultText: "a free one"},
-			&cli.BoolFlag{Name: "no-witness", Usage: "this host is one of two nodes, and there is no third host (mode veto)"},
-			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --no-witness: the `FILE` to go on with"},
+			&cli.StringFlag{Name: "check", Usage: "with --vip: the health check `URL` that each node requests, such as http://127.0.0.1/"},
+			&cli.Uint64Flag{Name: "router-id", Usage: "with --vip: the virtual_router_id, a `NUMBER` from 1 to 255",
+				DefaultText: "a free one"},
+			&cli.BoolFlag{Name: "no-witness", Usage: "set up two nodes without a third host (mode veto); this host is one of the nodes"},
+			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --no-witness: the existing " +
+				"keepalived.conf `FILE` to keep using"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "with --no-witness: stop keepalived without asking"},
 			&cli.StringFlag{Name: "cluster", Value: "main", Usage: "the `NAME` of the cluster"},
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of this host (default: its host name)"},
-			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the nodes reach this host (default: its source towards them)"},
-			&cli.BoolFlag{Name: "quorum", Usage: "a majority of all hosts decides who holds (mode quorum), instead of a lease of this host"},
-			&cli.BoolFlag{Name: "fast", Usage: "fail over in 0.7 s (timing fast); a stall of a second then moves the VIP, too"},
-			&cli.Uint64Flag{Name: "mesh-port", Usage: "the TCP and UDP `PORT` of the mesh, if another program has the usual one", DefaultText: "7946"},
-			&cli.StringFlag{Name: "bucket", Usage: "the `URL` of a bucket that votes in place of a third host"},
+			&cli.StringFlag{Name: "address", Usage: "the `ADDRESS` at which the nodes reach this host (default: the source address of " +
+				"the route to the nodes)"},
+			&cli.BoolFlag{Name: "quorum", Usage: "choose the holder by a majority vote of all hosts (mode quorum), instead of by a " +
+				"lease from this host"},
+			&cli.BoolFlag{Name: "fast", Usage: "fail over in 0.7 s (timing fast); a one-second stall of the holder then also moves the " +
+				"VIP"},
+			&cli.Uint64Flag{Name: "mesh-port", Usage: "the TCP and UDP `PORT` for traffic between members, if the default port is in use",
+				DefaultText: "7946"},
+			&cli.StringFlag{Name: "bucket", Usage: "the `URL` of an S3 bucket to use as the tiebreaker instead of a third host"},
 			&cli.StringFlag{Name: "bucket-credentials", Usage: "with --bucket: the `FILE` with aws_access_key_id and aws_secret_access_key"},
 			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: its `REGION` (default: the one in Amazon's URL, or us-east-1)"},
-			&cli.StringFlag{Name: "bucket-ca", Usage: "with --bucket: the `FILE` with the CA of the store's certificate (default: those of the host)"},
+			&cli.StringFlag{Name: "bucket-ca", Usage: "with --bucket: the CA certificate `FILE` for the object store (default: this " +
+				"host's trusted CAs)"},
 		},
 		Action: provisioning(initCluster),
 	}
@@ -78,7 +85,7 @@ func initCluster(c *cli.Context, h provision.Host) error {
 	}
 	port := c.Uint64("mesh-port")
 	if port > math.MaxUint16 || port == 0 && c.IsSet("mesh-port") || port == enrol.Port {
-		return cli.Exit(fmt.Sprintf("--mesh-port takes a port from 1 to 65535, but not %d, at which the balancers join", enrol.Port), exitUsage)
+		return cli.Exit(fmt.Sprintf("--mesh-port takes a port from 1 to 65535, except %d, which nodes use to join", enrol.Port), exitUsage)
 	}
 	opt.MeshPort = uint16(port)
 	var err error
@@ -103,7 +110,7 @@ func initCluster(c *cli.Context, h provision.Host) error {
 	case b.URL == "" || b.CredentialsFile == "":
 		return cli.Exit("a bucket needs both --bucket URL and --bucket-credentials FILE", exitUsage)
 	case opt.Name != "" || opt.Address != "":
-		return cli.Exit("--name and --address are for a witness, and with --bucket there is none", exitUsage)
+		return cli.Exit("--name and --address describe a witness, so they cannot be used with --bucket", exitUsage)
 	}
 	return h.InitPair(c.Context, opt, b)
 }
@@ -137,7 +144,7 @@ func presetOf(c *cli.Context) (p preset.Preset, err error) {
 		p.VIPs = append(p.VIPs, vip)
 	}
 	if !p.IsSet() && (c.IsSet("check") || c.IsSet("router-id")) {
-		return p, errors.New("--check and --router-id need --vip ADDRESS, also if the nodes have that VIP in a keepalived.conf")
+		return p, errors.New("--check and --router-id need --vip ADDRESS, even if that VIP is already in the nodes' keepalived.conf")
 	}
 	id := c.Uint64("router-id")
 	if id > math.MaxUint8 || (id == 0 && c.IsSet("router-id")) {
@@ -165,7 +172,7 @@ func inviteCommand() *cli.Command {
 		Name:      "invite",
 		ArgsUsage: "[NAME=ADDRESS]",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster that gets the node, if this witness serves several"},
+			&cli.StringFlag{Name: "cluster", Usage: "the `NAME` of the cluster to add the node to, if this witness serves several"},
 		},
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
 			if !c.Args().Present() {
@@ -199,7 +206,8 @@ func joinCommand() *cli.Command {
 		Name:      "join",
 		ArgsUsage: "TOKEN",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "the keepalived.conf `FILE` to go on with"},
+			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "the existing keepalived.conf `FILE` to " +
+				"keep using"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "start without asking"},
 		},
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
@@ -258,8 +266,9 @@ func leaveCommand() *cli.Command {
 		Name: "leave",
 		Flags: []cli.Flag{
 			launch.RunDirFlag(), yesFlag(),
-			&cli.BoolFlag{Name: "to-keepalived", Usage: "run keepalived in place of solovip; do so on all nodes"},
-			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --to-keepalived: its `FILE`"},
+			&cli.BoolFlag{Name: "to-keepalived", Usage: "switch this node back to keepalived; run this on every node"},
+			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --to-keepalived: keepalived's " +
+				"configuration `FILE`"},
 		},
 		Action: provisioning(leave),
 	}
@@ -280,8 +289,8 @@ func leave(c *cli.Context, h provision.Host) error {
 	if err := h.CheckLeave(s); err != nil {
 		return err
 	}
-	question := leaves(s, provision.MemberNamed(s, s.Node), arbiter.Member{}) +
-		" solovip stops here, and the keys in " + configDir + " are removed."
+	question := leaves(s, provision.MemberNamed(s, s.Node), arbiter.Member{}) + " solovip will be stopped on this host, and the keys " +
+		"in " + configDir + " will be removed."
 	if err := confirmMove(c, s, question, standbyWarning); err != nil {
 		return err
 	}
@@ -320,8 +329,8 @@ func renewCommand() *cli.Command {
 	return &cli.Command{
 		Name: "renew",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "force", Usage: "renew the certificate in any case"},
-			&cli.BoolFlag{Name: "mesh-key", Usage: "on the witness's host: begin to change the mesh key now"},
+			&cli.BoolFlag{Name: "force", Usage: "renew the certificate even if it is not due yet"},
+			&cli.BoolFlag{Name: "mesh-key", Usage: "on the witness: start rotating the mesh key now"},
 		},
 		Action: provisioning(func(c *cli.Context, h provision.Host) error {
 			return h.Renew(c.Context, provision.RenewOptions{Certificate: c.Bool("force"), MeshKey: c.Bool("mesh-key")})

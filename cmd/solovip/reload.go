@@ -20,7 +20,7 @@ func reloadCommand() *cli.Command {
 		Flags: []cli.Flag{
 			launch.RunDirFlag(),
 			&cli.BoolFlag{Name: "all", Usage: "reload every node, each from its own files"},
-			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "accept that clients lose a VIP or a service"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "reload even if clients would lose a VIP or a service"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only say what a reload would do"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "do not shorten long lists"},
 		},
@@ -31,9 +31,9 @@ func reloadCommand() *cli.Command {
 func checkAndReload(c *cli.Context) error {
 	switch onWitness := witnessOf(c.String("run-dir")) != nil; {
 	case onWitness && c.Bool("all"):
-		return errors.New("this host runs a witness, from which nodes take no orders. Run `solovip reload --all` on a node")
+		return errors.New("this host is a witness, which cannot reload the nodes. Run `solovip reload --all` on a node")
 	case onWitness:
-		return errors.New("this host runs a witness. Here, run: solovip config check && systemctl reload solovip-witness")
+		return errors.New("this host is a witness. To reload it, run: solovip config check && systemctl reload solovip-witness")
 	case c.Bool("all"):
 		return reloadAll(c)
 	}
@@ -44,7 +44,8 @@ func checkAndReload(c *cli.Context) error {
 	case err != nil:
 		return err
 	case preview.Error != "":
-		return fmt.Errorf("the node refuses %s, and keeps its old configuration: %s\n  next  %s", preview.File, preview.Error, preview.Next)
+		return fmt.Errorf("the node rejected %s, and keeps its old configuration: %s\n  next  %s",
+			preview.File, preview.Error, preview.Next)
 	}
 	if _, err := io.WriteString(c.App.Writer, previewText(preview, c.Bool("verbose"))); err != nil {
 		return err
@@ -61,7 +62,7 @@ func checkAndReload(c *cli.Context) error {
 	return reload(c)
 }
 
-const lossQuestion = "Clients would lose service, as the effects above say."
+const lossQuestion = "Clients would lose service: see the \"effect\" lines above."
 
 // isDialogue reports whether somebody sees a question, and can answer it.
 func isDialogue(c *cli.Context) bool {
@@ -82,7 +83,8 @@ func previewReload(c *cli.Context) (control.ReloadPreview, error) {
 	}
 	preview, err := client.PreviewReload(ctx)
 	if errors.Is(err, control.ErrUnreachable) && running.Version != version {
-		err = fmt.Errorf("%w. It runs another version (%s): `solovip node --reload` reloads without a preview", err, running.Version)
+		err = fmt.Errorf("%w. The daemon is running a different version (%s): use `solovip node --reload` to reload without a preview",
+			err, running.Version)
 	}
 	return preview, err
 }
@@ -101,7 +103,16 @@ func previewText(p control.ReloadPreview, whole bool) string {
 		}
 	}
 	list("file", p.File)
-	list("warning", p.Warnings...)
+	var mistakes, warnings []string
+	for _, line := range p.Warnings {
+		if text, isError := strings.CutPrefix(line, "error: "); isError {
+			mistakes = append(mistakes, text)
+		} else {
+			warnings = append(warnings, line)
+		}
+	}
+	list("error", mistakes...)
+	list("warning", warnings...)
 	list("change", p.Changes...)
 	if len(p.Changes) == 0 && p.Error == "" {
 		list("change", "no statement is added, removed or changed")

@@ -53,7 +53,8 @@ func acceptLoss(c *cli.Context, shown control.ReloadAllResult) (control.ReloadAl
 	case err != nil:
 		return shown, err
 	case !slices.EqualFunc(shown.Nodes, now.Nodes, sameLoss):
-		return shown, errors.New("the files or the holders have changed meanwhile; nothing was done: repeat the command")
+		return shown, errors.New("the files or the VIP holders changed while you were being asked, so nothing was done: run the " +
+			"command again")
 	}
 	return askToReloadAll(c, control.ReloadAllRequest{AcceptLoss: true})
 }
@@ -69,7 +70,8 @@ func askToReloadAll(c *cli.Context, request control.ReloadAllRequest) (control.R
 	}
 	result, err := client.ReloadAll(c.Context, request)
 	if errors.Is(err, control.ErrUnreachable) && running.Version != version {
-		err = fmt.Errorf("%w. It runs another version (%s): run `solovip reload` on each node, the holder last", err, running.Version)
+		err = fmt.Errorf("%w. The daemon is running a different version (%s): run `solovip reload` on each node, the holder last",
+			err, running.Version)
 	}
 	return result, err
 }
@@ -87,10 +89,10 @@ func previewsText(nodes []control.NodeReload, whole bool) string {
 // statesText says what each node runs.
 func statesText(nodes []control.NodeReload) string {
 	runs := map[control.ReloadState]string{
-		control.NotReloaded:       "is not reloaded, and keeps its old configuration",
-		control.ReloadNotNeeded:   "is skipped: its files are unchanged",
-		control.Reloaded:          "is reloaded, and runs its new configuration",
-		control.ReloadUnconfirmed: "has not confirmed its reload, and may run either configuration",
+		control.NotReloaded:       "was not reloaded, and keeps its old configuration",
+		control.ReloadNotNeeded:   "was skipped: its files are unchanged",
+		control.Reloaded:          "was reloaded, and is running its new configuration",
+		control.ReloadUnconfirmed: "has not confirmed its reload, and may be running either configuration",
 	}
 	var out strings.Builder
 	for _, n := range nodes {

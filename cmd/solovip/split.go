@@ -37,13 +37,17 @@ func splitCommand() *cli.Command {
 	return &cli.Command{
 		Name: "split",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "block", Usage: "drop `KINDS` of traffic, with commas between: vrrp, mesh, witness, ip (except SSH), arp, all (ip and arp)"},
-			&cli.StringSliceFlag{Name: "peer", Usage: "between this host and `HOST`: an address, or a name of the configuration or of DNS; may be repeated"},
-			&cli.DurationFlag{Name: "for", Usage: "for `TIME`, as 30s; then the kernel ends the cut, even if this command has died"},
-			&cli.BoolFlag{Name: "long", Usage: fmt.Sprintf("allow more than %v", split.LongAfter)},
-			&cli.StringFlag{Name: "direction", Value: string(split.Both), Usage: "`WAY` of the packets to drop: in, out or both"},
+			&cli.StringFlag{Name: "block", Usage: "the `KINDS` of traffic to drop, separated by commas: vrrp, mesh, witness, ip " +
+				"(except SSH), arp, all (ip and arp)"},
+			&cli.StringSliceFlag{Name: "peer", Usage: "drop traffic between this host and `HOST`: an address, a member name or a DNS " +
+				"name; may be repeated"},
+			&cli.DurationFlag{Name: "for", Usage: "drop traffic for `TIME`, such as 30s; the kernel then ends the cut, even if this " +
+				"command has died"},
+			&cli.BoolFlag{Name: "long", Usage: fmt.Sprintf("allow a cut longer than %v", split.LongAfter)},
+			&cli.StringFlag{Name: "direction", Value: string(split.Both), Usage: "the `WAY` in which the dropped packets travel: in, " +
+				"out or both"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print the rules as nft text and change nothing"},
-			&cli.BoolFlag{Name: "end", Usage: "end the present cut"},
+			&cli.BoolFlag{Name: "end", Usage: "end the current cut"},
 			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "take names and ports from the configuration `FILE`"},
 			launch.ConfigIDFlag(), launch.RunDirFlag(), yesFlag(),
 		},
@@ -90,9 +94,9 @@ func cutOf(c *cli.Context) (split.Cut, error) {
 	}
 	switch {
 	case len(cut.Block) == 0:
-		return cut, errors.New("name what to drop: --block vrrp,mesh,witness")
+		return cut, errors.New("specify the traffic to drop, for example --block vrrp,mesh,witness")
 	case len(c.StringSlice("peer")) == 0:
-		return cut, errors.New("name the other host: --peer HOST")
+		return cut, errors.New("specify the other host: --peer HOST")
 	case !c.IsSet("for"):
 		return cut, errors.New("set a time limit: --for 30s")
 	case cut.For > split.LongAfter && !c.Bool("long"):
@@ -189,12 +193,13 @@ func performSplit(c *cli.Context, d *drill) error {
 		return err
 	}
 	if err := cut.Apply(); errors.Is(err, split.ErrInForce) {
-		return fmt.Errorf("%w: wait, or end it by 'solovip split --end'", err)
+		return fmt.Errorf("%w: wait, or end it with 'solovip split --end'", err)
 	} else if err != nil {
 		return err
 	}
 	f.begun = time.Now()
-	if _, err := fmt.Fprintf(c.App.Writer, "cut off; the kernel ends it at %s\n", f.begun.Add(cut.For).Format(time.TimeOnly)); err != nil {
+	if _, err := fmt.Fprintf(c.App.Writer,
+		"cut off; the kernel will restore traffic at %s\n", f.begun.Add(cut.For).Format(time.TimeOnly)); err != nil {
 		return errors.Join(err, split.End())
 	}
 	during, cancel := context.WithTimeout(ctx, cut.For)
@@ -206,10 +211,10 @@ func performSplit(c *cli.Context, d *drill) error {
 	}
 	said := "over"
 	if ctx.Err() != nil {
-		said = "ended before its time"
+		said = "ended early"
 		stop() // a second signal ends this command at once
 	}
-	if _, err := fmt.Fprintf(c.App.Writer, "%s after %v\n", said, time.Since(f.begun).Round(time.Millisecond)); err != nil {
+	if _, err := fmt.Fprintf(c.App.Writer, "%s after %.1f s\n", said, time.Since(f.begun).Seconds()); err != nil {
 		return err
 	}
 	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), recovery)

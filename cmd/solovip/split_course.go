@@ -69,7 +69,7 @@ func (c *course) summary(now time.Time, recovered bool) string {
 	}
 	end := "all is as before"
 	if !recovered {
-		end = "the state is not the one before the cut"
+		end = "the cluster has not returned to its state before the cut"
 	}
 	fmt.Fprintf(&b, "The worst verdict was %s, and %s.\n", strings.ToUpper(c.worst.String()), end)
 	return b.String()

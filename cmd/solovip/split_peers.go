@@ -121,7 +121,7 @@ func (d *drill) addNeighbour(peer netip.Addr) error {
 		return err
 	}
 	if mac == nil && d.blocks(split.IP, split.ARP) {
-		d.warn("%s does not tell its MAC address, so its VIPs are not cut off: check that the host is up", peer)
+		d.warn("the MAC address of %s could not be resolved, so its VIPs are not cut off: check that the host is up", peer)
 	}
 	if mac == nil || !d.addMAC(mac, peer.String()) {
 		return nil
@@ -135,8 +135,8 @@ func (d *drill) addNeighbour(peer netip.Addr) error {
 func (d *drill) addMAC(mac net.HardwareAddr, owner string) (isCut bool) {
 	same := func(other net.HardwareAddr) bool { return slices.Equal(mac, other) }
 	if slices.ContainsFunc(d.routers, same) {
-		d.warn("%s has the MAC address of a router, so only the addresses named by --peer are cut, and no VIP: "+
-			"make a total cut at the switch", owner)
+		d.warn("%s is behind a router, so only the addresses given with --peer are blocked, not the VIPs: to cut everything, do it at "+
+			"the switch", owner)
 		return false
 	}
 	if !slices.ContainsFunc(d.cut.MACs, same) {
@@ -163,7 +163,8 @@ func (d *drill) addInstances() {
 			case d.cfg.Cluster != nil:
 				d.addMAC(mac, link.Name)
 			case d.blocks(split.ARP):
-				d.warn("virtual MAC addresses are cut whichever node uses them: no cluster block says who the nodes are")
+				d.warn("virtual MAC addresses are blocked no matter which node uses them, because there is no cluster block that lists " +
+					"the nodes")
 				d.addMAC(mac, link.Name)
 			}
 		}
@@ -215,7 +216,7 @@ func hostAddrs(ctx context.Context, cfg *config.Config, word string) ([]netip.Ad
 	}
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", word)
 	if err != nil {
-		return nil, fmt.Errorf("--peer %s is no address, no name of the configuration, and: %w", word, err)
+		return nil, fmt.Errorf("--peer %s is not an address or a name in the configuration, and the DNS lookup failed: %w", word, err)
 	}
 	for i := range found {
 		found[i] = found[i].Unmap()

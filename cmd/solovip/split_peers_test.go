@@ -32,7 +32,7 @@ func TestSplitFindsThePeer(t *testing.T) {
 		virtualMAC = "00:00:5e:00:01:33"
 		witness    = "witness w1 198.51.100.3"
 		etcd       = "witness {\nendpoints http://198.51.100.3:2379\n}"
-		router     = "192.0.2.2 has the MAC address of a router"
+		router     = "192.0.2.2 is behind a router"
 	)
 	for name, c := range map[string]struct{ ip, link, member, block, args, want, never string }{
 		"its MAC":             {want: neighbourMAC, never: "stays open"},
@@ -43,8 +43,8 @@ func TestSplitFindsThePeer(t *testing.T) {
 		"proxy without route": {member: "witness w1 192.0.2.254", want: router, never: neighbourMAC},
 		"another table":       {ip: "route add ::/0 via fe80::77 dev eth0 table 7", want: router, never: neighbourMAC},
 		"behind a router":     {ip: "route add default via 192.0.2.2", args: "ip --peer 198.51.100.2", never: neighbourMAC},
-		"it is silent":        {args: "all --peer 192.0.2.9", want: "does not tell its MAC address"},
-		"another link":        {link: "eth1", want: "the path by eth1 stays open"},
+		"it is silent":        {args: "all --peer 192.0.2.9", want: "could not be resolved"},
+		"another link":        {link: "eth1", want: "the path through eth1 stays open"},
 		"another network":     {member: "mesh_network 10.8.0.0/24", want: "10.8.0.0/24 stays open"},
 		"another group":       {block: "global_defs {\nvrrp_mcast_group4 224.0.0.81\n}", want: "224.0.0.81"},
 		"mode veto":           {want: "in mode veto this cut can make two real holders"},

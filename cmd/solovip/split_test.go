@@ -59,8 +59,8 @@ func TestSplitRefuses(t *testing.T) {
 	alone(t)
 	t.Setenv("SSH_CONNECTION", "192.0.2.2 51000 192.0.2.1 22")
 	for _, c := range []struct{ args, err string }{
-		{"", "name what to drop: --block vrrp,mesh,witness"},
-		{"--block vrrp --for 5s", "name the other host: --peer HOST"},
+		{"", "specify the traffic to drop, for example --block vrrp,mesh,witness"},
+		{"--block vrrp --for 5s", "specify the other host: --peer HOST"},
 		{"--block vrrp --peer 192.0.2.2", "set a time limit: --for 30s"},
 		{"--block vrrp --peer 192.0.2.2 --for 0s", "not 0s"},
 		{"--block vrrp --peer 192.0.2.2 --for 11m", "add --long"},
@@ -68,7 +68,7 @@ func TestSplitRefuses(t *testing.T) {
 		{"--block carp --peer 192.0.2.2 --for 5s", "there are: vrrp, mesh, witness, ip, arp, all"},
 		{"--block vrrp --peer 192.0.2.2 --for 5s --direction up", "there are: both, in, out"},
 		{"--block vrrp --peer 192.0.2.1 --for 5s", "192.0.2.1 is this host itself"},
-		{"--block vrrp --peer nobody.invalid --for 5s", "no name of the configuration"},
+		{"--block vrrp --peer nobody.invalid --for 5s", "not an address or a name in the configuration"},
 		{"--block all --peer 192.0.2.2 --for 5s", "say ip in place of all"}, // the operator's session comes from there
 		{"--block vrrp --peer 192.0.2.2 --for 5s -f /nowhere/x.conf", "/nowhere/x.conf has errors"},
 		{"--block vrrp,mesh --peer 192.0.2.2 --for 5s", "Nothing was done: add --yes"}, // there is no terminal to ask on
@@ -161,10 +161,12 @@ func TestSplitTellsWhatTheNodeMakesOfIt(t *testing.T) {
 	out := said.String()
 	_, rest, _ := strings.Cut(out, "\nover after ")
 	word, _, _ := strings.Cut(rest, "\n")
-	if took, err := time.ParseDuration(word); err != nil || took < 2*time.Second || took > 2*time.Second+deadline {
+	if took, err := time.ParseDuration(strings.ReplaceAll(word, " ", "")); err != nil || took < 2*time.Second ||
+		took > 2*time.Second+deadline {
 		t.Errorf("a cut of 2s is over after %q", word)
 	}
-	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel ends it at ", "s\nDEGRADED", "\nover after ", "s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before."} {
+	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "s\nDEGRADED", "\nover after ",
+		"s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before."} {
 		at := strings.Index(out, want)
 		if at < 0 {
 			t.Fatalf("%q does not come, or not in its place, in what is left of the output:\n%s", want, out)
@@ -187,7 +189,8 @@ func TestSplitEndsAtOnce(t *testing.T) {
 	}
 	code, out, errOut := solovip(t, "split", "--end")
 	word, ended := strings.CutPrefix(strings.TrimSuffix(out, "\n"), "ended; time left: ")
-	if left, err := time.ParseDuration(word); code != 0 || errOut != "" || !ended || err != nil || left > cut.For || left < cut.For-deadline {
+	if left, err := time.ParseDuration(strings.ReplaceAll(word, " ", "")); code != 0 || errOut != "" || !ended || err != nil ||
+		left > cut.For || left < cut.For-deadline {
 		t.Errorf("exit code %d, %q, %q; want nearly all of %v to be left", code, out, errOut, cut.For)
 	}
 	const none = "no cut is in force\n"
@@ -223,7 +226,7 @@ func TestSplitSummary(t *testing.T) {
 		at = at.Add(time.Second)
 	}
 	const want = "--- summary, as this node saw it\ndb: lb02 all the time\nweb: lb01, then no known holder for 2s, then lb02\n" +
-		"The worst verdict was OK, and the state is not the one before the cut.\n"
+		"The worst verdict was OK, and the cluster has not returned to its state before the cut.\n"
 	if got := c.summary(at, false); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}

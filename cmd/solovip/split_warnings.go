@@ -78,7 +78,7 @@ func (d *drill) warnOfTheWitness(ctx context.Context) {
 	switch {
 	case !slices.Contains(d.cut.Block, split.Witness):
 	case d.cfg == nil:
-		d.warn("%s, unless a --peer is the witness: there is no configuration to tell, so name it by -f FILE", nothing)
+		d.warn("%s unless a --peer is the witness: to have that checked, specify the configuration with -f FILE", nothing)
 	case d.cfg.Witness != nil:
 		hosts := d.etcdHosts()
 		isCut := func(host string) bool {
@@ -89,7 +89,7 @@ func (d *drill) warnOfTheWitness(ctx context.Context) {
 			d.warn("%s, because no --peer is the witness: add --peer %s", nothing, strings.Join(hosts, " --peer "))
 		}
 	case len(d.cluster.Witnesses) > 0:
-		d.warn("%s in mode quorum, where the witness votes by the mesh: --block mesh --peer %s cuts it off",
+		d.warn("%s in mode quorum, where the witness votes over the mesh: use --block mesh --peer %s to cut it off",
 			nothing, d.cluster.Witnesses[0].Name)
 	case d.cfg.Bucket != nil:
 		d.warn("%s, because this cluster has a bucket: use --block ip, with the bucket's host as a --peer", nothing)
@@ -110,7 +110,7 @@ func (d *drill) etcdHosts() (hosts []string) {
 
 // warnOfOpenPaths warns of each network on which the nodes still reach each other. The configuration has only one address of a node.
 func (d *drill) warnOfOpenPaths() {
-	const remedy = "add the other node's address there as a --peer"
+	const remedy = "add the other node's address on that network as a --peer"
 	if d.cfg == nil || d.cutsOnlyWitnesses() || !d.blocks(split.VRRP, split.Mesh, split.IP, split.ARP) {
 		return
 	}
@@ -120,7 +120,7 @@ func (d *drill) warnOfOpenPaths() {
 		case isUnicast && !slices.ContainsFunc(in.UnicastPeers, d.cuts):
 			d.warn("the path to the unicast_peer %[1]s stays open: add --peer %[1]s", in.UnicastPeers[0])
 		case !isUnicast && !slices.Contains(d.cut.Links, in.Interface):
-			d.warn("the path by %s stays open, because no --peer is on that link: %s", in.Interface, remedy)
+			d.warn("the path through %s stays open, because no --peer is on that link: %s", in.Interface, remedy)
 		case in.AuthAH && d.blocks(split.VRRP) && !d.blocks(split.IP):
 			d.warn("--block vrrp does not drop adverts with auth_type AH: use --block ip")
 		}
@@ -133,7 +133,7 @@ func (d *drill) warnOfOpenPaths() {
 	}
 	for _, network := range d.cluster.Networks {
 		if !network.Off && !slices.ContainsFunc(d.cut.Peers, network.Prefix.Contains) {
-			d.warn("the path by mesh_network %s stays open: %s", network.Prefix, remedy)
+			d.warn("the path through mesh_network %s stays open: %s", network.Prefix, remedy)
 		}
 	}
 }

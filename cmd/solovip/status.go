@@ -36,8 +36,10 @@ func statusCommand() *cli.Command {
 		Name: "status",
 		Flags: append(statusFlags(),
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "add the details: permissions, fencing tokens, forecasts, and what each peer reports"},
-			&cli.BoolFlag{Name: "alive", Usage: "print nothing, and exit with 0 if the node or witness here answers, however the cluster stands: for a liveness probe"},
-			&cli.BoolFlag{Name: "ready", Usage: "as --alive, but the node also has to be able to take over each VIP: for a rolling update"}),
+			&cli.BoolFlag{Name: "alive", Usage: "print nothing, and exit with 0 if the local node or witness responds, whatever the " +
+				"cluster's state (for a liveness probe)"},
+			&cli.BoolFlag{Name: "ready", Usage: "like --alive, but the node must also be able to take over every VIP (for a rolling " +
+				"update)"}),
 		Action: func(c *cli.Context) error {
 			if c.Bool("alive") || c.Bool("ready") {
 				return answersProbe(c)
@@ -63,7 +65,7 @@ func statusFlags() []cli.Flag {
 	return []cli.Flag{
 		launch.RunDirFlag(),
 		&cli.BoolFlag{Name: "json", Usage: "print the snapshot as JSON; with --watch, one per line"},
-		&cli.BoolFlag{Name: "watch", Usage: "keep printing, after each change and every second; on a terminal in place"},
+		&cli.BoolFlag{Name: "watch", Usage: "print the status again after each change and every second; a terminal is updated in place"},
 	}
 }
 

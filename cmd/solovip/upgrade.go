@@ -29,7 +29,7 @@ func upgradeCommand() *cli.Command {
 				Name:  "node",
 				Usage: "a node, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)",
 			},
-			&cli.StringFlag{Name: "witness", Usage: "a third host that decides who holds, as `NAME=ADDRESS`"},
+			&cli.StringFlag{Name: "witness", Usage: "the witness, a third host that decides which node holds the VIP, as `NAME=ADDRESS`"},
 			&cli.BoolFlag{
 				Name:  "quorum",
 				Usage: "with --witness: a majority of the nodes and the witness decides (mode quorum), which needs no certificates",
@@ -52,7 +52,7 @@ func upgradeConfig(c *cli.Context) error {
 	}
 	opt := upgrade.Options{File: file, Cluster: c.String("cluster"), Quorum: c.Bool("quorum"), ReadFile: provision.ReadScript}
 	if opt.Quorum && c.String("witness") == "" {
-		return cli.Exit("--quorum needs a third voter: name it by --witness NAME=ADDRESS", exitUsage)
+		return cli.Exit("--quorum needs a third voter: specify one with --witness NAME=ADDRESS", exitUsage)
 	}
 	if w := c.String("witness"); w != "" {
 		m, err := member(w)
@@ -127,8 +127,8 @@ func thisHost(cfg *config.Config) (self config.Member, err error) {
 			return self, nil
 		}
 	}
-	return self, fmt.Errorf("none of the file's interfaces has an address on this host: " +
-		"run this on a node, or name both: --node lb01=10.0.0.11 --node lb02=10.0.0.12")
+	return self, fmt.Errorf("none of the file's interfaces has an address on this host: run this on a node, or specify both nodes: " +
+		"--node lb01=10.0.0.11 --node lb02=10.0.0.12")
 }
 
 // addressOn returns the first address on the instance's interface that is not virtual.

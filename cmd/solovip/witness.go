@@ -45,10 +45,12 @@ func witnessSetupCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "read the cluster and witness blocks from `FILE`"},
 			launch.ConfigIDFlag(),
-			&cli.StringFlag{Name: "user", EnvVars: []string{"ETCDCTL_USER"}, Usage: "`USER:PASSWORD` of someone who may change etcd's users, as for etcdctl"},
-			&cli.StringFlag{Name: "cert", EnvVars: []string{"ETCDCTL_CERT"}, Usage: "instead: `FILE` with the certificate of someone who may (default: cert_file)"},
-			&cli.StringFlag{Name: "key", EnvVars: []string{"ETCDCTL_KEY"}, Usage: "`FILE` with its key"},
-			&cli.BoolFlag{Name: "enable-auth", Usage: "turn on etcd's authentication: then everyone who uses this etcd needs a user there"},
+			&cli.StringFlag{Name: "user", EnvVars: []string{"ETCDCTL_USER"}, Usage: "`USER:PASSWORD` of an etcd administrator, as for " +
+				"etcdctl"},
+			&cli.StringFlag{Name: "cert", EnvVars: []string{"ETCDCTL_CERT"}, Usage: "certificate `FILE` of an etcd administrator, " +
+				"instead of a password (default: cert_file)"},
+			&cli.StringFlag{Name: "key", EnvVars: []string{"ETCDCTL_KEY"}, Usage: "key `FILE` for that certificate"},
+			&cli.BoolFlag{Name: "enable-auth", Usage: "turn on etcd's authentication; every client of this etcd then needs an etcd user"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only report what would be done"},
 		},
 		Action: setUpWitness,
@@ -64,7 +66,7 @@ func setUpWitness(c *cli.Context) error {
 		return provision.Host{Out: c.App.Writer}.TestBucket(c.Context, cfg.Bucket)
 	}
 	if cfg.Witness == nil {
-		return cli.Exit(c.String("use-file")+" has no witness block, which would name the etcd", exitUsage)
+		return cli.Exit(c.String("use-file")+" has no witness block, so there is no etcd to set up", exitUsage)
 	}
 	user, password, _ := strings.Cut(c.String("user"), ":")
 	ctx, cancel := wait.Limit{Name: "the time for the setup", Time: setupLimit}.Within(c.Context)

@@ -13,7 +13,8 @@ import (
 )
 
 func clusterFlag() cli.Flag {
-	return &cli.StringFlag{Name: "cluster", Usage: "on a witness of several clusters: the one called `NAME` in its status"}
+	return &cli.StringFlag{Name: "cluster", Usage: "on a witness that serves several clusters: the `NAME` of the cluster, as shown by " +
+		"status"}
 }
 
 // clusterLabel returns what the status of a witness calls a cluster.
@@ -45,7 +46,7 @@ func chosenCluster(c *cli.Context, witness *control.Client) (control.WitnessClus
 		fitting = slices.DeleteFunc(fitting, func(o control.WitnessCluster) bool { return !slices.ContainsFunc(o.Claims, isNamed) })
 	}
 	if len(fitting) != 1 {
-		return control.WitnessCluster{}, cli.Exit("name a cluster with --cluster: "+strings.Join(labels, ", "), exitUsage)
+		return control.WitnessCluster{}, cli.Exit("specify a cluster with --cluster: "+strings.Join(labels, ", "), exitUsage)
 	}
 	return fitting[0], nil
 }
@@ -89,7 +90,8 @@ func snapshotOfMembers(c *cli.Context) (status.Snapshot, error) {
 		return status.Snapshot{}, err
 	}
 	if len(cluster.Agreed) == 0 {
-		return status.Snapshot{}, errors.New("the members have agreed on no list: 'solovip status' shows those of the cluster block")
+		return status.Snapshot{}, errors.New("the members have not agreed on a member list yet: 'solovip status' shows the members " +
+			"from the cluster block")
 	}
 	s := status.Snapshot{Mode: cluster.Mode, Members: &status.Members{Epoch: cluster.Epoch, List: cluster.Agreed, Trouble: cluster.Trouble}}
 	for _, m := range cluster.Agreed {
