@@ -18,11 +18,11 @@ export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
 .PHONY: help
-help: ## print this
+help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: deps
-deps: ## install what all tests run (Debian packages, as root; no server is started), download a kernel and the Go modules
+deps: ## install the Debian packages that the tests need (as root; starts no server), and download a kernel and the Go modules
 	@sh lab/deps.sh
 	@sh lab/vm/kernel.sh || echo "deps: no kernel, so the tests in virtual machines are left out"
 	@sh lab/ntpd.sh || echo "deps: no ntpd, so its tests are left out"
@@ -46,7 +46,7 @@ DOCUMENT = $(GO) run -trimpath ./cmd/solovip
 # of the build. Their files have the date of the last release.
 .PHONY: package
 package: export SOURCE_DATE_EPOCH ?= $(shell date -u +%s -d $(lastword $(shell tail -n 1 RELEASES)))
-package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and solovip-keepalived: .deb and .rpm
+package: ## build .deb and .rpm packages of solovip and solovip-keepalived for ARCHES (amd64 arm64 arm7) in DIST (dist)
 	rm -rf $(DIST) && mkdir -p $(DIST)
 	$(DOCUMENT) manual | gzip -9n >$(DIST)/solovip.8.gz
 	$(DOCUMENT) manual-conf docs/reference/configuration.md | gzip -9n >$(DIST)/solovip.conf.5.gz
@@ -70,12 +70,12 @@ package: ## build packages for ARCHES (amd64 arm64 arm7) in DIST (dist), and sol
 
 .PHONY: host-package
 host-package: ARCHES = $(patsubst arm,arm7,$(shell $(GO) env GOHOSTARCH))
-host-package: package ## the same for the architecture of this host alone
+host-package: package ## build the packages for this host's architecture only
 
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
 
 .PHONY: release
-release: package ## the packages, with a list of everything that is in the program (CycloneDX), and checksums
+release: package ## build the packages, a software bill of materials (CycloneDX) and checksums
 	ls $(DIST)/solovip-keepalived-*.rpm # a release has all packages
 	$(GO) run $(CYCLONEDX) app -json -main cmd/solovip -output $(DIST)/solovip.cdx.json .
 	cd $(DIST) && sha256sum *.deb *.rpm *.cdx.json >SHA256SUMS
@@ -84,7 +84,7 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 VULNDB ?= https://vuln.go.dev
 
 .PHONY: vuln
-vuln: ## look for known vulnerabilities in what the program calls, and in this Go; VULNDB=file:///DIR takes a copy of the database
+vuln: ## check the dependencies and the Go version for known vulnerabilities; VULNDB=file:///DIR uses a local database
 	$(GO) run $(GOVULNCHECK) -db $(VULNDB) ./...
 
 # internal/testing/tiers/tiers.txt says which test runs in which target. With -trimpath the tests, and the programs
@@ -92,28 +92,28 @@ vuln: ## look for known vulnerabilities in what the program calls, and in this G
 TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/tiers -only '$(ONLY)' -longest $(LONGEST)
 
 .PHONY: quick
-quick: ## run the light tests of the core, which need neither root nor anything installed
+quick: ## run the unit tests of the core packages; needs neither root nor extra software
 	$(TIERS) quick $(TESTFLAGS)
 
 # The Debian packages that `make test` runs. Go downloads the modules that it compiles.
 MAIN_DEPS := iproute2 keepalived nftables nginx-light util-linux
 
 .PHONY: test
-test: ## run the quick tests, and the main job on real daemons; as root it installs what those run, else it says what it leaves out
+test: ## run the quick tests, then test failover on real daemons; as root it installs what they need, otherwise it lists what it skips
 	@sh lab/deps.sh $(MAIN_DEPS)
 	@$(TIERS) test $(TESTFLAGS)
 
 .PHONY: test-more
-test-more: deps ## run the tests of CI: all light ones, packages, upgrades, most stories, planted bugs; needs root and the git history
+test-more: deps ## run the CI tests: all unit tests, packages, upgrades, most end-to-end tests and planted bugs; needs root and the git history
 	@$(TIERS) more $(TESTFLAGS)
 
 .PHONY: test-all
-test-all: deps lint api ## what a release has to pass: lint, api, and every kind of test
+test-all: deps lint api ## run everything that a release must pass: lint, api and all tests
 	sh lab/outside.sh
 	@$(TIERS) all $(TESTFLAGS)
 
 .PHONY: search
-search: deps ## look for new faults: each variant of a story once, light tests on arm64, lintian, fresh seeds until SEARCHTIME (60m) has passed, and a shake of ten tests
+search: deps ## hunt for new bugs: every end-to-end variant, unit tests on arm64, lintian, new random seeds for SEARCHTIME (60m), and `make shake` on ten tests
 	sh lab/vm/kernel.sh oldest
 	@$(TIERS) -budget $(SEARCHTIME) search $(TESTFLAGS)
 	@$(SHAKE) -only '$(or $(ONLY),$(REAL_CLOCKS))' -sample 10 -rounds 3 shake $(TESTFLAGS)
@@ -126,11 +126,11 @@ REAL_CLOCKS := ^(lab/stories|fencing/guard|node/guardian|mesh|vrrp/speaker|check
 SHAKE = $(TIERS) $(if $(filter command line,$(origin SEED)),-seed $(SEED))
 
 .PHONY: shake
-shake: deps ## look for flaky tests: run those that changed since BASE (HEAD~1), or ONLY, ROUNDS (10) times beside a busy core, with random pauses
+shake: deps ## find flaky tests: run those changed since BASE (HEAD~1), or those in ONLY, ROUNDS (10) times under CPU load with random pauses
 	@$(SHAKE) $(if $(ONLY),,-base '$(BASE)') -rounds $(ROUNDS) shake $(TESTFLAGS)
 
 .PHONY: race
-race: deps ## run the light tests of the packages that have goroutines, four scenarios and ten stories under the race detector
+race: deps ## run the unit tests of concurrent packages, four scenarios and ten end-to-end tests under the race detector
 	@$(TIERS) race $(TESTFLAGS)
 
 # Without a limit most of the time goes into making inputs shorter that are merely new.
@@ -146,7 +146,7 @@ LINTED_SINCE := 18dbe309e2ca50d338560b22145cf0c7812b4bd3
 
 .PHONY: lint
 lint: export GOFLAGS += -trimpath
-lint: packed ## run `make packed`, go vet and gofmt, and golangci-lint on new code (minutes at the first time, to build it)
+lint: packed ## run `make packed`, go vet, gofmt, and golangci-lint on new code (the first run takes minutes, to build the linter)
 	$(GO) vet ./...
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted" >&2; exit 1; fi
@@ -157,48 +157,48 @@ lint: packed ## run `make packed`, go vet and gofmt, and golangci-lint on new co
 PACKED_SINCE := a833e62127124a31974ce926b1a26cf10d95e89c
 
 .PHONY: packed
-packed: ## find packed code in new lines: over 140 columns, an effect in the first clause of an if, && mixed with ||
+packed: ## find overly dense new code: lines over 140 columns, side effects in the init clause of an if, && mixed with ||
 	$(GO) run -trimpath ./internal/testing/packed $(PACKED_SINCE)
 
 .PHONY: api
-api: ## check that programs which use the Go packages of a release still compile, and that each new exported name is listed
+api: ## check that the Go API is compatible with earlier releases, and that each new exported name is listed
 	.ci/apidiff
 
 .PHONY: sim
-sim: ## play SEEDS (10000) random stories of faults on clusters under virtual time, and as many on pairs with a bucket
+sim: ## simulate SEEDS (10000) random fault sequences on clusters, and as many on pairs with a bucket
 	$(GO) test -count=1 -timeout 0 -v -run "^TestSimStories$$" ./lab/sim -seeds $(SEEDS)
 	$(GO) test -count=1 -timeout 0 -v -run "^TestSimStories$$" ./lab/sim -seeds $(SEEDS) -bucket
 
 FAULTS ?= 2
 .PHONY: explore
-explore: ## play all stories of two nodes and a witness that have up to FAULTS (2) faults
+explore: ## simulate every sequence of up to FAULTS (2) faults on two nodes and a witness
 	$(GO) test -count=1 -timeout 0 -v -run "^TestExplore$$" ./lab/explore -faults $(FAULTS)
 
 .PHONY: mutants
-mutants: ## plant each bug that the simulation has to find, and record at which seed it does
+mutants: ## plant each known bug in turn, and record the seed at which the simulation finds it
 	$(GO) test -count=1 -timeout 60m -v -run "^TestPlantedBugs$$" ./lab/sim ./lab/explore -record
 
 PACKAGES ?= ./permission
 SAMPLE ?= 20
 SEED ?= 1
 .PHONY: conditions
-conditions: ## take SAMPLE (20) conditions out of PACKAGES (./permission), one at a time, drawn by SEED (1), and list those that no light test notices
+conditions: ## mutation test: remove SAMPLE (20) conditions from PACKAGES (./permission) one at a time, chosen by SEED (1), and list those that no unit test notices
 	GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/conditions -sample $(SAMPLE) -seed $(SEED) $(PACKAGES)
 
 .PHONY: demo
-demo: build ## build, then show in under a minute what solovip does where keepalived splits; PAGE=1: watch it in a browser
+demo: build ## build, then show in under a minute how solovip avoids a split brain that keepalived has; PAGE=1 shows it in a browser
 	bin/solovip lab demo $(if $(PAGE),--page 127.0.0.1:9650)
 
 .PHONY: keywords
 keywords: export SOLOVIP_TESTS = all
-keywords: ## show the effect of each keyword of VRRP beside keepalived, and that other tests fail without their keyword; minutes, as root
+keywords: ## compare the effect of each VRRP keyword with keepalived, and check that other tests fail without their keyword; takes minutes, needs root
 	CI=true $(GO) test -count=1 -v -run '^TestKeywordsAsKeepalived$$' -parallel 8 ./lab/stories -globals
 	CI=true $(GO) test -count=1 -v -run '^TestNamedTests$$' -parallel 3 -timeout 60m ./lab/stories -globals
 
 # Wants a machine with nothing else to do. REPEAT=100 makes the figures better.
 REPEAT ?= 20
 .PHONY: accept
-accept: build ## play every scenario in the modes lease and quorum and with a bucket, and measure what CI tests once; half an hour: REPEAT (20) failovers and handovers, a witness away for 60 s
+accept: build ## run every scenario in modes lease and quorum and with a bucket, and measure REPEAT (20) failovers and handovers and a 60 s witness outage; takes half an hour
 	bin/solovip lab run --brief --all
 	bin/solovip lab run --brief --jobs 2 --repeat $(REPEAT) --system lease --system keepalived --ratio 1 power-off
 	bin/solovip lab run --brief --jobs 2 --repeat $(REPEAT) power-off-fast
@@ -206,15 +206,15 @@ accept: build ## play every scenario in the modes lease and quorum and with a bu
 	bin/solovip lab run --brief --window 60s witness-stopped witness-and-peer-stopped
 
 .PHONY: compare
-compare: build ## play the same faults on solovip in each mode and on keepalived, and print them side by side; a page with timelines goes to bin/compare.html
+compare: build ## run the same faults on each solovip mode and on keepalived, and print the results side by side; writes timelines to bin/compare.html
 	bin/solovip lab run --brief --compare --html bin/compare.html --all --system lease --system quorum --system veto --system vrrp --system keepalived
 
 .PHONY: everyday
-everyday: build ## play the everyday faults three times on keepalived and on solovip, and print the seconds that each costs a client; as root, 20 minutes on two cores
+everyday: build ## run the everyday faults three times on keepalived and solovip, and print the outage that each causes; needs root, takes 20 minutes on two cores
 	bin/solovip lab run --everyday
 
 .PHONY: bench
-bench: ## run the benchmarks, or those that match BENCH; as root they print the figures of docs/internals/performance.md beside keepalived's, in an hour and a half
+bench: ## run the benchmarks, or those that match BENCH; as root, prints the figures of docs/internals/performance.md next to keepalived's (takes 90 minutes)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -timeout 0 ./...
 
 # Wants four cores or more for 1000 pairs: the nodes run here, too. ADVERT=4 does with two: each renews a quarter as often.
@@ -222,13 +222,13 @@ PAIRS ?= 1000
 ADVERT ?= 1
 MEMBERS ?= 0
 .PHONY: site
-site: ## all PAIRS (1000) of a site renew at one witness: renewals a second, how long they take, CPU time and memory; MEMBERS=3 takes as many members of the etcd that Debian ships
+site: ## load test one witness with PAIRS (1000) pairs, and print renewals per second, latency, CPU time and memory; MEMBERS=3 uses three members of Debian's etcd
 	SOLOVIP_SITE_PAIRS=$(PAIRS) SOLOVIP_SITE_ADVERT=$(ADVERT) SOLOVIP_SITE_MEMBERS=$(MEMBERS) $(GO) test -run '^$$' -bench '^BenchmarkSite$$' -benchtime 1x ./witness/etcd
 
 .PHONY: check
-check: deps lint api ## what a change has to pass: lint, api, all light tests, and the main job on real daemons
+check: deps lint api ## run everything that a change must pass: lint, api, all unit tests, and failover on real daemons
 	@$(TIERS) check $(TESTFLAGS)
 
 .PHONY: clean
-clean: ## remove what build made
+clean: ## remove the build output
 	rm -rf bin

@@ -33,7 +33,7 @@ const runsEach = 2
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:        "lab",
-		Usage:       "play split-brain scenarios on real daemons, without root, and judge them from outside",
+		Usage:       "run split-brain scenarios on real daemons, without root, and check the results from outside",
 		Subcommands: append([]*cli.Command{listCommand(), runCommand(), demoCommand()}, helperCommands()...),
 	}
 }
@@ -70,29 +70,36 @@ func listCommand() *cli.Command {
 
 func runCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "run",
-		Usage:     "run scenarios and judge them; exits with 1 when two nodes hold or an expectation fails, 2 when the lab cannot run",
+		Name: "run",
+		Usage: "run scenarios and check the results; exits with 1 when two nodes hold a VIP or an expectation fails, 2 when the " +
+			"lab cannot run",
 		ArgsUsage: "[NAME|FILE...]",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Usage: "run every scenario"},
-			&cli.BoolFlag{Name: "everyday", Usage: "play the everyday faults three times on keepalived, lease, quorum and bucket, and print the seconds that each costs a client; needs root"},
+			&cli.BoolFlag{Name: "everyday", Usage: "run the everyday faults three times on keepalived, lease, quorum and bucket, and " +
+				"print how many seconds of outage each causes; needs root"},
 			&cli.StringFlag{Name: "match", Usage: "run those whose names match the regular expression `RE`"},
-			&cli.DurationFlag{Name: "soak", Usage: "run scenarios of random faults, which last for `TIME` in all on each system"},
-			&cli.StringSliceFlag{Name: "system", Usage: "what to test: solovip in the `MODE` lease, quorum, veto or vrrp, or bucket for a pair with one, or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease, quorum and bucket)"},
-			&cli.BoolFlag{Name: "compare", Usage: "print one table with all systems side by side, for the scenarios that all of them play"},
+			&cli.DurationFlag{Name: "soak", Usage: "run scenarios with random faults, for a total of `TIME` on each system"},
+			&cli.StringSliceFlag{Name: "system", Usage: "the `MODE` to test: lease, quorum, veto, vrrp, bucket (a pair with a bucket) " +
+				"or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease, quorum and bucket)"},
+			&cli.BoolFlag{Name: "compare", Usage: "print one table with all systems side by side, for the scenarios that apply to all " +
+				"of them"},
 			&cli.BoolFlag{Name: "keepalived", Usage: "test keepalived too"},
 			&cli.IntFlag{Name: "repeat", Value: 1, Usage: "run each `N` times"},
 			&cli.Float64Flag{Name: "ratio", Usage: "fail when the first system's median failover is more than `X` times another one's"},
-			&cli.DurationFlag{Name: "window", Usage: "the length `TIME` of a fault that may last for any time, such as a stopped witness"},
-			&cli.Uint64Flag{Name: "seed", Usage: "the seed `N` for everything random, to repeat a run (default: random)"},
-			&cli.IntFlag{Name: "jobs", Value: runsEach * runtime.NumCPU(), Usage: "run `N` at the same time, except those in which milliseconds matter"},
-			&cli.BoolFlag{Name: "keep", Usage: "leave each network running, with configurations, logs and history in a directory; print how to enter and remove it"},
+			&cli.DurationFlag{Name: "window", Usage: "the `TIME` for which open-ended faults last, such as a stopped witness"},
+			&cli.Uint64Flag{Name: "seed", Usage: "the random seed `N`, to repeat a run", DefaultText: "random"},
+			&cli.IntFlag{Name: "jobs", Value: runsEach * runtime.NumCPU(), Usage: "run `N` scenarios at the same time, except those " +
+				"that are sensitive to timing"},
+			&cli.BoolFlag{Name: "keep", Usage: "leave each test network running, with its configurations, logs and history in a " +
+				"directory, and print how to enter and remove it"},
 			&cli.BoolFlag{Name: "brief", Usage: "print only the verdict of each run that passed"},
 			&cli.BoolFlag{Name: "json", Usage: "print everything as JSON; progress goes to stderr"},
 			&cli.StringFlag{Name: "html", Usage: "write a page with timelines and the comparison to `FILE`"},
 			&cli.StringFlag{Name: "binary", Usage: "test the solovip at `PATH` instead of this one"},
 			pageFlag(),
-			&cli.BoolFlag{Name: "machine", Usage: "play each run in a virtual machine of its own, as is always done for scenarios that change the clock; needs qemu, but no namespaces"},
+			&cli.BoolFlag{Name: "machine", Usage: "run each scenario in its own virtual machine, as is always done for scenarios that " +
+				"change the clock; needs qemu, but no namespaces"},
 		},
 		Action: func(c *cli.Context) error {
 			p, err := plan(c)

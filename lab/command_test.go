@@ -75,11 +75,12 @@ func TestRunRefusesWhatItDoesNotKnow(t *testing.T) {
 		{[]string{"--system", "heartbeat", "power-off"}, "lease, quorum, bucket, veto, vrrp, keepalived"},
 		{[]string{"--repeat", "0", "power-off"}, "at least 1"},
 		{[]string{"--html", "/nowhere/page.html", "power-off"}, "write the page /nowhere/page.html"},
-		{[]string{"--keepalived", "handover"}, "handover cannot be played on keepalived: it expects nothing of it (give --system: lease, quorum, bucket, veto)"},
-		{[]string{"--keep", "clock-step"}, "clock-step is played in a machine of its own, which ends with the run: leave out --keep"},
+		{[]string{"--keepalived", "handover"}, "handover cannot be played on keepalived, because it has no expectations for that " +
+			"system (use --system with: lease, quorum, bucket, veto)"},
+		{[]string{"--keep", "clock-step"}, "clock-step runs in its own virtual machine, which ends with the run: leave out --keep"},
 		{[]string{"--match", "("}, "--match: error parsing regexp"},
 		{[]string{"--match", "^no-such"}, `no scenario matches "^no-such"`},
-		{[]string{"--match", "^handover$", "--system", "keepalived"}, "none of these scenarios is played on these systems"},
+		{[]string{"--match", "^handover$", "--system", "keepalived"}, "none of these scenarios applies to these systems"},
 	}
 	for _, tt := range tests {
 		err := command(io.Discard).Run(append([]string{"solovip", "lab", "run"}, tt.args...))

@@ -17,8 +17,9 @@ import (
 
 func demoCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "demo",
-		Usage: "show in under a minute what solovip does where keepalived splits; exits with 1 when two hold on solovip",
+		Name: "demo",
+		Usage: "show in under a minute how solovip handles faults, including one that gives keepalived a split brain; exits with 1 if " +
+			"solovip has two holders",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "binary", Usage: "test the solovip at `PATH` instead of this one"},
 			&cli.IntFlag{Name: "jobs", Value: runtime.NumCPU(), Usage: "run `N` at the same time"},
@@ -50,7 +51,8 @@ func Demo(c *cli.Context) error {
 	if c.String("page") != "" {
 		p.runs = slices.DeleteFunc(p.runs, func(r *run) bool { return !r.System.Solovip() })
 	}
-	_, _ = fmt.Fprintf(c.App.Writer, "Playing %d faults on real daemons. That takes under a minute.\n", len(p.runs)) // nobody reads an error
+	_, _ = fmt.Fprintf(c.App.Writer,
+		"Running %d fault scenarios on real daemons. This takes less than a minute.\n", len(p.runs)) // nobody reads an error
 	return perform(c, p, false)
 }
 

@@ -74,11 +74,11 @@ func playInMachine(ctx context.Context, job netns.Job, progress func(verify.Mark
 	hearing.Wait()
 	switch {
 	case err != nil:
-		return netns.Result{}, fmt.Errorf("play in a machine of its own: %w", err)
+		return netns.Result{}, fmt.Errorf("cannot run the scenario in a virtual machine: %w", err)
 	case last.Error != "":
 		return netns.Result{}, errors.New(last.Error)
 	case last.Result == nil:
-		return netns.Result{}, fmt.Errorf("play in a machine of its own: there is no result: %w", cmp.Or(r.Err(), errors.New("it shut down cleanly")))
+		return netns.Result{}, fmt.Errorf("the virtual machine returned no result: %w", cmp.Or(r.Err(), errors.New("it shut down cleanly")))
 	}
 	return *last.Result, nil
 }

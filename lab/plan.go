@@ -34,7 +34,7 @@ func plan(c *cli.Context) (program, error) {
 		return program{}, err
 	}
 	if c.Int("repeat") < 1 || c.Int("jobs") < 1 {
-		return program{}, errors.New("--repeat and --jobs are at least 1")
+		return program{}, errors.New("--repeat and --jobs must be at least 1")
 	}
 	p := program{jobs: c.Int("jobs"), limit: c.Float64("ratio")}
 	for _, s := range chosen {
@@ -44,7 +44,9 @@ func plan(c *cli.Context) (program, error) {
 		missing := slices.IndexFunc(systems, func(system scenario.System) bool { return !s.On(system) })
 		switch {
 		case missing >= 0 && named:
-			return program{}, fmt.Errorf("%s cannot be played on %s: it expects nothing of it (give --system: %s)", s.Name, systems[missing], systemNames(s.On))
+			return program{}, fmt.Errorf("%s cannot be played on %s, because it has no expectations for that system (use --system "+
+				"with: %s)",
+				s.Name, systems[missing], systemNames(s.On))
 		case missing >= 0 && c.Bool("compare"):
 			continue
 		}
@@ -58,12 +60,12 @@ func plan(c *cli.Context) (program, error) {
 		}
 	}
 	if len(p.runs) == 0 {
-		return program{}, errors.New("none of these scenarios is played on these systems")
+		return program{}, errors.New("none of these scenarios applies to these systems")
 	}
 	for _, r := range p.runs {
 		r.machine = r.machine || c.Bool("machine")
 		if r.machine && c.Bool("keep") {
-			return program{}, fmt.Errorf("%s is played in a machine of its own, which ends with the run: leave out --keep", r.Scenario)
+			return program{}, fmt.Errorf("%s runs in its own virtual machine, which ends with the run: leave out --keep", r.Scenario)
 		}
 	}
 	return p, p.useBinary(c.String("binary"), c.Bool("keep"))

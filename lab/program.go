@@ -145,7 +145,8 @@ func (r *run) perform(ctx context.Context, crowd *turns.Turns, progress func(ver
 		}
 		progress(verify.Mark{
 			At: r.Result.History.End, Kind: verify.Missed,
-			Text: fmt.Sprintf("the machine had too much to do, it held the lab up for %d ms and processes for %d ms: this run proves nothing",
+			Text: fmt.Sprintf("this run proves nothing, because the machine was overloaded: the lab stalled for %d ms, and other "+
+				"processes for %d ms",
 				r.Verdict.Figures.Blind.Milliseconds(), r.Result.History.Waiting.Milliseconds()),
 		})
 	}

@@ -28,7 +28,8 @@ type watched struct {
 }
 
 func pageFlag() cli.Flag {
-	return &cli.StringFlag{Name: "page", Usage: "show the status page of the last node at `ADDRESS:PORT`; begin when a browser has opened it, and play one run after the other"}
+	return &cli.StringFlag{Name: "page", Usage: "serve the status page of the last node at `ADDRESS:PORT`; the scenarios start when a " +
+		"browser opens it, and run one at a time"}
 }
 
 // watch shows the runs in a browser, one after the other. It waits until one has opened the page.
@@ -41,7 +42,8 @@ func (p *program) watch(ctx context.Context, at string, progress io.Writer) (*wa
 	for _, r := range p.runs {
 		r.page = w.socket
 	}
-	_, _ = fmt.Fprintf(progress, "Open http://%s in a browser: it shows what the last node sees. The first run begins then.\n", w.l.Addr())
+	_, _ = fmt.Fprintf(progress,
+		"Open http://%s in a browser to see the last node's status page. The first scenario starts when you do.\n", w.l.Addr())
 	select {
 	case <-w.first:
 		return w, nil

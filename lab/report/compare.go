@@ -113,7 +113,7 @@ func (p Printer) Kept(runs []*Run) {
 			continue
 		}
 		p.line("")
-		p.line("%s goes on. A shell in it:", r.Name())
+		p.line("%s is still running. To open a shell on one of its hosts:", r.Name())
 		var hosts []string
 		for name := range k.Hosts {
 			hosts = append(hosts, name)

@@ -75,14 +75,14 @@ func TestLanes(t *testing.T) {
 	want := []string{
 		"n1, faults: freeze every daemon process of n1, +0.000 s to +10.000 s",
 		"n1, VIP: the kernel of n1 has the VIP, -4.000 s to +4.900 s; n1 answers ARP for the VIP, -4.000 s to +2.600 s",
-		"n1, gate: the gate of n1 lets the VIP speak, -4.010 s to +2.595 s",
+		"n1, gate: the firewall of n1 lets traffic for the VIP through, -4.010 s to +2.595 s",
 		"n1, VRRP state: n1 says that it is BACKUP, -4.100 s to -4.000 s; n1 says that it is MASTER, -4.000 s to +10.000 s",
 		"n1, permission: n1 says that it may hold: leased by the witness, -4.000 s to +2.600 s",
 		"n1, service: the guarded service runs on n1, -3.990 s to +10.000 s; the service on n1 answers at the VIP, -3.985 s to +2.598 s; " +
 			"TWO SERVICES: on n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
 		"n2, faults: nothing",
 		"n2, VIP: the kernel of n2 has the VIP, +3.099 s to +10.000 s; n2 answers ARP for the VIP, +3.100 s to +10.000 s",
-		"n2, gate: the gate of n2 lets the VIP speak, +3.090 s to +10.000 s",
+		"n2, gate: the firewall of n2 lets traffic for the VIP through, +3.090 s to +10.000 s",
 		"n2, VRRP state: n2 says that it is BACKUP, -4.100 s to +3.200 s; n2 says that it is MASTER, +3.200 s to +10.000 s",
 		"n2, permission: n2 says that it may hold: leased by the witness, +3.200 s to +6.000 s",
 		"n2, service: the guarded service runs on n2, +3.150 s to +10.000 s; the service on n2 answers at the VIP, +3.160 s to +10.000 s; " +
@@ -114,7 +114,7 @@ func TestLanesOfTwoVIPs(t *testing.T) {
 	want := []string{
 		"n2, faults: nothing",
 		"n2, VI_1: the kernel of n2 has the VIP of VI_1, +3.099 s to +10.000 s; n2 answers ARP for the VIP of VI_1, +3.100 s to +10.000 s",
-		"n2, gate: the gate of n2 lets the VIP of VI_1 speak, +3.090 s to +10.000 s",
+		"n2, gate: the firewall of n2 lets traffic for the VIP of VI_1 through, +3.090 s to +10.000 s",
 		"n2, VRRP state: n2 says that it is BACKUP for VI_1, -4.100 s to -3.000 s",
 		"n2, VI_2: n2 answers ARP for the VIP of VI_2, -4.000 s to +10.000 s; " +
 			"TWO HOLDERS: n2 and n1 both answer for the VIP of VI_2, for 10 ms, +1.000 s to +1.010 s",
@@ -334,7 +334,8 @@ func zooms(t *testing.T, b *browser.Browser) {
 	mouse("mouseReleased", .5, nil)
 	var said string
 	b.Eval(&said, `return document.querySelector("#run1 .at").textContent`)
-	for _, part := range []string{"+4.0", "n2 answers ARP for the VIP", "the gate of n2 lets the VIP speak", "n1 says that it is MASTER"} {
+	for _, part := range []string{"+4.0", "n2 answers ARP for the VIP", "the firewall of n2 lets traffic for the VIP through",
+		"n1 says that it is MASTER"} {
 		if !strings.Contains(said, part) {
 			t.Errorf("an instant says %q, not %q", said, part)
 		}

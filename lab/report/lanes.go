@@ -106,7 +106,8 @@ func (r *Run) vipLanes(p part, node string) []swimLane {
 		{verify.ARP, drawHolds, "%s answers ARP for " + p.vip},
 	}, verify.Address, verify.ARP)}
 	if slices.ContainsFunc(p.Spans, func(s verify.Span) bool { return s.Source == verify.Gate }) {
-		lanes = append(lanes, r.lane("gate", node, p, []layer{{verify.Gate, drawHolds, "the gate of %s lets " + p.vip + " speak"}}))
+		lanes = append(lanes, r.lane("gate", node, p, []layer{{verify.Gate, drawHolds,
+			"the firewall of %s lets traffic for " + p.vip + " through"}}))
 	}
 	return lanes
 }
@@ -204,7 +205,7 @@ func clientSwim(h verify.History) swim {
 	for _, p := range parts(h) {
 		client.Lanes = append(client.Lanes, missed(p.label, p.Gaps, verify.ARP, "nobody answers for "+p.vip))
 		for _, gap := range p.Blind {
-			lab.Bars = append(lab.Bars, bar{gap.From, gap.To, drawBlind, "the lab was held up and saw nothing"})
+			lab.Bars = append(lab.Bars, bar{gap.From, gap.To, drawBlind, "the lab stalled and could not observe anything"})
 		}
 	}
 	client.Lanes = append(client.Lanes, missed("service", h.Gaps, serves, "no service answers at the VIP"))

@@ -118,7 +118,7 @@ func (p Printer) paintLane(row string) string {
 // logs writes the last lines of each daemon's log.
 func (p Printer) logs(r *Run) {
 	for _, log := range r.Result.Logs {
-		where := "run with --keep for all of it"
+		where := "run with --keep for the full log"
 		if r.Result.Dir != "" {
 			where = log.Path
 		}

@@ -47,7 +47,7 @@ func TestReport(t *testing.T) {
 	Printer{Out: &b}.Report(splitRun())
 	want := `
 == vrrp-blocked, solovip lease ==
-n2's firewall drops VRRP both ways; everything else works; nothing may change
+n2's firewall drops VRRP in both directions, but all other traffic passes; the VIP should stay on n1
 
      -3.000 s  start all daemons
      -2.000 s  n1 answers for the VIP
@@ -69,9 +69,9 @@ n2's firewall drops VRRP both ways; everything else works; nothing may change
       service ###########################.............................................
   n2  VIP     ...........................!!!!!!!!!!!!!!!!!!!!!!!!!!!!.................
       service ...........................###########################..................
-              # answers  ~ has it, unheard  ! two at once  . has it not  F fault  M mended  O order
+              # answers for the VIP  ~ has it, but is silent  ! two holders  . does not have it  F fault  M fault ends  O command
 
-last lines of n2 (run with --keep for all of it):
+last lines of n2 (run with --keep for the full log):
     no advert from n1
 vrrp-blocked, solovip lease: two holders 3001 ms, nobody 0 ms, holder at the end n1: FAIL (waited 2s in vain: n1 sings; two holders for 3001 ms, at most 0 ms expected)
 `

@@ -79,7 +79,7 @@ func (r *Run) seen(p part, zero time.Duration) []entry {
 	}
 	words := map[verify.Source][2]string{
 		verify.ARP:     {"%s answers for " + p.vip, "%s stops answering for " + p.vip},
-		verify.Address: {"the kernel of %s has " + p.vip, "the kernel of %s has " + p.vip + " no longer"},
+		verify.Address: {"the kernel of %s has " + p.vip, "the kernel of %s no longer has " + p.vip},
 		verify.UDP:     {"the service on %s answers at " + p.vip, "the service on %s stops answering at " + p.vip},
 		verify.Service: {"the service on %s is started", "the service on %s has stopped"},
 	}
@@ -122,7 +122,7 @@ func (r *Run) split(s verify.Split, vip string) string {
 		verify.Service: "TWO SERVICES: on %s and %s, for %d ms",
 	}[s.Source]
 	if !r.counts(s.Source) {
-		what = "the kernels of %s and %s both have " + vip + ", for %d ms: one of them is silenced"
+		what = "the kernels of %s and %s both have " + vip + ", for %d ms, but its traffic is blocked on one of them"
 	}
 	return fmt.Sprintf(what, s.Nodes[0], s.Nodes[1], max(1, (s.To-s.From).Milliseconds()))
 }
@@ -283,7 +283,8 @@ func lanes(r *Run, width int) []string {
 		c.two(service, h, node, verify.Service)
 		line("service", service)
 	}
-	return append(rows, "            # answers  ~ has it, unheard  ! two at once  . has it not  F fault  M mended  O order")
+	return append(rows,
+		"            # answers for the VIP  ~ has it, but is silent  ! two holders  . does not have it  F fault  M fault ends  O command")
 }
 
 // ruler numbers the columns in seconds from zero, as far as there is room.

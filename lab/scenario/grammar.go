@@ -147,7 +147,7 @@ func stepSlots() slots[Step] {
 		"LONGER":  flag("or-longer", func(s *Step) *bool { return &s.Free }),
 		"ARROW":   arrow(),
 		"LINK":    name("an interface", oneOf(FirstLink, SecondLink), func(s *Step) *string { return &s.Link }),
-		"CLAIM":   name("a claim", claims, func(s *Step) *string { return &s.Claim }),
+		"CLAIM":   name("a resource group", claims, func(s *Step) *string { return &s.Claim }),
 		"SYSTEM":  name("a system", oneOf(Systems()...), func(s *Step) *System { return &s.System }),
 		"OLD":     quoted(func(s *Step) *string { return &s.Old }),
 		"NEW":     quoted(func(s *Step) *string { return &s.New }),

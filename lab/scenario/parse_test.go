@@ -135,7 +135,7 @@ func TestMistakes(t *testing.T) {
 		{"a bell", "scenario x\ntext \a\n", `f:2:6: a character that is no text;`},
 		{"what is not UTF-8", "scenario x\ntext \xff\n", `f:2:6: a character that is no text;`},
 		{"columns are characters", "scenario x\nsteps\n    begin n1\n    edit n1 \"\u00e4\u00f6\" y z\n" + end, `f:4:20: "z" is too much;`},
-		{"the first claim is not another one", begin + "expect lease\n    claim VI_1\n", `f:6:11: "VI_1" is the first claim;`},
+		{"the first claim is not another one", begin + "expect lease\n    claim VI_1\n", `f:6:11: "VI_1" is the first resource group;`},
 		{"a ledger", begin + "expect lease\n    ledger n1\n", `f:6:12: "n1" is not what ledgers of fencings hold: write NODE:CAUSE with commas between, or "none"`},
 		{"a ledger of another claim", two + "    ledger none\n", `what is expected of solovip lease: ledger and group are about the whole run: write them above`},
 		{"a group of another claim", two + "    group together\n", `ledger and group are about the whole run: write them above`},

@@ -319,7 +319,7 @@ func (r *reader) topology(l line) {
 	switch keyword := f.keyword(); keyword {
 	case "claim":
 		if slices.ContainsFunc(s.Claims, func(c Claim) bool { return c.Name == t.name }) {
-			r.fail(l, l.words[1], "give each claim a name of its own", "%s is there twice", quote(t.name))
+			r.fail(l, l.words[1], "give each resource group a name of its own", "%s is there twice", quote(t.name))
 		}
 		s.Claims = append(s.Claims, t.claim)
 	case "group":

@@ -144,9 +144,10 @@ func (r *reader) expectOther(l line) {
 	switch {
 	case len(r.mistakes) > before:
 	case i == -1:
-		r.fail(l, l.words[1], "write it above, without this line", "%s is the first claim", quote(about.Claim))
+		r.fail(l, l.words[1], "write it above, without this line", "%s is the first resource group", quote(about.Claim))
 	case i != r.other+1:
-		r.fail(l, l.words[1], "write of claims in the order of the topology", "%s stands in the wrong place", quote(about.Claim))
+		r.fail(l, l.words[1],
+			"list the resource groups in the same order as in the topology", "%s stands in the wrong place", quote(about.Claim))
 	default:
 		r.other, r.expect.Others = i, append(r.expect.Others, verify.Expect{})
 	}

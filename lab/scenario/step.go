@@ -53,7 +53,7 @@ const (
 	DeleteInterface Verb = "delete-interface" // Host's interface disappears, as when bonds, bridges or VLANs restart
 	MakeInterface   Verb = "make-interface"   // there is an interface of that name again, with its address
 	RenameInterface Verb = "rename-interface" // Host's interface gets another name, as by udev or an operator
-	RegainName      Verb = "regain-name"      // it has its former name again
+	RegainName      Verb = "regain-name"      // it has its previous name again
 	LoseAddresses   Verb = "lose-addresses"   // Host's interface loses all addresses, as when other networks restart
 	RegainAddress   Verb = "regain-address"   // Host's own address returns
 	ChangeAddress   Verb = "change-address"   // Host's own address is replaced by Addr, as by a new DHCP lease
@@ -311,7 +311,7 @@ func (s Step) cable() string {
 		Unplug: "unplug the cable of %s", Plug: "plug the cable of %s",
 		LinkDown: "set the interface of %s down", LinkUp: "set the interface of %s up",
 		DeleteInterface: "delete the interface of %s", MakeInterface: "create the interface of %s again",
-		RenameInterface: "give the interface of %s another name", RegainName: "give the interface of %s its former name",
+		RenameInterface: "give the interface of %s another name", RegainName: "give the interface of %s its previous name",
 		LoseAddresses: "remove all addresses from the interface of %s", RegainAddress: "give %s its own address again",
 		ChangeAddress: "%s gets another address of its own",
 	}[s.Do], host)

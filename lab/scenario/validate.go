@@ -36,9 +36,9 @@ func (s Scenario) Validate() error {
 func (s Scenario) validateHosts() error {
 	switch {
 	case len(s.Claims) == 0 || !s.VIP().IsValid():
-		return errors.New("a claim with a VIP is needed")
+		return errors.New("a resource group with a VIP is needed")
 	case s.VIP().Addr().Is6():
-		return errors.New("the first claim needs an IPv4 address: the service is asked there")
+		return errors.New("the first resource group needs an IPv4 address, at which the service is tested")
 	case len(s.Named(Node)) < 2:
 		return errors.New("two nodes are needed")
 	case len(s.Named(Client)) != 1:
@@ -78,17 +78,18 @@ func (s Scenario) validateHosts() error {
 		return err
 	}
 	for _, c := range s.Claims {
-		if err := take(c.VIP.Addr(), "the claim "+c.Name); err != nil {
+		if err := take(c.VIP.Addr(), "the resource group "+c.Name); err != nil {
 			return err
 		}
 		if c.VIP.Addr().Is6() {
 			if c.VIP.Bits() > maxBits6 {
-				return fmt.Errorf("%v of the claim %s: its network has no room for the hosts, which get addresses there: /%d at the most", c.VIP, c.Name, maxBits6)
+				return fmt.Errorf("%v of the resource group %s: its network has no room for the hosts, which get addresses there: /%d "+
+					"at the most", c.VIP, c.Name, maxBits6)
 			}
 			continue
 		}
 		if client := s.Named(Client)[0]; !c.VIP.Masked().Contains(client.Addr) && !c.VIP.Masked().Contains(client.Second) {
-			return fmt.Errorf("%v of the claim %s is in no network of the client", c.VIP, c.Name)
+			return fmt.Errorf("%v of the resource group %s is in no network of the client", c.VIP, c.Name)
 		}
 	}
 	return nil
@@ -123,7 +124,8 @@ func (s Scenario) validateExpect() error {
 			}
 		}
 		if slices.ContainsFunc(e.Others, func(of verify.Expect) bool { return of.Ledger != "" || of.Whole }) {
-			return fmt.Errorf("what is expected of %s: ledger and group are about the whole run: write them above the first line with claim", system)
+			return fmt.Errorf("what is expected of %s: ledger and group are about the whole run: write them above the first line that "+
+				"names a resource group", system)
 		}
 		if e.Holder == "" || e.Holder == nobody {
 			continue
@@ -191,7 +193,7 @@ func (s Scenario) validateStep(step Step) error {
 func (s Scenario) validateParts(step Step) error {
 	switch {
 	case step.Claim != "" && !slices.ContainsFunc(s.Claims, func(c Claim) bool { return c.Name == step.Claim }):
-		return fmt.Errorf("there is no claim %q", step.Claim)
+		return fmt.Errorf("there is no resource group %q", step.Claim)
 	case step.Link != "" && step.Link != FirstLink && step.Link != SecondLink:
 		return fmt.Errorf("there is no interface %q", step.Link)
 	case step.Percent < 0 || step.Percent > 99:

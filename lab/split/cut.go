@@ -66,7 +66,7 @@ type Cut struct {
 // Validate reports the first mistake in a cut, with the remedy.
 func (c Cut) Validate() error {
 	if len(c.Block) == 0 || len(c.Peers) == 0 {
-		return errors.New("say what is to be dropped, and between this host and whom")
+		return errors.New("specify which traffic to drop, and the peer to cut off")
 	}
 	for _, t := range c.Block {
 		if !slices.Contains(traffics(), t) {
@@ -77,7 +77,7 @@ func (c Cut) Validate() error {
 		return fmt.Errorf("unknown direction %q; there are: %s", c.Way, list(ways()))
 	}
 	if c.For < time.Millisecond || c.For > Longest {
-		return fmt.Errorf("a cut lasts from a millisecond to %v: not %v", Longest, c.For)
+		return fmt.Errorf("a cut must last between a millisecond and %v, not %v", Longest, c.For)
 	}
 	for _, p := range c.Peers {
 		if !p.IsGlobalUnicast() && !p.IsLinkLocalUnicast() || p.Zone() != "" || p.Is4In6() {
@@ -86,7 +86,7 @@ func (c Cut) Validate() error {
 	}
 	for _, mac := range c.MACs {
 		if len(mac) != macLength {
-			return fmt.Errorf("%q is no Ethernet address", mac)
+			return fmt.Errorf("%q is not an Ethernet address", mac)
 		}
 	}
 	if c.drops(ARP) && len(c.Links) == 0 {

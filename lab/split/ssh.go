@@ -141,7 +141,7 @@ func hexAddrPort(word string) (netip.AddrPort, error) {
 	addr, port, _ := strings.Cut(word, ":")
 	b, err := hex.DecodeString(addr)
 	if err != nil || len(b) != 4 && len(b) != 16 {
-		return netip.AddrPort{}, fmt.Errorf("%q is no address", word)
+		return netip.AddrPort{}, fmt.Errorf("%q is not an address", word)
 	}
 	for i := 0; i < len(b); i += 4 {
 		binary.NativeEndian.PutUint32(b[i:], binary.BigEndian.Uint32(b[i:]))
