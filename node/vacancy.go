@@ -21,9 +21,9 @@ type vacancy struct {
 	dropped arbiter.Token
 }
 
-// desertedAfter is how long all nodes have to report that they do not hold the claim. In an orderly handover, the release that names the
+// vacantAfter is how long all nodes have to report that they do not hold the claim. In an orderly handover, the release that names the
 // successor arrives within that time, so other nodes do not compete with the successor.
-const desertedAfter = reportEvery / 2
+const vacantAfter = reportEvery / 2
 
 // watch notes what the other nodes say of a claim.
 func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
@@ -38,7 +38,7 @@ func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	case !c.hadHolder() || !c.is(Idle, Storing) || slices.ContainsFunc(peers, mayHold):
 		v.from = time.Time{}
 	case v.from.IsZero():
-		v.from = now.Add(desertedAfter)
+		v.from = now.Add(vacantAfter)
 	}
 }
 

@@ -17,7 +17,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/vacancy.go", "if s.vacancy.dropped != 0 {\n\t\treturn true", "if true {\n\t\treturn false"},
 	}, "TestSimLoneHolderReturnsWithTheBucket"},
 	{"a backup waits for its timer while nobody holds", sim.Live, []Edit{
-		{"node/vacancy.go", "v.from = now.Add(desertedAfter)", "v.from = now.Add(time.Hour)"},
+		{"node/vacancy.go", "v.from = now.Add(vacantAfter)", "v.from = now.Add(time.Hour)"},
 	}, "node.TestBackupAsksWhenNobodyHolds"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
 		{"internal/core/damping/failures.go", "if others >= readiness.Serving {", "if others >= readiness.Failing {"},
