@@ -51,9 +51,7 @@ func (ev GuardsDone) observation() service.Observation {
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
-	// A start that was allowed more than its usual time and still failed is not repeated. Each retry would keep the clients waiting as
-	// long again.
-	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).outlastedTrial() {
+	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).tooLateToRestart() {
 		o = o.Final(s.rules())
 	}
 	switch {

@@ -74,11 +74,20 @@ func (s claimView) restartIsTrial() bool {
 	return s.usualLimit() > 0 && !slices.ContainsFunc(s.comparedPeers().Nodes, hasNotFailed)
 }
 
-// outlastedTrial reports whether the start that is under way has been unhealthy for longer than the usual limit. If the driver then gives
-// it up, further starts on this node would only keep the clients waiting as long again.
-func (s claimView) outlastedTrial() bool {
-	since := s.services.onTrial().UnhealthySince()
-	return !s.trialEnds().IsZero() && s.now.Sub(since) >= s.usualLimit()
+// restartWithin is how long clients may have waited for a holder's services if a start that fails is still to be repeated there.
+const restartWithin = 5 * time.Second
+
+// tooLateToRestart reports whether a failure of the current start should use up the remaining restarts. Each restart gets a whole time
+// limit, so a service that crashes 9 s into each 10 s limit would otherwise keep clients waiting three times that long.
+func (s claimView) tooLateToRestart() bool {
+	if s.trialEnds().IsZero() {
+		return false
+	}
+	waited := s.now.Sub(s.services.onTrial().UnhealthySince())
+	if s.cfg.Guarded {
+		waited = max(waited, s.damping.DownOnHolderFor(s.now))
+	}
+	return waited >= restartWithin
 }
 
 // trialHasFailed reports whether the current start has used up its limit. The holder then reports a failure, so that other nodes stop

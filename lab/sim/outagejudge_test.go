@@ -100,7 +100,7 @@ func (j *outageJudge) noteMove(former string) {
 	if !j.tried[j.holder] {
 		j.waited = 0 // each node gets its own try
 	}
-	j.tried[former] = true
+	j.tried[former] = former != j.ordered // a holder that an operator has relieved has not had its try
 	if former != j.ordered && j.Host(former).RemembersFailure() {
 		j.failed[former] = true
 	}

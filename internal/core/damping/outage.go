@@ -96,6 +96,14 @@ func (r *Record) endOutage() {
 	}
 }
 
+// DownOnHolderFor returns for how long the guarded services have not been running on the current holder, or 0 if they are running.
+func (r *Record) DownOnHolderFor(now time.Time) time.Duration {
+	if r.outage.began.IsZero() {
+		return 0
+	}
+	return now.Sub(latest(r.outage.began, r.outage.arrived))
+}
+
 // NoteHolder notes that a node has had the claim. A holding can be so short that only the message about its end shows it.
 func (r *Record) NoteHolder(name string) {
 	if o := &r.outage; !slices.Contains(o.holders, name) {
