@@ -20,7 +20,7 @@ func startRemedy() string {
 			"If it does not start, 'journalctl -u keepalived' says why"
 	case unconfigured(unitConf): // solovip would serve nothing in keepalived's place
 		return "nothing is configured in " + unitConf + " yet, so leave keepalived running if it serves. " +
-			"Run 'solovip init NAME=ADDRESS NAME=ADDRESS' on a third host, and on each balancer the 'solovip join' that it prints. " +
+			"Run 'solovip init NAME=ADDRESS NAME=ADDRESS' on a third host, then run the 'solovip join' that it prints on each node. " +
 			"If solovip has another file, start it with that one, or name another directory with --run-dir"
 	}
 	return "start it with 'systemctl enable --now solovip', on a witness with 'systemctl enable --now solovip-witness', " +

@@ -41,7 +41,7 @@ func (a *asker[S]) ask(ctx context.Context) (S, error) {
 		return c.snap, nil
 	case <-ctx.Done():
 		var none S
-		return none, fmt.Errorf("the daemon's loop has not answered within %v", answerWithin)
+		return none, fmt.Errorf("the daemon has not answered within %v", answerWithin)
 	}
 }
 

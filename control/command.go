@@ -79,7 +79,7 @@ func command[C any](w http.ResponseWriter, r *http.Request, do func(context.Cont
 		refuse(w, http.StatusBadRequest, "read command: "+err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeoutCause(r.Context(), answerWithin, fmt.Errorf("the limit of %v for a command is over", answerWithin))
+	ctx, cancel := context.WithTimeoutCause(r.Context(), answerWithin, fmt.Errorf("the command timed out after %v", answerWithin))
 	defer cancel()
 	text, err := do(ctx, c)
 	switch {
@@ -101,7 +101,7 @@ func readCommand(r io.Reader, c any) error {
 		return err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("more than one object, or too long")
+		return errors.New("the request has more than one JSON object, or is too long")
 	}
 	return nil
 }

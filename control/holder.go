@@ -51,7 +51,7 @@ func nodeSays(s status.Snapshot, claim string) (code int, text string) {
 	case s.Claims[i].Holder != "" && s.Claims[i].Holder != s.Node:
 		return http.StatusServiceUnavailable, s.Claims[i].Holder + " holds " + claim
 	}
-	return http.StatusServiceUnavailable, "nobody is known to hold " + claim
+	return http.StatusServiceUnavailable, "no node is known to hold " + claim
 }
 
 // witnessSays: a witness never holds anything itself. Several of its clusters can have a claim of the same name.
@@ -72,7 +72,7 @@ func witnessSays(s WitnessSnapshot, claim string) (code int, text string) {
 	case !known:
 		return http.StatusNotFound, fmt.Sprintf("no cluster of this witness has an instance or sync group %q", claim)
 	case len(says) == 0:
-		return http.StatusServiceUnavailable, "nobody is known to hold " + claim
+		return http.StatusServiceUnavailable, "no node is known to hold " + claim
 	}
 	return http.StatusServiceUnavailable, strings.Join(says, ", ")
 }

@@ -97,7 +97,13 @@ func (p Problem) String() string {
 	if p.More > 0 {
 		claim += fmt.Sprintf(" and %d more", p.More)
 	}
+	sentence, isSubject := quote.WithSubject(p.Member, p.Text)
+	namesMember := p.Member != "" && isSubject
 	switch {
+	case namesMember && claim != "":
+		return claim + ": " + sentence
+	case namesMember:
+		return sentence
 	case claim != "" && p.Member != "":
 		return claim + " on " + p.Member + ": " + p.Text
 	case claim != "" || p.Member != "":

@@ -17,6 +17,8 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/status"
 )
 
@@ -85,7 +87,7 @@ func (s *screen) printWitness(snap control.WitnessSnapshot) error {
 	if s.terminal {
 		s.width, _ = terminalWidth(s.out) // the window may have changed
 	}
-	return s.write(text.Verdict(snap.Sum(), "", s.width) + "\n" + witnessText(snap))
+	return s.write(text.Verdict(snap.Sum(), "", s.width) + witnessedClients(snap.Sum()) + "\n" + witnessText(snap))
 }
 
 // shownVIPs is how many VIPs of a claim the status of a witness shows.
@@ -111,7 +113,7 @@ func witnessText(s control.WitnessSnapshot) string {
 				alive = "yes"
 			}
 			if m.HeardMS >= 0 {
-				heard = fmt.Sprintf("%d ms ago", m.HeardMS)
+				heard = quote.Milliseconds(m.HeardMS) + " ago"
 			}
 			says := []string{"-"}
 			if len(m.Claims) > 0 {
@@ -130,7 +132,7 @@ func witnessText(s control.WitnessSnapshot) string {
 	out.WriteString("\n")
 	_ = members.Flush()
 	for _, c := range s.Clusters {
-		if c.Failover != nil {
+		if c.Failover != nil && (!c.Failover.Ready || c.Verdict != health.Down) { // "ready" would read as a denial of the outage
 			if of := s.Of(c); of != "" {
 				fmt.Fprintf(&out, "\nVIPs%s:", of)
 			}
@@ -150,4 +152,18 @@ func witnessText(s control.WitnessSnapshot) string {
 	}
 	fmt.Fprintf(&out, "\nwitness of %d %s (solovip %s); %s\n", len(s.Clusters), clusters, cmp.Or(s.Version, "of an unknown version"), etcd)
 	return out.String()
+}
+
+// witnessedClients returns the line that says whether clients are served, as far as the nodes' reports show it.
+func witnessedClients(j status.Judgement) string {
+	switch j.Verdict {
+	case health.Down:
+		return "some or all clients are NOT being served, as far as the witness can tell\n"
+	case health.TwoHolders:
+		return "clients may reach the wrong host, because two hosts are using a VIP\n"
+	case health.Degraded, health.Unsafe:
+		return "the witness knows of no outage for clients\n"
+	case health.OK:
+	}
+	return ""
 }

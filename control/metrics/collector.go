@@ -71,7 +71,7 @@ func newCollector(from Source, log *slog.Logger) *collector {
 		c.events = control.Shared(func() []status.Event {
 			events, err := from.Events()
 			if err != nil {
-				log.Debug("the page lacks what was recorded", "err", err)
+				log.Debug("the metrics page is missing the recorded counters", "err", err)
 			}
 			return events
 		}, keepEvents)
@@ -80,7 +80,7 @@ func newCollector(from Source, log *slog.Logger) *collector {
 		c.gate = control.Shared(func() map[netip.Addr]time.Duration {
 			margins, err := from.Gate()
 			if err != nil {
-				log.Debug("metrics lack the gate", "err", err)
+				log.Debug("the metrics of solovip's nftables rules cannot be read", "err", err)
 			}
 			return margins
 		}, keepFor)

@@ -26,7 +26,7 @@ import (
 func fine() status.Snapshot {
 	return status.Snapshot{
 		Node: "lb01", Mode: "lease", ModeInWords: "one holder at most", Version: "1.2.3", UptimeMS: 90_500,
-		Judgement: status.Judgement{Why: "never two holders; the witness answers and all nodes are reachable"},
+		Judgement: status.Judgement{Why: "protected against split brain; the witness and all nodes are reachable"},
 		Peers: []status.Peer{
 			{Name: "lb02", Heard: true, Path: "direct", AgeMS: 120, Version: "1.2.3", Claims: []arbiter.ClaimReport{{Claim: "db", Holds: true}, {Claim: "web", Barred: "standby"}}},
 			{Name: "w", Witness: true, Heard: true, Path: "direct", AgeMS: 200},
@@ -113,13 +113,13 @@ func TestHolder(t *testing.T) {
 		{"it holds", node, http.MethodGet, "web", "200 lb01 holds web"},
 		{"it holds, by HEAD", node, http.MethodHead, "web", "200"},
 		{"another one holds", node, http.MethodGet, "db", "503 lb02 holds db"},
-		{"nobody holds, and the name has a slash", node, http.MethodGet, "mail%2Fout", "503 nobody is known to hold mail/out"},
+		{"nobody holds, and the name has a slash", node, http.MethodGet, "mail%2Fout", "503 no node is known to hold mail/out"},
 		{"unknown", node, http.MethodGet, "a%0Ab", `404 lb01 has no instance or sync group "a\nb"`},
 		{"nothing can be changed", node, http.MethodPost, "web", "405 Method Not Allowed"},
 		{"it is stopping", stopping, http.MethodGet, "web", "503 solovip does not answer in time on this host"},
 		{"its loop hangs", hung, http.MethodGet, "web", "503 solovip does not answer in time on this host"},
 		{"a witness", witness, http.MethodGet, "web", "503 lb01 holds web of cluster edge, c2 holds web of cluster core"},
-		{"a witness, nobody holds", witness, http.MethodGet, "db", "503 nobody is known to hold db"},
+		{"a witness, nobody holds", witness, http.MethodGet, "db", "503 no node is known to hold db"},
 		{"a witness, unknown", witness, http.MethodGet, "VI_9", `404 no cluster of this witness has an instance or sync group "VI_9"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
 )
@@ -28,6 +29,7 @@ type view struct {
 	Verdict  string // in capital letters
 	Class    string // of the verdict, for its colour
 	Why      string
+	Clients  string // whether they are served; empty: the verdict says so
 	Failover *status.Failover
 	About    string // what the verdict is about, such as "edge, seen by lb01"
 	Time     string
@@ -47,6 +49,18 @@ type problem struct {
 	Where                string // the member on which to do Next; empty: none in particular
 	Next                 string
 }
+
+// Outlook returns the line about failover; nil: there is none. "failover ready" would read as a denial of an outage.
+func (v view) Outlook() *status.Failover {
+	down := v.Verdict == strings.ToUpper(health.Down.String())
+	if down && v.Failover != nil && v.Failover.Ready {
+		return nil
+	}
+	return v.Failover
+}
+
+// Steps returns the steps of the remedy, which the page shows on a line each.
+func (p problem) Steps() []string { return quote.Steps(p.Next) }
 
 // group is a part of the page, with a heading.
 type group struct {
@@ -86,7 +100,7 @@ func rank(c card) int {
 func newView(j status.Judgement, about string, now time.Time) view {
 	v := view{
 		Known: true, Verdict: strings.ToUpper(j.Verdict.String()), Class: class(j.Verdict), Why: j.Why, About: about,
-		Time: now.Format("2006-01-02 15:04:05 MST"),
+		Time: now.Format("2006-01-02 15:04:05 MST"), Clients: clients(j.Verdict),
 	}
 	for _, p := range j.Problems {
 		if p.Secondary {
@@ -439,8 +453,6 @@ func span(ms int64) string {
 		return fmt.Sprintf("%d s", s)
 	case s < 2*3600:
 		return fmt.Sprintf("%d min", s/60)
-	case s < 48*3600:
-		return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
 	}
-	return fmt.Sprintf("%d days", s/86400)
+	return quote.Milliseconds(ms)
 }

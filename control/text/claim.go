@@ -55,12 +55,14 @@ func (p *page) holder(s status.Snapshot, c status.Claim, now time.Time) string {
 		return fmt.Sprintf("%s: held by %s, this node, since %s", c.Name, s.Node, since(now, c.SinceMS))
 	case c.Holder != "" && c.Holder == s.Node && c.Phase == status.Adding:
 		return fmt.Sprintf("%s: being taken by %s, this node; the VIP is not up yet", c.Name, s.Node)
+	case releaser(s, c) != "":
+		return beingReleased(s, c)
 	case reported && !p.verbose && c.HolderMS >= 0:
 		return fmt.Sprintf("%s: held by %s since %s", c.Name, c.Holder, since(now, c.HolderMS))
 	case c.Holder != "":
 		return fmt.Sprintf("%s: held by %s (%s)", c.Name, c.Holder, c.HolderBy)
 	}
-	return fmt.Sprintf("%s: held by NOBODY that this node knows of", c.Name)
+	return fmt.Sprintf("%s: NO KNOWN HOLDER", c.Name)
 }
 
 func (p *page) vips(c status.Claim) {
@@ -181,7 +183,7 @@ func permission(c status.Claim) string {
 	if c.RemainingMS < 0 {
 		return "no deadline: " + c.Permission
 	}
-	return fmt.Sprintf("%d ms left, %s", c.RemainingMS, c.Permission)
+	return span(c.RemainingMS) + " left, " + c.Permission
 }
 
 // equals returns the nodes that have the same priority for the claim as this one.
@@ -198,13 +200,13 @@ func equals(s status.Snapshot, c status.Claim) []string {
 func (p *page) standing(c status.Claim, now time.Time, equals []string) string {
 	parts := []string{c.State}
 	if !held(c) && c.Phase != status.Idle {
-		parts = append(parts, fmt.Sprintf("%s since %s", c.Phase, span(c.SinceMS)))
+		parts = append(parts, fmt.Sprintf("%s for %s", doingNow(c), span(c.SinceMS)))
 	} else if !held(c) && len(c.Instances) > 0 {
 		parts[0] += " since " + since(now, c.Instances[0].SinceMS)
 	}
 	parts = append(parts, fmt.Sprintf("priority %d", c.Priority))
 	if len(equals) > 0 {
-		parts[len(parts)-1] += " (the same as " + strings.Join(equals, " and ") + ": neither takes it from the other)"
+		parts[len(parts)-1] += " (the same as " + strings.Join(equals, " and ") + ", so neither preempts the other)"
 	}
 	if c.Token > 0 && p.verbose {
 		parts = append(parts, fmt.Sprintf("fencing token %d", c.Token))
@@ -252,4 +254,30 @@ func instance(in status.Instance) string {
 
 func conflict(c status.Conflict) string {
 	return fmt.Sprintf("%s has %s too, last seen %s ago, count %d", c.Station, c.Address, span(c.LastMS), c.Count)
+}
+
+// leaving is the phase in which a node removes the VIPs and stops the guarded services.
+const leaving = "leaving"
+
+// doingNow says what this node is doing with a resource group that it is taking or releasing.
+func doingNow(c status.Claim) string {
+	if c.Phase == leaving {
+		return "releasing the VIP"
+	}
+	return c.Phase
+}
+
+// releaser returns the node that is still releasing a resource group that has no new holder yet; empty: there is none.
+func releaser(s status.Snapshot, c status.Claim) string {
+	switch {
+	case c.Holder != "" && c.Holder != s.Node:
+		return ""
+	case c.Phase == leaving:
+		return s.Node
+	}
+	return c.LettingGo
+}
+
+func beingReleased(s status.Snapshot, c status.Claim) string {
+	return c.Name + ": being released by " + releaser(s, c) + "; no other node is known to hold it yet"
 }

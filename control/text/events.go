@@ -50,21 +50,21 @@ func happened(e status.Event) string {
 	var text string
 	switch e.What { //nolint:exhaustive // happenedToMember has the others
 	case status.Holds:
-		text = e.Member + " holds it"
+		text = e.Member + " holds the VIP"
 		if e.Token > 0 {
 			text += fmt.Sprintf(" (fencing token %d)", e.Token)
 		}
-		text += cmp.Or(outage(e), lasted("nobody held it", e))
+		text += cmp.Or(outage(e), lasted("no node held it", e))
 	case status.Released:
-		text = e.Member + " released it"
+		text = e.Member + " released the VIP"
 	case status.Fails:
 		text = "the service FAILS on " + e.Member
 	case status.Serves:
-		text = e.Member + " serves it" + outage(e)
+		text = e.Member + " is serving clients" + outage(e)
 	case status.ProblemBegan:
 		text = "problem on " + e.Member
 	case status.ProblemEnded:
-		text = "resolved on " + e.Member
+		return "problem cleared on " + e.Member + " (was: " + e.Why + ")"
 	case status.Command:
 		text = e.Member + " accepted an operator's command"
 	case status.Reloaded:
@@ -72,19 +72,19 @@ func happened(e status.Event) string {
 	case status.ClockSet:
 		return "the clock of " + e.Member + " was set " + e.Why
 	case status.Nobody:
-		if text = "NOBODY holds it"; e.Unsure {
+		if text = "NOBODY holds the VIP"; e.Unsure {
 			text = "NO HOLDER IS KNOWN"
 		}
 	case status.Corrected:
-		text = "correction: " + e.Member + " held it"
+		text = "correction: " + e.Member + " held the VIP"
 	case status.ServiceFailed:
-		text = "its guarded services FAILED on " + e.Member
+		text = "the guarded services FAILED on " + e.Member
 	case status.ServiceRuns:
-		text = "its guarded services run on " + e.Member + lasted("there was no service", e)
+		text = "the guarded services are running on " + e.Member + lasted("there was no service", e)
 	case status.TwoHolders:
 		text = "TWO HOLDERS: " + e.Member + " and " + e.Former
 	case status.OneHolder:
-		text = e.Member + " alone holds it again"
+		text = e.Member + " is the only holder again"
 	default:
 		text = happenedToMember(e)
 	}
@@ -114,7 +114,7 @@ func happenedToMember(e status.Event) (text string) {
 	case status.NoReload:
 		text = "reload refused on " + e.Member
 	case status.Removed:
-		text = "a reload has removed it on " + e.Member + ", which does not hold or watch it any more"
+		text = "a reload has removed this resource group on " + e.Member + ", which does not hold or watch it any more"
 	case status.BucketOut:
 		text = "the bucket cannot vote for " + e.Member
 	case status.BucketBack:
@@ -130,7 +130,7 @@ func happenedToMember(e status.Event) (text string) {
 	case status.WasShot:
 		text = e.Former + " had " + e.Member + " switched off"
 	case status.TookOnWord:
-		text = e.Member + " took it by a forced takeover"
+		text = e.Member + " took the VIP by a forced takeover"
 	default: // of a newer version
 		text = strings.TrimSpace(string(e.What) + " " + e.Member)
 	}
@@ -157,20 +157,9 @@ func lasted(what string, e status.Event) string {
 	case e.GapMS <= 0:
 		return ""
 	case e.Unsure:
-		return "; " + what + " for up to " + gap(e.GapMS)
+		return "; " + what + " for up to " + span(e.GapMS)
 	case e.AtLeast:
-		return "; " + what + " for " + gap(e.GapMS) + " or longer"
+		return "; " + what + " for " + span(e.GapMS) + " or longer"
 	}
-	return "; " + what + " for " + gap(e.GapMS)
-}
-
-// gap returns how long nobody held a claim.
-func gap(ms int64) string {
-	switch {
-	case ms < 1000:
-		return fmt.Sprintf("%d ms", ms)
-	case ms < 120_000:
-		return fmt.Sprintf("%.1f s", float64(ms)/1000)
-	}
-	return span(ms)
+	return "; " + what + " for " + span(e.GapMS)
 }

@@ -23,30 +23,31 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 		return p.out.String()
 	}
 	about := slices.DeleteFunc(slices.Clone(s.Problems), func(o health.Problem) bool { return o.Claim != c.Name || o.Kind == health.NoHolder })
-	if p.problems(about, s.Node); len(about) > 0 {
+	if p.problems(about, s.Node); p.out.Len() > 0 {
 		p.gap()
 	}
 	switch {
 	case c.LettingGo != "":
 		p.line("", fmt.Sprintf("%s is releasing %s. No node has the VIP until the guarded services have stopped there.", c.LettingGo, c.Name))
 	case held(c):
-		p.line("", fmt.Sprintf("%s holds %s: %s.", s.Node, c.Name, c.Permission))
+		p.line("", fmt.Sprintf("%s holds %s (%s).", s.Node, c.Name, c.Permission))
 	case c.Holder != "":
-		p.line("", fmt.Sprintf("%s holds %s, as %s knows from: %s.", c.Holder, c.Name, s.Node, c.HolderBy))
+		p.line("", fmt.Sprintf("%s holds %s (%s).", c.Holder, c.Name, c.HolderBy))
 	default:
 		p.line("", fmt.Sprintf("NOBODY holds %s, as far as %s knows.", c.Name, s.Node))
 		p.line("", "What has to change: "+status.Named(c.Needs, s.Node)+".")
 	}
+	p.clients(s, []status.Claim{c})
 	takes := false
 	for _, n := range c.Next {
 		switch {
 		case n.BlockedCode == arbiter.ReasonRehearsal:
 			takes = true
-			p.line("", fmt.Sprintf("%s takes it if no better node does, but would not serve: %s.", n.Name, status.Named(n.Blocked, n.Name)))
+			p.line("", fmt.Sprintf("%s takes the VIP if no better node does, but would not serve clients: %s.", n.Name, status.Named(n.Blocked, n.Name)))
 		case n.Blocked != "" && c.Holder != "":
-			p.line("", fmt.Sprintf("%s takes it only by a handover. It would not take over if the holder were lost: %s.", n.Name, status.Named(n.Blocked, n.Name)))
+			p.line("", fmt.Sprintf("%s can get the VIP only by a handover. It would not take over if the holder were lost: %s.", n.Name, status.Named(n.Blocked, n.Name)))
 		case n.Refusal() != "":
-			p.line("", fmt.Sprintf("%s does not take it: %s.", n.Name, status.Named(n.Refusal(), n.Name)))
+			p.line("", fmt.Sprintf("%s will not take the VIP: %s.", n.Name, status.Named(n.Refusal(), n.Name)))
 		case takes:
 			p.line("", fmt.Sprintf("%s comes after that, with priority %d.", n.Name, n.Priority))
 		default:

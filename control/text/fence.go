@@ -37,8 +37,10 @@ func fenceClaim(s status.Snapshot, c status.Claim) string {
 	switch {
 	case held(c):
 		return c.Name + ": held by " + s.Node + ", this node; permission: " + permission(c)
+	case releaser(s, c) != "":
+		return beingReleased(s, c)
 	case c.Holder != "":
 		return c.Name + ": held by " + c.Holder + " (" + c.HolderBy + ")"
 	}
-	return c.Name + ": held by NOBODY that this node knows of"
+	return c.Name + ": NO KNOWN HOLDER"
 }

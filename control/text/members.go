@@ -137,7 +137,7 @@ func (p *page) witness(s status.Snapshot) {
 		text = "UNREACHABLE, " + text
 	}
 	if p.verbose {
-		text += fmt.Sprintf(" (renew %d ms, hold %d ms, wait %d ms)", w.RenewMS, w.HoldMS, w.WaitMS)
+		text += fmt.Sprintf(" (renew %s, hold %s, wait %s)", span(w.RenewMS), span(w.HoldMS), span(w.WaitMS))
 	}
 	p.line("witness  ", text)
 	if wrong := cmp.Or(w.Condition, w.Error); wrong != "" {

@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // minWidth is the smallest width for lines. A narrower terminal wraps them itself.
@@ -79,20 +81,10 @@ func clean(s string) string {
 
 // span formats a number of milliseconds: exactly while it is small, then in the two largest units.
 func span(ms int64) string {
-	s := ms / 1000
-	switch {
-	case ms < 0:
+	if ms < 0 {
 		return "never"
-	case ms < 10_000:
-		return fmt.Sprintf("%d ms", ms)
-	case s < 120:
-		return fmt.Sprintf("%d s", s)
-	case s < 2*3600:
-		return fmt.Sprintf("%dm %ds", s/60, s%60)
-	case s < 48*3600:
-		return fmt.Sprintf("%dh %dm", s/3600, s/60%60)
 	}
-	return fmt.Sprintf("%dd %dh", s/86400, s/3600%24)
+	return quote.Milliseconds(ms)
 }
 
 // times returns how often something happened.

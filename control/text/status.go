@@ -64,7 +64,7 @@ func (p *page) daemon(s status.Snapshot) {
 		p.line("reload   ", s.EditedFile+" was edited and is not loaded: solovip reload --dry-run")
 	}
 	if t := s.TakeOver; t != nil {
-		p.line("program  ", "the FORMER VERSION still runs: "+t.Error+"; once that is fixed: solovip node --take-over")
+		p.line("program  ", "the PREVIOUS VERSION is still running: "+t.Error+"; once that is fixed: solovip node --take-over")
 	}
 	if note := s.Formats.Note(); note != "" {
 		p.line("upgrade  ", note)

@@ -48,7 +48,7 @@ func TestHistory(t *testing.T) {
 		{
 			ID: "17-1", Time: at, Node: "lb01", Mode: "lease", Claim: "VI_1", Cause: fencing.Permission, Why: "the permission has expired", Token: 17,
 			Evidence: []fencing.Evidence{{Source: "witness", AgeMS: 2810, Says: "silent: connection refused"}, {Source: "mesh", Who: "lb02", Path: "via w1", AgeMS: -1, Says: "unreachable by every path"}},
-			Actions:  []fencing.Step{{What: "gate shut"}, {What: "addresses off", AtMS: 1}, {What: "guarded services stopped", AtMS: 1052, Tries: 2}},
+			Actions:  []fencing.Step{{What: "VIP traffic blocked"}, {What: "VIPs removed", AtMS: 1}, {What: "guarded services stopped", AtMS: 1052, Tries: 2}},
 			Result:   fencing.Done, DoneMS: 1052, To: "lb02", Cleared: &fencing.Clearing{AtMS: 30000, By: "rule", Why: "the cause is gone and clear_after is over"},
 		},
 		{
@@ -80,11 +80,11 @@ func load(t *testing.T, file string) status.Snapshot {
 func TestFirstLineIsTheAnswer(t *testing.T) {
 	snap := load(t, "testdata/lease-holder.json")
 	first, _, _ := strings.Cut(Status(snap, night, 80), "\n")
-	if want := "OK: never two holders; the witness answers and all nodes are reachable"; first != want {
+	if want := "OK: protected against split brain; the witness and all nodes are reachable"; first != want {
 		t.Errorf("first line of the status: %q, want %q", first, want)
 	}
 	first, _, _ = strings.Cut(Fence(snap, 80), "\n")
-	if want := "OK: never two holders; the witness answers and all nodes are reachable"; first != want {
+	if want := "OK: protected against split brain; the witness and all nodes are reachable"; first != want {
 		t.Errorf("first line of the fence status: %q, want %q", first, want)
 	}
 }
@@ -158,13 +158,13 @@ func TestSpan(t *testing.T) {
 	}{
 		{-1, "never"},
 		{0, "0 ms"},
-		{9999, "9999 ms"},
+		{9999, "10.0 s"},
 		{10_000, "10 s"},
 		{119_999, "119 s"},
-		{120_000, "2m 0s"},
-		{2*3600_000 - 1, "119m 59s"},
-		{2 * 3600_000, "2h 0m"},
-		{48 * 3600_000, "2d 0h"},
+		{120_000, "2 min"},
+		{2*3600_000 - 1, "119 min 59 s"},
+		{2 * 3600_000, "2 h"},
+		{48 * 3600_000, "2 d"},
 	} {
 		if got := span(c.ms); got != c.want {
 			t.Errorf("span(%d) = %q, want %q", c.ms, got, c.want)
@@ -215,7 +215,7 @@ func TestEqualPriorities(t *testing.T) {
 		Node: "lb01", Claims: []status.Claim{{Name: "VI_1", State: "MASTER", Phase: status.Held, Priority: 100}},
 		Peers: []status.Peer{{Name: "lb02", Heard: true, Claims: []arbiter.ClaimReport{{Claim: "VI_1", Priority: 100}}}, {Name: "w1", Heard: true, Witness: true}},
 	}
-	if got := Status(s, time.Time{}, 200); !strings.Contains(got, "priority 100 (the same as lb02: neither takes it from the other)") {
+	if got := Status(s, time.Time{}, 200); !strings.Contains(got, "priority 100 (the same as lb02, so neither preempts the other)") {
 		t.Error(got)
 	}
 }
@@ -223,11 +223,11 @@ func TestEqualPriorities(t *testing.T) {
 // TestReasonIsToldOnce: the line that says that nobody holds a claim has the reason and the next command.
 func TestReasonIsToldOnce(t *testing.T) {
 	standby := health.Problem{Kind: health.Standby, Level: health.Degraded, Member: "lb01", Text: "it is in standby", Next: "solovip standby off"}
-	down := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "nobody is known to hold it", Next: "solovip standby off"}.Because(standby)
+	down := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "no node is known to hold the VIP", Next: "solovip standby off"}.Because(standby)
 	other := standby
 	other.Member = "lb02"
-	const want = "DOWN: VI_1: nobody is known to hold it, because lb01 is in standby\n  next  solovip standby off\n" +
-		"DEGRADED: lb02: it is in standby\n  next  on lb02: solovip standby off\n"
+	const want = "DOWN: VI_1: no node is known to hold the VIP, because lb01 is in standby\n  next  solovip standby off\n" +
+		"DEGRADED: lb02 is in standby\n  next  on lb02: solovip standby off\n"
 	if got := Verdict(status.Judgement{Verdict: health.Down, Problems: []health.Problem{down, standby, other}}, "lb01", 200); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/status"
 )
 
@@ -16,8 +17,9 @@ const mostProblems = 8
 // verdict writes how the cluster stands, and each problem with the command to type next. The worst problem comes first.
 func (p *page) verdict(s status.Snapshot) {
 	p.judge(s.Judgement, s.Node)
-	if s.Failover != nil && !p.onlyIsolation(s) {
-		p.line("", s.Failover.String())
+	p.clients(s, s.Claims)
+	if s.Failover != nil && !p.onlyIsolation(s) && !contradicts(s.Failover, s.Judgement) {
+		p.line("", failover(s))
 		if p.verbose && slices.Contains(s.Failover.Unchecked, arbiter.CheckLink) {
 			p.line("  link  ", "a dead port shows only if the default router, or a reference in the fencing block, answers on that network")
 		}
@@ -68,13 +70,25 @@ func (p *page) problems(all []health.Problem, here string) {
 
 // problem writes one problem and its remedy.
 func (p *page) problem(label string, one health.Problem, here string) {
+	const first, further = "  next  ", "        "
 	p.line(label+": ", one.String())
-	next := one.Next
-	if next != "" && one.Member != "" && one.Member != here {
-		next = "on " + one.Member + ": " + next
+	where := ""
+	if one.Member != "" && one.Member != here {
+		where = "on " + one.Member + ": "
 	}
-	if next != "" {
-		p.line("  next  ", next)
+	steps := quote.Steps(one.Next)
+	if len(steps) == 1 {
+		p.line(first, where+steps[0])
+		return
+	}
+	margin := first
+	if where != "" && len(steps) > 0 {
+		p.line(first, where)
+		margin = further
+	}
+	for i, step := range steps {
+		p.line(fmt.Sprintf("%s%d. ", margin, i+1), step)
+		margin = further
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 func Why(s status.Snapshot, c status.Claim, width int) string {
 	p := newPage(width)
 	p.line("", fenceClaim(s, c))
-	p.line("verdict  ", c.Why)
+	p.clients(s, []status.Claim{c})
+	p.line("decision ", c.Why)
 	if f := c.Fenced; f != nil {
 		p.line("FENCED   ", fencedText(f))
 	}
@@ -39,7 +40,7 @@ func evidenceRow(e fencing.Evidence) []string {
 		}
 		return s
 	}
-	return []string{e.Source, dash(e.Who), dash(e.Path), span(e.AgeMS), e.Says}
+	return []string{sourceInWords(e.Source), dash(e.Who), dash(e.Path), span(e.AgeMS), e.Says}
 }
 
 // fencedText describes why this node is fenced from a claim, and until when.
@@ -48,13 +49,13 @@ func fencedText(f *status.Fenced) string {
 	if f.SinceMS < 0 {
 		when = "before this host was booted"
 	}
-	text := fmt.Sprintf("%s, cause %s: %s. ", when, f.Cause, f.Why)
+	text := fmt.Sprintf("%s, because %s (cause: %s). ", when, f.Why, f.Cause)
 	if f.Result != fencing.Done {
 		text += "Result: " + string(f.Result) + ". "
 	}
 	text += "This node waits for " + f.WaitsFor
 	if f.RemainingMS > 0 {
-		text += ". The shortest time that it stays fenced (clear_after) ends in " + span(f.RemainingMS)
+		text += ". The clear_after delay ends in " + span(f.RemainingMS)
 	}
 	return text
 }
@@ -75,7 +76,7 @@ func History(records []fencing.Record, width int) string {
 		if r.Cleared != nil {
 			p.line("  cleared   ", clearedText(*r.Cleared))
 		} else if r.Open() {
-			p.line("  cleared   ", "NO: this node stays out")
+			p.line("  cleared   ", "NO: this node will not take the VIP")
 		}
 		for _, e := range r.Evidence {
 			row := evidenceRow(e)
@@ -123,4 +124,12 @@ func clearedText(c fencing.Clearing) string {
 		return "by " + c.By + ": " + c.Why
 	}
 	return "after " + span(c.AtMS) + " by " + c.By + ": " + c.Why
+}
+
+// sourceInWords returns the manual's term for a source of evidence. The JSON keeps the name that it was released with.
+func sourceInWords(source string) string {
+	if source == "promise" {
+		return "votes"
+	}
+	return source
 }

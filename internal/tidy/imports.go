@@ -52,11 +52,11 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// The pure core: it decides.
 	{"internal/core/quote", ""},
 	{"health", "internal/core/quote"},
-	{"arbiter", "health internal/format internal/succession"},
+	{"arbiter", "health internal/core/quote internal/format internal/succession"},
 	{"vrrp", ""},
 	{"bfd", ""},
 	{"holding", ""},
-	{"witness", "arbiter internal/format internal/succession"},
+	{"witness", "arbiter internal/core/quote internal/format internal/succession"},
 	{"internal/bucket", "arbiter internal/format internal/succession"},
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
@@ -76,7 +76,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/stopvote", "arbiter witness"},
 	{"internal/core/tokens", "arbiter"},
 	{"internal/core/trust", "arbiter"},
-	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/stopvote " +
+	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/quote internal/core/stopvote " +
 		"internal/core/tokens internal/core/trust internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/contact internal/core/healthcheck " +
 		"internal/core/quote internal/core/readiness internal/shellword lvs permission status vrrp witness"},
@@ -121,7 +121,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"internal/source", "internal/urgent"},
 	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket
-	{"witness/etcd", "internal/core/contact internal/format internal/recent internal/source internal/wait witness"},
+	{"witness/etcd", "internal/core/contact internal/core/quote internal/format internal/recent internal/source internal/wait witness"},
 	{"witness/server", "internal/format internal/repeats internal/urgent internal/wait witness"},
 	{"enrol", "internal/core/preset internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/core/grant internal/host/ internal/repeats"},
@@ -137,8 +137,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The status of a daemon: over the socket, and as text.
 	{"control", "arbiter health internal/descriptor internal/durable internal/fair internal/host/ lvs status"},
-	{"control/text", "arbiter fencing health lvs status"},
-	{"control/page", "arbiter control control/text health internal/core/timeline lvs status"},
+	{"control/text", "arbiter fencing health internal/core/quote lvs status"},
+	{"control/page", "arbiter control control/text health internal/core/quote internal/core/timeline lvs status"},
 	{"control/ports", "internal/fair internal/wait status"},
 	{"control/metrics", "arbiter control control/page control/ports fencing health lvs status"}, // one port for both
 	{"control/remote", "config control control/ports internal/repeats"},

@@ -17,6 +17,7 @@ var maySearch = map[string]string{
 	"checks/probe/tls.go":           "types of PEM blocks",
 	"fencing/selftest/run_linux.go": "the output of a child process",
 	"health/line.go":                "puts a name in the place of a pronoun, and decides nothing",
+	"internal/core/quote/quote.go":  "puts a name in the place of a pronoun, and decides nothing",
 	"node/launch/exit.go":           "leaves out a hint that the error has already",
 	"witness/server/damage.go":      "etcd's messages",
 }

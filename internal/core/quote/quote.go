@@ -11,20 +11,32 @@ func Reason(node, clause string) string {
 	if named != clause {
 		return named
 	}
-	return "on " + node + " " + clause
+	return Problem("on ", node, clause)
 }
 
 // Problem returns the text of a member's problem as a clause that names the member. If the member is not the subject of the text, the
 // clause begins with the preposition.
 func Problem(preposition, member, text string) string {
-	first, rest, _ := strings.Cut(text, " ")
-	switch first {
-	case "it":
-		return member + " " + rest
-	case "its":
-		return member + "'s " + rest
+	sentence, isSubject := WithSubject(member, text)
+	if isSubject {
+		return sentence
 	}
 	return preposition + member + " " + text
+}
+
+// WithSubject returns the text of a member's problem with the member's name as its subject. It returns false if the text has another
+// subject. Older releases begin such a text with "it" or "its".
+func WithSubject(member, text string) (string, bool) {
+	first, rest, _ := strings.Cut(text, " ")
+	switch {
+	case first == "it":
+		return member + " " + rest, true
+	case first == "its":
+		return member + "'s " + rest, true
+	case strings.HasPrefix(text, "this node"):
+		return Named(text, member), true
+	}
+	return text, first == member || first == member+"'s"
 }
 
 // WithConsequence returns the text of a problem with one more consequence.

@@ -1,0 +1,30 @@
+package quote
+
+import "strings"
+
+// Steps splits a remedy into its steps, which semicolons separate. A semicolon in parentheses or in a quoted word of a command
+// separates nothing.
+func Steps(remedy string) (steps []string) {
+	start := 0
+	depth := 0
+	quoted := false
+	for i, r := range remedy {
+		beginsWord := i == 0 || remedy[i-1] == ' '
+		switch {
+		case r == '\'':
+			quoted = !quoted && beginsWord // an apostrophe within a word opens nothing
+		case quoted:
+		case r == '(':
+			depth++
+		case r == ')':
+			depth = max(0, depth-1)
+		case depth == 0 && strings.HasPrefix(remedy[i:], "; "):
+			steps = append(steps, remedy[start:i])
+			start = i + len("; ")
+		}
+	}
+	if start < len(remedy) {
+		steps = append(steps, remedy[start:])
+	}
+	return steps
+}
