@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Tri is a truth value of evidence. The zero Tri is Unknown.
@@ -194,7 +196,7 @@ func Explain(in Input) Verdict {
 func decideVeto(in Input) Verdict {
 	if in.Holding {
 		if p, ok := outranked(in); ok {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it too and wins by fencing token, priority or address, so this node releases it: %s", p.Name, p.rank())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too and wins by fencing token, priority or address, so this node releases it: %s", p.Name, p.rank())}
 		}
 		if in.Dared && in.ARP == Yes {
 			return Verdict{Code: ReasonStation, Why: "adverts of a higher priority arrive, and " + in.ARPFrom}
@@ -206,15 +208,15 @@ func decideVeto(in Input) Verdict {
 	}
 	if p, ok := holder(in); ok {
 		if in.Want == WantPreempt && in.Priority > p.Priority {
-			return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds it with the lower priority %d", p.Name, p.Priority)}
+			return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d", p.Name, p.Priority)}
 		}
-		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
+		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds the VIP (%s)", p.Name, p.source())}
 	}
 	var silent, gone []string
 	for _, p := range in.Peers {
 		switch {
 		case p.Takes && p.Outranks(p.Token, in.Priority, in.Address):
-			return Verdict{Peer: p.Name, Code: ReasonHeld, Why: p.Name + " is about to take it too, and comes first"}
+			return Verdict{Peer: p.Name, Code: ReasonHeld, Why: p.Name + " is about to take the VIP too, and has precedence"}
 		case p.Stopping:
 			return Verdict{Peer: p.Name, Code: ReasonHeld, Why: p.Name + " is still stopping its guarded services"}
 		case p.Holds == No:
@@ -236,7 +238,8 @@ func decideVeto(in Input) Verdict {
 	}
 	switch {
 	case in.ARP == Yes:
-		return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": another device has it, or a peer that no other path reaches"}
+		return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": either another device has the VIP, " +
+			"or a peer that is otherwise unreachable"}
 	case len(gone) > 0 && in.Want == WantPreempt:
 		return Verdict{Code: ReasonIsolated, Why: "adverts of a master arrive, but no path of the mesh reaches " + strings.Join(gone, ", ")}
 	case len(gone) > 0 && in.Isolation == IsolationHold:
@@ -251,7 +254,7 @@ func decideVeto(in Input) Verdict {
 	case len(gone) > 0:
 		return Verdict{Do: Hold, Why: isolated(in, gone)}
 	}
-	return Verdict{Do: Hold, Why: "no peer holds it"}
+	return Verdict{Do: Hold, Why: "no peer holds the VIP"}
 }
 
 // decidePermission allows to hold a claim only with the lease or with promises.
@@ -259,13 +262,13 @@ func decidePermission(in Input) Verdict {
 	permitted := in.Until.After(in.Now)
 	if in.Holding {
 		if p, ok := outranked(in); ok && p.Token > in.Token {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it with the higher fencing token %d (%s)", p.Name, p.Token, p.source())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the higher fencing token %d (%s)", p.Name, p.Token, p.source())}
 		} else if ok && p.Token == in.Token && in.By == ByWord {
 			// Each permission has its own token, but an operator's word is given without asking the others.
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds it too, and this node only by a forced takeover (%s)", p.Name, p.source())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too, and this node has it only by a forced takeover (%s)", p.Name, p.source())}
 		}
 		if in.Mode == ModeLease && in.Lease.Theirs > in.Token {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("the witness shows that %s has taken it with the higher fencing token %d", in.Lease.Holder, in.Lease.Theirs)}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("the witness shows that %s has taken the VIP with the higher fencing token %d", in.Lease.Holder, in.Lease.Theirs)}
 		}
 		if !permitted {
 			return Verdict{Code: ReasonPermission, Why: "the permission has expired"}
@@ -281,22 +284,22 @@ func decidePermission(in Input) Verdict {
 		return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node still waits for its adverts"}
 	case held && in.Want == WantPreempt && in.Priority > p.Priority:
 		// This also goes for a node that holds the claim by this node's promise: when it lets go, the promise ends.
-		return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds it with the lower priority %d", p.Name, p.Priority)}
+		return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d", p.Name, p.Priority)}
 	case in.Bound != Bond{} && (!in.Vouched || in.hears(in.Bound.Node)): // an operator's word says nothing about a node that is heard
 		return Verdict{Peer: in.Bound.Node, Code: ReasonHeld, Why: in.Bound.String()}
 	case held:
-		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds it (%s)", p.Name, p.source())}
+		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds the VIP (%s)", p.Name, p.source())}
 	case in.Outside == "", in.Vouched:
 	case in.ARP == Yes:
 		return Verdict{Code: ReasonManual, Why: in.outside(), Manual: true}
 	case in.ARP == Unknown:
-		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold it"}
+		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold the VIP"}
 	}
 	switch wary := in.Unmet != "" && !in.Vouched; {
 	case !permitted && in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:
 		return Verdict{Peer: in.Lease.Holder, Code: ReasonHeld, Why: waiting(in)}
 	case wary && in.Unclaimed == No:
-		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node started: restore the connection; if that host is no member, remove the VIP from it", in.ARPFrom, in.Unmet)}
+		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node started: restore the connection; if that host is not a member, remove the VIP from it", in.ARPFrom, in.Unmet)}
 	case wary && in.Unclaimed == Unknown && permitted:
 		v := Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Unmet + " has been unreachable since this node started"}
 		if in.By != ByLease {
@@ -313,7 +316,7 @@ func decidePermission(in Input) Verdict {
 
 // outside says why a member that takes no part in this cluster seems to hold the claim.
 func (in Input) outside() string {
-	return fmt.Sprintf("%s; that is %s, which takes no part in this cluster and may hold in another one: run `solovip join` there; if it is off permanently: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
+	return fmt.Sprintf("%s; that is %s, which takes no part in this cluster and may hold the VIP in a different one: run `solovip join` there; if it is off permanently: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
 }
 
 // hears reports whether the node has said lately whether it holds the claim.
@@ -322,7 +325,7 @@ func (in Input) hears(name string) bool {
 }
 
 func waiting(in Input) string {
-	free := in.Lease.Free.Sub(in.Now).Round(time.Millisecond)
+	free := quote.Duration(in.Lease.Free.Sub(in.Now))
 	if in.Lease.Holder == "" {
 		return fmt.Sprintf("this node has not watched the leases for long enough, and waits another %v", free)
 	}
@@ -364,7 +367,7 @@ func (p Peer) rank() string {
 }
 
 func (p Peer) source() string {
-	return fmt.Sprintf("mesh, %v, %v ago", p.Path, p.Age.Round(time.Millisecond))
+	return fmt.Sprintf("reported over the mesh, %v, %v ago", p.Path, quote.Duration(p.Age))
 }
 
 // String returns "unknown", "no" or "yes".

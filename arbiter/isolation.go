@@ -33,5 +33,5 @@ func isolated(in Input, gone []string) string {
 	if in.Isolation == IsolationFence {
 		return "a fence agent has verified that " + strings.Join(gone, ", ") + " is switched off"
 	}
-	return "no path reaches " + strings.Join(gone, ", ") + ", and on_isolation is claim"
+	return "no path reaches " + strings.Join(gone, ", ") + ", and on_isolation tells this node to take the VIP"
 }

@@ -178,7 +178,7 @@ func (m Members) With(c Change) (Members, error) {
 		}
 		next.List = NewMembers(m.Mode, append(next.List, c.Add)).List
 	} else if len(next.List) == len(m.List) {
-		return m, fmt.Errorf("%s is no member", c.Remove)
+		return m, fmt.Errorf("%s is not a member", c.Remove)
 	}
 	return next, next.Check()
 }

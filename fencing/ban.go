@@ -18,8 +18,8 @@ type Ban struct {
 
 // What a ban waits for, besides the end of its cause.
 const (
-	forOperator = "an operator's `solovip fence clear`"
-	forTime     = "the end of clear_after"
+	forOperator = "an operator to run `solovip fence clear`"
+	forTime     = "the clear_after delay to end"
 )
 
 // Surroundings is the input for deciding whether a ban is over.

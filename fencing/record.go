@@ -29,7 +29,7 @@ func (c Cause) InWords() string {
 	case Permission:
 		return "its permission expired"
 	case Outranked:
-		return "it met another holder that outranks it"
+		return "it found another holder that outranks it"
 	case Lost:
 		return "the witness gave the lease to another node"
 	case Operator:

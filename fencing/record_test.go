@@ -20,7 +20,7 @@ func sample() Record {
 		Evidence: []Evidence{{Source: "mesh", Who: "lb02", Path: "via w1", AgeMS: 120, Says: `does not hold it, "token" 16`}},
 		Result:   UnderWay, Began: began,
 	}
-	r.Step(began.Add(time.Millisecond), "gate shut", nil)
+	r.Step(began.Add(time.Millisecond), "VIP traffic blocked", nil)
 	return r
 }
 
@@ -28,7 +28,7 @@ var sameBut = cmpopts.IgnoreFields(Record{}, "Began")
 
 func TestLineIsReadBack(t *testing.T) {
 	r := sample()
-	r.Step(r.Began.Add(2*time.Millisecond), "addresses off", errors.New("no buffer space"))
+	r.Step(r.Began.Add(2*time.Millisecond), "VIPs removed", errors.New("no buffer space"))
 	r.Clear(r.Began.Add(time.Minute), "operator", "an operator cleared it")
 	line := r.Line()
 	if bytes.IndexByte(line, '\n') != len(line)-1 {
@@ -118,7 +118,7 @@ func TestSteps(t *testing.T) {
 		t.Errorf("after the step has worked the result is %q", r.Result)
 	}
 	r.Finish(at(1006))
-	want := []Step{{What: "gate shut", AtMS: 1}, {What: "guards stopped", AtMS: 1005, Tries: 2}}
+	want := []Step{{What: "VIP traffic blocked", AtMS: 1}, {What: "guards stopped", AtMS: 1005, Tries: 2}}
 	if diff := cmp.Diff(want, r.Actions); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

@@ -97,11 +97,11 @@ func (s *Shot) Due() time.Time {
 func (s *Shot) String() string {
 	switch {
 	case s.began.IsZero():
-		return "no agent has run"
+		return "no fence agent has run"
 	case s.runs:
-		return "an agent is switching it off"
+		return "a fence agent is switching the node off"
 	case s.done.IsZero():
-		return "an agent is about to switch it off"
+		return "a fence agent is about to switch the node off"
 	case s.err == "":
 		return "a fence agent has verified that it is switched off"
 	}

@@ -33,7 +33,7 @@ func (m *Mesh) insist(next *time.Timer) {
 		m.work.Go(func() { // a router has many neighbours, and no report may wait for their list
 			defer m.keeping.Store(false)
 			if err := keepNeighbours(lost); err != nil {
-				m.cfg.Logger.Debug("keep the MAC addresses of unreachable mesh peers", "err", err)
+				m.cfg.Logger.Debug("cannot keep the MAC addresses of unreachable mesh peers", "err", err)
 			}
 		})
 	}

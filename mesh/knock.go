@@ -144,6 +144,6 @@ func (m *Mesh) sendKnock(addr netip.Addr, body knockBody) {
 	}
 	if err != nil {
 		m.counts.unsent.Add(1)
-		m.cfg.Logger.Debug("knock at a machine that is no peer", "address", addr, "err", err)
+		m.cfg.Logger.Debug("cannot probe a host that is not a mesh peer", "address", addr, "err", err)
 	}
 }

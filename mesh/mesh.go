@@ -281,7 +281,7 @@ func (m *Mesh) Ask(r arbiter.Request) {
 	msg := message{kind: kindRequest, From: m.cfg.Name, Run: m.run, Request: &r}
 	if m.peer(r.To) == nil || msg.check() != nil {
 		m.counts.unsent.Add(1)
-		m.cfg.Logger.Debug("mesh request that cannot be sent", "peer", r.To, "claim", r.Claim)
+		m.cfg.Logger.Debug("a mesh request cannot be sent", "peer", r.To, "claim", r.Claim)
 		return
 	}
 	said := boottime.Now()
@@ -304,7 +304,7 @@ func (m *Mesh) Answer(a arbiter.Answer) {
 	m.mu.Unlock()
 	if !ok {
 		m.counts.unsent.Add(1)
-		m.cfg.Logger.Debug("mesh answer without a request", "peer", a.To, "claim", a.Claim)
+		m.cfg.Logger.Debug("received a mesh answer that matches no request", "peer", a.To, "claim", a.Claim)
 		return
 	}
 	m.sendAnswer(a, run, append(vias, a.To))

@@ -234,7 +234,7 @@ func TestStrangersOnAnAddedNetwork(t *testing.T) {
 	peers := loopbackPeers(t, "lb01", "lb02", "added")
 	lb01 := start(t, configOf(peers[:2], 0))
 	lb01.UseNetworks(Networks{Added: []Network{{Interface: "lo", Own: netip.PrefixFrom(peers[2].Addr, 8)}}})
-	await.That(t, "it listens", func() bool { return strings.Contains(await.Seen(t, lb01.logged()), "uses a further network") })
+	await.That(t, "it listens", func() bool { return strings.Contains(await.Seen(t, lb01.logged()), "uses an additional network") })
 	at := netip.AddrPortFrom(peers[2].Addr, meshPort)
 	conn, err := net.DialUDP("udp", &net.UDPAddr{IP: peers[1].Addr.AsSlice()}, net.UDPAddrFromAddrPort(at))
 	if err != nil {

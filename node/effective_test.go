@@ -66,7 +66,7 @@ func TestEffectivePriority(t *testing.T) {
 // TestUnknownCountsAsDown checks trackers that have no value yet.
 func TestUnknownCountsAsDown(t *testing.T) {
 	_, fault := effective(tracking.Values{}, 100, Track{Tracker: Tracker{Interface, "eth9"}})
-	if fault.Text != "interface eth9 does not exist, or that is only an altname" {
+	if fault.Text != "interface eth9 does not exist, or that name is only an alternative name (altname)" {
 		t.Errorf("an interface of which nothing is known has the fault %q", fault)
 	}
 }

@@ -87,28 +87,28 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"lease, holder, a peer not heard", "node mode=lease peers=n2,n3\n" + holderScene,
-			"this node releases the VIP within 2.84s: the witness is unreachable, and there would be no vote from n3",
+			"this node releases the VIP within 2.8 s: the witness is unreachable, and the vote of n3 would be missing",
 			"this node keeps the VIP by its lease",
 		},
 		{
 			"lease, backup", "node mode=lease peers=n2\n" + leasedScene,
 			"n2 keeps the VIP by the votes of all other nodes, for as long as they all answer, but nobody could take over from it",
-			"this node takes the VIP after 2.29s to 3s, unless the holder still has permission",
+			"this node takes the VIP after 2.3 s to 3.0 s, unless the holder still has permission",
 		},
 		{
 			"lease, backup, fenced", "node mode=lease peers=n2\n" + leasedScene + "\nfence VI_1\nrun 1s",
 			"n2 keeps the VIP by the votes of all other nodes, for as long as they all answer, but nobody could take over from it",
-			"this node takes no VIP: this node was fenced when an operator gave the command. It waits for an operator's `solovip fence clear`",
+			"this node takes no VIP: this node was fenced when an operator gave the command. It waits for an operator to run `solovip fence clear`",
 		},
 		{
 			"lease, holder by promises", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 5s",
 			"this node keeps the VIP by the votes of all other nodes, for as long as they all answer",
-			"this node releases the VIP within 2.84s: the witness is unreachable, and there would be no vote from n2",
+			"this node releases the VIP within 2.8 s: the witness is unreachable, and the vote of n2 would be missing",
 		},
 		{
 			"lease, backup, witness silent", "node mode=lease peers=n2\n" + leasedScene + "\nwitness down\nrun 5s",
 			"n2 keeps the VIP, but nobody could take over from it",
-			"this node takes no VIP: the witness is unreachable, and there would be no vote from n2",
+			"this node takes no VIP: the witness is unreachable, and the vote of n2 would be missing",
 		},
 		{
 			"lease, holder, the other one has stopped in order", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\nrun 3s\npeer n2 left\nrun 5s",
@@ -128,7 +128,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"quorum, holder, the witness was never heard", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene,
 			"this node keeps the VIP by the votes of a majority",
-			"this node releases the VIP within 2.84s: there would be no vote from n2 or w1",
+			"this node releases the VIP within 2.8 s: the vote of n2 and w1 would be missing",
 		},
 		{
 			"quorum, holder by an operator's word", "node mode=quorum peers=n2 witnesses=w1\n" + holderScene + "\npeer n2 silent\nrun 10s\ntake VI_1 n2 w1\nrun 2s",
@@ -138,7 +138,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"quorum, backup", "node mode=quorum peers=n2 witnesses=w1\nstart",
 			"no holder of the VIP is known",
-			"this node takes no VIP: there would be no vote from n2 or w1",
+			"this node takes no VIP: the vote of n2 and w1 would be missing",
 		},
 		{
 			"lease, removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
@@ -159,7 +159,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"veto, backup, claim", "node mode=veto peers=n2 isolation=claim\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes the VIP after 2.414s to 3.414s, even if the peer lives and holds it: two holders",
+			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds it, which would cause split brain",
 		},
 		{
 			"veto, backup, fence", "node mode=veto peers=n2 isolation=fence\n" + backupScene,
@@ -169,7 +169,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"veto, backup, the reference answers", "node mode=veto peers=n2 isolation=claim reference\n" + backupScene,
 			"no witness is configured: nothing would change",
-			"this node takes the VIP after 2.414s to 3.414s, even if the peer lives and holds it: two holders",
+			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds it, which would cause split brain",
 		},
 		{
 			"veto, backup, the reference has died", "node mode=veto peers=n2 isolation=claim reference\n" + backupScene + "\nfail reference gone\nrun 6s",
@@ -179,12 +179,12 @@ func TestWhatIf(t *testing.T) {
 		{
 			"vrrp, holder", "node\nstart\nrun 5s",
 			"no witness is configured: nothing would change",
-			"this node keeps the VIP; a peer that is only cut off takes it too: two holders",
+			"this node keeps the VIP; a peer that is only cut off takes it too, which causes split brain",
 		},
 		{
 			"vrrp, backup", "node\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes the VIP after 2.414s to 3.414s, even if the peer lives and holds it: two holders",
+			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds it, which would cause split brain",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -224,22 +224,22 @@ func TestVerdict(t *testing.T) {
 func TestWhy(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
-			"VI_1: nobody is known to hold it, but the other members do not talk to this node, so it cannot tell"},
+			"VI_1: no node is known to hold the VIP, but the other members do not talk to this node, so it cannot tell"},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
-			"VI_1 on n2: it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once",
+			"VI_1: n2 has the VIPs, but takes no part in this cluster, so two nodes can hold them at once",
 		},
 		{
 			"a node has another mesh key", "node mode=lease peers=n2,n3\nstart\npeer n3\nrun 5s\npeer n3\npeer n2 other\nrun 1s",
-			"n2: it has another mesh key than n1, or another name of the cluster",
+			"n2 has a different mesh key or cluster name than n1",
 		},
 		{
 			"this node has another mesh key", "node mode=lease peers=n2,n3\nstart\nrun 5s\npeer n2 other\nrun 1s",
-			"n1: it has another mesh key than n2, or another name of the cluster",
+			"n1 has a different mesh key or cluster name than n2",
 		},
 		{
 			"the other balancer has not joined", "node mode=lease peers=n2\nstart\nrun 10s",
-			"n2: it has never taken part in this cluster, so nobody would take over from n1",
+			"n2 has never taken part in this cluster, so nobody would take over from n1",
 		},
 		{
 			"this member's file has lost its cluster block", "node mode=vrrp agreed=lease peers=n2\nstart\nadvert n2 200\nrun 3s",
@@ -247,19 +247,19 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the files of all balancers set another mode", "node mode=quorum agreed=lease peers=n2\nstart\npeer n2 mode=quorum barred=mode\nrun 3s",
-			"VI_1: nobody is known to hold it, because n1's file sets mode quorum, and the members have agreed on lease",
+			"VI_1: no node is known to hold the VIP, because n1's configuration sets mode quorum, but the members have agreed on lease",
 		},
 		{
 			"that of this one does", "node mode=quorum agreed=lease peers=n2\nstart\npeer n2 mode=lease holds token=1\nrun 3s",
-			"n1: its file sets mode quorum, and the members have agreed on lease, so nobody would take over from n2",
+			"n1's configuration sets mode quorum, but the members have agreed on lease, so nobody would take over from n2",
 		},
 		{
 			"that of the witness does", "node mode=quorum peers=n2 witnesses=w1\npeer w1 mode=lease\n" + holderScene,
-			"w1: its file sets mode lease, and the members have agreed on quorum",
+			"w1's configuration sets mode lease, but the members have agreed on quorum",
 		},
 		{
 			"so has that of the last balancer", "node mode=vrrp agreed=lease peers=n2\nstart\nrun 5s",
-			"VI_1: nobody is known to hold it, but this node reaches no other member, and cannot tell",
+			"VI_1: no node is known to hold the VIP, but this node cannot reach any other member, so it cannot tell",
 		},
 		{
 			"a witness that is listed as a node", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3 witness\nrun 1s",
@@ -267,12 +267,13 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other one uses the next witness already", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 sees=77\nrun 1s",
-			"n2 uses another witness than this node, so nobody can take over from a node that dies until all use the same",
+			"n2 and this node use different witnesses, so there is no automatic failover until all nodes use the same one",
 		},
-		{"quorum without a third voter", "node mode=quorum peers=n2\n" + holderScene, "there are two voters, and both are needed"},
+		{"quorum without a third voter", "node mode=quorum peers=n2\n" + holderScene,
+			"the cluster has only two voters, so the VIPs go down if either one fails"},
 		{
 			"nobody holds", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\npeer n2 silent\nrun 10s",
-			"VI_1: nobody is known to hold it, but this node reaches no other member, and cannot tell",
+			"VI_1: no node is known to hold the VIP, but this node cannot reach any other member, so it cannot tell",
 		},
 		{
 			"the other one has it under another name", "node mode=lease peers=n2\nstart\nadvert n2 100\npeer n2 claim=VI_old holds token=4 priority=100 has=10.0.0.100\nrun 10s",
@@ -280,53 +281,53 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other one does not know the name", "node mode=lease peers=n2\nstart\npeer n2\nrun 5s\npeer n2 restarted claim=VI_new layout=another\nrun 1s",
-			"VI_1: nobody would take it over from n1, because n2 would not take VI_1: its configuration does not have this instance or sync group",
+			"VI_1: no node would take over the VIP from n1, because n2 would not take VI_1: its configuration does not have this instance or sync group",
 		},
-		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s", "VI_1: nobody would take it over from n1, because n2 would not take VI_1: ill"},
-		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nlease n3 on\nrun 10s", "never two holders; the witness answers and all nodes are reachable"},
+		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s", "VI_1: no node would take over the VIP from n1, because n2 would not take VI_1: ill"},
+		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nlease n3 on\nrun 10s", "protected against split brain; the witness and all nodes are reachable"},
 		{
 			"this node's disk is full", "node mode=lease peers=n2\n" + holderScene + "\ndisk no space left\nrun 1s",
-			"n1: it cannot store its state, and neither takes a VIP nor votes until it can (no space left)",
+			"n1 cannot store its state, and neither takes a VIP nor votes until it can (no space left)",
 		},
-		{"it was full", "node mode=lease peers=n2\n" + spareScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s", "never two holders; the witness answers and all nodes are reachable"},
+		{"it was full", "node mode=lease peers=n2\n" + spareScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s", "protected against split brain; the witness and all nodes are reachable"},
 		{
 			"the witness's disk is full", "node mode=quorum peers=n2 witnesses=w1\npeer w1 disk=full\n" + holderScene,
-			"w1: it cannot store its state, and neither takes a VIP nor votes until it can (full)",
+			"w1 cannot store its state, and neither takes a VIP nor votes until it can (full)",
 		},
 		{
 			"a standby's file lacks an address", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 layout=another\nrun 1s",
-			"n1: its configuration and that of n2 have different addresses or guarded services, so not all would be served after a failover",
+			"n1's configuration and that of n2 have different addresses or guarded services, so not all would be served after a failover",
 		},
 		{
 			"this standby's file lacks an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 has=10.0.0.103\nrun 1s",
-			"VI_1 on n1: its configuration lacks 10.0.0.103, which n2 has, and has 10.0.0.100 instead, which nobody serves",
+			"VI_1: n1's configuration lacks 10.0.0.103, which n2 has, and has 10.0.0.100 instead, which nobody serves",
 		},
 		{
 			"the holder's file lacks the guard", "node mode=lease peers=n2 guarded\n" + leasedScene + "\npeer n2 state=MASTER layout=another has=10.0.0.100\nrun 1s",
-			"VI_1 on n2: its configuration lacks nginx, which n1 has, so clients do not get that from this node",
+			"VI_1: n2's configuration lacks nginx, which n1 has, so that is not being served",
 		},
 		{
 			"only this standby's file has an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 layout=another has=-\nrun 1s",
-			"VI_1 on n2: its configuration lacks 10.0.0.100, which n1 has, so clients do not get that from this node",
+			"VI_1: n2's configuration lacks 10.0.0.100, which n1 has, so that is not being served",
 		},
 		{
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"VI_1 on n1: 02:00:00:00:00:66 uses 10.0.0.100 too, which is held here, so clients may reach either",
+			"VI_1 on n1: 02:00:00:00:00:66 is using the VIP 10.0.0.100 too, so clients may reach either host",
 		},
-		{"it has stopped that", "node mode=lease peers=n2\n" + spareScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s", "never two holders; the witness answers and all nodes are reachable"},
+		{"it has stopped that", "node mode=lease peers=n2\n" + spareScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s", "protected against split brain; the witness and all nodes are reachable"},
 		{
 			"this node hears the witness in the mesh, and gets no answer of its etcd", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
-			"n1: it gets no answer from the etcd of the witness, though the host w1 is up, so it could not take over from a node that dies",
+			"n1 gets no answer from the etcd of the witness, though the host w1 is up, so it could not take over if the holder failed",
 		},
 		{
 			"the services of this spare failed a while ago", "node mode=lease peers=n2 guarded tries=1\nstart\npeer n2\nrun 5s\nfail start exit status 1\nended\nrun 1s\n" +
 				"peer n2 state=MASTER holds token=2 priority=140\nadvert n2 140\nlease n2 on\nlease n2 take VI_1\nrun 5m",
-			"VI_1 on n1: its guarded services failed when it last had the VIP (guard web has ended)",
+			"VI_1: n1's guarded services failed when it last had the VIP (guard web has ended)",
 		},
 		{
 			"the services that run on every node failed here a while ago, and run again", "node mode=lease peers=n2 always tries=1\nstart\npeer n2\nrun 5s\nfail start exit status 1\nended always\nrun 1s\n" +
 				"peer n2 state=MASTER holds token=2 priority=140\nadvert n2 140\nlease n2 on\nlease n2 take VI_1\nrun 5s\nworks start\nrun 5m",
-			"never two holders; the witness answers and all nodes are reachable",
+			"protected against split brain; the witness and all nodes are reachable",
 		},
 		{
 			"the other one has another advert_int", "node mode=lease peers=n2 v2\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nstart\nrun 3s\nadvert n2 100 2s\nrun 1s",
@@ -334,30 +335,30 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the holder has let go, and its last advert was lost", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene + "\nadvert n2 off\npeer w1 promises=no\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
-			"VI_1: nobody is known to hold it",
+			"VI_1: no node is known to hold the VIP",
 		},
 		{
 			"the witness still shows a holder that has let go", "node mode=lease peers=n2\n" + leasedScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
-			"VI_1: nobody is known to hold it",
+			"VI_1: no node is known to hold the VIP",
 		},
-		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2: solovip was stopped there, so nobody would take over from n1"},
-		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s", "n2: it is unreachable, so nobody would take over from n1"},
-		{"a spare that renews at the witness is not heard", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\npeer n2 silent\nrun 10s", "n2: it runs, but is unreachable in the mesh"},
+		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s", "n2 is offline (solovip was stopped), so nobody would take over from n1"},
+		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s", "n2 is unreachable, so nobody would take over from n1"},
+		{"a spare that renews at the witness is not heard", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\npeer n2 silent\nrun 10s", "n2 is running, but is unreachable in the mesh"},
 		{
 			"a spare has just died", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\nrun 3s\nlease n2 off\npeer n2 silent\nrun 1500ms",
-			"n2: it is unreachable, so nobody would take over from n1",
+			"n2 is unreachable, so nobody would take over from n1",
 		},
-		{"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s", "n2: it is unreachable"},
-		{"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s", "n1: it is in standby mode, and takes no VIP, so nobody would take over from n2"},
-		{"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s", "VI_1: nobody would take it over from n1, because there is no other node"},
+		{"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s", "n2 is unreachable"},
+		{"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s", "n1 is in standby mode, and takes no VIP, so nobody would take over from n2"},
+		{"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s", "VI_1: no node would take over the VIP from n1, because there is no other node"},
 		{
 			"the files have other timings", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 wait=6s\nrun 1s",
-			"n1: its timing (advert_int, timing) differs from that of n2, so after a failure others wait 3s for it, and 6s for n2",
+			"n1's timing (advert_int, timing) differs from that of n2, so after a failure others wait 3.0 s for it, and 6.0 s for n2",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := scene(t, c.scene)
-			if got.Why != c.want || (got.Verdict == health.OK) != strings.HasPrefix(c.want, "never") {
+			if got.Why != c.want || (got.Verdict == health.OK) != strings.HasPrefix(c.want, "protected") {
 				t.Errorf("%v: %s\nwant %s; all: %+v", got.Verdict, got.Why, c.want, got.Problems)
 			}
 		})
@@ -381,13 +382,13 @@ func TestRemovedNodeBlamesNobody(t *testing.T) {
 func TestOthersAreTold(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{"all well", holderScene, ""},
-		{"the direct way from n2 is lost", "start\npeer n2 via=w1\nrun 15s", "it reaches n2 only through other members, and would lose contact if they failed"},
-		{"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s", "nobody is known to hold it"},
+		{"the direct way from n2 is lost", "start\npeer n2 via=w1\nrun 15s", "this node reaches n2 only through other members, and would lose contact if they failed"},
+		{"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s", "no node is known to hold the VIP"},
 		{
 			"adverts are lost", "start\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nrun 30s",
-			"adverts of n2 do not arrive here (VI_1 on eth0)",
+			"this node receives no VRRP adverts from n2 (VI_1 on eth0)",
 		},
-		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "its configuration and that of n2 have different addresses or guarded services, so not all would be served after a failover"},
+		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "this node's configuration and that of n2 have different addresses or guarded services, so not all would be served after a failover"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var s scriptRun
@@ -412,15 +413,15 @@ func TestRemedies(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"ip neighbour, to find its other address, or ask the switch for its port; then remove 10.0.0.100 there",
+			"find that host with ip neighbour, or in the switch's MAC table; then remove 10.0.0.100 from it",
 		},
 		{
 			"the witness's port does not answer", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
-			"solovip status, whose line witness has the error; on w1: journalctl -u solovip-witness",
+			"read the error in the witness line of solovip status; on w1: journalctl -u solovip-witness",
 		},
 		{
 			"the other balancer has left", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s",
-			"add a balancer: solovip invite NAME=ADDRESS, on the witness; see Members in docs/tasks/cluster.md",
+			"add a node: solovip invite NAME=ADDRESS, on the witness; see Members in docs/tasks/cluster.md",
 		},
 		{
 			"the direct way from n2 is lost", "node mode=lease peers=n2\nstart\npeer n2 via=w1\nrun 15s",
@@ -487,7 +488,7 @@ func TestEveryProblemIsNamed(t *testing.T) {
 
 // TestNeedsNamesWhatHelps: if two commands are named, people try the first one first.
 func TestNeedsNamesWhatHelps(t *testing.T) {
-	const want = "if n2 is off: `solovip take VI_1`, which also clears the fencing. Otherwise this node waits for a new permission"
+	const want = "only if n2 is powered off: `solovip take VI_1`, which also clears the fencing. Otherwise this node waits for a new permission"
 	got := sceneClaim(t, "node mode=lease peers=n2\n"+holderScene+"\nwitness down\npeer n2 silent\nrun 4s")
 	if got.Fenced == nil || !strings.HasPrefix(got.Needs, want) {
 		t.Errorf("fenced %+v, needs %q, want %q...", got.Fenced, got.Needs, want)
@@ -499,16 +500,16 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{
 			"the interface of this node is down", "node mode=lease peers=n2 witnesses=w1 interface=eth0\nstart\npeer n2 holds token=4\npeer w1\nrun 3s\npeer n2 silent\npeer w1 silent\nwitness down\nlink eth0 down\nrun 10s",
-			"VI_1: nobody is known to hold it. On n1 VI_1 is in FAULT because interface eth0 is down. This node reaches no other member|VI_1 on n1: VI_1 is in FAULT because interface eth0 is down",
+			"VI_1: no node is known to hold the VIP. On n1 VI_1 is in FAULT because interface eth0 is down. This node cannot reach any other member|VI_1 on n1: VI_1 is in FAULT because interface eth0 is down",
 		},
 		{
 			"the witness was stopped", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nrun 1s\nwitness down\npeer w1 leaving\nrun 3s",
-			"w1: solovip was stopped there, so there is no automatic failover until it is back",
+			"w1 is offline (solovip was stopped), so there is no automatic failover until it is back",
 		},
 		{
 			"keepalived was started instead of solovip on the other balancer",
 			"node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s\nadvert n2 200\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"VI_1 on n2: it sends adverts without taking part in this cluster, and uses 10.0.0.100 too, which n1 holds, so clients may reach either",
+			"VI_1: n2 sends adverts without taking part in this cluster, and uses n1's VIP 10.0.0.100 too, so clients may reach either host",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -559,10 +560,10 @@ func TestKnownHolder(t *testing.T) {
 	for _, c := range []struct{ name, scene, holder, by string }{
 		{"this node", "node mode=lease peers=n2\n" + holderScene, "n1", "this node"},
 		{"nobody", "node mode=lease peers=n2\nstart", "", ""},
-		{"by the mesh", "node mode=lease peers=n2\n" + backupScene, "n2", "mesh, direct, 0s ago"},
-		{"by a relay", "node mode=veto peers=n2 witnesses=w1\nstart\npeer n2 holds via=w1\nrun 500ms", "n2", "mesh, via w1, 100ms ago"},
-		{"by the witness", "node mode=lease peers=n2\nstart\nlease n2 on\nlease n2 take VI_1\nrun 5s", "n2", "witness, renewed 577ms ago"},
-		{"by adverts", "node peers=n2\nstart\nadvert n2 200\nrun 5500ms", "10.0.0.12", "vrrp advert, 500ms ago"},
+		{"by the mesh", "node mode=lease peers=n2\n" + backupScene, "n2", "reported over the mesh, direct, 0 ms ago"},
+		{"by a relay", "node mode=veto peers=n2 witnesses=w1\nstart\npeer n2 holds via=w1\nrun 500ms", "n2", "reported over the mesh, via w1, 100 ms ago"},
+		{"by the witness", "node mode=lease peers=n2\nstart\nlease n2 on\nlease n2 take VI_1\nrun 5s", "n2", "witness, renewed 577 ms ago"},
+		{"by adverts", "node peers=n2\nstart\nadvert n2 200\nrun 5500ms", "10.0.0.12", "vrrp advert, 500 ms ago"},
 		{"released: nobody", "node mode=lease peers=n2\nstart\nlease n2 on\nlease n2 take VI_1\nrun 3100ms\nlease n2 release VI_1 n3\nrun 100ms", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -696,7 +697,7 @@ func TestGuardsSayWhyTheyWait(t *testing.T) {
 		peer n2 silent
 		run `
 	for after, want := range map[string]string{
-		"4s": "stopped: those of the former holder may still run; they start here in 500ms at the latest",
+		"4s": "stopped: they may still be running on the previous holder; they start here in 500 ms at the latest",
 		"9s": "running",
 	} {
 		if s := scene(t, dead+after).Claims[0]; s.Phase != status.Held || s.Guards != want {

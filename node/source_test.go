@@ -88,18 +88,18 @@ func TestAnotherSource(t *testing.T) {
 	}
 
 	c := after(backupScene)
-	want("the backup is blocked by", c.Next[0].Blocked, "the key does not point to n1, and there would be no vote from n2")
+	want("the backup is blocked by", c.Next[0].Blocked, "the key does not point to n1, and the vote of n2 would be missing")
 	key.points = "n1"
 	c = after("run 1s")
 	want("the backup is blocked by", c.Next[0].Blocked, "")
-	want("if n2 is lost", c.IfLost[1].Follows, "n1 takes the VIP after 1s to 2s")
+	want("if n2 is lost", c.IfLost[1].Follows, "n1 takes the VIP after 1.0 s to 2.0 s")
 
 	c = after("peer n2 silent\nadvert n2 off\nrun 10s")
 	want("after the loss of n2 the holder is", c.Holder, "n1")
 	want("the evidence", c.Evidence[0].Says, "points to n1")
 	want("if the peers are lost", c.PeersLost, "this node keeps the VIP by the key")
 	want("the last loss is that of", c.IfLost[2].Member, theKey)
-	want("if that is lost", c.IfLost[2].Follows, "n1 releases the VIP within 2.84s: the key does not point to n1, and there would be no vote from n2")
+	want("if that is lost", c.IfLost[2].Follows, "n1 releases the VIP within 2.8 s: the key does not point to n1, and the vote of n2 would be missing")
 
 	key.points = "nobody"
 	want("without the key the holder is", after("run 3s").Holder, "")

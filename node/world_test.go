@@ -291,7 +291,7 @@ func (w *world) question(r arbiter.Request) {
 			return
 		}
 		if a.Yes, a.Bind = p.promises == "yes", r.Bind; !a.Yes {
-			a.Why = "this node holds it"
+			a.Why = "this node holds the VIP"
 		}
 	case arbiter.RequestHandover, arbiter.RequestReleased:
 		a.Yes = r.Kind == arbiter.RequestReleased || !p.keeps

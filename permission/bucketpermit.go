@@ -149,15 +149,15 @@ func (p *bucketPermit) Record(time.Time) grant.Record {
 
 func (p *bucketPermit) Evidence(now time.Time, by arbiter.By) []fencing.Evidence {
 	e := fencing.Evidence{Source: theBucket, AgeMS: status.Age(now, p.b.answered)}
-	e.Says = "it would vote if the other node became unreachable"
+	e.Says = "the bucket would vote if the other node became unreachable"
 	r := p.Record(now)
 	switch {
 	case p.b.Trouble() != nil:
-		e.Says = "it has no vote, because " + p.b.Trouble().Error()
+		e.Says = "the bucket has no vote, because " + p.b.Trouble().Error()
 	case by == arbiter.ByBucket:
-		e.Says = "this node holds the VIP by its vote"
+		e.Says = "this node holds the VIP by the bucket's vote"
 	case r.Holder != "" && now.Sub(r.Renewed) < bucket.Wait:
-		e.Says = r.Holder + " holds the VIP by its vote"
+		e.Says = r.Holder + " holds the VIP by the bucket's vote"
 	}
 	return []fencing.Evidence{e}
 }

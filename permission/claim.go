@@ -200,18 +200,18 @@ func (c *Claim) Kept(now time.Time, token arbiter.Token) (leased, promised time.
 			promised = later(promised, g.Until)
 		case g.Token > token:
 			// A lower token is no obstacle. The claim was taken by promises while that lease was on its way, and the next run asserts the higher one.
-			return leased, promised, errors.New("its lease at the witness is just being replaced: try again in a few seconds")
+			return leased, promised, errors.New("the VIP's lease at the witness is being replaced: try again in a few seconds")
 		default:
 			leased = g.Until
 		}
 	}
 	switch absent := c.k.absent(now); {
 	case !c.Permitted(now):
-		return leased, promised, errors.New("its permission has just expired")
+		return leased, promised, errors.New("the permission to hold the VIP has just expired")
 	case c.k.Needed() && c.Vouched(now):
-		return leased, promised, errors.New("it is held only by a forced takeover, which ends with this program: wait until the witness or the other nodes are back")
+		return leased, promised, errors.New("the VIP is held only by a forced takeover, which ends when this process exits: wait until the witness or the other nodes are back")
 	case c.Grant(now).By == arbiter.ByPromises && absent != "":
-		return leased, promised, fmt.Errorf("it is held by the vote that %s left at its shutdown, and only this program knows of that: wait until the witness or %[1]s is back", absent)
+		return leased, promised, fmt.Errorf("the VIP is held by the vote that %s left at its shutdown, and only this process knows of that vote: wait until the witness or %[1]s is back", absent)
 	}
 	return leased, promised, nil
 }

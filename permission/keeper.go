@@ -1,7 +1,6 @@
 package permission
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/internal/core/membership"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/core/stopvote"
 	"github.com/solovip/solovip/internal/core/tokens"
 	"github.com/solovip/solovip/internal/core/trust"
@@ -419,10 +419,11 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return why
 	}
 	if name := k.owing(); name != "" {
-		return arbiter.Because(arbiter.ReasonManual, "this node shut down while the witness was unreachable, and "+name+" may still hold by the vote that it left. So it waits until that node is reachable. If that node is off, run `solovip trust-witness`, or `solovip take` while the witness is unreachable")
+		return arbiter.Because(arbiter.ReasonManual, "this node shut down while the witness was unreachable, and "+name+" may still hold the VIP by the vote that this node left. So this node waits until that node is reachable. If that node is off, run `solovip trust-witness`, or `solovip take` while the witness is unreachable")
 	}
 	if now.Before(k.quietUntil) && !held {
-		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has restarted, and has to wait another %v before it can take over", secondsUntil(now, k.quietUntil)))
+		return arbiter.Because(arbiter.ReasonWaiting,
+			"this node has restarted, and has to wait another "+quote.Duration(secondsUntil(now, k.quietUntil))+" before it can take over")
 	}
 	if why := k.membersBar(now, held); why.Code != "" {
 		return why
@@ -434,7 +435,8 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, why)
 	}
 	if p := k.promises; !held && p != nil && !p.lost.IsZero() && !p.found && now.Before(p.freeAt()) {
-		return arbiter.Because(arbiter.ReasonWaiting, fmt.Sprintf("this node has a new disk and has not reached all nodes yet, and has to wait another %v until its earlier votes have expired", secondsUntil(now, p.freeAt())))
+		return arbiter.Because(arbiter.ReasonWaiting, "this node has a new disk and has not reached all nodes yet, "+
+			"and has to wait another "+quote.Duration(secondsUntil(now, p.freeAt()))+" until its earlier votes have expired")
 	}
 	return arbiter.Reason{}
 }

@@ -55,13 +55,13 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	beat, _ := l.Beat(o.Node)
 	switch {
 	case l.silent(now) && aboutPeer:
-		return grant.Chance{Text: "the witness is unreachable as far as " + k.set.Name + " can tell"}
+		return grant.Chance{Text: k.set.Name + " cannot reach the witness"}
 	case l.silent(now), slices.Contains(o.Lost, theWitness), etcdLosesQuorum:
 		return grant.Chance{Text: "the witness is unreachable"}
 	case aboutPeer && now.Sub(beat) > l.LongestWait():
 		return grant.Chance{Text: o.Node + " does not reach the witness"}
 	case hasToTake && l.elsewhere() != "":
-		return grant.Chance{Text: l.elsewhere() + " uses another witness"}
+		return grant.Chance{Text: l.elsewhere() + " uses a different witness"}
 	}
 	const trips = 2 // the holder's last renewal and the news of it, and the take
 	after := grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)
@@ -239,13 +239,13 @@ func (l *lease) Evidence(now time.Time, _ arbiter.By) []fencing.Evidence {
 	r := l.Record(now).Lease
 	switch r.State {
 	case arbiter.LeaseMine:
-		says = fmt.Sprintf("this node holds it, token %d", r.Token)
+		says = fmt.Sprintf("this node holds the VIP, token %d", r.Token)
 	case arbiter.LeaseFree:
 		says = "nobody holds it"
 	case arbiter.LeaseWaiting:
-		says = "it may be held by a node that is not known yet"
+		says = "the VIP may be held by a node that is not known yet"
 		if r.Holder != "" {
-			says = fmt.Sprintf("%s holds it, token %d", r.Holder, r.Token)
+			says = fmt.Sprintf("%s holds the VIP, token %d", r.Holder, r.Token)
 		}
 	case arbiter.LeaseSilent:
 	}

@@ -83,7 +83,7 @@ func (k *Keeper) releaseUnconfirmed() bool {
 // LeftStored handles the result of a StoreLeft.
 func (k *Keeper) LeftStored(err error) {
 	if err != nil {
-		k.tell(true, "", "cannot store that this node left", err.Error())
+		k.tell(true, "", "cannot record this node's shutdown", err.Error())
 		k.shutdown.WriteFailed()
 		return
 	}

@@ -149,7 +149,7 @@ func (k *Keeper) IsStranger(now time.Time, name string) bool {
 	return heard && now.Sub(at) <= 2*foundAfter
 }
 
-const otherKey = " has another mesh key than this node, or another name of the cluster, so the two could not exclude each other: "
+const otherKey = " has a different mesh key or cluster name than this node, so both could take the same VIP: "
 
 // separate says that a node takes part in another cluster and has never taken part in this one; empty: none does. It may hold
 // there, for example by promises of machines that were installed anew since, and may do so for as long as it runs, whether it is

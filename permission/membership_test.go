@@ -106,7 +106,7 @@ func TestWhatAFirstStartWaitsFor(t *testing.T) {
 		{"a single node", quorumPair.of("n1").fresh(), starts, "names no other"},
 		{"the witness", leasePair.fresh(), do(etcdAway, starts), "never answered"},
 		{"the witness knows the cluster", leasePair.fresh(), do(starts, stranger), ""},
-		{"a member has another key", leasePair.fresh(), do(emptyEtcd, starts, stranger), "another mesh key"},
+		{"a member has another key", leasePair.fresh(), do(emptyEtcd, starts, stranger), "a different mesh key"},
 		{"a mode without permission", vetoPair.of("n2 n3").fresh(), starts, ""},
 	})
 }

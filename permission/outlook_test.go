@@ -56,7 +56,7 @@ func TestCouldThisNodeTake(t *testing.T) {
 	})
 	checkText(t, chance("n1", false, "n2"), stories[string]{
 		{"from the peer", leasePair, up, "by its lease"},
-		{"from a peer at another witness", leasePair, do(up, peerUses(2)), "n2 uses another witness"},
+		{"from a peer at another witness", leasePair, do(up, peerUses(2)), "n2 uses a different witness"},
 		{"a voter that has just started is ready by then", quorumPair, do(up, restarts("w1")), "majority"},
 		{"a parting vote has no part in it", quorumPair, do(up, peerParts), "majority"},
 	})
@@ -80,7 +80,7 @@ func TestCouldThisNodeKeepHolding(t *testing.T) {
 		{"the peer is back after a gap", quorumPair, do(up, freeze(2*second), pass(tick)), "just started"},
 		{"only a peer that is heard counts as started", quorumPair, do(up, restarts("n2"), freeze(2*second)), "majority"},
 		{"in mode lease it votes at once", leasePair, do(up, restarts("n2")), "as long as they all answer"},
-		{"the peer is off", quorumPair, do(up, dies("n2")), "would be no vote from n2 or w1"},
+		{"the peer is off", quorumPair, do(up, dies("n2")), "vote of n2 and w1 would be missing"},
 		{"a lasting vote", leasePair, do(up, peerLeavesVote), "left its vote"},
 		{"a parting vote", quorumPair, do(up, peerParts), "left its vote"},
 	})
@@ -96,8 +96,8 @@ func TestCouldThePeerTakeFromThisNode(t *testing.T) {
 	checkText(t, chance("n2", false, "n1"), stories[string]{
 		{"it renews", leasePair, do(up, peerRenews), "by its lease"},
 		{"it does not", leasePair, up, "n2 does not reach the witness"},
-		{"the witness is silent here", leasePair, do(up, losesEtcd), "as far as n1 can tell"},
-		{"a forced takeover is not for it", quorumPair, do(up, dies("w1"), forced), "no vote from n1 or w1"},
+		{"the witness is silent here", leasePair, do(up, losesEtcd), "n1 cannot reach the witness"},
+		{"a forced takeover is not for it", quorumPair, do(up, dies("w1"), forced), "vote of n1 and w1 would be missing"},
 	})
 	check(t, func(r *rig) bool { return r.WarmsUp(r.now, "n2") }, stories[bool]{
 		{"all have run for long", quorumPair, up, false},
@@ -123,7 +123,7 @@ func TestWhichVoterIsLateInARehearsal(t *testing.T) {
 }
 
 func TestTheEvidenceOfTheSources(t *testing.T) {
-	const idle = "it would vote"
+	const idle = "the bucket would vote"
 	question := func(r *rig) string {
 		var all strings.Builder
 		for _, e := range r.web.Evidence(r.now) {
@@ -137,7 +137,7 @@ func TestTheEvidenceOfTheSources(t *testing.T) {
 		{"a refusal", quorumPair, do(up, obtains, refuses("n2")), "n2 refuses"},
 		{"its own vote", quorumPair, do(up, votedForPeer), arbiter.Bond{Node: "n2"}.String()},
 		{"a lease has replaced the votes", leasePair, do(up, holds, pass(second)), "<not enough"},
-		{"the peer's lease", leasePair, do(up, peerLeases), "<n2 holds it"},
+		{"the peer's lease", leasePair, do(up, peerLeases), "<n2 holds the VIP"},
 		{"a silent witness", leasePair, do(up, leases, losesEtcd), "silent (" + errEtcd.Error() + "); before that this node holds"},
 		{"an idle bucket", bucketPair, paired, idle},
 		{"a bucket that has lied", bucketPair, do(paired, storeLies), errLies.Error()},

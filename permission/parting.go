@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/core/stopvote"
 )
 
@@ -202,6 +203,7 @@ func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonWaiting,
 			"this node has just started, and waits a few seconds until "+peer+" can no longer use the vote from its last stop")
 	}
-	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("this node waits for %s, which may still hold by the vote that this node "+
-		"left at its stop. The wait ends in %v. If %[1]s is off: `solovip take GROUP`", peer, left))
+	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("this node waits for %s, "+
+		"which may still hold the VIP by the vote that this node "+
+		"left at its stop. The wait ends in %v. If %[1]s is off: `solovip take GROUP`", peer, quote.Duration(left)))
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // LongestPromise limits how long a member can bind itself by one promise, so that a corrupt request cannot lock
@@ -46,7 +47,8 @@ func (p *Promises) Grant(now time.Time, r arbiter.Request) (why string) {
 	case r.Bind <= 0 || r.Bind > LongestPromise:
 		return fmt.Sprintf("asked for a vote of %v: more than 0 and at most %v is possible", r.Bind, LongestPromise)
 	case now.Before(free):
-		return fmt.Sprintf("it has just started, and a vote of its previous run may count for another %v", free.Sub(now).Round(time.Millisecond))
+		return fmt.Sprintf("the member has just started, and a vote of its previous run may count "+
+			"for another %v", quote.Duration(free.Sub(now)))
 	case g.to != "" && g.to != r.From && now.Before(g.until):
 		return "this node has voted for " + g.to
 	case g.to == r.From && now.Before(g.until) && r.ID < g.id:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/membership"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // These are the sentences for the codes of package membership. Nothing here decides.
@@ -41,7 +42,8 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, text)
 	case membership.FilesDiffer:
 		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf(
-			"%s has other members than this node (%v); make the cluster blocks the same, and reload", r.agreement.Conflicting(), mine))
+			"%s has a different list of members than this node (%v); "+
+				"make the cluster blocks the same, and reload", r.agreement.Conflicting(), mine))
 	}
 	return arbiter.Reason{}
 }
@@ -49,7 +51,8 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 // missedResetText says what to do about two agreed lists of the same epoch.
 func (r *Roll) missedResetText() string {
 	mine, _ := r.Members()
-	return fmt.Sprintf("%s has other members than this node, and the epoch is the same (%v): the cluster has been reset since. "+
+	return fmt.Sprintf("%s has a different list of members than this node, and the epoch is the same (%v): "+
+		"the cluster has been reset since. "+
 		"On the node that missed it stop solovip, move node.json in its state directory away, and start it",
 		r.agreement.Conflicting(), mine)
 }
@@ -76,7 +79,7 @@ func (r *Roll) refusalText(now time.Time, refusal membership.Refusal, q arbiter.
 		return "this member is about to use a newer list of members"
 	case membership.NotInForce:
 		left := r.agreement.ExpiryOfPrevious().Sub(now)
-		return fmt.Sprintf("the members have changed just now: try again in %v", left.Round(time.Millisecond))
+		return fmt.Sprintf("the members have changed just now: try again in %v", quote.Duration(left))
 	case membership.Frozen:
 		return "a node may still hold a VIP without the other one's vote: by the bucket, or by a vote left at a clean shutdown"
 	case membership.Outbid:
@@ -114,7 +117,7 @@ func rejectionText(r membership.Rejection) string {
 		return fmt.Sprintf("it sets the mode %v, but the members have agreed on %v: %s, "+
 			"or stop all other members and then run `solovip member reset` here", r.FileMode, r.Agreed, ModeBack(r.Agreed, r.FileMode))
 	case membership.ChangesSeveral:
-		return "it changes more than one member: change one, reload, and continue when `solovip member list` shows it"
+		return "the cluster block changes more than one member: change one, reload, and continue when `solovip member list` shows it"
 	case membership.Impossible:
 		return fmt.Sprintf("%v: %v", r.Change, r.Err)
 	}

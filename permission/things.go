@@ -91,7 +91,7 @@ func (c *Claim) heldOrAsked() bool {
 // of it is in another claim that is held. Empty: there is no such reason.
 func (c *Claim) Unavailable(now time.Time, r arbiter.Request) string {
 	if in := c.hasElsewhere(r); in != "" {
-		return "this node has an address or service of it in " + in + ": give all files the same instances and groups"
+		return "this node holds one of these addresses or services in " + in + ": use the same instances and groups on all nodes"
 	}
 	if c.k.promises == nil {
 		return ""
@@ -105,7 +105,7 @@ func (p *Promises) elsewhere(now time.Time, r arbiter.Request) string {
 	if node == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s has this member's vote for an address or service of it in %s: give all files the same instances and groups", node, claim)
+	return fmt.Sprintf("%s has this member's vote for one of these addresses or services in %s: use the same instances and groups on all nodes", node, claim)
 }
 
 // taken returns the node to which something that r asks for is promised in a claim of another name, and that

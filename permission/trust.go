@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/core/trust"
 	"github.com/solovip/solovip/witness"
 )
@@ -118,7 +119,7 @@ func (l *leases) Update(now time.Time) {
 	case trust.ListUnmoved:
 		k.agreement.SetUnmoved(k.nodes)
 	case trust.Switch:
-		k.tell(true, "", "the witness is another etcd cluster from now on", fmt.Sprintf("%x; every node sees it", candidate))
+		k.tell(true, "", "accepted a different etcd cluster as the witness", fmt.Sprintf("%x; every node sees it", candidate))
 		l.Trust(now)
 	}
 	switched := l.noted.NoteTrusted(l.Trusted())
@@ -210,7 +211,7 @@ const SayAgain = "say this again"
 // Trust accepts an operator's word that no unreachable node holds anything: whatever etcd cluster answers is
 // the witness from now on, and nobody relies on this node's absence. It returns a sentence on what has changed.
 func (k *Keeper) Trust(now time.Time) string {
-	text := "nothing to do: this node does not wait for that"
+	text := "nothing to do: this node is not waiting for the witness to be trusted"
 	owing := cmp.Or(k.owing(), k.waiveOwnVote(now))
 	for _, name := range k.nodes {
 		if o := k.others[name]; now.Sub(o.seen) > k.fresh {
@@ -220,7 +221,7 @@ func (k *Keeper) Trust(now time.Time) string {
 	}
 	switch {
 	case k.lease != nil && k.lease.Stranger() != 0:
-		text = fmt.Sprintf("the witness is etcd cluster %x from now on; what nobody holds can be taken after %v", k.lease.Stranger(), k.set.Timing.Wait)
+		text = fmt.Sprintf("the witness is etcd cluster %x from now on; VIPs without a holder can be taken after %v", k.lease.Stranger(), quote.Duration(k.set.Timing.Wait))
 		k.lease.Trust(now)
 	case owing != "":
 		text = owing + " is assumed to be off: this node does not wait for it any more"

@@ -56,7 +56,7 @@ func TestWhatTrustWitnessAnswers(t *testing.T) {
 		{"the same witness", leasePair, up, "already trusts"},
 		{"another one", leasePair, do(up, otherEtcd, pass(second)), "etcd cluster 2"},
 		{"a lasting vote is out", owing(""), starts, "n2 is assumed to be off"},
-		{"mode quorum", quorumPair, up, "does not wait for that"},
+		{"mode quorum", quorumPair, up, "is not waiting for the witness"},
 	})
 }
 

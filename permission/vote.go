@@ -48,7 +48,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 	case arbiter.RequestHolds, arbiter.RequestHandover:
 		a.Token, a.Why = k.tokens.Of(r.Claim).Known(), "a witness holds no VIP"
 	default:
-		a.Why = "this version does not know the request"
+		a.Why = "this version of solovip does not know the request"
 	}
 	k.emit(Reply{a})
 }
@@ -125,21 +125,21 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 	k := c.k
 	switch {
 	case c.votes == nil || k.promises == nil:
-		return "this node's mode has no votes"
+		return "this node's mode does not use votes"
 	case c.busy:
-		return "this node holds it"
+		return "this node holds the VIP"
 	case k.agreement.CheckSender(r.Epoch, r.Members) != membership.NotRefused:
 		return k.roll.Refuses(r)
 	case c.Doubtful():
-		return "this node is taking it"
+		return "this node is taking the VIP"
 	case r.From == c.release.from && r.ID < c.release.id && now.Sub(c.release.at) < overtakesFor:
 		return "the asking node has released the VIP since it sent this request" // the promise would bind this member for nothing
 	case r.Token != r.Token.Bounded(c.Highest()):
 		return "the fencing token is implausibly high"
 	case k.Voting() && c.tokens.Superseded(r.Token): // the asker's host may have been paused
-		return fmt.Sprintf("it has been held with the higher fencing token %d since", c.tokens.Held())
+		return fmt.Sprintf("the VIP has since been held with the higher fencing token %d", c.tokens.Held())
 	case c.votes.ballot.Running() && !ComesFirst(r, priority, k.set.Name) && k.promises.To(now, c.name).Node != r.From:
-		return "this node is asking for it too, and outranks the other one"
+		return "this node is asking for the VIP too, and outranks the other one"
 	}
 	if why := c.Unavailable(now, r); why != "" {
 		return why

@@ -62,7 +62,7 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	tooFew := len(names)-len(missing) < needed
 	switch {
 	case tooFew && o.Lost != nil: // they may well vote now
-		return grant.Chance{Text: "there would be no vote from " + strings.Join(missing, " or ")}
+		return grant.Chance{Text: "the vote of " + strings.Join(missing, " and ") + " would be missing"}
 	case tooFew:
 		return grant.Chance{Text: strings.Join(missing, ", ") + " cannot vote"}
 	case o.Holds && k.absent(now) != "":

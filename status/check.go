@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Check is the result of a guard's health URL: at this node's own service, or at a VIP.
@@ -20,7 +21,7 @@ type Check struct {
 
 // String returns the result as in "answers at 10.0.0.100:80 (asked from lb02, 2 s ago)".
 func (c Check) String() string {
-	asked := fmt.Sprintf("(asked from %s, %d s ago)", c.From, c.AgeMS/1000)
+	asked := fmt.Sprintf("(tested from %s, %s ago)", c.From, quote.Milliseconds(c.AgeMS))
 	switch c.Result {
 	case arbiter.Answers:
 		return strings.TrimSuffix(fmt.Sprintf("answers at %s %s: %s", c.Target, asked, c.Why), ": ")

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Failover says what would follow if a holder lost power now. Of several claims it is about the one that would fare worst.
@@ -30,18 +30,18 @@ func (f *Failover) Worse(other *Failover) *Failover {
 	return f
 }
 
-// String returns the result in a line, as in "failover ready: lb02 would serve in 3.0 s (checked 4 s ago)".
+// String returns the result in a line, as in "failover ready: lb02 would serve in 3.0 s (checked 4.0 s ago)".
 func (f *Failover) String() string {
 	if !f.Ready {
 		return "failover NOT ready: " + f.Why
 	}
 	when := "after a fence agent has switched the holder off"
 	if f.InMS >= 0 {
-		when = fmt.Sprintf("in %.1f s", float64(f.InMS)/1000)
+		when = "in " + quote.Milliseconds(f.InMS)
 	}
 	checked := "not checked"
 	if f.CheckedMS >= 0 {
-		checked = fmt.Sprintf("checked %d s ago", f.CheckedMS/time.Second.Milliseconds())
+		checked = "checked " + quote.Milliseconds(f.CheckedMS) + " ago"
 	}
 	if len(f.Unchecked) > 0 {
 		var names []string
@@ -68,7 +68,7 @@ func StopOf(member string, others []Heard, j Judgement) *Stop {
 		case slices.Contains(r.Needs, member):
 			return &Stop{Why: r.Node + " would lose its permission, and release its VIPs"}
 		case r.Rehearsal.At == 0 && r.Mode.Permits() && j.Verdict != health.OK:
-			return &Stop{Why: "the status is not OK, and the release of " + r.Node + " does not say which members it needs"}
+			return &Stop{Why: "the status is not OK, and the solovip version on " + r.Node + " does not say which members it needs"}
 		}
 	}
 	if i := slices.IndexFunc(j.Problems, func(p health.Problem) bool { return p.Kind == health.NoHolder }); i >= 0 {

@@ -74,7 +74,7 @@ func (m Mismatch) Problem(member string) health.Problem {
 	p := health.Problem{Kind: health.Version, Level: health.Degraded, Member: member, Text: "it runs a release of solovip that is too old for this one", Next: UpgradeAll}
 	if m == TooNew {
 		p.Text = "it runs a release of solovip that is too new for this one"
-		p.Next = "put the former release back, or install the newer one on all other hosts: see upgrading.md"
+		p.Next = "reinstall the previous release, or install the newer one on all other hosts: see upgrading.md"
 	}
 	p.Text += ", so the two cannot communicate"
 	return p

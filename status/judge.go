@@ -113,7 +113,7 @@ func Meet(all []Heard) []health.Problem {
 		if h.Report.Disk != "" {
 			met = append(met, health.Problem{
 				Kind: health.Disk, Level: health.Degraded, Member: h.Report.Node,
-				Text: "it cannot store its state, and neither takes a VIP nor votes until it can (" + h.Report.Disk + ")", Next: "df -h; then free the disk, or repair the state directory",
+				Text: "this node cannot store its state, and neither takes a VIP nor votes until it can (" + h.Report.Disk + ")", Next: "df -h; then free the disk, or repair the state directory",
 			})
 		}
 		for _, p := range h.Report.Problems {
@@ -140,8 +140,8 @@ func Meet(all []Heard) []health.Problem {
 	for _, claim := range slices.Sorted(maps.Keys(holders)) {
 		if names := holders[claim]; len(names) > 1 {
 			met = append(met, health.Problem{
-				Kind: health.TwoHold, Level: health.TwoHolders, Claim: claim, Text: strings.Join(names, " and ") + " hold it at the same time",
-				Next: "solovip fence now " + shellword.Quote(claim) + ", on the one that should not have it",
+				Kind: health.TwoHold, Level: health.TwoHolders, Claim: claim, Text: strings.Join(names, " and ") + " hold the VIP at the same time",
+				Next: "solovip fence now " + shellword.Quote(claim) + ", on the node that should not have the VIP",
 			})
 		}
 	}
@@ -184,14 +184,14 @@ func once(met []health.Problem) []health.Problem {
 }
 
 // Join is what to do on a balancer that does not take part in the cluster.
-const Join = "solovip join TOKEN, with a token of `solovip invite` on the witness"
+const Join = "solovip join TOKEN, with the token that `solovip invite` prints on the witness"
 
 // AnotherAuthority is what to do when the certificate of the authority ends.
-const AnotherAuthority = "add that of another authority to this file on all hosts, and then replace their certificates"
+const AnotherAuthority = "add the certificate of a new CA to this file on all hosts, and then replace their certificates"
 
 // Rejoin is what to do on a balancer whose configuration has lost the cluster or witness block. After the file was put back, a reload or
 // restart has to follow.
-const Rejoin = Join + "; or put the former file back, then: systemctl "
+const Rejoin = Join + "; or restore the previous file, then: systemctl "
 
 // IfBlocksLost stands before Rejoin: a join does not bring back the rest of a file.
 const IfBlocksLost = "if only the cluster and witness blocks are lost: "
@@ -199,12 +199,12 @@ const IfBlocksLost = "if only the cluster and witness blocks are lost: "
 // Absent returns what is wrong with a member that is not heard. leaving says that it has said goodbye, voters that the
 // cluster needs a majority of them.
 func Absent(name string, witness, leaving, voters bool) health.Problem {
-	p := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Text: "it is unreachable", Next: "switch it on, or if it runs: systemctl status solovip"}
+	p := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Text: name + " is unreachable", Next: "power the host on, or if it is already up: systemctl status solovip"}
 	p.MayBeOff = true
 	if leaving {
-		p.Text, p.Next = "solovip was stopped there", "systemctl start solovip"
+		p.Text, p.Next = name+" is offline (solovip was stopped)", "systemctl start solovip"
 		if !witness {
-			p.Next += "; if it runs: solovip status" // its file may have lost the cluster block
+			p.Next += "; if it is already running: solovip status" // its file may have lost the cluster block
 		}
 	}
 	if witness {
@@ -308,7 +308,7 @@ func Survey(all []Heard) Judgement {
 		switch {
 		case here || Apart(problems, h.Report.Node):
 		case h.New && !h.Report.Witness:
-			problems = append(problems, health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: h.Report.Node, Text: "it has not joined yet", Next: Join})
+			problems = append(problems, health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: h.Report.Node, Text: h.Report.Node + " has not joined yet", Next: Join})
 		default:
 			problems = append(problems, Absent(h.Report.Node, h.Report.Witness, h.Report.Leaving, h.Report.Mode == arbiter.ModeQuorum))
 		}
@@ -327,18 +327,18 @@ func Survey(all []Heard) Judgement {
 	switch {
 	case heard:
 	case mixed:
-		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no balancer is reachable, so no holder is known", Next: "on " + release.Member + ": " + release.Next})
+		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no node is reachable, so no holder is known", Next: "on " + release.Member + ": " + release.Next})
 	case !joined:
-		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no balancer has joined yet", Next: "on each balancer: " + Join})
+		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no node has joined yet", Next: "on each node: " + Join})
 	default:
-		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no balancer is reachable", Next: "switch the balancers on, or if they run: solovip status, on each of them"})
+		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no node is reachable", Next: "power the nodes on; if they are already up, run solovip status on each of them"})
 	}
 	for _, claim := range slices.Sorted(maps.Keys(holders)) {
 		others := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return name == holders[claim] })
 		switch {
 		case holders[claim] == "" && explained(claim):
 		case holders[claim] == "":
-			p := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: claim, Text: "nobody is known to hold it", Next: "solovip status, on a balancer"}
+			p := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: claim, Text: "no node is known to hold the VIP", Next: "solovip status, on a node"}
 			if why, found := reason(problems, nodes, claim, spares[claim]); found {
 				p = p.Because(why)
 				p.Next = "on " + why.Member + ": " + why.Next
@@ -346,7 +346,7 @@ func Survey(all []Heard) Judgement {
 			problems = append(problems, p)
 		case !spares[claim] && !WithoutSpare(problems, claim, holders[claim], others):
 			problems = append(problems, health.Problem{
-				Kind: health.NoSpare, Level: health.Degraded, Claim: claim, Text: "nobody would take it over from " + holders[claim], Next: "solovip status, on a balancer",
+				Kind: health.NoSpare, Level: health.Degraded, Claim: claim, Text: "no node would take over the VIP from " + holders[claim], Next: "solovip status, on a node",
 			})
 		}
 	}

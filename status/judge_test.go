@@ -75,14 +75,14 @@ func TestSurvey(t *testing.T) {
 		why  string
 	}{
 		{"all well", []Heard{member("lb01", 60_000), member("lb02", 0)}, health.OK, "all members are reachable, and every VIP has one holder"},
-		{"the spare was stopped", []Heard{member("lb01", 60_000), stopped}, health.Degraded, "lb02: solovip was stopped there, so nobody would take over from lb01"},
-		{"a member that never joined holds", []Heard{member("lb01", 0, alone), {Report: arbiter.Report{Node: "lb02"}}}, health.Unsafe, "VI_1 on lb02: it runs keepalived"},
-		{"nobody holds", []Heard{gone, member("lb02", 0)}, health.Down, "VI_1: nobody is known to hold it"},
-		{"nobody holds, and a balancer says why it does not", []Heard{gone, barred}, health.Down, "VI_1: nobody is known to hold it, because lb02 is in standby"},
-		{"all were stopped", []Heard{stopped, stopped}, health.Down, "no balancer is reachable"},
-		{"nobody has joined yet", []Heard{{Report: arbiter.Report{Node: "lb01"}, New: true}}, health.Down, "no balancer has joined yet"},
-		{"one has joined", []Heard{member("lb01", 60_000), {Report: arbiter.Report{Node: "lb02"}, New: true}}, health.Degraded, "lb02: it has not joined yet, so nobody would take over from lb01"},
-		{"nobody was ever heard", []Heard{{Report: arbiter.Report{Node: "lb01"}}}, health.Down, "no balancer is reachable"},
+		{"the spare was stopped", []Heard{member("lb01", 60_000), stopped}, health.Degraded, "lb02 is offline (solovip was stopped), so nobody would take over from lb01"},
+		{"a member that never joined holds", []Heard{member("lb01", 0, alone), {Report: arbiter.Report{Node: "lb02"}}}, health.Unsafe, "VI_1: lb02 runs keepalived"},
+		{"nobody holds", []Heard{gone, member("lb02", 0)}, health.Down, "VI_1: no node is known to hold the VIP"},
+		{"nobody holds, and a balancer says why it does not", []Heard{gone, barred}, health.Down, "VI_1: no node is known to hold the VIP, because lb02 is in standby"},
+		{"all were stopped", []Heard{stopped, stopped}, health.Down, "no node is reachable"},
+		{"nobody has joined yet", []Heard{{Report: arbiter.Report{Node: "lb01"}, New: true}}, health.Down, "no node has joined yet"},
+		{"one has joined", []Heard{member("lb01", 60_000), {Report: arbiter.Report{Node: "lb02"}, New: true}}, health.Degraded, "lb02 has not joined yet, so nobody would take over from lb01"},
+		{"nobody was ever heard", []Heard{{Report: arbiter.Report{Node: "lb01"}}}, health.Down, "no node is reachable"},
 	} {
 		if got := Survey(c.all); got.Verdict != c.want || got.Why != c.why {
 			t.Errorf("%s: %v: %s; want %v: %s", c.name, got.Verdict, got.Why, c.want, c.why)
@@ -90,11 +90,11 @@ func TestSurvey(t *testing.T) {
 	}
 }
 
-// TestForcedTakeoverKeepsOthersOff: the status must not say in one line to keep a host off, and in the next to switch it on.
+// TestForcedTakeoverKeepsOthersOff: the status must not say in one line to keep a host off, and in the next to power the host on.
 func TestForcedTakeoverKeepsOthersOff(t *testing.T) {
 	var j Judgement
 	j.Judge([]health.Problem{Absent("lb01", false, false, false)}, "")
-	if next := j.Problems[0].Next; !strings.HasPrefix(next, "switch it on") {
+	if next := j.Problems[0].Next; !strings.HasPrefix(next, "power the host on") {
 		t.Errorf("without a forced takeover: %s", next)
 	}
 	j.Judge([]health.Problem{{Kind: health.Word, Level: health.Unsafe, Member: "lb02", Claim: "VI_1"}}, "")

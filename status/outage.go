@@ -30,7 +30,7 @@ func (c failedCheck) on(holder readiness.Node) health.Problem {
 	switch {
 	case c.everywhere:
 		p.Level = health.Degraded
-		p.Text = p.About + " is down here, where the VIP is held, and up on no other node"
+		p.Text = p.About + " is down on the holder, and on every other reachable node too"
 	case c.backup != "":
 		p.Level = health.Degraded
 		p.Text += ", while " + c.backup + " passes its checks"

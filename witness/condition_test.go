@@ -21,15 +21,15 @@ func TestConditionNamesWhatIsWrong(t *testing.T) {
 			b.leases["n1"] = witness.NewLease(witness.Config{Node: "n1", Incarnation: 2, Timing: b.timing})
 			b.lose("n1", b.send("n1"))
 		}, "it has never answered this node: no reply"},
-		{"silent", func(b *bench) { b.lose("n1", b.send("n1")) }, "it has not answered for 150ms: no reply"},
+		{"silent", func(b *bench) { b.lose("n1", b.send("n1")) }, "it has not answered for 150 ms: no reply"},
 		{"read-only", func(b *bench) {
 			b.leases["n1"].Done(b.now, b.send("n1").ID, witness.Outcome{}, errors.New("permission denied"), true)
-		}, "it has accepted no renewal for 150ms: permission denied"},
+		}, "the witness has accepted no renewal for 150 ms: permission denied"},
 		{"slow", func(b *bench) {
 			op := b.send("n1")
 			b.now = b.now.Add(b.timing.Renew / 2)
 			b.reply("n1", op)
-		}, "it is slow: the last answer took 75ms of the 150ms"},
+		}, "it is slow: the last answer took 75 ms of the 150 ms"},
 		{"late", func(b *bench) {
 			op := b.send("n1")
 			b.reply("n1", op)

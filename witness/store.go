@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Another store may appear behind the same endpoints. A store that was emptied or restored from an older backup
@@ -165,13 +166,14 @@ func (l *Lease) Condition(now time.Time) string {
 	case l.err != nil && l.answered.IsZero():
 		return "it has never answered this node: " + l.err.Error()
 	case l.err != nil && l.refuses:
-		return fmt.Sprintf("it has accepted no renewal for %v: %v", now.Sub(l.answered).Round(time.Millisecond), l.err)
+		return fmt.Sprintf("the witness has accepted no renewal for %v: %v", quote.Duration(now.Sub(l.answered)), l.err)
 	case l.err != nil:
-		return fmt.Sprintf("it has not answered for %v: %v", now.Sub(l.answered).Round(time.Millisecond), l.err)
+		return fmt.Sprintf("it has not answered for %v: %v", quote.Duration(now.Sub(l.answered)), l.err)
 	case !l.replaced.IsZero() && now.Before(l.watched()):
-		return fmt.Sprintf("%s; nothing can be taken there for another %v", l.why, l.watched().Sub(now).Round(time.Millisecond))
+		return fmt.Sprintf("%s; nothing can be taken there for another %v", l.why, quote.Duration(l.watched().Sub(now)))
 	case l.took > l.pace.set.Renew/4:
-		return fmt.Sprintf("it is slow: the last answer took %v of the %v that a renewal may take", l.took.Round(time.Millisecond), max(l.pace.set.Renew, l.cfg.Timing.Renew)) + l.capped()
+		return fmt.Sprintf("it is slow: the last answer took %v of the %v that a renewal may take",
+			quote.Duration(l.took), quote.Duration(max(l.pace.set.Renew, l.cfg.Timing.Renew))) + l.capped()
 	case !l.strayed.IsZero() && now.Sub(l.strayed) < wait:
 		return "answers came late or twice, and were ignored"
 	}

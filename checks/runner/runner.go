@@ -419,7 +419,7 @@ func (r *Runner) logFailure(c *check, o probe.Outcome) {
 	was := c.unmade
 	if c.unmade = o.Unknown; c.unmade {
 		if !was {
-			r.cfg.Log.Warn("a check cannot be made: the state of its servers stays as it is", "check", c.id, "why", o.Why)
+			r.cfg.Log.Warn("a health check cannot be run: the state of its servers stays as it is", "check", c.id, "why", o.Why)
 		}
 		return
 	}

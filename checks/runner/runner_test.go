@@ -260,7 +260,7 @@ func TestUnmadeCheckIsLoggedOnce(t *testing.T) {
 			}
 		}
 	}
-	if n := strings.Count(log.String(), "a check cannot be made"); n != 1 {
+	if n := strings.Count(log.String(), "a health check cannot be run"); n != 1 {
 		t.Errorf("%d lines:\n%s", n, log.String())
 	}
 }

@@ -37,7 +37,7 @@ const maxOutput = 64 << 10
 const verifyEvery = time.Second
 
 // ErrNotOff means that the node could not be verified to be switched off.
-var ErrNotOff = errors.New("the node is not shown to be switched off")
+var ErrNotOff = errors.New("the fence agent has not confirmed that the node is switched off")
 
 // Agent is a fence agent. It is stateless. Its methods block until the agent's process has exited.
 type Agent struct{ cfg Config }

@@ -100,7 +100,7 @@ func (c agent) awaitStart(ctx context.Context) error {
 	select {
 	case <-c.child.done:
 	case <-ctx.Done():
-		return fmt.Errorf("it is not up, and %w", context.Cause(ctx))
+		return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
 	}
 	if c.child.err != nil {
 		return fmt.Errorf("its start has failed (%w)", c.cfg.inWords(c.child.err))
@@ -124,7 +124,7 @@ func describe(ctx context.Context, cfg Config) (ocf.Description, error) {
 func Misfits(ctx context.Context, cfg Config) []Doubt {
 	is, err := describe(ctx, cfg)
 	if errors.Is(err, os.ErrNotExist) {
-		return []Doubt{{"its agent " + cfg.Start.Args[0] + " does not exist", "install the package resource-agents"}}
+		return []Doubt{{"the OCF agent " + cfg.Start.Args[0] + " does not exist", "install the package resource-agents"}}
 	} else if err != nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func inspectAgent(ctx context.Context, cfg Config) []Doubt {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // reading the configuration has warned of it
 	} else if err != nil {
-		return []Doubt{{"its agent does not describe itself: " + err.Error(), "try " + program + " " + ocf.MetaData}}
+		return []Doubt{{"the OCF agent does not describe itself: " + err.Error(), "try " + program + " " + ocf.MetaData}}
 	}
 	if all := misfits(is, cfg); len(all) > 0 || !slices.Contains(is.Actions, ocf.Validate) {
 		return all
@@ -146,7 +146,7 @@ func inspectAgent(ctx context.Context, cfg Config) []Doubt {
 	env := cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
 	said, err := runSaying(ctx, slog.New(slog.DiscardHandler), ocf.Validate, []string{program, ocf.Validate}, env)
 	if err = cfg.inWords(err); err != nil && !errors.Is(err, ocf.Unimplemented) {
-		return []Doubt{{"its agent rejects the parameters on this host: " + explain(ctx, err, said).Error(), "see man ocf_" + agentPage(program)}}
+		return []Doubt{{"the OCF agent rejects the parameters on this host: " + explain(ctx, err, said).Error(), "see man ocf_" + agentPage(program)}}
 	}
 	return nil
 }
@@ -160,13 +160,13 @@ func misfits(is ocf.Description, cfg Config) []Doubt {
 		if meant := nearest.Word(name, is.Parameters); meant != "" {
 			remedy = fmt.Sprintf("did you mean %q?", meant)
 		}
-		all = append(all, Doubt{"its agent has no parameter " + name, remedy})
+		all = append(all, Doubt{"the OCF agent has no parameter " + name, remedy})
 	}
 	for _, name := range without(is.Required, given) {
-		all = append(all, Doubt{"its agent needs the parameter " + name, "write it into the ocf block"})
+		all = append(all, Doubt{"the OCF agent needs the parameter " + name, "write it into the ocf block"})
 	}
 	if cfg.Stateful.HasRoles() && !slices.Contains(is.Actions, ocf.Promote) {
-		all = append(all, Doubt{"its agent cannot promote", "remove promotable"})
+		all = append(all, Doubt{"the OCF agent cannot promote", "remove promotable"})
 	}
 	return all
 }

@@ -98,7 +98,7 @@ func TestEmptyControlGroupIsNoProof(t *testing.T) {
 	g := p.guard(Config{Start: sh("true"), Stop: sh("exit 1"), Stateful: awaited})
 	check(t, g.Start(t.Context(), nil))
 	wantState(t, g, Unknown)
-	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
+	wantError(t, g.Stop(t.Context()), "cannot verify that the service has stopped")
 	g.driver.(*commands).rec.Cgroup.remove()
 	check(t, os.Remove(p.path("guard-web.json")))
 }

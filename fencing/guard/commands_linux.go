@@ -22,7 +22,7 @@ const settle = 200 * time.Millisecond
 
 var (
 	// errNoStatus means that only a status command could tell the state.
-	errNoStatus = errors.New("there is no status command to tell")
+	errNoStatus = errors.New("there is no status command that could tell whether the service is running")
 
 	// errHangs wraps the error of a status command that has not ended in time.
 	errHangs = errors.New("status command")
@@ -206,7 +206,7 @@ func (c *commands) ownState(ctx context.Context) (State, error) {
 	case c.unnamed() != nil:
 		return Unknown, c.unnamed()
 	case at == phaseEscaped:
-		return Unknown, fmt.Errorf("%w; see that nothing of it runs, and remove %s", errEscaped, c.file)
+		return Unknown, fmt.Errorf("%w; make sure that no part of the service is running, and remove %s", errEscaped, c.file)
 	case !c.cfg.Stop.isSet(), c.cfg.PIDFile != "", c.contained(), at == phaseForeground, at == "" && c.wasStopped():
 		return Stopped, nil // no process is left, and there is nothing else to ask
 	}
@@ -258,7 +258,7 @@ func (c *commands) start(ctx context.Context, env []string) error {
 		c.watchAdopted()
 		return c.take(rec)
 	case s == Unknown && !errors.Is(err, errNoStatus):
-		return fmt.Errorf("solovip cannot tell whether it runs already (%w)", err)
+		return fmt.Errorf("solovip cannot tell whether the service is already running (%w)", err)
 	}
 	if err := c.spawn(ctx, rec); err != nil {
 		return err
@@ -346,10 +346,10 @@ func (c *commands) awaitUp(ctx context.Context) error {
 			}
 		case <-idle.C:
 			if hasDied(c) {
-				return errors.New("it is not up, and all its processes have ended")
+				return errors.New("the service is not up, and all its processes have exited")
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("it is not up, and %w", context.Cause(ctx))
+			return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
 		case <-next.C:
 		}
 		next.Stop()

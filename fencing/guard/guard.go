@@ -236,15 +236,15 @@ func Check(c Config) error {
 func (c *Config) complete() error {
 	switch {
 	case c.Name == "":
-		return errors.New("it has no name")
+		return errors.New("the guard has no name")
 	case c.RunDir == "":
-		return errors.New("it has no directory for its run file")
+		return errors.New("the guard has no directory for its run file")
 	case c.Systemd == "" && !c.Start.isSet():
-		return errors.New("it needs a start command or a systemd unit")
+		return errors.New("the guard needs a start command or a systemd unit")
 	case c.Systemd != "" && (c.Start.isSet() || c.Stop.isSet() || c.PIDFile != ""):
-		return errors.New("it has both a systemd unit and commands: choose one")
+		return errors.New("the guard has both a systemd unit and commands: choose one")
 	case c.Systemd != "" && c.Units == nil:
-		return errors.New("it has a systemd unit, and there is no connection to systemd")
+		return errors.New("the guard has a systemd unit, but there is no connection to systemd")
 	case c.StopTimeout < 0 || c.Grace < 0 || c.StartTimeout < 0 || c.HealthInterval < 0 || c.HealthTimeout < 0:
 		return errors.New("a timeout is negative")
 	}

@@ -251,13 +251,13 @@ func (g *Guard) awaitHealth(ctx context.Context) error {
 			return nil
 		}
 		if end, _ := g.ended(ctx, g.health.Load().timeout); end != nil || errors.Is(err, ocf.NotRunning) {
-			return fmt.Errorf("it has ended before it was healthy, and %w", err)
+			return fmt.Errorf("the service exited before it was healthy, and %w", err)
 		}
 		if ctx.Err() == nil {
 			w.tell(fmt.Errorf("guard %s is up, but not healthy, because %w", g.name, err))
 		}
 		if !wait.Pause(ctx, pause) {
-			return fmt.Errorf("it is up, but not healthy, and %w; %w", context.Cause(ctx), err)
+			return fmt.Errorf("the service is up, but not healthy, and %w; %w", context.Cause(ctx), err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // errOutside means that the service runs, but not as its unit.
-var errOutside = errors.New("it runs outside of its unit, as somebody has started its program by hand")
+var errOutside = errors.New("the service is running outside its unit, because somebody started it by hand")
 
 // outside returns the main process of a service that somebody has started without its unit, for example by typing `nginx`.
 // The process is zero if there is none. The caller has seen that the units are stopped.

@@ -67,7 +67,7 @@ func readPID(file string) (p process, sure bool, err error) {
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, unix.ENOTDIR):
 		return process{}, true, nil
 	case errors.Is(err, unix.ELOOP), errors.Is(err, unix.ENXIO): // a link, a socket
-		return process{}, false, fmt.Errorf("pid file %s is no plain file", file)
+		return process{}, false, fmt.Errorf("pid file %s is not a regular file", file)
 	case err != nil:
 		return process{}, false, fmt.Errorf("the pid file %w: %w", errUnreadable, err)
 	}
@@ -76,7 +76,7 @@ func readPID(file string) (p process, sure bool, err error) {
 	n, err := f.Read(text)
 	info, statErr := f.Stat() // after reading, because the file may have been written in between
 	if statErr == nil && !info.Mode().IsRegular() {
-		return process{}, false, fmt.Errorf("pid file %s is no plain file", file)
+		return process{}, false, fmt.Errorf("pid file %s is not a regular file", file)
 	}
 	if statErr != nil || err != nil && !errors.Is(err, io.EOF) {
 		return process{}, false, fmt.Errorf("the pid file %w: %w", errUnreadable, errors.Join(err, statErr))

@@ -122,7 +122,7 @@ func readRecord(file string) (*record, error) {
 		return nil, err
 	}
 	if r.Boot == "" || runFile(filepath.Dir(file), r.Name) != file {
-		return nil, errors.New("it does not say of which boot it is, or names another guard")
+		return nil, errors.New("the file has no boot ID, or names a different guard")
 	}
 	return &r, nil
 }

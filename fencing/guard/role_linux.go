@@ -122,7 +122,7 @@ func (r *role) asked(ctx context.Context) (State, error) {
 	return Unknown, script.Said(errors.New("the role command printed neither primary nor standby"), telling(said))
 }
 
-var errDemoted = errors.New("it is no primary any more")
+var errDemoted = errors.New("the service is no longer a primary")
 
 // probe fails unless the service says that it is a primary.
 func (r *role) probe(ctx context.Context, _ time.Duration) error {
@@ -200,10 +200,10 @@ func (r *role) awaitRole(ctx context.Context) (State, error) {
 			return s, err
 		}
 		if of, _ := r.service.driver.state(ctx); of == Stopped {
-			return Unknown, fmt.Errorf("it has ended before it said its role (%w)", err)
+			return Unknown, fmt.Errorf("the service exited before it reported its role (%w)", err)
 		}
 		if !wait.Pause(ctx, pause) {
-			return Unknown, fmt.Errorf("it does not say its role (%w), and %w", err, context.Cause(ctx))
+			return Unknown, fmt.Errorf("the service does not report its role (%w), and %w", err, context.Cause(ctx))
 		}
 	}
 }
@@ -223,7 +223,7 @@ func (r *role) stop(ctx context.Context, l limit) error {
 	}
 	r.service.standing.Store(uint32(isExcused))
 	if err := r.change(ctx, ocf.Demote, r.cfg.Stateful.Demote, Stopped); err != nil {
-		r.cfg.Logger.Warn("guarded service is not demoted; killing it", "err", err)
+		r.cfg.Logger.Warn("the guarded service could not be demoted; killing it", "err", err)
 		return r.kill(context.WithoutCancel(ctx))
 	}
 	return unmark(r.mark)

@@ -171,7 +171,7 @@ func TestRoleSaysWhyItWasNotPromoted(t *testing.T) {
 }
 
 func TestRoleIsWatched(t *testing.T) {
-	for is, why := range map[string]string{"standby": "no primary any more", "starting": "2 times in a row"} {
+	for is, why := range map[string]string{"standby": "no longer a primary", "starting": "2 times in a row"} {
 		r := newReplica(t, promotes, demotes, "")
 		start(t, r.role)
 		r.write(t, "is", is)

@@ -228,7 +228,7 @@ func TestDaemonWithoutStatus(t *testing.T) {
 	check(t, g.Start(t.Context(), nil))
 	pid = p.pid("pid")
 	check(t, os.Rename(p.path("pid"), p.path("lost")))
-	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
+	wantError(t, g.Stop(t.Context()), "cannot verify that the service has stopped")
 	if !p.exists("guard-web.json") {
 		t.Error("the run file went, and the service did not")
 	}
@@ -245,7 +245,7 @@ func TestDaemonThatNothingCanStop(t *testing.T) {
 	pid := p.pid("pid")
 	defer func() { _ = syscall.Kill(pid, syscall.SIGKILL) }()
 	wantState(t, g, Unknown)
-	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
+	wantError(t, g.Stop(t.Context()), "cannot verify that the service has stopped")
 	wantError(t, g.Start(t.Context(), nil), "remove "+p.path("guard-web.json"))
 	g.Close()
 	g = p.guard(Config{Start: sh(daemon, p.path("pid")), StopTimeout: brief}) // not by a successor either
@@ -344,7 +344,7 @@ func TestAStatusThatDoesNotTell(t *testing.T) {
 			if s, err := g.Running(ctx); s != Unknown || err == nil {
 				t.Errorf("state is %v, %v", s, err)
 			}
-			wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
+			wantError(t, g.Stop(t.Context()), "cannot verify that the service has stopped")
 		})
 	}
 }
@@ -401,7 +401,7 @@ func TestAStatusThatHangsDoesNotHinderTheStop(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	g := p.guard(Config{Start: sh("exit 0"), Status: sh("sleep 1000"), Stop: sh("touch %s", p.path("asked")), StopTimeout: time.Second})
-	wantError(t, g.Stop(t.Context()), "cannot be shown to be stopped")
+	wantError(t, g.Stop(t.Context()), "cannot verify that the service has stopped")
 	if !p.exists("asked") {
 		t.Error("the stop command was not run")
 	}
@@ -526,7 +526,7 @@ func TestASetStartsInOrderAndStopsInReverse(t *testing.T) {
 	if st, err := s.Running(t.Context()); st != Running || err != nil {
 		t.Errorf("state is %v, %v", st, err)
 	}
-	wantError(t, s.Stop(t.Context()), "stop guard b: it cannot be shown to be stopped")
+	wantError(t, s.Stop(t.Context()), "stop guard b: solovip cannot verify that the service has stopped")
 	if b, _ := os.ReadFile(story); string(b) != "+a\n+b\n+c\n-c\n-b\n-a\n" {
 		t.Errorf("the story is %q", b)
 	}

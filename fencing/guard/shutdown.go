@@ -54,7 +54,8 @@ func (u *unit) closeLatch(ctx context.Context, c Units, s *service) {
 		_, err = c.StartUnitContext(ctx, u.latch(), unordered, nil)
 	}
 	if err != nil && !errors.Is(err, context.Canceled) { // a start that is canceled is followed by a stop
-		u.cfg.Logger.Warn("a shutdown of this host will stop the guarded unit out of turn", "unit", u.cfg.Systemd, "err", err)
+		u.cfg.Logger.Warn("at a shutdown of this host, systemd will stop the guarded unit in the "+
+			"wrong order", "unit", u.cfg.Systemd, "err", err)
 	}
 }
 

@@ -222,12 +222,12 @@ func (c *commands) verify(stopErr, killErr error) error {
 	if s == Running {
 		err = errors.New("it still runs")
 	} else if s == Stopped {
-		err = errors.New("a part of it may be left")
+		err = errors.New("a part of the service may still be running")
 	}
 	if stopErr != nil && !errors.Is(stopErr, errNoStop) {
 		err = fmt.Errorf("%w; stop command: %w", err, stopErr)
 	}
-	return errors.Join(fmt.Errorf("it cannot be shown to be stopped: %w", err), killErr)
+	return errors.Join(fmt.Errorf("solovip cannot verify that the service has stopped: %w", err), killErr)
 }
 
 // finish records that the service is stopped.

@@ -97,7 +97,7 @@ func TestAKilledUnitStaysEmpty(t *testing.T) {
 	const freezer = "/sys/fs/cgroup/init.scope/cgroup.freeze"
 	check(t, os.WriteFile(freezer, []byte("1"), 0))
 	mute.Store(true)
-	wantError(t, g.Kill(t.Context()), "cannot be shown to be stopped")
+	wantError(t, g.Kill(t.Context()), "cannot verify that the service has stopped")
 	awaitEnd(t, pid)
 
 	check(t, os.WriteFile(freezer, []byte("0"), 0))

@@ -38,7 +38,7 @@ const replace = "replace"
 const surveyEvery, calmSurveyEvery = 5 * time.Second, time.Minute
 
 // errPartly means that something of the service runs, but not the service as it was started.
-var errPartly = errors.New("only a part of it runs")
+var errPartly = errors.New("only a part of the service is running")
 
 // unit controls a systemd unit with all that belongs to it: see [survey] and [offspring]. systemd may report a unit as inactive
 // while some of that is left, for example with KillMode=process. So its word alone never counts as a stop.
@@ -198,7 +198,7 @@ func (u *unit) whole(ctx context.Context, s *service, all states) error {
 	if len(gone) == 0 && all[0].ActiveState == "active" {
 		var state State
 		if state, unknown = u.status(ctx); state == Stopped && u.cfg.Status.isSet() {
-			return fmt.Errorf("%w: the status command says that it has ended", errPartly)
+			return fmt.Errorf("%w: the status command says that the service has stopped", errPartly)
 		}
 		ended, err := u.endedContainers(ctx, s)
 		gone, unknown = ended, errors.Join(unknown, err)

@@ -43,7 +43,7 @@ func (u *unit) kill(ctx context.Context) error {
 	awaitScan := u.strike()
 	defer awaitScan()
 	if err := u.end(ctx, true); err != nil {
-		return fmt.Errorf("it cannot be shown to be stopped: %w", err)
+		return fmt.Errorf("solovip cannot verify that the service has stopped: %w", err)
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 	case err != nil:
 		return err
 	case state != Stopped && kills && !e.force:
-		return errors.New("the status command says that it still runs")
+		return errors.New("the status command says that the service is still running")
 	case state != Stopped:
 		return fmt.Errorf("%w for the status command, which says that it runs", errNotYet)
 	}

@@ -73,7 +73,7 @@ func TestAKillSeldomRepeatsAStatusThatCannotTell(t *testing.T) {
 		Start: sh("true"), Stop: sh("true"), Status: sh("echo >>%s; exit 4", p.path("calls")),
 		StopTimeout: time.Second, HealthInterval: time.Hour,
 	})
-	wantError(t, g.Kill(t.Context()), "cannot be shown to be stopped")
+	wantError(t, g.Kill(t.Context()), "cannot verify that the service has stopped")
 	calls, err := os.ReadFile(p.path("calls"))
 	check(t, err)
 	if len(calls) > 4 {

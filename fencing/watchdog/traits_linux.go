@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoReset means that the device does not reset the machine when its time is up.
-var ErrNoReset = errors.New("it does not reset the machine")
+var ErrNoReset = errors.New("this watchdog does not reset the machine")
 
 // closing says what closing the device does to its timer.
 type closing uint8

@@ -59,7 +59,7 @@ func (x *Executor) prolong(gates []node.ArmGate) (n int) {
 		return 0
 	}
 	if err := x.Gate.Prolong(gates[0].Until, addrs); err != nil {
-		x.Log.Debug("many addresses cannot be armed by one deadline; each gets its own", "err", err)
+		x.Log.Debug("the VIPs cannot share one nftables timeout; each gets its own", "err", err)
 		for i := range n {
 			gates[i].Prolongs = false
 		}

@@ -288,7 +288,7 @@ var failbacks = map[string]moveRow{
 		m.n1.Kill()
 		m.n1.Start()
 		m.steady(30*time.Second, "n2")
-		m.says(m.n1, "n2 keeps the VIP for another 58m", "solovip guard resume VI_1")
+		m.says(m.n1, "n2 keeps the VIP for another 58 min", "solovip guard resume VI_1")
 		m.n1.SetSick(false)
 		m.n1.Resume()
 		m.servesAfter(8*time.Second, m.n1)

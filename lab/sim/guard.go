@@ -44,7 +44,7 @@ const (
 
 var (
 	errGuardEnded = errors.New("it has ended by itself")
-	errGuardStuck = errors.New("it cannot be shown to be stopped")
+	errGuardStuck = errors.New("solovip cannot verify that the service has stopped")
 )
 
 // driver is the [executor.Services] of a daemon.

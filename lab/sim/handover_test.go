@@ -76,7 +76,7 @@ func TestSimWitnessFailsDuringASlowStop(t *testing.T) {
 		if w.Run(12 * time.Second); !holder.runsGuard(0) {
 			t.Fatalf("seed %d: the service is killed\n%s", seed, w.Timeline(40))
 		}
-		if text := w.Timeline(1000); strings.Contains(text, "this node holds it") { // it loses only if they ask at the same instant
+		if text := w.Timeline(1000); strings.Contains(text, "this node holds the VIP") { // it loses only if they ask at the same instant
 			t.Fatalf("seed %d: others ask for promises\n%s", seed, text)
 		}
 		if !w.RunUntil(15*time.Second, func() bool { return len(w.Holders(0)) == 1 }) || !w.Check.Fine() {

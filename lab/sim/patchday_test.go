@@ -115,7 +115,7 @@ func TestSimOneReturnIsEnough(t *testing.T) {
 func TestSimPartingVoteExpires(t *testing.T) {
 	eachThird(t, func(s stage) {
 		s.stopBoth()
-		if is, _ := s.Hosts[0].Status(); !strings.Contains(fmt.Sprint(is.Problems), "releases its VIPs in 4m") {
+		if is, _ := s.Hosts[0].Status(); !strings.Contains(fmt.Sprint(is.Problems), "releases its VIPs in 4 min") {
 			s.t.Errorf("the status does not warn: %v", is.Problems)
 		}
 		s.await(permission.PartingFor)

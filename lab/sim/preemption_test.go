@@ -257,7 +257,7 @@ func TestSimAHandoverOutlastsTheNewsOfItsOwnToken(t *testing.T) {
 		s.await(time.Second, to.Name)
 		s.once(100 * time.Millisecond)
 	}
-	if strings.Contains(s.Timeline(100_000), "has been used meanwhile") {
+	if strings.Contains(s.Timeline(100_000), "has already been used") {
 		t.Error("a takeover was cancelled")
 	}
 }

@@ -76,7 +76,7 @@ func TestAdviceForAHolderThatDiesBetweenTheJoins(t *testing.T) {
 	s.addClient()
 	token := tokenIn(s.must("w1", "init", "n1="+s.addr("n1"), "n2="+s.addr("n2")))
 	joined := s.must("n2", "join", "--yes", token)
-	s.awaitSaying("n2", "it stays in standby mode until n1 has joined")
+	s.awaitSaying("n2", "stays in standby mode until n1 has joined")
 	s.pullPlug("n1")
 	s.awaitSaying("n2", "n1 has not joined the new cluster yet")
 	screen := s.shell("n2", "solovip status || true")

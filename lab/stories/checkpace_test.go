@@ -54,7 +54,7 @@ func checkedSolovip(b *testing.B, adverts bool) checkedPair {
 	c.Start()
 	if !adverts {
 		dropAdverts(b, c)
-		membersSay(b, c, "adverts of n1 do not arrive here")
+		membersSay(b, c, "receives no VRRP adverts from n1")
 	}
 	return checkedPair{Network: c.Network, n1: c.N1, n2: c.N2, client: c.Client.Visit(cluster.VIP, c.Nodes()...)}
 }

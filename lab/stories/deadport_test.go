@@ -32,17 +32,17 @@ func TestDeadPort(t *testing.T) {
 	startAll("lease", w1, nodes, func(m *machine) string {
 		return oneInstance(vip, map[*machine]int{n1: 150, n2: 100}[m], time.Second)
 	})
-	allSay(nodes, "OK: ", "failover ready: n2 would serve in 3.0 s", " s ago) ") // with no "not checked"
+	allSay(nodes, "OK: ", "failover ready: n2 would serve in 3.0 s", "s ago) ") // with no "not checked"
 
 	typed(router, "ip address flush dev eth0")
 	allSay(nodes, "OK: ", "not checked: link")
 	b.never(4*time.Second, "the address moves because the router is away", func() bool { return !n1.has(vip, "") }, n1, n2)
 	typed(router, "ip address add "+router.addr+"/24 dev eth0")
-	allSay(nodes, "OK: ", " s ago) ")
+	allSay(nodes, "OK: ", "s ago) ")
 
 	b.sh("sw", "nft add table bridge port; nft add chain bridge port in '{ type filter hook prerouting priority 0; }'; nft add rule bridge port in iifname pn1 drop")
 	b.await(20*time.Second, "n2 serves", func() bool { return n2.has(vip, "") }, n1, n2)
-	allSay(nodes, "DEGRADED: n1: clients may not reach it, because 10.93.0.1 does not answer on eth0", "failover NOT ready")
+	allSay(nodes, "DEGRADED: n1 may be unreachable for clients, because 10.93.0.1 does not answer on interface eth0", "failover NOT ready")
 	b.sh("sw", "nft delete table bridge port")
 	b.await(30*time.Second, "n1 serves again", func() bool { return n1.has(vip, "") }, n1, n2)
 }
@@ -63,6 +63,6 @@ func TestStartWithADeadPort(t *testing.T) {
 		return oneInstance(vip, map[*machine]int{n1: 150, n2: 100}[m], time.Second)
 	})
 	b.await(time.Minute, "n2 serves", func() bool { return n2.has(vip, "") }, n1, n2)
-	allSay(nodes, "10.93.0.1 does not answer on eth0", "failover NOT ready")
+	allSay(nodes, "10.93.0.1 does not answer on interface eth0", "failover NOT ready")
 	b.never(5*time.Second, "the VIP goes to the dead port", func() bool { return n1.has(vip, "") }, n1, n2)
 }

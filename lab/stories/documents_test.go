@@ -133,7 +133,7 @@ func (o operator) sees(words, text string, fill ...string) {
 }
 
 // changing finds what differs between two runs of a command: the version, dates, times and ages, but no address or priority.
-var changing = regexp.MustCompile(`solovip \d[^)]*|\d{4}-\d\d-\d\d [\d:]+|\d+m \d+s|[\d.]+ ?m?s\b`)
+var changing = regexp.MustCompile(`solovip \d[^)]*|\d{4}-\d\d-\d\d [\d:]+|\d+ min( \d+ s)?|[\d.]+ ?m?s\b`)
 
 // printsAsShown waits until a command prints what a document shows after it, except for times.
 func (o operator) printsAsShown(document, prompt, command string) {

@@ -117,5 +117,5 @@ func TestStartCommandsMayDifferBetweenNodes(t *testing.T) {
 
 	c.N2.Shell(`sed -i '/^guard db/,/^}/d' solovip.conf`)
 	c.N2.Must("reload")
-	awaitOnScreen(c.Network, c.N1, "its configuration lacks db, which n1 has")
+	awaitOnScreen(c.Network, c.N1, "n2's configuration lacks db, which n1 has")
 }

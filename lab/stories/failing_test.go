@@ -164,7 +164,7 @@ func startWebSample(t *testing.T, sample string) servingSite {
 	if strings.Contains(textOf(t, files[0]), "try_vip") {
 		s.await("n2 has tried the VIP", func() bool {
 			said, _ := s.node("n1").solovip("status") // the exit code is the verdict
-			return strings.Contains(said, "answers at "+siteVIP+":80 (asked from n2")
+			return strings.Contains(said, "answers at "+siteVIP+":80 (tested from n2")
 		})
 	}
 	return s

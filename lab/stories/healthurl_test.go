@@ -124,7 +124,7 @@ func TestHealthURLMovesTheVIP(t *testing.T) {
 func TestBackupTriesTheVIP(t *testing.T) {
 	t.Parallel()
 	c := checkedCluster(t, checkedNginx, "")
-	answers := "answers at " + cluster.VIP + ":80 (asked from n2, "
+	answers := "answers at " + cluster.VIP + ":80 (tested from n2, "
 	awaitCheckLine(c, answers)
 
 	c.N1.Shell("nft 'table ip wall { chain in { type filter hook input priority 0; iifname eth0 tcp dport 80 drop; }; }'")
@@ -169,7 +169,7 @@ func TestHealthURLOfAGuardedService(t *testing.T) {
 		node.Write("server.conf", fmt.Sprintf(checkedNginx.conf, "listen 80; if (-f @DIR@/sick) { return 503; } return 200;"), 0o644)
 	}
 	c.Start()
-	awaitCheckLine(c, "answers at "+cluster.VIP+":80 (asked from n2, ")
+	awaitCheckLine(c, "answers at "+cluster.VIP+":80 (tested from n2, ")
 	c.N1.Write("sick", "", 0o644)
 	c.AwaitHolder(c.N2)
 	awaitOnEachMember(c, health.Degraded, "http://127.0.0.1/ fails (status 503)")

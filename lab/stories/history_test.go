@@ -58,7 +58,7 @@ func toldFaults() map[string]toldFault {
 		},
 		"hang": {
 			config: curlCheck(0), stage: onN1("kill -STOP $(cat server.pid)"),
-			cause: "on n1 script web is down (it did not end in time)", delay: 5 * time.Second,
+			cause: "on n1 script web is down (the script timed out)", delay: 5 * time.Second,
 		},
 		"everywhere": {
 			config: curlCheck(-60), stage: onN1("touch ../n2/sick sick"), repair: onN1("rm sick"),
@@ -184,7 +184,11 @@ func TestHistoryOnThePage(t *testing.T) {
 	c.Start()
 	end := fault.play(t, c)
 	seconds := float64(end.OutageMS) / 1000
-	words := fmt.Sprintf("there was no service for %.1f s or longer: %s", seconds, fault.cause)
+	lasted := fmt.Sprintf("%.1f s", seconds)
+	if seconds >= 10 {
+		lasted = fmt.Sprintf("%d s", int(seconds))
+	}
+	words := fmt.Sprintf("there was no service for %s or longer: %s", lasted, fault.cause)
 	const look = `const bar = [...document.querySelectorAll(".lane .outage")].pop(), width = (e) => e.getBoundingClientRect().width;
 		return bar ? {Title: bar.textContent, Share: width(bar.querySelector("rect")) / width(bar.closest("svg")),
 			Axis: document.querySelector(".axis span").innerText, List: document.querySelector(".events").innerText} : {}`

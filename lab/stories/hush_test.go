@@ -94,7 +94,7 @@ vrrp_instance VI_1 {
 	if err == nil || !strings.Contains(string(out), fmt.Sprintf("another solovip (process %d)", n1.number("run/control.lock"))) {
 		t.Errorf("the second daemon: %v\n%s", err, out)
 	}
-	if !n1.has("10.98.0.100", "") || strings.Contains(n1.tail(), "letting go") {
+	if !n1.has("10.98.0.100", "") || strings.Contains(n1.tail(), "releasing the VIP") {
 		t.Errorf("the first one lost the address:\n%s", n1.tail())
 	}
 }

@@ -57,7 +57,7 @@ func TestAnInterfaceForEachInstance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if bad := regexp.MustCompile(`.*(a worker hangs|letting go|somebody has changed).*`).Find(log); bad != nil {
+	if bad := regexp.MustCompile(`.*(a worker hangs|releasing the VIP|somebody has changed).*`).Find(log); bad != nil {
 		t.Errorf("n1 says: %s", bad)
 	}
 }

@@ -108,11 +108,11 @@ func TestAltnameOfAnInterface(t *testing.T) {
 	b := newBench(t, "10.87.3")
 	m := b.machine("n1", 11)
 	m.solovip(m.write("a.conf", "global_defs {\n}\n", 0o644))
-	allSay([]*machine{m}, "it serves nothing")
+	allSay([]*machine{m}, "serves nothing, because")
 	m.write("a.conf", strings.Replace(fmt.Sprintf(lackConf, 100, "virtual_ipaddress {\n10.87.3.100/24\n}"), "eth0", "ens192", 1), 0o644)
 	m.must("node", "--reload")
 	typed(m, "ip link property add dev eth0 altname ens192")
-	allSay([]*machine{m}, "ens192 has become an altname of eth0")
+	allSay([]*machine{m}, "ens192 has become an alternative name (altname) of interface eth0")
 	m.must("node", "--reload")
 	b.await(20*time.Second, "it holds", func() bool { return m.has("10.87.3.100", "") }, m)
 }

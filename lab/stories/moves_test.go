@@ -76,7 +76,7 @@ func TestSickServiceFailsItsTrial(t *testing.T) {
 	c.Await("the status names the error", func() bool { return strings.Contains(c.N2.Solovip("status", "--json").Text, "status 503") })
 	serves(c.N2)
 	c.N1.Must("node", "--take-over")
-	staysOut(c, c.N1, "one more trial")
+	staysOut(c, c.N1, "tries once more")
 
 	configure(c.N1, checkedNginx.well)
 	if said := c.N2.Solovip("guard", "resume", "VI_1"); said.Code == 0 || !strings.Contains(said.Text, "have failed on n1") {

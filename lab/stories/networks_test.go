@@ -70,7 +70,7 @@ func TestManagementSwitchIsDown(t *testing.T) {
 	b, n1, n2 := armedPair(t, "10.72.0", "", "witness {\n endpoints http://10.72.0.13:2379\n}")
 	b.run("ip", "-n", b.ns("sw"), "link", "set", "mgmt", "down")
 	b.never(8*time.Second, "n1 has let go", func() bool { return !n1.has(armedVIP, "") }, n1, n2)
-	allSay([]*machine{n1, n2}, "n1: its path to n2 at 10.72.0.12 is dead, and it reaches n2 by another network")
+	allSay([]*machine{n1, n2}, "n1's path to n2 at 10.72.0.12 is dead, but it still reaches n2 over another network")
 }
 
 // TestSecondPathKeepsNoDeadHolder: the holder loses the clients and the configured path at once, and still reaches the backup.

@@ -83,7 +83,7 @@ func TestConfigurationDoesNotAnswer(t *testing.T) {
 		t.Errorf("a reload with errors: %d, %s", code, out)
 	}
 	begun := time.Now()
-	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "refused") || !strings.Contains(out, "a successor could not run") {
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "refused") || !strings.Contains(out, "the new solovip process could not run") {
 		t.Errorf("a new program, with errors in the file: %d after %v, %s", code, time.Since(begun), out)
 	}
 

@@ -23,8 +23,8 @@ func TestSilentIPv6VIPGoesBack(t *testing.T) {
 	checkedNginx.restart(c, c.N1, "listen [::]:80; return 200;")
 	checkedNginx.restart(c, c.N2, "listen [::1]:80; return 200;")
 	c.Start()
-	awaitStatusText(c, c.N1, "answers at [fd00::100]:80 (asked from n1, ")
-	awaitStatusText(c, c.N1, "answers at [fd00::100]:80 (asked from n2, ")
+	awaitStatusText(c, c.N1, "answers at [fd00::100]:80 (tested from n1, ")
+	awaitStatusText(c, c.N1, "answers at [fd00::100]:80 (tested from n2, ")
 
 	c.N1.Solovip("handover", "VI_1", "--yes")
 	awaitOnEachMember(c, health.Down, "probably does not listen on the VIP")
@@ -42,7 +42,7 @@ func TestHolderWithNATDoesNotJudgeItsVIP(t *testing.T) {
 	awaitStatusText(c, c.N1, "not checked at "+cluster.VIP+":80 from n1: NAT")
 	c.N1.Shell("nft 'flush chain ip site in; add rule ip site in tcp dport 81 redirect to :8080; " +
 		"add rule ip site in ip daddr 192.0.2.1 dnat to 192.0.2.2'")
-	awaitStatusText(c, c.N1, "answers at "+cluster.VIP+":80 (asked from n1, ")
+	awaitStatusText(c, c.N1, "answers at "+cluster.VIP+":80 (tested from n1, ")
 }
 
 // One pair has a check of each kind, and one that fails everywhere. Each of the others moves the VIP all the same.

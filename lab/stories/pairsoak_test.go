@@ -111,7 +111,7 @@ func (s *pairSoak) follows(name string) bool {
 	for _, command := range [][2]string{
 		{"Save them, then: " + copyCommand, copyCommand + " --yes"},
 		{"pg_rewind has not finished", copyCommand + " --yes"},
-		{"its guarded services failed when it last had", "solovip guard resume db"},
+		{"guarded services failed when it last had", "solovip guard resume db"},
 		{"are paused by an operator", "solovip guard resume db"},
 		{"refuses the local login", "systemctl reload " + serverUnit}, // the reload that ended the fault may have come during a start
 		{"replay is paused", asPostgres("select pg_wal_replay_resume()")},

@@ -51,7 +51,7 @@ func TestCheckFailsWithoutAdverts(t *testing.T) {
 		client := c.Client.Visit(cluster.VIP, c.Nodes()...)
 		c.Start()
 		allow := dropAdverts(t, c)
-		membersSay(t, c, "adverts of n1 do not arrive here")
+		membersSay(t, c, "receives no VRRP adverts from n1")
 		membersSay(t, c, "failover ready: n2 would serve")
 
 		c.N1.Shell("touch ill")

@@ -103,7 +103,7 @@ func (s *mixedSite) opensFrozenState(r release.Release, next program) {
 	if leftAVote := release.Compare(r.Number, "0.4.0") >= 0; leftAVote {
 		s.await("n2 keeps to its parting vote, and waits for n1", func() bool {
 			out, _ := s.hosts["n2"].solovip("status", "--json") // the exit code is the verdict
-			return strings.Contains(out, "may still hold by the vote")
+			return strings.Contains(out, "may still hold the VIP by the vote")
 		})
 		s.b.never(failoverGap, "n2 holds in spite of its vote", s.hosts["n2"].holds)
 		s.must("n2", "take", "VI_1", "--yes")

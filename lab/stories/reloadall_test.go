@@ -93,7 +93,7 @@ func TestChecksAndReloadWhileMixed(t *testing.T) {
 		checkedNginx.restart(c, node, checkedNginx.well)
 	}
 	c.Start()
-	awaitCheckLine(c, "answers at "+cluster.VIP+":80 (asked from n2, ")
+	awaitCheckLine(c, "answers at "+cluster.VIP+":80 (tested from n2, ")
 	expectAnswer(t, c.N1, "reload --all", 1, "its release does not know", "`solovip reload` on each node")
 	killChecked(c, c.N1)
 	c.AwaitHolder(c.N2)

@@ -143,7 +143,7 @@ func routesOverAReload(m *machine, all []string) {
 	want := strings.NewReplacer("10.20.0.0/16 via 192.168.63.2 ", "10.20.0.0/16 via 192.168.63.4 ", "310: ", "311: ").Replace(strings.Join(all, "\n"))
 	m.signal(syscall.SIGHUP)
 	m.b.await(20*time.Second, "the reload changes a route and a rule", func() bool { return want == strings.Join(m.routing(), "\n") }, m)
-	if m.told(`msg="letting go"`) > 0 {
+	if m.told(`msg="releasing the VIP"`) > 0 {
 		m.b.t.Errorf("the claim was let go for a route\n%s", m.tail())
 	}
 }

@@ -3,6 +3,7 @@ package stories_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -94,10 +95,11 @@ func (s servingSite) checkAcceptedPair() {
 	s.t.Helper()
 	s.await("the enrolment has ended", func() bool { return s.shell("n2", "ss -Hltn sport = 7947") == "" })
 	s.refuses("n2", "nobody is left to invite", "invite")
+	promises := regexp.MustCompile("never two holders|protected against split brain")
 	for _, name := range siteNodes {
 		s.shell(name, "test ! -e /etc/solovip/tls/host.pem")
 		said := s.must(name, "status", "--verbose")
-		if safety := s.snapshot(name).Safety; safety != "unsafe" || strings.Contains(said, "never two holders") {
+		if safety := s.snapshot(name).Safety; safety != "unsafe" || promises.MatchString(oneLine(said)) {
 			s.t.Errorf("%s promises too much, with the safety %q:\n%s", name, safety, said)
 		}
 	}

@@ -367,7 +367,8 @@ func (s *site) well(t *testing.T) {
 
 // unnamed returns a function that says which living member does not name the state and the remedy; empty: all do.
 func (s *site) unnamed(broken state, want row) func() string {
-	next := `(on \S+: )?` + pattern(want.next)
+	steps := pattern(want.next) // each has a line of its own, which the screen numbers
+	next := `(on \S+: )?(1\. )?(on \S+: )?` + strings.ReplaceAll(steps, "; ", ` (\d\. )?`)
 	screen := regexp.MustCompile(pattern(want.says) + " next " + next)
 	_, says, _ := strings.Cut(want.says, ": ")
 	page := regexp.MustCompile(pattern(says) + ` Next(, on \S+)? ?: ` + next)

@@ -209,7 +209,7 @@ start /dev/watchdog
 await 30 "it holds" holds; await 10 "it serves" serves
 touch /lab/stubborn
 echo "stopping at $(now)"; kill -TERM $N
-(await 10 "it says so" told "cannot be shown to be stopped"; echo "it says so") &
+(await 10 "it says so" told "cannot verify that the"; echo "it says so") &
 lives stopping
 `)
 	// The permission is no longer renewed. It ends R after the last renewal.

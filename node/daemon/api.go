@@ -62,7 +62,7 @@ var ErrConfig = member.ErrConfig
 // ErrLeft is returned by Run when it has left everything it held in place for a successor. The process has to end
 // at once and must not tell the peers: they have to see an unchanged holder until the successor takes over, or
 // until the permission recorded in the run state ends.
-var ErrLeft = errors.New("what is held was left in place for a successor")
+var ErrLeft = errors.New("the VIPs were left in place for the next solovip process")
 
 // Partly is logged at a start with a configuration that has errors.
 const Partly = loader.Partly

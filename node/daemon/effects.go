@@ -98,6 +98,7 @@ func (d *daemon) tell(t node.Tell) {
 
 func (d effects) storeTrial(a node.StoreTrial) {
 	if err := d.host.Run.StoreTrial(a.Claim, a.Trial); err != nil {
-		d.bg.Log.Warn("the trial of a guarded service cannot be recorded: a restart forgets it", "claim", a.Claim, "err", err)
+		d.bg.Log.Warn("the result of starting a guarded service cannot be saved: "+
+			"it will be lost when solovip restarts", "claim", a.Claim, "err", err)
 	}
 }

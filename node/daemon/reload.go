@@ -64,11 +64,11 @@ func (d *daemon) apply(next *settings.Settings) {
 func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	switch {
 	case unfit != nil:
-		return fmt.Errorf("a successor could not run: %w", unfit)
+		return fmt.Errorf("the new solovip process could not run: %w", unfit)
 	case d.claims.Reloading():
 		return errors.New("a reload is under way")
 	case d.notifier.Waiting():
-		return errors.New("notify scripts wait for one that still runs, and would be lost: try again when it has ended")
+		return errors.New("notify scripts are queued behind one that is still running, and would be lost: try again when it has ended")
 	}
 	now := boottime.Now()
 	claims := d.node.Snapshot(now).Claims

@@ -261,11 +261,11 @@ func (g *guardian) signal(s os.Signal) {
 	}
 	if !g.stopping {
 		g.Notify(timeToStop)
-		g.Logger.Info("signal: shutting down cleanly; a second one ends at once", "signal", s.String())
+		g.Logger.Info("received a signal: shutting down cleanly; a second signal exits at once", "signal", s.String())
 		g.stop()
 		return
 	}
-	g.Logger.Error("second signal: ended without releasing anything", "signal", s.String())
+	g.Logger.Error("received a second signal: exiting without releasing the VIPs", "signal", s.String())
 	g.cleaning, g.code = true, 1
 	for _, w := range g.workers {
 		w.wait = 0
@@ -348,7 +348,7 @@ func (g *guardian) ended(w *worker) {
 func (g *guardian) endedBeside(w *worker, how string) {
 	switch {
 	case g.stopping && !w.final && !w.rests && g.code != Again:
-		g.Logger.Error("a worker died while it stopped; what it left stays", "worker", w.Name, "how", how)
+		g.Logger.Error("a worker died while it was stopping; its VIPs and services were not cleaned up", "worker", w.Name, "how", how)
 		g.code = max(g.code, 1)
 	case g.stopping:
 	case w.rests && w.changed:
@@ -370,7 +370,7 @@ func (g *guardian) replace(w *worker, how string) {
 		pause = min(firstPause<<(min(w.crashes, 10)-1), lastPause)
 	}
 	w.crashes++
-	g.Logger.Error("a worker has ended; the next one cleans up behind it", "worker", w.Name, "how", how, "pause", pause)
+	g.Logger.Error("a worker process has exited; a new one is started to clean up", "worker", w.Name, "how", how, "pause", pause)
 	if begun := w.ready || w.Beside && w.up; !begun && pause > 0 {
 		w.wait = ticks(pause) // it died before it could pause after the clean-up
 		return

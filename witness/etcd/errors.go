@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/solovip/solovip/internal/core/contact"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -142,7 +143,8 @@ func (m self) explain(endpoint string, err error, sent bool, after time.Duration
 	switch code := status.Code(err); {
 	case code == codes.DeadlineExceeded && sent:
 		cause = contact.Timeout
-		said = fmt.Sprintf("witness %s did not answer within %v; is it overloaded, or does a firewall drop the packets?", endpoint, after.Round(time.Millisecond))
+		said = fmt.Sprintf("witness %s did not answer within %v; is it overloaded, or does a firewall drop the packets?",
+			endpoint, quote.Duration(after))
 	case code == codes.PermissionDenied:
 		cause = contact.Denied
 		said = fmt.Sprintf("witness %s: %s; %s", endpoint, text, m.stranger())
@@ -212,7 +214,7 @@ func plain(err error) string {
 // namedDeadline returns err, or says for how long there was no answer if that is all that err says.
 func namedDeadline(err error, after time.Duration) error {
 	if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
-		return fmt.Errorf("no answer within %v", after.Round(time.Millisecond))
+		return fmt.Errorf("no answer within %v", quote.Duration(after))
 	}
 	return err
 }

@@ -37,7 +37,7 @@ func (s *site) explain(ctx context.Context, cluster, id, claim string) (status.S
 		}
 		failures = append(failures, err.Error())
 	}
-	why := cmp.Or(strings.Join(failures, "; "), "no node that has it is reachable")
+	why := cmp.Or(strings.Join(failures, "; "), "no node that has this resource group is reachable")
 	return status.Snapshot{}, fmt.Errorf("the witness has to ask a node about %q, but %s: `solovip status` shows their last reports",
 		claim, why)
 }

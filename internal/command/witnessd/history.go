@@ -56,7 +56,7 @@ func (c *cluster) keepHistory(ctx context.Context, log *slog.Logger) {
 		file := history.New(c.stateDir)
 		file.Add(events...)
 		if err := file.Close(); err != nil {
-			log.Warn("the event history file lacks a change of holder", "err", err)
+			log.Warn("a change of holder could not be written to the event history file", "err", err)
 		}
 	}
 }

@@ -137,7 +137,8 @@ func (v *voter) abstention() []health.Problem {
 	}
 	return []health.Problem{{
 		Kind: health.Witness, Level: health.Degraded, Member: v.roster.Self.Name,
-		Text: "it has just started, and does not vote yet", Next: "solovip status --watch; stop no other member until this has ended",
+		Text: "the witness has just started, and does not vote yet", Next: "solovip status --watch; " +
+			"stop no other member until this has ended",
 	}}
 }
 

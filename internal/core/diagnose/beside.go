@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // This file has the problems that other programs on the host cause: a keepalived that still runs, and a drill.
@@ -50,5 +51,5 @@ func (k Keepalived) problem() health.Problem {
 
 // Drill returns the warning that a drill on the member will go on dropping traffic for this long.
 func Drill(member string, left time.Duration) health.Problem {
-	return drillRuns.of(subject{member: member, about: "drill"}, max(left.Round(time.Second), time.Second).String())
+	return drillRuns.of(subject{member: member, about: "drill"}, quote.Duration(max(left.Round(time.Second), time.Second)))
 }

@@ -79,8 +79,8 @@ var (
 	}
 	notifyDelayed = Row{
 		health.Unwatched, health.Degraded,
-		"the notify script for {1} waits for one that still runs ({about}), so a service may run on two nodes",
-		"let a guard block start and stop the service: the next holder waits for a guard",
+		"the notify script for {1} is waiting for an earlier script that is still running ({about}), so a service may run on two nodes",
+		"start and stop the service with a guard block instead, because the next holder waits until a guarded service has stopped",
 	}
 	notifyUnrunnable = Row{
 		health.Unwatched, health.Degraded,
@@ -110,7 +110,7 @@ func (f FailedScript) outcome() string {
 	case f.Unstarted:
 		return "could not be started"
 	case f.ExitStatus == 0:
-		return "has not run to its end"
+		return "did not finish"
 	}
 	return "has failed with exit status " + strconv.Itoa(f.ExitStatus)
 }

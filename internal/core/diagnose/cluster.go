@@ -42,13 +42,13 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 func (n *Node) whyOK() string {
 	switch {
 	case n.Mode == arbiter.ModeLease:
-		return "never two holders; the witness answers and all nodes are reachable"
+		return "protected against split brain; the witness and all nodes are reachable"
 	case n.Bucket != nil:
-		return "never two holders; the bucket votes and both nodes are reachable"
+		return "protected against split brain; the bucket votes and both nodes are reachable"
 	case !n.Mode.Permits(): // with a claim it would be unsafe
 		return "this node has no vrrp_instance, so it holds no VIP"
 	}
-	return "never two holders; all voters are reachable"
+	return "protected against split brain; all voters are reachable"
 }
 
 // WithFailover makes sure that a cluster is not OK while a failover would not work. So a finding needs no problem of its own.

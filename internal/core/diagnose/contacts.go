@@ -39,7 +39,7 @@ const (
 	noHolderBecause = "no holder is known, because "
 
 	copyKey = "copy the key_file (/etc/solovip/mesh.key) from {2} to {1}; " +
-		"if the one on {1} has a higher step, copy that one to all others instead"
+		"if the key file on {1} has a higher step number, copy that file to all others instead"
 	finishMove = "write {1} into its line of the cluster block, then: systemctl restart solovip"
 )
 
@@ -57,12 +57,12 @@ var (
 	}
 	joinUnfinished = Row{
 		health.Standby, health.Degraded,
-		"it stays in standby mode until {1} has joined the new cluster too, so there is no failover",
+		"this node stays in standby mode until {1} has joined the new cluster too, so there is no failover",
 		"on {1}: solovip join TOKEN; only if {1} is powered off, on {2}: solovip standby off, and then: solovip take {3}",
 	}
 	moveUnfinished = Row{
 		health.Unheard, health.Degraded,
-		"it still runs at {2}, and the members now expect it at {1}",
+		"the host still uses the address {2}, but the other members now expect it at {1}",
 		finishMove + "; if another machine replaces it, start solovip there",
 	}
 )

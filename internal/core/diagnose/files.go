@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -127,7 +128,7 @@ func (n *Node) differentTimings() problems {
 		theirs := cmp.Or(p.Report.StartWait, p.Report.Wait)
 		differs := theirs != 0 && theirs != n.Wait
 		if p.active() && differs {
-			return problems{timingDiffers.of(subject{about: p.Name}, n.Wait.String(), theirs.String())}
+			return problems{timingDiffers.of(subject{about: p.Name}, quote.Duration(n.Wait), quote.Duration(theirs))}
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ var (
 )
 
 func (f Filter) problem() health.Problem {
-	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or do without use_vmac",
+	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or stop using use_vmac",
 		f.Family, shellword.Quote(f.Table), shellword.Quote(f.Chain), f.Handle)
 	if f.Table == "firewalld" { // it would put the rule back
 		next = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf; systemctl restart firewalld"

@@ -56,12 +56,12 @@ var (
 	}
 	lateAltname = Row{
 		health.Network, health.Degraded,
-		"{about} has become an altname of {1} since the configuration was read",
+		"{about} has become an alternative name (altname) of interface {1} since the configuration was read",
 		"solovip reload",
 	}
 	emptyFile = Row{
 		health.Reload, health.Degraded,
-		"it serves nothing, because its configuration has no vrrp_instance and no virtual_server",
+		"this node serves nothing, because its configuration has no vrrp_instance and no virtual_server",
 		"add one to the configuration, then: solovip reload",
 	}
 )

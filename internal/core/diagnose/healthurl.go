@@ -7,6 +7,7 @@ import (
 
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // FailedHealth is a health URL that has failed often enough, at this node's service or at a VIP.
@@ -28,7 +29,7 @@ func (all *problems) addHealth(n *Node, claim string, f FailedHealth) {
 	about := subject{member: f.Holder, claim: claim, about: "guard " + f.Check.Name}
 	port := strconv.Itoa(int(endpoint.Address.Port()))
 	if f.Check.TriesVIP() {
-		despite := "its own check passes, but "
+		despite := "the holder's own check passes, but "
 		if f.HolderLacksIt {
 			despite = ""
 		}
@@ -38,7 +39,7 @@ func (all *problems) addHealth(n *Node, claim string, f FailedHealth) {
 		strict := !f.HeldHere && n.peer(f.Holder).isStrict(claim)
 		all.add(f.rowOfVIP(strict), about, endpoint.Address.String(), f.Failure.Detail, port, n.Name, despite)
 	} else {
-		all.add(f.rowOfService(), about, endpoint.Shown, f.Failure.Detail, port, f.StaysBusy.String())
+		all.add(f.rowOfService(), about, endpoint.Shown, f.Failure.Detail, port, quote.Duration(f.StaysBusy))
 	}
 }
 

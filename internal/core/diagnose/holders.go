@@ -87,9 +87,9 @@ func (n *Node) vacanciesSeenFromOutside() (all problems) {
 // inIsolation returns a vacancy as a node tells it that reaches no other member.
 func (n *Node) inIsolation(p health.Problem) health.Problem {
 	if p.Cause.Kind != "" {
-		p.Text += ". This node reaches no other member"
+		p.Text += ". This node cannot reach any other member"
 	} else {
-		p.Text += ", but this node reaches no other member, and cannot tell"
+		p.Text += ", but this node cannot reach any other member, so it cannot tell"
 	}
 	p.Next = n.regainContact() + "; " + p.Next
 	return p
@@ -101,7 +101,7 @@ func (n *Node) regainContact() string {
 	if i >= 0 {
 		return "on " + n.Peers[i].Name + ": systemctl start solovip-witness"
 	}
-	return "solovip status, on another member; if it runs, check the network, " +
+	return "run solovip status on another member to see whether a node holds the VIP; if the other hosts are up, check the network, " +
 		"and look for a firewall at mesh_port (" + meshPort(n.MeshPort) + "): nft list ruleset, on each host"
 }
 
@@ -179,7 +179,7 @@ func (n *Node) withSpares(all problems) problems {
 		if h.NoSpare.Code == arbiter.ReasonWaiting {
 			r = r.remedy(wait)
 		} else if len(nodes) == 1 {
-			r = r.remedy("add a balancer: solovip invite NAME=ADDRESS, on the witness; see Members in docs/tasks/cluster.md")
+			r = r.remedy("add a node: solovip invite NAME=ADDRESS, on the witness; see Members in docs/tasks/cluster.md")
 		}
 		all.add(r, subject{claim: h.Name}, h.Holder, h.NoSpare.Text)
 	}

@@ -36,13 +36,13 @@ func TestHostProblems(t *testing.T) {
 		"certificate: it ends soon",
 		"reload: the last reload was refused (unknown word {2})", // a detail is not a template
 		"reload: VI_2 is left out, because the configuration has an error (a.conf:3)",
-		"reload: VI_3 yields to every other node, because the configuration has an error (a.conf:9)",
-		"program: the former version of the program still runs (it is paused). The new one can replace it without a failover",
+		"reload: VI_3 leaves the VIP to any other node, because the configuration has an error (a.conf:9)",
+		"program: the previous version of solovip is still running (it is paused). The new one can replace it without a failover",
 		"version: the witness stores data that a newer release wrote (format 9)",
 		"network: web: route r is missing (no gateway)",
 		"network: clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
 		"fifo: the notify FIFO /run/f does not work (nobody reads it)",
-		"unwatched: it cannot listen on :9650 for the metrics or the API (in use)",
+		"unwatched: this node cannot listen on :9650 for the metrics or the API (in use)",
 		"balancing: nobody serves virtual server web (no quorum)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -83,11 +83,11 @@ func (c Claim) fencingRow() Row {
 	clearingHelps := c.Fencing.Result == fencing.Done && !c.CutOff
 	switch {
 	case c.Rescuable:
-		return fenced.remedy("if all unreachable members are off: solovip take {claim}")
+		return fenced.remedy("only if all unreachable members are powered off: solovip take {claim}")
 	case !clearingHelps:
 		return fenced.remedy("solovip fence why {claim}")
 	case !c.Manual:
-		return fenced.remedy("wait for clear_after, or end it now: solovip fence clear {claim}")
+		return fenced.remedy("wait for the fencing to clear by itself (clear_after), or clear it now: solovip fence clear {claim}")
 	}
 	return fenced
 }

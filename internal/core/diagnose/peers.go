@@ -20,7 +20,7 @@ func (n *Node) outsiders() problems {
 				all.add(otherKey, subject{member: n.Name}, p.Name)
 			}
 		case p.Stranger && p.Witness:
-			all.add(otherKey.remedy("solovip invite; then on each balancer what it prints"), subject{member: p.Name}, n.Name)
+			all.add(otherKey.remedy("solovip invite; then run the command that it prints on each node"), subject{member: p.Name}, n.Name)
 		case p.Stranger:
 			all.add(otherKey, subject{member: p.Name}, n.Name)
 		case isThisNode:

@@ -51,9 +51,9 @@ func (all *problems) add(r Row, s subject, details ...string) {
 func IfOff(names []string) string {
 	switch len(names) {
 	case 0:
-		return "if all others are off"
+		return "only if all others are powered off"
 	case 1:
-		return "if " + names[0] + " is off"
+		return "only if " + names[0] + " is powered off"
 	}
-	return "if " + strings.Join(names, " and ") + " are off"
+	return "only if " + strings.Join(names, " and ") + " are powered off"
 }

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	noTakeover       = ", so it could not take over from a node that dies"
+	noTakeover       = ", so it could not take over if the holder failed"
 	correctEndpoints = "correct endpoints in the witness block, then: systemctl restart solovip"
 )
 
@@ -17,8 +17,8 @@ const (
 var (
 	storeSilent = Row{
 		health.Witness, health.Degraded,
-		"it gets no answer from the etcd of the witness, though the host {1} is up" + noTakeover,
-		"solovip status, whose line witness has the error; on {1}: journalctl -u solovip-witness",
+		"this node gets no answer from the etcd of the witness, though the host {1} is up" + noTakeover,
+		"read the error in the witness line of solovip status; on {1}: journalctl -u solovip-witness",
 	}
 
 	// silenceRemedies apply while the mesh hears the witness. A witness that is off causes the same errors.
@@ -33,19 +33,19 @@ var (
 	storeRefusals = map[contact.Cause]Row{
 		contact.WrongName: {
 			health.Witness, health.Degraded,
-			"the witness's certificate is for another address than the one in endpoints, and the nodes refuse it",
+			"the witness's certificate is for a different address than the one in endpoints, and the nodes refuse it",
 			"solovip renew --force; with a CA of your own, give the witness a certificate for that address",
 		},
-		contact.WrongService: refusal("it finds no usable etcd at the witness's endpoint", correctEndpoints),
-		contact.Untrusted:    refusal("it does not trust the CA of the witness's certificate", status.Join+"; or correct ca_file"),
-		contact.Rejected:     refusal("its certificate is refused by the witness", status.Join+"; or correct cert_file"),
-		contact.Expired: refusal("its certificate or the witness's is not valid at this time",
+		contact.WrongService: refusal("this node finds no usable etcd at the witness's endpoint", correctEndpoints),
+		contact.Untrusted:    refusal("this node does not trust the CA of the witness's certificate", status.Join+"; or correct ca_file"),
+		contact.Rejected:     refusal("this node's certificate is refused by the witness", status.Join+"; or correct cert_file"),
+		contact.Expired: refusal("this node's certificate or the witness's is not valid at this time",
 			"timedatectl, on this node and on {1}; if both clocks are right, on both: solovip renew"),
-		contact.Denied: refusal("it is denied access to the etcd of the witness",
-			"solovip status, whose line witness says which name or membership this node lacks"),
-		contact.Full: refusal("it cannot write to the etcd of the witness, which is full",
+		contact.Denied: refusal("this node is denied access to the etcd of the witness",
+			"the witness line of solovip status says which name or membership this node lacks"),
+		contact.Full: refusal("this node cannot write to the etcd of the witness, which is full",
 			"systemctl restart solovip-witness, on {1}; an etcd of your own needs etcdctl compact, defrag and alarm disarm"),
-		contact.NoLeader: refusal("it finds the etcd of the witness without a leader", "start the other members of that etcd"),
+		contact.NoLeader: refusal("this node finds that the witness's etcd has no leader", "start the other members of that etcd"),
 	}
 )
 

@@ -16,8 +16,8 @@ const (
 	repairCheck   = "solovip config check, which says more; {4}"
 	ifIntended    = "; if that is intended, name the check after advisory_checks in the cluster block; then: solovip reload --all"
 	noLeases      = "there is no automatic failover until it is back"
-	nobody        = "nobody is known to hold it"
-	modeText      = "its file sets mode {1}, and the members have agreed on {2}"
+	nobody        = "no node is known to hold the VIP"
+	modeText      = "its configuration sets mode {1}, but the members have agreed on {2}"
 	sameNames     = ", so the two configurations have different instances or groups"
 
 	letVRRPPass = "compare virtual_router_id in the two configurations; " +
@@ -28,11 +28,11 @@ const (
 const (
 	listeners      = "ss -tulpn sport = :{3}"
 	restartService = "start or restart the service; to see what listens: " + listeners
-	readServiceLog = "read the log of the service; if the service is well, correct the URL or its options in the guard"
+	readServiceLog = "read the log of the service; if the service is healthy, correct the URL or its options in the guard"
 	runCheck       = "run the health command of the guard by hand; then repair the service, or the command"
 	nameTheSite    = "write the name of the site into the guard: health {1} virtualhost NAME"
-	orHandOver     = "; if another node would do better: solovip handover {claim}"
-	vipFails       = "{5}the VIP {1} fails when {4} asks it ({2}). "
+	orHandOver     = "; to move the VIP to another node instead: solovip handover {claim}"
+	vipFails       = "{5}requests from {4} to the VIP {1} fail ({2}). "
 )
 
 // The problems of health URLs. {1} is what was asked, {2} the error, {3} the port, and {4} the node that has asked.
@@ -41,17 +41,17 @@ const (
 var (
 	healthFailsOnHolder = Row{
 		health.CheckFails, health.Down,
-		"{1} of {about} fails on the holder ({2})", restartService,
+		"the health check {1} of {about} fails on the holder ({2})", restartService,
 	}
 	healthFollowsVIP = Row{
 		health.CheckFails, health.Down,
-		"{1} of {about} fails wherever the VIP is ({2}). The service is probably overloaded",
+		"the health check {1} of {about} fails on whichever node holds the VIP ({2}). The service is probably overloaded",
 		"reduce the load, or raise health_timeout if the check times out. " +
 			"While clients are still served, the VIP stays for another {4}; to move it now: solovip handover {claim}",
 	}
 	healthFailsOnBackup = Row{
 		health.Check, health.Degraded,
-		"{1} of {about} fails ({2})", restartService,
+		"the health check {1} of {about} fails ({2})", restartService,
 	}
 	vipRefuses = Row{
 		health.CheckFails, health.Down,
@@ -93,38 +93,38 @@ var (
 var (
 	ServicePaused = Row{
 		health.Paused, health.Degraded,
-		"its guarded services are paused by an operator, so solovip does not monitor or restart them",
+		"the guarded services are paused by an operator, so solovip does not monitor or restart them",
 		"solovip guard resume {claim}",
 	}
 	ServicePausedDown = Row{
 		health.Paused, health.Down,
-		"its guarded services are paused by an operator, and are stopped or unhealthy",
+		"the guarded services are paused by an operator, and are stopped or unhealthy",
 		"solovip guard resume {claim}",
 	}
 	ServiceDown         = Row{health.Service, health.Down, "{1} is down ({2})", "{3}"}
 	ServiceStarting     = Row{health.Service, health.Down, "{1} is being started", "{3}"}
 	ServiceWaiting      = Row{health.Service, health.Down, "{1} starts {2}", "{3}"}
-	ServiceStopping     = Row{health.Service, health.Down, "it is still stopping {1}, and only then {2} takes the address", "{3}"}
+	ServiceStopping     = Row{health.Service, health.Down, "this node is still stopping {1}, and {2} takes the VIP only after that", "{3}"}
 	ServiceAlwaysDown   = Row{health.Service, health.Down, "a guarded service is down ({2})", "{3}"}
 	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
 	ServiceRecovering   = Row{
 		health.SpareService, health.Degraded,
-		"its guarded services have failed here, and it takes the VIP {2}",
+		"this node's guarded services have failed, and it takes the VIP {2}",
 		watch,
 	}
 	ServiceStaysOut = Row{
 		health.SpareService, health.Degraded,
-		"it does not take over, because {2}",
-		"when it has the holder's data: solovip guard clear {1}",
+		"this node does not take over, because {2}",
+		"once this node has a copy of the holder's data: solovip guard clear {1}",
 	}
 	ServiceRejoins = Row{
 		health.SpareService, health.Degraded,
-		"it does not take over until it has rejoined as a replica, because {2}",
+		"this node does not take over until it has rejoined as a replica, because {2}",
 		"solovip status --watch; if it lasts: journalctl -u solovip",
 	}
 	ServiceOrphaned = Row{
 		health.SpareService, health.Degraded,
-		"it does not take over, because {2}",
+		"this node does not take over, because {2}",
 		"bring the node with the newest data back; " +
 			"only if that node is permanently lost, accept the loss of its data: solovip guard clear {1}",
 	}
@@ -135,8 +135,8 @@ var (
 	}
 	ServiceRejoinFails = Row{
 		health.SpareService, health.Degraded,
-		"it does not take over, because it cannot rejoin as a replica ({2})",
-		"journalctl -u solovip; when it has the holder's data: solovip guard clear {1}",
+		"this node does not take over, because it cannot rejoin as a replica ({2})",
+		"journalctl -u solovip; once this node has a copy of the holder's data: solovip guard clear {1}",
 	}
 	ServiceUnsure = Row{
 		health.Service, health.Down,
@@ -158,18 +158,18 @@ var (
 	}
 	ServiceNotUpgraded = Row{
 		health.Version, health.Degraded,
-		"its guards cannot use before_address, roles or stay_out while {1} runs an earlier release",
+		"this node's guards cannot use before_address, roles or stay_out while {1} runs an earlier release",
 		"install this release on {1}",
 	}
 	VIPFailedBefore = Row{
 		health.Check, health.Degraded,
-		"it has failed as the holder: {2}",
-		"have the service listen on the VIP, also if that is added later; then: solovip guard resume {claim}",
+		"this node failed to serve when it last held the VIP: {2}",
+		"make the service listen on the VIP even if the VIP is added after the service starts; then: solovip guard resume {claim}",
 	}
 	ServiceFailedBefore = Row{
 		health.SpareService, health.Degraded,
-		"its guarded services failed when it last had the VIP ({2})",
-		"{3}; when it is repaired: solovip guard resume {claim}",
+		"this node's guarded services failed when it last had the VIP ({2})",
+		"{3}; once the service is repaired: solovip guard resume {claim}",
 	}
 )
 
@@ -178,10 +178,10 @@ var (
 //nolint:gochecknoglobals // a table
 var (
 	// For local.go.
-	standby     = Row{health.Standby, health.Degraded, "it is in standby mode, and takes no VIP", "solovip standby off"}
+	standby     = Row{health.Standby, health.Degraded, "this node is in standby mode, and takes no VIP", "solovip standby off"}
 	ledgerFails = Row{
 		health.Ledger, health.Degraded,
-		"fencings cannot be recorded ({1})",
+		"the fencing history cannot be written ({1})",
 		"df -h; then free the disk, or repair the state directory",
 	}
 	watchdogFails = Row{
@@ -191,23 +191,23 @@ var (
 	}
 	addressConflict = Row{
 		health.Station, health.TwoHolders,
-		"{1} uses {about} too, which is held here, so clients may reach either",
-		"ip neighbour, to find its other address, or ask the switch for its port; then remove {about} there",
+		"{1} is using the VIP {about} too, so clients may reach either host",
+		"find that host with ip neighbour, or in the switch's MAC table; then remove {about} from it",
 	}
 	rivalMember = Row{
 		health.Station, health.TwoHolders,
-		"it sends adverts without taking part in this cluster, and uses {about} too, which {1} holds, so clients may reach either",
+		"{member} sends adverts without taking part in this cluster, and uses {1}'s VIP {about} too, so clients may reach either host",
 		"systemctl disable --now keepalived; systemctl enable --now solovip",
 	}
 	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2})", sameFiles}
-	fenced           = Row{health.Fenced, health.Degraded, "it was fenced when {1}, and {2}", "solovip fence clear {claim}"}
+	fenced           = Row{health.Fenced, health.Degraded, "this node was fenced when {1}, and {2}", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} in FAULT because {2}", "journalctl -u solovip --grep {4}"}
 	interfaceFault   = fault.remedy("ip address show dev {word 3}; if that name is wrong, correct it, then: solovip reload")
 	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
 	linkDown         = fault.remedy("ip link set {word 3} up; if it stays down, check the cable and the switch")
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {pattern 2}"}
 	rehearsalFails   = Row{health.NoSpare, health.Degraded, "a takeover would fail here, because {1}", "{2}"}
-	linkDead         = Row{health.Network, health.Degraded, "clients may not reach it, because {1}", "{2}"}
+	linkDead         = Row{health.Network, health.Degraded, "this node may be unreachable for clients, because {1}", "{2}"}
 
 	// For witness.go.
 	witnessSilent = Row{
@@ -217,12 +217,12 @@ var (
 	}
 	otherWitness = Row{
 		health.Witness, health.Degraded,
-		"{1} uses another witness than this node, so nobody can take over from a node that dies until all use the same",
+		"{1} and this node use different witnesses, so there is no automatic failover until all nodes use the same one",
 		"correct the witness block there, then: systemctl restart solovip",
 	}
 	bucketMute = Row{
 		health.Witness, health.Degraded,
-		"it cannot hold a VIP without the other node, because the bucket has no vote ({1})",
+		"this node cannot hold a VIP without the other node, because the bucket has no vote ({1})",
 		"{2}",
 	}
 	bucketSlow = Row{
@@ -232,18 +232,18 @@ var (
 	}
 	migrationWaits = Row{
 		health.Version, health.Degraded,
-		"it holds by records of format 1 at the witness, which are migrated when it has stopped",
+		"{member} still keeps its leases at the witness in the old format 1, and they can be migrated only after it has stopped",
 		status.UpgradeAll,
 	}
 	partingEnds = Row{
 		health.Witness, health.Degraded,
-		"its majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, " +
+		"this node's majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, " +
 			"and this node releases its VIPs in {2}",
 		"start {1} or the witness before then",
 	}
 	warmingUp = Row{
 		health.NoSpare, health.Degraded,
-		"it could not take over at once, because it has only just connected to the witness",
+		"this node could not take over at once, because it has only just connected to the witness",
 		watch,
 	}
 
@@ -255,11 +255,11 @@ var (
 	}
 	unsafePeer = Row{
 		health.Mode, health.Unsafe,
-		"it runs in mode {1} and needs no permission, so two nodes can hold a VIP at once",
+		"{member} runs in mode {1} and needs no permission, so two nodes can hold a VIP at once",
 		status.Join,
 	}
 	otherMode      = Row{health.Members, health.Degraded, modeText, "{3}, then: systemctl restart {4}"}
-	allInOtherMode = otherMode.remedy("systemctl stop solovip, on all other balancers; then here: solovip member reset")
+	allInOtherMode = otherMode.remedy("systemctl stop solovip, on all other nodes; then here: solovip member reset")
 	quorumLost     = otherMode.remedy("let the cluster block name all members ({3}), and write `mode quorum` into it; " +
 		"then: systemctl restart solovip")
 	blockIgnored = Row{
@@ -282,14 +282,14 @@ var (
 	}
 	twoVoters = Row{
 		health.Members, health.Degraded,
-		"there are two voters, and both are needed",
+		"the cluster has only two voters, so the VIPs go down if either one fails",
 		"add a witness or a node: `solovip member add`",
 	}
 
 	// For peers.go.
 	outsideHolder = Row{
 		health.Mode, health.Unsafe,
-		"it has the VIPs, and takes no part in this cluster, so two nodes can hold them at once",
+		"{member} has the VIPs, but takes no part in this cluster, so two nodes can hold them at once",
 		"{1}",
 	}
 	foreignHolder = Row{
@@ -299,34 +299,34 @@ var (
 	}
 	otherKey = Row{
 		health.Unheard, health.Degraded,
-		"it has another mesh key than {1}, or another name of the cluster",
+		"{member} has a different mesh key or cluster name than {1}",
 		status.Join,
 	}
 	neverJoined = Row{
 		health.Unheard, health.Degraded,
-		"it has never taken part in this cluster",
-		status.Join + "; if it is off permanently, on another balancer: solovip member remove {member}",
+		"{member} has never taken part in this cluster",
+		status.Join + "; if it is off permanently, on another node: solovip member remove {member}",
 	}
 	relayedOnly = Row{
 		health.Unheard, health.Degraded,
-		"it reaches {about} only through other members, and would lose contact if they failed",
+		"this node reaches {about} only through other members, and would lose contact if they failed",
 		"nft list ruleset, on both: something drops TCP or UDP at mesh_port ({2}) between {about} and {1}",
 	}
-	advertsLost = Row{health.Unheard, health.Degraded, "adverts of {about} do not arrive here ({2})", letVRRPPass}
+	advertsLost = Row{health.Unheard, health.Degraded, "this node receives no VRRP adverts from {about} ({2})", letVRRPPass}
 	meshBlocked = Row{
 		health.Unheard, health.Degraded,
-		"it runs, but is unreachable in the mesh",
+		"{member} is running, but is unreachable in the mesh",
 		"open TCP and UDP at mesh_port ({1}) between {member} and the other members",
 	}
 	witnessUnheard = Row{
 		health.Unheard, health.Degraded,
-		"it is unreachable in the mesh, though the witness's etcd answers",
+		"{member} is unreachable in the mesh, though the witness's etcd answers",
 		"open TCP and UDP at mesh_port ({1}) between {member} and the other members; " +
 			"if that etcd runs elsewhere: systemctl status solovip-witness",
 	}
 	advertsOnly = Row{
 		health.Unheard, health.Degraded,
-		"it is unreachable, and only adverts show a holder of {1}, so it may run keepalived",
+		"{member} does not answer in the mesh, but adverts for {1} are arriving, so it may still be running keepalived",
 		"start solovip, or open mesh_port ({3}); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}",
 	}
 
@@ -339,7 +339,7 @@ var (
 	}
 	guardMissing = Row{
 		health.FilesDiffer, health.Degraded,
-		"its configuration lacks the guard that {about} has, so solovip does not start, stop or monitor that service here",
+		"this node's configuration lacks the guard that {about} has, so solovip does not start, stop or monitor that service here",
 		sameFiles,
 	}
 	groupedThere = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in resource group {2}" + sameNames, sameFiles}
@@ -350,12 +350,12 @@ var (
 	}
 	missingHere = Row{
 		health.FilesDiffer, health.Degraded,
-		"its configuration lacks {1}, which {about} has, so that would not be served here",
+		"this node's configuration lacks {1}, which {about} has, so that would not be served after a failover",
 		sameFiles,
 	}
 	missingThere = Row{
 		health.FilesDiffer, health.Degraded,
-		"its configuration lacks {1}, which {about} has, so clients do not get that from this node",
+		"{member}'s configuration lacks {1}, which {about} has, so that is not being served",
 		sameFiles,
 	}
 	vipReplaced = Row{
@@ -365,25 +365,26 @@ var (
 	}
 	vipsDiffer = Row{
 		health.FilesDiffer, health.Degraded,
-		"its configuration lacks {2}, which {about} has, and has {1} instead, which nobody serves",
+		"this node's configuration lacks {2}, which {about} has, and has {1} instead, which nobody serves",
 		"correct the configuration that has the wrong address, then: solovip reload --all",
 	}
 	layoutDiffers = Row{
 		health.FilesDiffer, health.Degraded,
-		"its configuration and that of {about} have different addresses or guarded services, " +
+		"this node's configuration and that of {about} have different addresses or guarded services, " +
 			"so not all would be served after a failover",
 		sameFiles,
 	}
 	timingDiffers = Row{
 		health.FilesDiffer, health.Degraded,
-		"its timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, and {2} for {about}",
+		"this node's timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, " +
+			"and {2} for {about}",
 		"change advert_int or timing here or on {about}, whichever has the outdated configuration, then: solovip reload --all",
 	}
 
 	// For holders.go.
 	forcedHold = Row{
 		health.Word, health.Unsafe,
-		"it is held by a forced takeover. Keep {1} powered off until the network works, or risk split brain",
+		"the VIP is held by a forced takeover. Keep {1} powered off until the network works, or risk split brain",
 		"repair the network first; the forced takeover ends by itself when the witness or enough members answer again",
 	}
 	noHolder                = Row{health.NoHolder, health.Down, nobody, "{1}"}
@@ -393,10 +394,10 @@ var (
 		"solovip status, on another member",
 	}
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}
-	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet who holds it", watch}
+	justStarted = Row{health.NoHolder, health.Degraded, "this node has just started, and does not know yet which node holds the VIP", watch}
 	noSpare     = Row{
 		health.NoSpare, health.Degraded,
-		"nobody would take it over from {1}, because {2}",
+		"no node would take over the VIP from {1}, because {2}",
 		"solovip fence why {claim}",
 	}
 	noFailover = Row{health.NoSpare, health.Degraded, "a failover would not work, because {1}", "solovip fence why {claim}"}
@@ -444,7 +445,7 @@ var (
 	}
 	pathDead = Row{
 		health.Unheard, health.Degraded,
-		"its path to {1} at {about} is dead, and it reaches {1} by another network",
+		"this node's path to {1} at {about} is dead, but it still reaches {1} over another network",
 		"check the switch and the cables of {2}, and the firewall at mesh_port ({3})",
 	}
 	noRoute = Row{
@@ -476,18 +477,18 @@ var (
 	}
 	yields = Row{
 		health.Reload, health.Degraded,
-		"{about} yields to every other node, because the configuration has an error ({1})",
+		"{about} leaves the VIP to any other node, because the configuration has an error ({1})",
 		checkFile,
 	}
 	formerProgram = Row{
 		health.Program, health.Degraded,
-		"the former version of the program still runs ({1}). The new one can replace it without a failover",
+		"the previous version of solovip is still running ({1}). The new one can replace it without a failover",
 		"solovip node --take-over",
 	}
 	installedRefuses = Row{
 		health.Program, health.Degraded,
-		"the installed program refuses the configuration ({1}). The former version still runs, but a restart may fail",
-		"correct what `solovip config check` shows, or install the former version again; then: solovip node --take-over",
+		"the installed program refuses the configuration ({1}). The previous version is still running, but a restart may fail",
+		"correct what `solovip config check` shows, or reinstall the previous version; then: solovip node --take-over",
 	}
 	newerRecord = Row{
 		health.Version, health.Degraded,
@@ -512,7 +513,7 @@ var (
 	}
 	portFails = Row{
 		health.Unwatched, health.Degraded,
-		"it cannot listen on {about} for the metrics or the API ({1})",
+		"this node cannot listen on {about} for the metrics or the API ({1})",
 		"ss -ltnp; then correct the configuration, and reload",
 	}
 	checkIdle       = Row{health.Unwatched, health.Degraded, movesNothing, repairCheck + ifIntended}

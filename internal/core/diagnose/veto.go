@@ -16,7 +16,7 @@ func AcceptVeto(j status.Judgement, f *status.Failover) status.Judgement {
 	}
 	accepted := status.Judgement{Warnings: j.Warnings}
 	others := slices.DeleteFunc(slices.Clone(j.Problems), isOwnMode)
-	accepted.Judge(others, "both nodes are reachable; without a witness a total cut can leave a VIP on both")
+	accepted.Judge(others, "both nodes are reachable; without a witness, a complete network split can leave a VIP on both")
 	accepted = WithFailover(accepted, f)
 	accepted.Safety = j.Safety
 	accepted.SafetyWhy = j.SafetyWhy

@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/core/contact"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/permission"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
@@ -102,7 +103,7 @@ func (n *Node) warmUp() (all problems) {
 func (n *Node) partingVote() (all problems) {
 	p := n.Parting
 	if p.Node != "" {
-		all.add(partingEnds, subject{}, p.Node, p.Left.String())
+		all.add(partingEnds, subject{}, p.Node, quote.Duration(p.Left))
 	}
 	return all
 }

@@ -51,7 +51,7 @@ func Judge(m Member, claim string) Node {
 	n := Node{Name: m.Name, Priority: reported.Priority, Level: Ready}
 	switch {
 	case m.Report.Leaving:
-		n.Barred = arbiter.Because(arbiter.ReasonOther, "solovip was stopped there")
+		n.Barred = arbiter.Because(arbiter.ReasonOther, "solovip was stopped on this node")
 	case !m.Heard:
 		n.Barred = arbiter.Because(arbiter.ReasonOther, "it is unreachable")
 		n.Unreachable = true

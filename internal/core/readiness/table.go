@@ -73,7 +73,7 @@ type Row struct {
 //
 //nolint:gochecknoglobals // a table
 var Table = map[Code]Row{
-	DeadLink: {Level: Broken, Outage: true, Refuses: true, Text: "{2} does not answer on {1}, but answers {3}"},
+	DeadLink: {Level: Broken, Outage: true, Refuses: true, Text: "{2} does not answer on interface {1}, although it answers {3}"},
 	DeafLink: {
 		Level: Broken, Outage: true, Refuses: true,
 		Text: "{2} has stopped answering on {1}, and the peer {3} became unreachable at the same time",
@@ -83,15 +83,16 @@ var Table = map[Code]Row{
 	UnitNotLoaded: {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "systemd cannot load its guarded unit {1}"},
 	ServiceFails:  {Level: Broken, OnHolder: Stays, Outage: true, Text: "a guarded service is down"},
 
-	HealthFails:    {Level: Broken, Outage: true, Refuses: true, Text: "{2} of guard {1} fails ({3})"},
-	HealthRecovers: {Level: Broken, OnHolder: Stays, Outage: true, Text: "{2} of guard {1} has only just begun to answer again"},
-	HealthPending:  {Level: Broken, OnHolder: Harmless, Text: "{2} of guard {1} has not answered yet"},
-	HealthDoubted:  {Level: Doubtful, OnHolder: Stays, Text: "{2} of guard {1} has just failed ({3})"},
+	HealthFails: {Level: Broken, Outage: true, Refuses: true, Text: "the health check {2} of guard {1} fails ({3})"},
+	HealthRecovers: {Level: Broken, OnHolder: Stays, Outage: true, Text: "the health check {2} of guard {1} has only just begun " +
+		"to answer again"},
+	HealthPending: {Level: Broken, OnHolder: Harmless, Text: "the health check {2} of guard {1} has not answered yet"},
+	HealthDoubted: {Level: Doubtful, OnHolder: Stays, Text: "the health check {2} of guard {1} has just failed ({3})"},
 
 	MissingPart:    {Level: Impaired, Text: "{1} is missing"},
 	MissingVIP:     {Level: Impaired, OnHolder: Harmless, Text: "its configuration lacks the VIP {1}"},
 	ServiceUnknown: {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "solovip cannot tell whether {1} runs ({2})"},
-	RoleWarns:      {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "the role command of {1} warns"},
+	RoleWarns:      {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "the role command of {1} reports a warning"},
 	RehearsalFails: {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "{1}"},
 
 	ServiceFailed: {
@@ -100,13 +101,13 @@ var Table = map[Code]Row{
 	},
 	VIPFailed: {
 		Level: Unproven, OnHolder: Harmless,
-		Text: "the VIP did not answer when it last held it (after the repair, run there: solovip guard resume {1})",
+		Text: "the VIP did not answer when this node last held it (after the repair, run there: solovip guard resume {1})",
 	},
 	TakeFailed: {Level: Unproven, OnHolder: Harmless, Text: "{1}"},
 
-	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its check of the {1} has stopped running"},
+	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its periodic check of the {1} has stopped running"},
 	VoterLate:      {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
-	VIPFails:       {Level: Weak, OnHolder: Stays, Outage: true, Text: "the VIP {2} does not answer guard {1} ({3})"},
+	VIPFails:       {Level: Weak, OnHolder: Stays, Outage: true, Text: "the VIP {2} does not answer the check of guard {1} ({3})"},
 	CheckFails:     {Level: Weak, OnHolder: Stays, Outage: true, Lowers: true, Text: "{1} {2}"},
 	TrackerLowers:  {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 	BonusMissing:   {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/vrrp"
 )
@@ -104,7 +105,7 @@ func (c Claim) nextChange() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf(format, c.Fenced.WaitsFor, shellword.Quote(c.Name)))
 	case c.Barred.Code != "":
 		why := c.Barred // the status chooses its remedy by the code and the subject
-		why.Text = "a change: this node takes no VIP while " + why.Text
+		why.Text = "this node takes no VIP while " + why.Text
 		return why
 	case c.Verdict.Do == arbiter.Refuse:
 		return c.endOfRefusal()
@@ -140,13 +141,13 @@ func (c Claim) nextStepOfTake() string {
 	case v.Do == arbiter.Handover && c.Postponed != nil:
 		return "the failback is postponed: " + c.Postponed.Why.String()
 	case v.Do == arbiter.Handover:
-		return v.Peer + " has to hand it over, and is being asked"
+		return v.Peer + " has to hand the VIP over, and has been asked to"
 	case v.Do == arbiter.Consult:
 		return "the other nodes have to answer, or to stay unreachable until they count as down"
 	case v.Do == arbiter.Shoot:
 		return "a fence agent has to verify that " + v.Peer + " is switched off, or it has to be reachable again"
 	}
-	return "nothing: it is being taken"
+	return "nothing: this node is taking the VIP"
 }
 
 // endOfRefusal says what would let a node take the claim that is neither fenced nor barred.
@@ -156,15 +157,15 @@ func (c Claim) endOfRefusal() arbiter.Reason {
 	case !c.AllBackup:
 		text = "the instances have to be BACKUP: " + c.State.String()
 	case c.Timed:
-		text = "the end of a wait: " + c.Restraint.String()
+		text = "this node has to wait: " + c.Restraint.String()
 	case !c.Restraint.IsZero() && !c.HandedOver: // after an operator's handover nothing is broken
-		text = "a repair: " + c.Restraint.String()
+		text = "this node has to be repaired: " + c.Restraint.String()
 	case c.Verdict.Peer != "":
-		text = c.Verdict.Peer + " has to hand it over, or to be unreachable until its permission expires"
+		text = c.Verdict.Peer + " has to hand the VIP over, or stay unreachable until its permission expires"
 	case c.Verdict.Manual: // the verdict names the command
 		return c.Verdict.Reason()
 	default:
-		text = "the holder's adverts have to be missing for " + c.MasterDown.String() + ", or it has to hand over"
+		text = "the holder's adverts have to be missing for " + quote.Duration(c.MasterDown) + ", or it has to hand over"
 	}
 	return arbiter.Because(arbiter.ReasonOther, text)
 }

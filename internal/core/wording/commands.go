@@ -15,7 +15,7 @@ var (
 	NotTheHolder = with2[string, string]("not-the-holder",
 		"this node does not hold %s (it is held by %s): ask the node that does")
 	HoldsAlready         = with2[string, string]("holds-already", "%s holds %s already: nothing has changed")
-	OrderTooLate         = plain("order-too-late", "the order has come too late; nothing was done")
+	OrderTooLate         = plain("order-too-late", "the request arrived too late; nothing was done")
 	HandoverLeaseInDoubt = with1[string]("handover-lease-in-doubt",
 		"the witness does not answer, and may still have a lease of %s for this node: no other node could take it; "+
 			"try again once the witness answers")
@@ -24,7 +24,7 @@ var (
 	NoSuccessor       = with1[string]("no-successor", "no other node is ready to take %s: `solovip status` shows why")
 	TakeoverWouldFail = with2[string, readiness.Finding]("takeover-would-fail",
 		"a takeover would fail on %s, because %v; repair that, or move it anyway by `solovip standby on`")
-	OperatorHandsOver = plain("operator-hands-over", "an operator hands it over")
+	OperatorHandsOver = plain("operator-hands-over", "an operator requested a handover")
 	ReleasingToAny    = with1[string]("releasing-to-any", "releasing %s: the first node that learns of it takes over")
 	HandingOver       = with2[string, string]("handing-over", "handing %s over to %s")
 	NoSuchClaim       = with2[string, string]("no-such-claim", "there is no instance or sync group %q; the names are: %s")
@@ -45,9 +45,9 @@ var (
 	UnlessReleaseForged = with2[string, string]("unless-release-forged",
 		"%s; if that host is powered off, and somebody forges its packets: `solovip take --forged %s`")
 	HeldByAdvertiser = with4[string, string, Phrase, string]("held-by-advertiser",
-		"%s holds %s (%s): if that host is powered off, and somebody else makes its adverts: `solovip take --forged %s`")
+		"%s holds %s (%s): if that host is powered off, and somebody forges its adverts: `solovip take --forged %s`")
 	HeldByPeer = with4[string, string, Phrase, string]("held-by-peer",
-		"%s holds %s (%s): `solovip handover %s` there gives it away")
+		"%s holds %s (%s): to move the VIP, run `solovip handover %s` on that node")
 	UnlessKeyForged = with2[string, string]("unless-key-forged",
 		"%s; if that host is powered off, and somebody forges these packets: `solovip take --forged %s`")
 	AlsoNotConfirmedOff    = with1[string]("also-not-confirmed-off", "%s is unreachable too, and you have not confirmed that it is off")
@@ -70,15 +70,16 @@ var (
 	NotConfirmedOff         = with1[string]("not-confirmed-off", "%s is unreachable, and you have not confirmed that it is off")
 	StandbyOff              = plain("standby-off", "standby mode is off: this node takes VIPs again")
 	StandbyOn               = plain("standby-on", "standby mode is on: this node hands over its VIPs, and takes none")
-	ByOperator              = plain("by-operator", "an operator said so")
+	ByOperator              = plain("by-operator", "requested by an operator")
 	FencedAgain             = plain("fenced-again", "fenced again by an operator")
 	FencedByOperator        = plain("fenced-by-operator", "an operator fenced it")
 	FencingWithoutSuccessor = with1[string]("fencing-without-successor",
-		"fencing %s: this node releases it now and stays out until `solovip fence clear`; NO other node is known to be ready for it")
+		"fencing %s: this node releases it now, and will not take it again until `solovip fence clear`; "+
+			"NO other node is known to be ready for it")
 	FencingWithSuccessor = with2[string, string]("fencing-with-successor",
-		"fencing %s: this node releases it now in favour of %s, and stays out until `solovip fence clear`")
+		"fencing %s: this node releases it now in favour of %s, and will not take it again until `solovip fence clear`")
 	FencingBackup = with1[string]("fencing-backup",
-		"this node does not hold %s, and stays out of it until `solovip fence clear`")
+		"this node does not hold %s, and will not take it until `solovip fence clear`")
 	StillReleasing = with2[string, string]("still-releasing",
 		"%s is still being released: `solovip fence why %s` shows what is missing")
 	ClearedByOperator  = plain("cleared-by-operator", "an operator cleared it")
@@ -94,9 +95,9 @@ var (
 //nolint:gochecknoglobals // a table
 var (
 	NoGuards         = with1[string]("no-guards", "%s has no guarded services")
-	TakesWhenSteady  = with1[string]("takes-when-steady", "this node takes %s again when they have run for 30s")
+	TakesWhenSteady  = with1[string]("takes-when-steady", "this node takes %s again when its guarded services have run for 30 s")
 	FailureForgotten = with1[string]("failure-forgotten",
-		"this node has forgotten that its service has failed, and may take %s again")
+		"the service failure on this node is cleared, so it may take %s again")
 	ResumeElsewhere = with2[string, string]("resume-elsewhere",
 		"the guarded services of %s are not paused here, but have failed on %s: run this command there after the repair")
 	NothingToPause = with1[string]("nothing-to-pause",

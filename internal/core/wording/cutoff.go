@@ -27,11 +27,12 @@ func (c Claim) rescue(cut CutOff) string {
 		return cut.Station + ". That is probably the rightful holder: restore the connection to " +
 			cmp.Or(AllOf(cut.Silent), "the other members") +
 			". If the network works, `solovip member list` there shows whether this node is still a member" +
-			". If that host is no member, remove the VIP from it"
+			". If that host is not a member, remove the VIP from it"
 	case cut.StrangerIsWitness: // it was installed anew, and only nodes can join
-		return cut.Stranger + " runs, with another mesh key than this node: `solovip join` here"
+		return cut.Stranger + " is running with a different mesh key than this node: run `solovip join` here"
 	case slices.Contains(cut.Silent, cut.Stranger):
-		return cut.Stranger + " runs, with another mesh key than this node: `solovip join` there or here, so that both have the same"
+		return cut.Stranger + " is running with a different mesh key than this node: run `solovip join` on one of the two, " +
+			"so that both have the same key"
 	case c.Fenced != nil:
 		return c.forcedTakeover(cut) + ". Otherwise this node waits for " + c.Fenced.WaitsFor
 	}

@@ -30,7 +30,7 @@ var (
 	NewGroupLate         = plain("new-group-late", "the new resource group was not held in time")
 	MovedToGroup         = with2[string, string]("moved-to-group", "moved from resource group %s to %s")
 	ByReload             = plain("by-reload", "a reload")
-	GainedServedInstance = with1[string]("gained-served-instance", "a reload has added %s, of which another node is master")
+	GainedServedInstance = with1[string]("gained-served-instance", "a reload has added %s, for which another node is MASTER")
 	LeftGroup            = with1[string]("left-group", "taken out of sync group %s")
 	ServiceInOtherGroup  = with3[string, string, string]("service-in-other-group",
 		"%s runs %s for resource group %s: use the same guards in both configurations")

@@ -5,7 +5,7 @@ package wording
 //nolint:gochecknoglobals // a table
 var (
 	TwoPrimaries     = with2[string, string]("two-primaries", "%s is a primary here and on %s: stop the one with the older data")
-	PrimaryElsewhere = with2[string, string]("primary-elsewhere", "this node leaves %s to its primary on %s")
+	PrimaryElsewhere = with2[string, string]("primary-elsewhere", "this node does not take %s, because its primary is running on %s")
 	ServerNotUp      = with1[string]("server-not-up", "%s does not run here")
 	HeadStart        = with2[string, string]("head-start",
 		"%s was the last node to run guard %s, so after a start it gets the first chance to take the VIP")
@@ -21,7 +21,7 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	OwnRunForgotten    = with1[string]("own-run-forgotten", "this node last ran %s, but its state directory does not know of that")
+	OwnRunForgotten    = with1[string]("own-run-forgotten", "this node last ran %s, but its state directory has no record of that")
 	RanAfterThisNode   = with2[string, string]("ran-after-this-node", "%s has run %s after this node")
 	RanWithoutThisNode = with2[string, string]("ran-without-this-node", "%s has run %s without this node")
 	OutUntilRejoined   = with1[Phrase]("out-until-rejoined", "%s: it does not take over until its rejoin command has succeeded")
@@ -29,9 +29,10 @@ var (
 	RejoinRuns         = with1[string]("rejoin-runs", "the rejoin command of %s still runs")
 	GuardNeedsUpgrade  = with2[string, string]("guard-needs-upgrade", "guard %s needs all members upgraded, and %s is not")
 	RecordUnread       = with2[string, string]("record-unread", "%s may have run %s since this node did")
-	StaysOut           = plain("stays-out", "this node stays out: its data may be stale")
-	ExclusionUnsure    = with1[string]("exclusion-unsure", "this node has released %s: the other nodes may not be out")
-	OthersExcluded     = with1[string]("others-excluded", "the other nodes stay out of %s until they are cleared")
+	StaysOut           = plain("stays-out", "this node will not take over: its data may be stale")
+	ExclusionUnsure    = with1[string]("exclusion-unsure",
+		"this node has released %s, so the other nodes may not have been marked as stale")
+	OthersExcluded = with1[string]("others-excluded", "the other nodes will not take over %s until they are cleared")
 )
 
 // Rejoining, and the commands that change the record.
@@ -53,5 +54,5 @@ var (
 	ExcludeOnHolder        = with2[string, string]("exclude-on-holder",
 		"%s does not run on this node: give the command on the holder of %s")
 	ExcludingOthers = plain("excluding-others", "marking the data of the other nodes as stale, so that they do not take over")
-	GoesOnAlone     = with1[string]("goes-on-alone", "%s goes on without them")
+	GoesOnAlone     = with1[string]("goes-on-alone", "%s continues without the other nodes")
 )

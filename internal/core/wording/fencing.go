@@ -8,19 +8,19 @@ import (
 //
 //nolint:gochecknoglobals // a table
 var (
-	HeldSinceFencing      = plain("held-since-fencing", "the previous run has held the VIP since")
+	HeldSinceFencing      = plain("held-since-fencing", "the previous run held the VIP again after this fencing")
 	StepCleanedAtStart    = plain("step-cleaned-at-start", "cleaned up at the next start of the daemon")
 	StillFenced           = plain("still-fenced", "still fenced since a previous run")
 	Crashed               = plain("crashed", "a previous run of the daemon ended without releasing the VIP")
-	StepCleanedAfterCrash = plain("step-cleaned-after-crash", "addresses off and guarded services stopped before this start")
+	StepCleanedAfterCrash = plain("step-cleaned-after-crash", "VIPs removed and guarded services stopped before this start")
 	NoBanAfterCrash       = plain("no-ban-after-crash", "this start may take the VIP at once")
-	StepGateShut          = plain("step-gate-shut", "gate shut")
-	StepAddressesOff      = plain("step-addresses-off", "addresses off")
+	StepGateShut          = plain("step-gate-shut", "VIP traffic blocked")
+	StepAddressesOff      = plain("step-addresses-off", "VIPs removed")
 	NowFenced             = plain("now-fenced", "fenced: this node stays out of the election for this VIP until the cause is gone")
 	StepServicesStopped   = plain("step-services-stopped", "guarded services stopped")
 	StepAlwaysStopped     = plain("step-always-stopped", "guarded services of every node stopped")
 	StopUnverified        = with1[string]("stop-unverified", "solovip cannot verify that a guarded service has stopped: %s")
-	AwaitsPermission      = with1[string]("awaits-permission", "a new permission, which it cannot get while %s")
+	AwaitsPermission      = with1[string]("awaits-permission", "a new permission to hold the VIP, which it cannot get while %s")
 	FencingCleared        = plain("fencing-cleared", "no longer fenced")
 	FencedAndReleasing    = with1[string]("fenced-and-releasing", "this node was fenced when %s. It is still releasing the VIP")
 	FencedAndWaiting      = with2[string, string]("fenced-and-waiting", "this node was fenced when %s. It waits for %s")
@@ -43,9 +43,9 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	WatchdogResets         = with1[time.Duration]("watchdog-resets", "it resets this machine %v after the last keepalive")
+	WatchdogResets         = with1[time.Duration]("watchdog-resets", "the watchdog resets this machine %v after the last keepalive")
 	WatchdogWarnsAndResets = with2[time.Duration, time.Duration]("watchdog-warns-and-resets",
-		"it resets this machine %v after the last keepalive, and warns the kernel %v before that")
+		"the watchdog resets this machine %v after the last keepalive, and warns the kernel %v before that")
 	WatchdogActive        = plain("watchdog-active", "the watchdog is active")
 	RequiredWatchdogFails = plain("required-watchdog-fails",
 		"this node holds no VIP: the configuration requires a watchdog, and none works")

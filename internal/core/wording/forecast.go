@@ -8,18 +8,19 @@ import (
 //
 //nolint:gochecknoglobals // a table
 var (
-	NoWitnessToLose      = plain("no-witness-to-lose", "no witness is configured: nothing would change")
-	WouldNotTake         = with2[string, string]("would-not-take", "%s takes no VIP: %s")
-	EvenFromLiveHolder   = with1[Phrase]("even-from-live-holder", "%s, even if the peer lives and holds it: two holders")
+	NoWitnessToLose    = plain("no-witness-to-lose", "no witness is configured: nothing would change")
+	WouldNotTake       = with2[string, string]("would-not-take", "%s takes no VIP: %s")
+	EvenFromLiveHolder = with1[Phrase]("even-from-live-holder",
+		"%s, even if the peer is alive and holds it, which would cause split brain")
 	UnlessStillPermitted = with1[Phrase]("unless-still-permitted", "%s, unless the holder still has permission")
 	PeerIsolationDecides = with1[Phrase]("peer-isolation-decides",
 		"%s; on_isolation of the peer decides whether there are two holders")
-	PeerTakesItToo        = with1[Phrase]("peer-takes-it-too", "%s; a peer that is only cut off takes it too: two holders")
+	PeerTakesItToo        = with1[Phrase]("peer-takes-it-too", "%s; a peer that is only cut off takes it too, which causes split brain")
 	NotAMember            = plain("not-a-member", "this node is not a member, and cannot tell: ask a member")
 	NoHolderKnown         = plain("no-holder-known", "no holder of the VIP is known")
 	ButWouldNotServe      = with2[Phrase, string]("but-would-not-serve", "%s, but %s")
 	ReadyOnlyInOtherGroup = plain("ready-only-in-other-group",
-		"no other node is ready for this resource group; a node that has the VIPs in another one would take them")
+		"no other node is ready for this resource group; a node that has the VIPs in a different resource group would take them")
 	NobodyReady        = plain("nobody-ready", "nobody would hold the VIP: no other node is ready to take it")
 	NobodyWouldHold    = with1[string]("nobody-would-hold", "nobody would hold the VIP: %s")
 	WouldTakeAfterStop = with2[string, string]("would-take-after-stop",

@@ -14,11 +14,11 @@ var (
 	DaemonStops            = plain("daemon-stops", "the daemon is stopping")
 	InStandby              = plain("in-standby", "this node is in standby mode, until `solovip standby off`")
 	InstancesMovedAway     = plain("instances-moved-away", "a reload has moved its instances to other resource groups")
-	ChangedByReload        = plain("changed-by-reload", "a reload has removed or changed it")
+	ChangedByReload        = plain("changed-by-reload", "a reload has removed or changed this resource group")
 	StateNotStored         = with1[string]("state-not-stored", "this node's state cannot be stored (%s)")
 	InstanceStillReleasing = with1[string]("instance-still-releasing", "another resource group is still releasing %s")
 	PausedHere             = with1[string]("paused-here", "its guarded services are paused here, until `solovip guard resume %s`")
-	KnownByMesh            = with2[arbiter.Path, time.Duration]("known-by-mesh", "mesh, %v, %v ago")
+	KnownByMesh            = with2[arbiter.Path, time.Duration]("known-by-mesh", "reported over the mesh, %v, %v ago")
 	KnownByRecord          = with2[string, time.Duration]("known-by-record", "%s, renewed %v ago")
 	KnownByAdvert          = with1[time.Duration]("known-by-advert", "vrrp advert, %v ago")
 )
@@ -27,7 +27,7 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	PreemptionWaits        = plain("preemption-waits", "preemption waits for the master of lower priority")
+	PreemptionWaits        = plain("preemption-waits", "preemption is waiting until the lower-priority master gives up the VIP")
 	NotTakenWithoutAdverts = plain("not-taken-without-adverts", "adverts are missing, but this node does not take the VIP")
 	NobodyCanPermit        = plain("nobody-can-permit",
 		"no holder is known, and neither the witness nor a majority of the members can give this node permission")
@@ -44,7 +44,7 @@ var (
 	KeptForNow   = with4[string, time.Duration, Phrase, Phrase]("kept-for-now",
 		"%s keeps the VIP for another %v, because %s. `%s` ends the wait")
 	KeptUntilTrial = with3[string, time.Duration, string]("kept-until-trial",
-		"%s keeps the VIP for another %v, because the service has failed on this node. Then it gets one more trial. "+
+		"%s keeps the VIP for another %v, because the service has failed on this node. After that, this node tries once more. "+
 			"After a repair, `solovip guard resume %s` on this node ends the wait")
 	KeptUntilResume = with2[string, string]("kept-until-resume",
 		"%s keeps the VIP, because the service has failed on this node. "+
@@ -61,10 +61,10 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	TokenUsed         = with1[arbiter.Token]("token-used", "fencing token %d has been used meanwhile")
+	TokenUsed         = with1[arbiter.Token]("token-used", "fencing token %d has already been used")
 	TakeFailsOnDisk   = plain("take-fails-on-disk", "cannot take the VIP: the fencing token cannot be stored")
 	TakeCancelled     = plain("take-cancelled", "the takeover was cancelled before this node added the VIP")
-	NowHolding        = plain("now-holding", "holding")
+	NowHolding        = plain("now-holding", "holding the VIP")
 	AddressesNotAdded = plain("addresses-not-added", "the addresses cannot be added")
 	OtherBecameMaster = plain("other-became-master", "another node has become master meanwhile")
 )
@@ -80,14 +80,14 @@ var (
 	PeerServesBetter  = with2[readiness.Finding, string]("peer-serves-better", "%v, and %s would serve better")
 	PriorityNotHigher = with2[uint8, uint8]("priority-not-higher",
 		"the asking node's priority %d is not higher than the holder's %d")
-	NotANode         = with1[string]("not-a-node", "%s cannot hold it")
+	NotANode         = with1[string]("not-a-node", "%s cannot hold the VIP")
 	WitnessCatchesUp = plain("witness-catches-up", "the witness has just come back, and is still learning who holds which VIP")
 	LeaseInDoubt     = plain("lease-in-doubt",
 		"this node does not know whether its own lease request has succeeded, so it could not vote for another node")
-	FormerMayStillStop  = plain("former-may-still-stop", "the guarded services of the former holder may still be stopping")
-	AnotherAsksFirst    = with1[string]("another-asks-first", "%s asks for it too, and comes first")
+	FormerMayStillStop  = plain("former-may-still-stop", "the guarded services of the previous holder may still be stopping")
+	AnotherAsksFirst    = with1[string]("another-asks-first", "%s is asking for the VIP too, and has precedence")
 	HandedToHigher      = with3[string, uint8, uint8]("handed-to-higher", "handed over to %s, whose priority %d is higher than %d")
-	LettingGo           = plain("letting-go", "letting go")
+	LettingGo           = plain("letting-go", "releasing the VIP")
 	ExpiredDuring       = with1[Phrase]("expired-during", "the permission has expired (%s)")
 	AddressesNotRemoved = plain("addresses-not-removed", "the addresses cannot be removed")
 )

@@ -21,7 +21,7 @@ var (
 	StrangerAnswersARP = plain("stranger-answers-arp", "another host answers for the VIP although no holder is known")
 	ProbeFails         = plain("probe-fails", "cannot ask by ARP or neighbour discovery whether another host uses the VIPs")
 	AddressConflict    = plain("address-conflict", "another host uses the VIP")
-	ConflictIgnored    = with2[string, netip.Addr]("conflict-ignored", "%s has %s too: plain VRRP does nothing about it")
+	ConflictIgnored    = with2[string, netip.Addr]("conflict-ignored", "%s is using %s too: plain VRRP does not resolve address conflicts")
 	ConflictPersists   = with2[string, netip.Addr]("conflict-persists",
 		"%s has %s too: it keeps coming back, so this node sends no more gratuitous ARP against it. If it is a peer, "+
 			"the node with the lower fencing token releases. Any other device has to be found and stopped")
@@ -62,8 +62,8 @@ var (
 	LastAdvert       = with1[uint8]("last-advert", "last advert, priority %d")
 	AnswersFor       = with1[string]("answers-for", "answers for %s")
 	ReferenceAnswers = with1[string]("reference-answers", "answers: %s")
-	PeerHolds        = with2[arbiter.Token, uint8]("peer-holds", "holds it, token %d, priority %d")
-	PeerDoesNotHold  = with2[arbiter.Token, uint8]("peer-does-not-hold", "does not hold it, knows token %d, priority %d")
+	PeerHolds        = with2[arbiter.Token, uint8]("peer-holds", "holds the VIP, token %d, priority %d")
+	PeerDoesNotHold  = with2[arbiter.Token, uint8]("peer-does-not-hold", "does not hold the VIP, knows token %d, priority %d")
 	PeerUnreachable  = plain("peer-unreachable", "unreachable by every path")
-	PeerUnreported   = plain("peer-unreported", "no report of it yet")
+	PeerUnreported   = plain("peer-unreported", "has not reported on this VIP yet")
 )

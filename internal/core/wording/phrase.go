@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Phrase is a code with its subjects. Two phrases are equal if those are, whatever their words. The zero Phrase says nothing.
@@ -25,7 +27,13 @@ func (p Phrase) String() string {
 	case p.entry.Subjects == 0: // most reasons are such, and a node words them at each step
 		return p.entry.Format
 	}
-	return fmt.Sprintf(p.entry.Format, p.subjects[:p.entry.Subjects]...)
+	subjects := p.subjects
+	for i, subject := range subjects {
+		if d, is := subject.(time.Duration); is {
+			subjects[i] = quote.Duration(d)
+		}
+	}
+	return fmt.Sprintf(p.entry.Format, subjects[:p.entry.Subjects]...)
 }
 
 // Err returns the phrase as the refusal of a command.

@@ -25,13 +25,13 @@ var (
 	KillTimeoutOver      = plain("kill-timeout-over", "this node must not hold the VIP any more, and kill_timeout is over")
 	KillingServices      = plain("killing-services", "the guarded services have not stopped yet: killing them")
 	ServicesFailedHere   = with1[string]("services-failed-here", "its guarded services failed on this node (%s)")
-	FailedUntilSteady    = with1[string]("failed-until-steady", "%s; again when they have run for 30s")
+	FailedUntilSteady    = with1[string]("failed-until-steady", "%s; again when its guarded services have run for 30 s")
 	StopUnverifiable     = with1[string]("stop-unverifiable", "solovip could not verify a stop of its guarded services (%s)")
 	NotShownStopped      = plain("not-shown-stopped", "solovip cannot verify that its guarded services have stopped")
 	AwaitsFormerServices = with2[string, time.Duration]("awaits-former-services",
-		"%s: those of the former holder may still run; they start here in %v at the latest")
+		"%s: they may still be running on the previous holder; they start here in %v at the latest")
 	EndedWhilePaused = plain("ended-while-paused", "ended while paused")
-	AgainWhenSteady  = plain("again-when-steady", "again when they have run for 30s")
+	AgainWhenSteady  = plain("again-when-steady", "again when its guarded services have run for 30 s")
 	StaysUnstopped   = with2[string, string]("stays-unstopped", "%s; it stays on this node, because it %s")
 )
 
@@ -46,9 +46,9 @@ var (
 	AwaitedAreReachable = with2[string, Phrase]("awaited-are-reachable",
 		"this node has %s already, and some of the nodes that it waits for are reachable; its guarded services start %s")
 	StartingWithoutProof = plain("starting-without-proof",
-		"starting the guarded services without proof that they have stopped on the former holder")
+		"starting the guarded services without proof that they have stopped on the previous holder")
 	StartingConfirmed = with2[string, Phrase]("starting-confirmed", "starting the guarded services of %s: %s")
-	NoBan             = plain("no-ban", "it keeps nobody out")
+	NoBan             = plain("no-ban", "this record does not keep any node from taking the VIP")
 )
 
 // Health URLs.
@@ -59,11 +59,12 @@ var (
 	HealthPasses       = plain("health-passes", "a health check passes again")
 	HealthError        = with3[string, string, string]("health-error", "guard %s, %s: %s")
 	HealthOf           = with2[string, string]("health-of", "guard %s, %s")
-	FirstRunUnderWay   = plain("first-run-under-way", "the first request is under way")
-	HolderLostOnLink   = with1[string]("holder-lost-on-link", "it does not reach %s itself on that link")
-	OwnRequestMisleads = plain("own-request-misleads", "its own request fails even when a backup is served")
+	FirstRunUnderWay   = plain("first-run-under-way", "the first check is still running")
+	HolderLostOnLink   = with1[string]("holder-lost-on-link", "the holder cannot reach %s on that link either")
+	OwnRequestMisleads = plain("own-request-misleads", "the holder's own request fails even when a backup's request succeeds")
 	NoResultOf         = with1[string]("no-result-of", "%s has no result yet")
 	InstanceAtFault    = with2[string, string]("instance-at-fault", "%s is in FAULT, because %s")
 	StillChanges       = with1[string]("still-changes", "%s is still being released, taken or started")
-	NoBackupAsks       = plain("no-backup-asks", "no backup has asked since the VIP moved or its holder failed a check, or none is up")
+	NoBackupAsks       = plain("no-backup-asks",
+		"no backup is up, or none has tested the VIP since it last moved or its holder failed a check")
 )

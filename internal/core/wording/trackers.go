@@ -15,9 +15,9 @@ var (
 
 	trackerDown      = with1[tracking.ID]("tracker-down", "%v is down")
 	trackerUp        = with1[tracking.ID]("tracker-up", "%v is up")
-	notLeader        = with1[tracking.ID]("not-leader", "it is not the leader, as %v says")
+	notLeader        = with1[tracking.ID]("not-leader", "this node is not the leader, according to %v")
 	fileSays         = with2[tracking.ID, int]("file-says", "%v says %d")
-	interfaceMissing = with1[tracking.ID]("interface-missing", "%v does not exist, or that is only an altname")
+	interfaceMissing = with1[tracking.ID]("interface-missing", "%v does not exist, or that name is only an alternative name (altname)")
 )
 
 // TrackerFault returns a fault as reports carry it. own is the interface of the instance.

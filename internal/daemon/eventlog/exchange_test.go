@@ -113,7 +113,7 @@ func TestAThousandMovesReachEverybody(t *testing.T) {
 	stopA := s.start(a)
 	s.start(b)
 	for i := range 1020 {
-		a.tell(status.Released, fmt.Sprint("VI_", i), "an operator hands it over")
+		a.tell(status.Released, fmt.Sprint("VI_", i), "an operator requested a handover")
 		b.tell(status.Holds, fmt.Sprint("VI_", i), "")
 	}
 	s.story(b, a)

@@ -132,11 +132,13 @@ func (h *Host) MeasureGate() {
 	h.bg.Go(func() {
 		late, err := h.Gate.Late(h.bg.Ctx)
 		for err != nil && wait.Pause(h.bg.Ctx, measureAgain) {
-			h.bg.Limited.Warn("a failover is slower than it could be: it is not known how late the gate shuts", "err", err)
+			h.bg.Limited.Warn("a failover is slower than it could be: "+
+				"the delay with which nftables blocks an expired VIP could not be measured", "err", err)
 			late, err = h.Gate.Late(h.bg.Ctx)
 		}
 		if err == nil {
-			h.bg.Log.Debug("the gate is measured", "after_deadline", late, "late", witness.LateBy(late))
+			h.bg.Log.Debug("measured the delay with which nftables blocks an "+
+				"expired VIP", "after_deadline", late, "late", witness.LateBy(late))
 			h.bg.Post(node.GateMeasured{Late: late})
 		}
 	})
@@ -174,7 +176,7 @@ func (h *Host) CloseGate() {
 	}
 	const undo = "until solovip runs again, or `nft delete table inet solovip` and `nft delete table arp solovip`"
 	if err != nil {
-		h.bg.Log.Warn("the gate cannot be removed: VIPs stay blocked "+undo, "err", err)
+		h.bg.Log.Warn("solovip's nftables rules cannot be removed: VIPs stay blocked "+undo, "err", err)
 	} else if len(stays) > 0 {
 		h.bg.Log.Warn("this host has virtual addresses by its own configuration: it does not answer for them "+undo, "addresses", stays)
 	}

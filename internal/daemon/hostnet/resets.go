@@ -82,7 +82,7 @@ func (r *Resets) Part(c *executor.Claim, leaving []holding.Address) {
 	if goOn() {
 		// A client that connects again at once would reach this host once more, and then hang after all.
 		if err := r.closed.Set(c.Name, addrs); err != nil {
-			r.bg.Limited.Warn("not all clients get a reset", "claim", c.Name, "err", err)
+			r.bg.Limited.Warn("some client connections could not be reset", "claim", c.Name, "err", err)
 		}
 		n, err = vip.DisconnectWhile(addrs, goOn)
 	}
@@ -90,9 +90,9 @@ func (r *Resets) Part(c *executor.Claim, leaving []holding.Address) {
 	r.spent += r.last.Sub(begin)
 	switch {
 	case err != nil:
-		r.bg.Limited.Warn("not all clients get a reset", "claim", c.Name, "connections", n, "err", err)
+		r.bg.Limited.Warn("some client connections could not be reset", "claim", c.Name, "connections", n, "err", err)
 	case cut:
-		r.bg.Limited.Warn("not all clients get a reset", "claim", c.Name, "connections", n, "err", "the time for it is over")
+		r.bg.Limited.Warn("some client connections could not be reset", "claim", c.Name, "connections", n, "err", "timed out")
 	case n > 0:
 		r.bg.Log.Info("connections are reset before the VIP moves, so that clients reconnect at once", "claim", c.Name, "connections", n, "took", r.last.Sub(begin).Round(time.Millisecond))
 	}

@@ -10,7 +10,7 @@ import (
 func ReadScript(path string) ([]byte, error) {
 	const most = 1 << 20
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	file, err := os.Open(path)
 	if err != nil {

@@ -64,7 +64,8 @@ func OwnerOn(cfg *config.Config, host []netip.Addr) Owner {
 // copied says why the data belongs to another node; empty: it does not. Files of earlier versions name no owner.
 func (o Owner) copied(data Stored) string {
 	if data.Cluster != "" && o.Cluster != "" && data.Node != "" && data.Node != o.Node {
-		return fmt.Sprintf("it is of %s, and this is %s: the disk is a copy, or the node was renamed", data.Node, o.Node)
+		return fmt.Sprintf("the state file belongs to %s, but this host is %s: the disk is a copy, "+
+			"or the node was renamed", data.Node, o.Node)
 	}
 	return ""
 }
@@ -155,7 +156,7 @@ func ReadStored(path string) (data Stored, err error) {
 		return data, err
 	}
 	if data.Incarnation == 0 {
-		return data, errors.New("it has no incarnation")
+		return data, errors.New("the state file has no start counter (incarnation)")
 	}
 	return data, nil
 }

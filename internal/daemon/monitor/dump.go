@@ -42,7 +42,7 @@ func (m *Monitor) dump(path string, text []byte, err error) {
 		}
 	}
 	if !m.bg.Lanes.Run("dump", write) {
-		m.bg.Log.Warn("a dump file is left out: too many are waiting for the disk", "file", path)
+		m.bg.Log.Warn("a dump file was skipped: too many are waiting for the disk", "file", path)
 	}
 }
 

@@ -104,7 +104,7 @@ func (n *Prober) observeOn(ctx context.Context, iface string, claims map[netip.A
 		select {
 		case n.bg.Events <- node.AddressSeen{Claim: claims[addr], Station: arbiter.Station{MAC: station.String(), Address: addr}}:
 		default:
-			n.bg.Log.Debug("an address conflict was dropped: the loop is behind", "claim", claims[addr])
+			n.bg.Log.Debug("a report of an address conflict was dropped, because the daemon is overloaded", "claim", claims[addr])
 		}
 	}
 	addrs := slices.SortedFunc(maps.Keys(claims), netip.Addr.Compare)

@@ -121,7 +121,7 @@ func (c *Commands) command(ctx context.Context, event func(id uint64) node.Event
 	select {
 	case c.bg.Events <- event(id):
 	case <-ctx.Done():
-		return "", fmt.Errorf("the node's loop accepts no command: %w", context.Cause(ctx))
+		return "", fmt.Errorf("the daemon is not accepting commands: %w", context.Cause(ctx))
 	}
 	select {
 	case r := <-reply:
@@ -130,7 +130,7 @@ func (c *Commands) command(ctx context.Context, event func(id uint64) node.Event
 		}
 		return r.text, r.err
 	case <-ctx.Done():
-		return "", fmt.Errorf("the node's loop does not answer: %w", context.Cause(ctx))
+		return "", fmt.Errorf("the daemon does not answer: %w", context.Cause(ctx))
 	case <-c.bg.Ctx.Done():
 		return "", fmt.Errorf("the node has stopped: %w", c.bg.Ctx.Err())
 	}

@@ -50,7 +50,7 @@ func (c *Commands) forward(ctx context.Context, holder, claim, to string) (strin
 	case errors.Is(err, peercall.ErrOldRelease) && holder == to:
 		return wording.HoldsAlready(to, claim).String(), nil
 	case errors.Is(err, peercall.ErrOldRelease):
-		return "", fmt.Errorf("the holder %w, which takes no orders from other nodes; nothing was done. On %s, run: "+
+		return "", fmt.Errorf("the holder %w, which accepts no commands from other nodes; nothing was done. On %s, run: "+
 			"solovip handover %s --to %s", err, holder, shellword.Quote(claim), shellword.Quote(to))
 	case errors.Is(err, peercall.ErrSilent):
 		return "", fmt.Errorf("the holder %w; nothing was done: see `solovip status`, or run this command on %s", err, holder)

@@ -56,7 +56,7 @@ func (s Services) killWhile(ctx context.Context, orphaned func() bool) {
 	}
 	if len(guards) > 0 {
 		if err := runstate.Disown(s.RunDir); err != nil {
-			s.Log.Error("the note of the live upgrade cannot be deleted: VIPs may be adopted without their services", "err", err)
+			s.Log.Error("the marker file of the live upgrade cannot be deleted: VIPs may be adopted without their services", "err", err)
 		}
 	}
 	all.Wait()

@@ -17,7 +17,7 @@ import (
 var (
 	ErrSilent      = errors.New("does not answer")
 	ErrOldRelease  = errors.New("runs an earlier release")
-	ErrUnconfirmed = errors.New("has not confirmed the order") // it may have begun, but cannot begin any more
+	ErrUnconfirmed = errors.New("has not confirmed the request") // it may have begun, but cannot begin any more
 )
 
 const (

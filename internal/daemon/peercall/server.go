@@ -19,8 +19,8 @@ import (
 const maxCalls = 32
 
 var (
-	errNotANode = errors.New("only a node of the cluster may give orders")
-	errNoTicket = errors.New("the order has come too late, or twice; nothing was done")
+	errNotANode = errors.New("only a node of the cluster may send commands")
+	errNoTicket = errors.New("the request arrived too late, or twice; nothing was done")
 )
 
 // Order is a handover that an operator has typed on another node.
@@ -97,7 +97,7 @@ func (s *Server) handle(ctx context.Context, r arbiter.Request) (reply, error) {
 		text, err := s.Handover(ctx, Order{From: r.From, Claim: c.Claim, To: c.To, Until: until})
 		return reply{Text: text}, err
 	}
-	return reply{}, fmt.Errorf("its release does not know the request %.32q", c.Method)
+	return reply{}, fmt.Errorf("that node's version of solovip does not know the request %.32q", c.Method)
 }
 
 // explanation returns what `explain` and `fence why` print of a claim. Problems and what checks have printed stay on this host.

@@ -67,6 +67,6 @@ func (h *History) look(ctx context.Context, witness historian, log *slog.Logger)
 		p = nil
 	}
 	if before := h.problem.Swap(p); before == nil && p != nil {
-		log.WarnContext(ctx, "the history of the witness only grows", "why", p.Text, "next", p.Next)
+		log.WarnContext(ctx, "the witness's etcd history is not being compacted, and keeps growing", "why", p.Text, "next", p.Next)
 	}
 }

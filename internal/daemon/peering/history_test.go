@@ -47,7 +47,7 @@ func TestHistoryIsCompactedOnlyWhenTold(t *testing.T) {
 	says("if the etcd refuses", "cannot compact it (permission denied)")
 	witness.refuses = nil
 	says("with compact on", "")
-	if n := strings.Count(log.String(), "only grows"); n != 1 {
+	if n := strings.Count(log.String(), "keeps growing"); n != 1 {
 		t.Errorf("the log tells it %d times: %s", n, log)
 	}
 }

@@ -114,7 +114,7 @@ func (f Agents) check(ctx context.Context, peer string, agents []*agent.Agent) {
 			}
 		}
 		if err != nil {
-			f.bg.Log.Warn("a fence agent is not fit for use", "node", peer, "agent", one.Program(), "err", err)
+			f.bg.Log.Warn("a fence agent is unusable", "node", peer, "agent", one.Program(), "err", err)
 			continue
 		}
 		f.bg.Log.Info("a fence agent answers", "node", peer, "agent", one.Program())

@@ -84,17 +84,17 @@ func (rec *Records) logHolder(e status.Event) {
 	if e.Why != "" {
 		attrs = append(attrs, slog.String("why", e.Why))
 	}
-	level, text := slog.LevelInfo, "the claim has a new holder"
+	level, text := slog.LevelInfo, "the VIP has a new holder"
 	if e.Lost {
 		level = slog.LevelWarn
 	}
 	switch e.What { //nolint:exhaustive // the node logs the others
 	case status.Nobody:
-		level, text = slog.LevelError, "nobody holds the claim"
+		level, text = slog.LevelError, "no node is known to hold the VIP"
 	case status.TwoHolders:
-		level, text = slog.LevelError, "two stations have the claim's addresses"
+		level, text = slog.LevelError, "address conflict: two hosts are using the VIP"
 	case status.OneHolder:
-		text = "the holder alone has the claim's addresses again"
+		text = "the address conflict is over: only the holder is using the VIP"
 	}
 	rec.bg.Log.LogAttrs(context.Background(), level, text, attrs...) //nolint:sloglint // one of four constants
 }

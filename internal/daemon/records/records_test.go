@@ -137,20 +137,20 @@ func TestHolderIsOneLine(t *testing.T) {
 		want  string
 	}{
 		{
-			status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31, Why: "an operator hands it over"},
-			`level=INFO msg="the claim has a new holder" claim=web holder=lb01 former=lb02 token=19 gap=31ms why="an operator hands it over"`,
+			status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31, Why: "an operator requested a handover"},
+			`level=INFO msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=19 gap=31ms why="an operator requested a handover"`,
 		},
 		{
 			status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 20, GapMS: 2700, Lost: true, Why: "lb02 was not heard any more"},
-			`level=WARN msg="the claim has a new holder" claim=web holder=lb01 former=lb02 token=20 gap=2.7s why="lb02 was not heard any more"`,
+			`level=WARN msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=20 gap=2.7s why="lb02 was not heard any more"`,
 		},
 		{
 			status.Event{What: status.Nobody, Claim: "web", Former: "lb01", GapMS: 6900, Why: "the permission has ended"},
-			`level=ERROR msg="nobody holds the claim" claim=web former=lb01 gap=6.9s why="the permission has ended"`,
+			`level=ERROR msg="no node is known to hold the VIP" claim=web former=lb01 gap=6.9s why="the permission has ended"`,
 		},
 		{
 			status.Event{What: status.TwoHolders, Claim: "web", Member: "lb01", Former: "lb02", GapMS: -1},
-			`level=ERROR msg="two stations have the claim's addresses" claim=web holder=lb01 former=lb02`,
+			`level=ERROR msg="address conflict: two hosts are using the VIP" claim=web holder=lb01 former=lb02`,
 		},
 	} {
 		d, l := newRecords(t.Context(), t)

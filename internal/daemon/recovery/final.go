@@ -32,7 +32,7 @@ func (r *Recovery) Finish(ctx context.Context, read func(context.Context) (*conf
 		r.stopOthers(ctx)
 	}
 	if err == nil && len(r.alive) > 0 {
-		err = fmt.Errorf("guarded services cannot be shown to be stopped: %v", r.alive)
+		err = fmt.Errorf("solovip cannot verify that the guarded services have stopped: %v", r.alive)
 	}
 	if err != nil {
 		return err

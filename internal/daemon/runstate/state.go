@@ -100,7 +100,7 @@ func readRunData(path string) (*Data, []byte, error) {
 		return nil, nil, err
 	}
 	if data.Boot == "" || data.Claims == nil {
-		return nil, nil, errors.New("it has no boot ID or no resource groups")
+		return nil, nil, errors.New("the file has no boot ID or no resource groups")
 	}
 	return &data, text, nil
 }

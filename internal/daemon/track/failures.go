@@ -30,7 +30,7 @@ func (f *lastFailures) note(script node.Tracker, began time.Time, err error) {
 		delete(f.by, script.String())
 		return
 	}
-	failure := Failure{How: "it did not end in time", Since: cmp.Or(f.by[script.String()].Since, began)}
+	failure := Failure{How: "the script timed out", Since: cmp.Or(f.by[script.String()].Since, began)}
 	if exit, ended := errors.AsType[*exec.ExitError](err); ended {
 		failure.How = exit.String()
 	}

@@ -51,20 +51,20 @@ func (tr *Trackers) provesNothing(run healthcheck.Run) string {
 	case !check.TriesVIP():
 		return ""
 	case check.Balanced:
-		return "its own IPVS table would take the request"
+		return "this node's own IPVS table would intercept the request"
 	case run.OnHolder && check.NoAccept:
 		return "no_accept or vrrp_strict drops packets to the VIP"
 	case run.OnHolder && tr.translations.concern(check.Endpoint.Address):
-		return "NAT may send clients elsewhere than its own request"
+		return "NAT may send clients to a different place than this node's own request"
 	case run.OnHolder:
 		return ""
 	}
 	routes, err := netlink.RouteGet(check.Endpoint.Address.Addr().AsSlice())
 	switch {
 	case err != nil || len(routes) == 0:
-		return "it has no route to the VIP"
+		return "this node has no route to the VIP"
 	case routes[0].Type == unix.RTN_LOCAL:
-		return "the VIP is also one of its own addresses"
+		return "the VIP is also one of this node's own addresses"
 	}
 	return ""
 }
