@@ -121,6 +121,11 @@ func TestEachCheckCanFail(t *testing.T) {
 		{"upwards", "imports point downwards", "arbiter/b.go", "package arbiter\n\nimport _ \"github.com/solovip/solovip/node\"\n", "arbiter/b.go:3: arbiter may not import node"},
 		{"upwards in a test", "imports point downwards", "arbiter/b_test.go", "package arbiter\n\nimport _ \"github.com/solovip/solovip/node\"\n", "arbiter/b_test.go:3: arbiter may not import node"},
 		{"upwards from a folder", "imports point downwards", "internal/host/h/h.go", "package h\n\nimport _ \"github.com/solovip/solovip/internal/daemon/track\"\n", "internal/host/h may not import internal/daemon/track"},
+		{
+			"a word of the source code", "messages use the manual's terms", "arbiter/b.go",
+			"package arbiter\n\nconst a, b = \"no load balancer has --claim\", \"nobody holds the claim\"\n",
+			`arbiter/b.go:3: "claim" is a word of the source code`,
+		},
 		{"new package", "imports point downwards", "util/u.go", "package util\n", "util/u.go: package util is not in the table"},
 		{"goroutine", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nfunc f() { go f() }\n", "may not use goroutines"},
 		{"channel", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nvar c chan int\n", "may not use channels"},

@@ -134,6 +134,7 @@ func Checks() []Check {
 		{"imports point downwards", importsPointDownwards},
 		{"pure packages stay pure", pureStaysPure},
 		{"node words nothing", nodeWordsNothing},
+		{"messages use the manual's terms", messagesUseManualTerms},
 		{"Go files are ASCII", goIsASCII},
 		{"nothing is left for later", nothingLeftForLater},
 		{"no path of a developer's machine", noDeveloperPaths},
