@@ -51,7 +51,7 @@ func (ev GuardsDone) observation() service.Observation {
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
-	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).tooLateToRestart() {
+	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).tooLateToRestart() && s.hasBackup(now) {
 		o = o.Final(s.rules())
 	}
 	switch {
