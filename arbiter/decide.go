@@ -196,7 +196,8 @@ func Explain(in Input) Verdict {
 func decideVeto(in Input) Verdict {
 	if in.Holding {
 		if p, ok := outranked(in); ok {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too and wins by fencing token, priority or address, so this node releases it: %s", p.Name, p.rank())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too and wins by fencing token, priority or address, "+
+				"so this node releases it: %s", p.Name, p.rank())}
 		}
 		if in.Dared && in.ARP == Yes {
 			return Verdict{Code: ReasonStation, Why: "adverts of a higher priority arrive, and " + in.ARPFrom}
@@ -208,7 +209,8 @@ func decideVeto(in Input) Verdict {
 	}
 	if p, ok := holder(in); ok {
 		if in.Want == WantPreempt && in.Priority > p.Priority {
-			return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d", p.Name, p.Priority)}
+			return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d",
+				p.Name, p.Priority)}
 		}
 		return Verdict{Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s is alive and holds the VIP (%s)", p.Name, p.source())}
 	}
@@ -262,13 +264,16 @@ func decidePermission(in Input) Verdict {
 	permitted := in.Until.After(in.Now)
 	if in.Holding {
 		if p, ok := outranked(in); ok && p.Token > in.Token {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the higher fencing token %d (%s)", p.Name, p.Token, p.source())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the higher fencing token %d (%s)", p.Name, p.Token,
+				p.source())}
 		} else if ok && p.Token == in.Token && in.By == ByWord {
 			// Each permission has its own token, but an operator's word is given without asking the others.
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too, and this node has it only by a forced takeover (%s)", p.Name, p.source())}
+			return Verdict{Code: ReasonHeld,
+				Why: fmt.Sprintf("%s holds the VIP too, and this node has it only by a forced takeover (%s)", p.Name, p.source())}
 		}
 		if in.Mode == ModeLease && in.Lease.Theirs > in.Token {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("the witness shows that %s has taken the VIP with the higher fencing token %d", in.Lease.Holder, in.Lease.Theirs)}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("the witness shows that %s has taken the VIP with the higher fencing "+
+				"token %d", in.Lease.Holder, in.Lease.Theirs)}
 		}
 		if !permitted {
 			return Verdict{Code: ReasonPermission, Why: "the permission has expired"}
@@ -284,7 +289,8 @@ func decidePermission(in Input) Verdict {
 		return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node still waits for its adverts"}
 	case held && in.Want == WantPreempt && in.Priority > p.Priority:
 		// This also goes for a node that holds the claim by this node's promise: when it lets go, the promise ends.
-		return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d", p.Name, p.Priority)}
+		return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d",
+			p.Name, p.Priority)}
 	case in.Bound != Bond{} && (!in.Vouched || in.hears(in.Bound.Node)): // an operator's word says nothing about a node that is heard
 		return Verdict{Peer: in.Bound.Node, Code: ReasonHeld, Why: in.Bound.String()}
 	case held:
@@ -293,13 +299,15 @@ func decidePermission(in Input) Verdict {
 	case in.ARP == Yes:
 		return Verdict{Code: ReasonManual, Why: in.outside(), Manual: true}
 	case in.ARP == Unknown:
-		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold the VIP"}
+		return Verdict{Do: Consult, Code: ReasonUnanswered,
+			Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold the VIP"}
 	}
 	switch wary := in.Unmet != "" && !in.Vouched; {
 	case !permitted && in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:
 		return Verdict{Peer: in.Lease.Holder, Code: ReasonHeld, Why: waiting(in)}
 	case wary && in.Unclaimed == No:
-		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node started: restore the connection; if that host is not a member, remove the VIP from it", in.ARPFrom, in.Unmet)}
+		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node started: "+
+			"restore the connection; if that host is not a member, remove the VIP from it", in.ARPFrom, in.Unmet)}
 	case wary && in.Unclaimed == Unknown && permitted:
 		v := Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Unmet + " has been unreachable since this node started"}
 		if in.By != ByLease {
@@ -316,7 +324,8 @@ func decidePermission(in Input) Verdict {
 
 // outside says why a member that takes no part in this cluster seems to hold the claim.
 func (in Input) outside() string {
-	return fmt.Sprintf("%s; that is %s, which takes no part in this cluster and may hold the VIP in a different one: run `solovip join` there; if it is off permanently: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
+	return fmt.Sprintf("%s; that is %s, which takes no part in this cluster and may hold the VIP in a different one: run `solovip "+
+		"join` there; if it is off permanently: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
 }
 
 // hears reports whether the node has said lately whether it holds the claim.

@@ -31,12 +31,14 @@ func (m Mode) conduct() conduct {
 	case ModeVRRP:
 		return conduct{name: "vrrp", rests: true, inWords: "plain VRRP, as keepalived: two nodes can hold a VIP at once when adverts are lost"}
 	case ModeVeto:
-		return conduct{name: "veto", consults: true, byEvidence: true, inWords: "two nodes without a witness: a backup does not take over while it sees a live holder, but after a complete network split two nodes can hold a VIP at once"}
+		return conduct{name: "veto", consults: true, byEvidence: true, inWords: "two nodes without a witness: a backup does not " +
+			"take over while it sees a live holder, but after a complete network split two nodes can hold a VIP at once"}
 	case ModeQuorum:
 		return conduct{name: "quorum", consults: true, permits: true, rests: true, inWords: "the holder needs the votes of a " +
 			"majority, so there are never two holders"}
 	case ModeLease:
-		return conduct{name: "lease", consults: true, permits: true, rests: true, inWords: "the holder needs a lease from the witness, or the votes of all other nodes while the witness is unreachable, so there are never two holders"}
+		return conduct{name: "lease", consults: true, permits: true, rests: true, inWords: "the holder needs a lease from the " +
+			"witness, or the votes of all other nodes while the witness is unreachable, so there are never two holders"}
 	}
 	return conduct{consults: true}
 }

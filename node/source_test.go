@@ -99,7 +99,8 @@ func TestAnotherSource(t *testing.T) {
 	want("the evidence", c.Evidence[0].Says, "points to n1")
 	want("if the peers are lost", c.PeersLost, "this node keeps the VIP by the key")
 	want("the last loss is that of", c.IfLost[2].Member, theKey)
-	want("if that is lost", c.IfLost[2].Follows, "n1 releases the VIP within 2.8 s: the key does not point to n1, and the vote of n2 would be missing")
+	want("if that is lost", c.IfLost[2].Follows,
+		"n1 releases the VIP within 2.8 s: the key does not point to n1, and the vote of n2 would be missing")
 
 	key.points = "nobody"
 	want("without the key the holder is", after("run 3s").Holder, "")

@@ -419,7 +419,9 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return why
 	}
 	if name := k.owing(); name != "" {
-		return arbiter.Because(arbiter.ReasonManual, "this node shut down while the witness was unreachable, and "+name+" may still hold the VIP by the vote that this node left. So this node waits until that node is reachable. If that node is off, run `solovip trust-witness`, or `solovip take` while the witness is unreachable")
+		return arbiter.Because(arbiter.ReasonManual, "this node shut down while the witness was unreachable, and "+name+" may still "+
+			"hold the VIP by the vote that this node left. So this node waits until that node is reachable. If that node is off, "+
+			"run `solovip trust-witness`, or `solovip take` while the witness is unreachable")
 	}
 	if now.Before(k.quietUntil) && !held {
 		return arbiter.Because(arbiter.ReasonWaiting,

@@ -38,7 +38,8 @@ func TestNewDiskOfAKnownNode(t *testing.T) {
 			s.nodes["n1"] = witness.Versioned[witness.NodeRecord]{Version: 5, Record: witness.NodeRecord{Node: "n1", Incarnation: 3}}
 		}
 		s.play(k, tableNow, 5*time.Second)
-		if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why, "n2 may still hold the VIP by the vote that this node left") != known {
+		if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why,
+			"n2 may still hold the VIP by the vote that this node left") != known {
 			t.Errorf("the witness knows it: %t; it is barred by %q", known, why)
 		}
 	}
@@ -67,7 +68,8 @@ func TestOldDiskOfAKnownNode(t *testing.T) {
 				Version: 5, Record: witness.NodeRecord{Node: "n1", Incarnation: 3, Beat: 4000 + stopvote.CheckpointEvery - 1},
 			}
 			s.play(k, tableNow, 5*time.Second)
-			if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why, "n2 may still hold the VIP by the vote that this node left") != c.old {
+			if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why,
+				"n2 may still hold the VIP by the vote that this node left") != c.old {
 				t.Errorf("it is barred by %q", why)
 			}
 		})

@@ -105,7 +105,8 @@ func (p *Promises) elsewhere(now time.Time, r arbiter.Request) string {
 	if node == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s has this member's vote for one of these addresses or services in %s: use the same instances and groups on all nodes", node, claim)
+	return fmt.Sprintf("%s has this member's vote for one of these addresses or services in %s: use the same instances and groups "+
+		"on all nodes", node, claim)
 }
 
 // taken returns the node to which something that r asks for is promised in a claim of another name, and that

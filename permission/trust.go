@@ -221,7 +221,8 @@ func (k *Keeper) Trust(now time.Time) string {
 	}
 	switch {
 	case k.lease != nil && k.lease.Stranger() != 0:
-		text = fmt.Sprintf("the witness is etcd cluster %x from now on; VIPs without a holder can be taken after %v", k.lease.Stranger(), quote.Duration(k.set.Timing.Wait))
+		text = fmt.Sprintf("the witness is etcd cluster %x from now on; VIPs without a holder can be taken after %v", k.lease.Stranger(),
+			quote.Duration(k.set.Timing.Wait))
 		k.lease.Trust(now)
 	case owing != "":
 		text = owing + " is assumed to be off: this node does not wait for it any more"

@@ -68,7 +68,7 @@ func catchSignals(parent context.Context, log *slog.Logger, errOut io.Writer) (c
 				case s == syscall.SIGHUP:
 					wait.Wake(wishes)
 				case ctx.Err() == nil:
-					log.Info("received a signal: shutting down cleanly; a second signal exits immediately", "signal", s.String())
+					log.Info("received a signal: shutting down cleanly; a second signal exits at once", "signal", s.String())
 					cancel()
 				default:
 					log.Error("received a second signal: exiting without releasing the VIPs", "signal", s.String())

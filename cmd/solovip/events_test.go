@@ -37,8 +37,9 @@ func TestEvents(t *testing.T) {
 		args string
 		want []string // one for each line
 	}{
-		{"", []string{"web   lb01 holds it (fencing token 7)", "web   lb02 holds it (fencing token 8)", "mail  lb02 holds it (fencing token 3)"}},
-		{"--since 1h --claim web", []string{"web  lb02 holds it (fencing token 8)"}},
+		{"", []string{"web   lb01 holds the VIP (fencing token 7)", "web   lb02 holds the VIP (fencing token 8)",
+			"mail  lb02 holds the VIP (fencing token 3)"}},
+		{"--since 1h --claim web", []string{"web  lb02 holds the VIP (fencing token 8)"}},
 		{"--claim mail --json", []string{`"event":"holds","claim":"mail","member":"lb02","token":3`}},
 		{"--claim ftp", []string{"no matching events"}},
 	} {
@@ -68,11 +69,11 @@ func TestEventsFollow(t *testing.T) {
 		_ = w.Close()
 	}()
 	lines := bufio.NewScanner(r)
-	if !lines.Scan() || !strings.Contains(lines.Text(), "lb01 holds it") {
+	if !lines.Scan() || !strings.Contains(lines.Text(), "lb01 holds the VIP") {
 		t.Fatalf("first line: %q", lines.Text())
 	}
 	noteEvents(t, dir, held(0, "web", "lb02", 8))
-	if !lines.Scan() || !strings.Contains(lines.Text(), "lb02 holds it") {
+	if !lines.Scan() || !strings.Contains(lines.Text(), "lb02 holds the VIP") {
 		t.Fatalf("the new event: %q", lines.Text())
 	}
 	cancel()
@@ -85,7 +86,8 @@ func TestExplain(t *testing.T) {
 	snap := lease()
 	snap.Load().Claims[0].IfLost = []status.Loss{{Member: "lb02", Follows: "lb01 keeps the VIP"}}
 	dir, _ := serve(t, snap)
-	if code, out, _ := solovip(t, "explain", "VI_1", "--run-dir", dir); code != 0 || !strings.HasPrefix(out, "lb01 holds VI_1: leased by the witness.\n") {
+	if code, out, _ := solovip(t, "explain", "VI_1", "--run-dir", dir); code != 0 || !strings.HasPrefix(out,
+		"lb01 holds VI_1 (leased by the witness).\n") {
 		t.Errorf("code %d:\n%s", code, out)
 	}
 	if code, out, _ := solovip(t, "explain", "--if-lost", "lb02", "--run-dir", dir); code != 0 || out != "If lb02 is lost now: lb01 keeps the VIP.\n" {

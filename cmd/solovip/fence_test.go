@@ -78,7 +78,7 @@ func TestFenceNowAndClear(t *testing.T) {
 		t.Errorf("fenced: fence status exits with %d, want %d:\n%s", code, exitDegraded, out)
 	}
 	code, out, errOut = solovip(t, "fence", "why", "VI_1", "--run-dir", dir)
-	for _, want := range []string{"FENCED", "cause operator", "needs    an operator's word", "mesh    lb02  via w1  120 ms  holds it"} {
+	for _, want := range []string{"FENCED", "(cause: operator)", "needs    an operator's word", "mesh    lb02  via w1  120 ms  holds it"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("fence why: code %d, no %q in:\n%s%s", code, want, out, errOut)
 		}

@@ -65,8 +65,9 @@ func TestStatusOfWitness(t *testing.T) {
 	}
 	want := `DOWN: mail: nobody is known to hold it (cluster edge)
 DEGRADED: core.conf:2:5: unknown keyword
-  next  solovip config check; correct the configuration, then: systemctl reload
-        solovip-witness
+  next  1. solovip config check
+        2. correct the configuration, then: systemctl reload solovip-witness
+some or all clients are NOT being served, as far as the witness can tell
 
 CLUSTER  RESOURCE GROUP  HELD BY  VIP
 edge:1f  web             lb02     -

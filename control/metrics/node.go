@@ -17,9 +17,11 @@ func (s scrape) node(n status.Snapshot) {
 	s.gauge("solovip_uptime_seconds", "Time since the node was started.")(seconds(n.UptimeMS))
 	s.gauge("solovip_standby", "Whether an operator has put the node into standby mode: 1 or 0. It takes no VIP then.")(one(n.Standby))
 	if f := n.Failover; f != nil {
-		s.gauge("solovip_failover_ready", "Whether a backup would serve each VIP if its holder failed now, according to the backup's own checks: 1 or 0. Only in a cluster.")(one(f.Ready))
+		s.gauge("solovip_failover_ready", "Whether a backup would serve each VIP if its holder failed now, according to the "+
+			"backup's own checks: 1 or 0. Only in a cluster.")(one(f.Ready))
 		if f.InMS >= 0 {
-			s.gauge("solovip_failover_seconds", "The longest time that a failover would take, for the slowest resource group. Only while a failover is ready.")(seconds(f.InMS))
+			s.gauge("solovip_failover_seconds", "The longest time that a failover would take, for the slowest resource group. Only "+
+				"while a failover is ready.")(seconds(f.InMS))
 		}
 	}
 	s.claims(n)
@@ -30,7 +32,8 @@ func (s scrape) node(n status.Snapshot) {
 		s.witness(*n.Witness)
 	}
 	if b := n.Bucket; b != nil {
-		s.gauge("solovip_bucket_votes", "Whether this node could hold and take VIPs with the bucket's vote: 1 or 0. Only with a bucket.")(one(b.Votes))
+		s.gauge("solovip_bucket_votes",
+			"Whether this node could hold and take VIPs with the bucket's vote: 1 or 0. Only with a bucket.")(one(b.Votes))
 	}
 	s.host(n)
 	s.upkeep(n)
@@ -85,7 +88,8 @@ func seen(c status.Claim, peers []status.Peer) int {
 
 // instances writes the state and the counters of the VRRP instances.
 func (s scrape) instances(claims []status.Claim) {
-	state := s.gauge("solovip_instance_state", "State of the VRRP instance: 1 for the current one, 0 for the others.", "claim", "vrrp_instance", "state")
+	state := s.gauge("solovip_instance_state", "State of the VRRP instance: 1 for the current one, 0 for the others.", "claim",
+		"vrrp_instance", "state")
 	sent := s.counter("solovip_adverts_sent_total", "Adverts that the instance has sent.", "claim", "vrrp_instance")
 	received := s.counter("solovip_adverts_received_total", "Adverts that the instance has received and accepted.", "claim", "vrrp_instance")
 	discarded := s.counter("solovip_adverts_discarded_total", "Adverts that the instance has received and discarded, because they do not match its configuration.", "claim", "vrrp_instance")

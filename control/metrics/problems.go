@@ -9,7 +9,8 @@ import (
 
 // judgements returns a function that writes how a cluster stands, with the values of these labels.
 func (s scrape) judgements(labels ...string) func(j status.Judgement, values ...string) {
-	verdict := s.gauge("solovip_verdict", "The state of the cluster: 1 for the current verdict, 0 for the others.", append(slices.Clip(labels), "verdict")...)
+	verdict := s.gauge("solovip_verdict", "The state of the cluster: 1 for the current verdict, 0 for the others.",
+		append(slices.Clip(labels), "verdict")...)
 	problem := s.gauge("solovip_problem", "Something that is wrong in the cluster. Always 1. The kinds are in docs/reference/problems.md.", append(slices.Clip(labels), "kind", "level", "claim", "member", "about")...)
 	return func(j status.Judgement, values ...string) {
 		choice(verdict, j.Verdict.String(), []string{

@@ -76,7 +76,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/stopvote", "arbiter witness"},
 	{"internal/core/tokens", "arbiter"},
 	{"internal/core/trust", "arbiter"},
-	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/quote internal/core/stopvote " +
+	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/quote " +
+		"internal/core/stopvote " +
 		"internal/core/tokens internal/core/trust internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/contact internal/core/healthcheck " +
 		"internal/core/quote internal/core/readiness internal/shellword lvs permission status vrrp witness"},

@@ -77,7 +77,8 @@ func TestAlert(t *testing.T) {
 	b.await(30*time.Second, "all is well again", well, n1, n2, w1)
 	b.await(60*time.Second, "people are told that it is over", pages(2), n1, n2, w1)
 	text, err := os.ReadFile(told)
-	want := "edge: DEGRADED\nn2 is offline (solovip was stopped), so nobody would take over from n1\n  next, on n2: systemctl start solovip; if it is already running: solovip status\n--\nedge: OK: the incident is over\n--\n"
+	want := "edge: DEGRADED\nn2 is offline (solovip was stopped), so nobody would take over from n1\n  next, on n2: systemctl start " +
+		"solovip; if it is already running: solovip status\n--\nedge: OK: the incident is over\n--\n"
 	if err != nil || string(text) != want {
 		t.Errorf("people got %q (%v), want %q", text, err, want)
 	}
@@ -93,7 +94,8 @@ func TestAlertByMail(t *testing.T) {
 	startWithAlerts(n1, n2, w1, "smtp")
 	n2.stop()
 	b.await(90*time.Second, "people get a mail", func() bool { return len(box.Mails()) > 0 }, n1, w1)
-	if got := box.Mails()[0]; got.To != "oncall@example.com" || got.Subject != "[w1] edge: DEGRADED" || !strings.Contains(got.Body, "n2 is offline (solovip was stopped)") {
+	if got := box.Mails()[0]; got.To != "oncall@example.com" || got.Subject != "[w1] edge: DEGRADED" || !strings.Contains(got.Body,
+		"n2 is offline (solovip was stopped)") {
 		t.Errorf("%+v", got)
 	}
 	if n1.told("an alert cannot be sent to anybody") == 0 {

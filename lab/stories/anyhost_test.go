@@ -47,7 +47,7 @@ func TestAnyHostWillDo(t *testing.T) {
 
 	expectAnswer(t, c.N2, "handover --yes", 1, "this node does not hold VI_1")
 	expectAnswer(t, c.N2, "handover --to w1 --yes", 1, "n1 answers:")
-	expectAnswer(t, c.N2, "handover --to n2", 2, "VI_1 moves from n1 to n2")
+	expectAnswer(t, c.N2, "handover --to n2", 2, "VI_1 will move from n1 to n2")
 	expectAnswer(t, c.N2, "handover --to n2 --yes", 0, "VI_1 is held by n2")
 	c.AwaitHolder(c.N2)
 	c.AwaitReady()
@@ -94,7 +94,7 @@ func TestReloadCommand(t *testing.T) {
 	c.N1.Shell(add)
 	c.N2.Shell(add)
 	expectAnswer(t, c.N2, "reload", 0, second+" is added", "VI_1 on n1 lacks "+second)
-	expectAnswer(t, c.N1, "reload", 0, "n2 has the same", "the node uses the present configuration")
+	expectAnswer(t, c.N1, "reload", 0, "n2 has the same", "configuration reloaded")
 	expectAnswer(t, c.N1, "reload --dry-run", 0, "no statement is added")
 	awaitStatusText(c, c.W1, cluster.VIP+", "+second)
 	c.Await("the new VIP is served", func() bool { return c.N1.Has(second) })

@@ -57,7 +57,8 @@ func TestTypingErrorInAnAddress(t *testing.T) {
 	}, n1, n2)
 	n2.stop()
 	n1.stop()
-	if log, err := os.ReadFile(filepath.Join(n1.dir, "log")); err != nil || !strings.Contains(string(log), "goes on without the broken parts") {
+	if log, err := os.ReadFile(filepath.Join(n1.dir, "log")); err != nil || !strings.Contains(string(log),
+		"is running without the broken parts") {
 		t.Errorf("the log does not tell it: %v", err)
 	}
 }

@@ -65,7 +65,7 @@ func behindFirewalls(t *testing.T, programs map[string]string) {
 		s.shell(name, start[program])
 	}
 	printed := s.must("w1", "init", "--name", "w1", "n1="+s.addr("n1"), "n2="+s.addr("n2"))
-	forWitness, forBalancers, _ := strings.Cut(printed, "On each balancer")
+	forWitness, forBalancers, _ := strings.Cut(printed, "On each node")
 	commands := func(name, text string) string {
 		return strings.Join(regexp.MustCompile(`(?m)^  `+programs[name]+` .*`).FindAllString(text, -1), "\n")
 	}

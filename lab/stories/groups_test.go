@@ -105,7 +105,8 @@ func TestGroupChangesItsMembers(t *testing.T) {
 			for i, layout := range []string{"12 4", "123 4", "13 42", "12 43", "1 43 2alone", "12 43", "12 4", "1 4"} {
 				g.reload(i, layout)
 			}
-			if found := append(g.logged(g.n1, `"releasing the VIP" claim=G.*`), g.logged(g.n2, `-> MASTER" claim=VI_[14].*`)...); len(found) > 0 {
+			if found := append(g.logged(g.n1, `"releasing the VIP" claim=G.*`), g.logged(g.n2,
+				`-> MASTER" claim=VI_[14].*`)...); len(found) > 0 {
 				t.Errorf("logged: %q\n%s\n%s", found, g.n1.tail(), g.n2.tail())
 			}
 		})

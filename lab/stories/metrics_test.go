@@ -165,7 +165,8 @@ func TestMetrics(t *testing.T) {
 	b.await(20*time.Second, "the status says that the metrics are not served", func() bool {
 		out, _ := n1.command("status") // n2 does not run, so the exit code is not 0
 		out = strings.Join(strings.Fields(out), " ")
-		return strings.Contains(out, "metrics NOT SERVED at 10.98.0.99:9650") && strings.Contains(out, "DEGRADED: n1 cannot listen on 10.98.0.99:9650")
+		return strings.Contains(out, "metrics NOT SERVED at 10.98.0.99:9650") && strings.Contains(out,
+			"DEGRADED: n1 cannot listen on 10.98.0.99:9650")
 	}, n1)
 	if !n1.has("10.98.0.100", "") {
 		t.Errorf("n1 has let go of the address:\n%s", n1.tail())

@@ -83,7 +83,8 @@ func TestConfigurationDoesNotAnswer(t *testing.T) {
 		t.Errorf("a reload with errors: %d, %s", code, out)
 	}
 	begun := time.Now()
-	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "refused") || !strings.Contains(out, "the new solovip process could not run") {
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "refused") || !strings.Contains(out,
+		"the new solovip process could not run") {
 		t.Errorf("a new program, with errors in the file: %d after %v, %s", code, time.Since(begun), out)
 	}
 
@@ -218,7 +219,7 @@ func TestStateDirectoryDoesNotAnswer(t *testing.T) {
 	worker := m.worker()
 	b.never(4*time.Second, "it lets go, or its worker ends", func() bool { return !up() || m.worker() != worker }, m)
 	m.stop()
-	if code := m.cmd.ProcessState.ExitCode(); code != 0 || up() || !strings.Contains(m.tail(), "ending without it") {
+	if code := m.cmd.ProcessState.ExitCode(); code != 0 || up() || !strings.Contains(m.tail(), "exiting anyway") {
 		t.Errorf("stopped with %d\n%s", code, m.tail())
 	}
 }
@@ -306,13 +307,13 @@ func TestDamagedProgram(t *testing.T) {
 
 	worker := m.worker()
 	install(whole[:len(whole)/2])
-	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, program+" does not run") {
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, program+" cannot be run") {
 		t.Errorf("half a program: %d, %s", code, out)
 	}
 	install([]byte("#!/bin/sh\necho 'solovip.conf:1:1: error: unknown keyword'; exit 2\n"))
 	b.await(20*time.Second, "the status warns of the installed program", func() bool {
 		out, _ := m.command("status", "--json")
-		return strings.Contains(out, "the installed program refuses the configuration")
+		return strings.Contains(out, "the installed program rejects the configuration")
 	}, m)
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "unknown keyword") {
 		t.Errorf("a program that refuses the file: %d, %s", code, out)
@@ -321,7 +322,7 @@ func TestDamagedProgram(t *testing.T) {
 		t.Errorf("it does not hold on\n%s", m.tail())
 	}
 	install(whole)
-	if out := m.must("node", "--take-over"); !up() || m.worker() == worker || strings.Contains(out, "could not keep") {
+	if out := m.must("node", "--take-over"); !up() || m.worker() == worker || strings.Contains(out, "this node lost") {
 		t.Errorf("the whole program has not taken over: %s\n%s", out, m.tail())
 	}
 	m.stop()
@@ -341,7 +342,7 @@ func TestTakeOverWithAnotherService(t *testing.T) {
 	}
 	m.write("serve2", strings.ReplaceAll(serve, "/pid", "/pid2"), 0o644)
 	m.write("solovip.conf", strings.NewReplacer("/serve", "/serve2", "/pid", "/pid2").Replace(string(text)), 0o644)
-	if out := m.must("node", "--take-over"); !strings.Contains(out, "it could not keep VI_1") {
+	if out := m.must("node", "--take-over"); !strings.Contains(out, "this node lost VI_1") {
 		t.Errorf("the command does not say that the claim was released: %s", out)
 	}
 	m.b.await(20*time.Second, "the other service runs where the address is", func() bool { return m.has("192.168.60.30", "") && lives(m.number("pid2")) }, m)

@@ -104,7 +104,8 @@ func (h platformHost) sideBySide() {
 	if events := h.sh("timeout 3 ip -o monitor address | grep 192.168 || true"); events != "" {
 		h.b.t.Errorf("while nothing changes the kernel reports\n%s", events)
 	}
-	if out, err := h.in("keepalived", "-f", "/run/none.conf", "-p", "/run/none.pid"); err == nil || !strings.Contains(out, "ended at its start") {
+	if out, err := h.in("keepalived", "-f", "/run/none.conf", "-p", "/run/none.pid"); err == nil || !strings.Contains(out,
+		"exited during startup") {
 		h.b.t.Errorf("without a file: %v: %s", err, out)
 	}
 }

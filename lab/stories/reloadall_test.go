@@ -28,8 +28,8 @@ func TestReloadAll(t *testing.T) {
 	c.Await("n2 has its VIP", func() bool { return c.N2.Has(network + "102") })
 	c.AwaitReady()
 	before, _ := c.N1.Status()
-	expectAnswer(t, c.W1, "reload --all", 1, "runs a witness")
-	expectAnswer(t, c.N1, "reload --all", 0, "n1 is skipped", "n2 is skipped")
+	expectAnswer(t, c.W1, "reload --all", 1, "is a witness")
+	expectAnswer(t, c.N1, "reload --all", 0, "n1 was skipped", "n2 was skipped")
 
 	const guard = `guard job {
     protects VI_2
@@ -46,9 +46,9 @@ func TestReloadAll(t *testing.T) {
 		func(h *cluster.Host) { add(h, guard) },
 	} {
 		edit(c.N1)
-		expectAnswer(t, c.N2, "reload --all --yes", 1, "would differ", "n1 is not reloaded")
+		expectAnswer(t, c.N2, "reload --all --yes", 1, "would differ", "n1 was not reloaded")
 		edit(c.N2)
-		expectAnswer(t, c.N2, "reload --all", 0, "n1 is reloaded", "n2 is reloaded")
+		expectAnswer(t, c.N2, "reload --all", 0, "n1 was reloaded", "n2 was reloaded")
 	}
 	c.AwaitReady()
 	after, _ := c.N1.Status()
@@ -63,7 +63,7 @@ func TestReloadAll(t *testing.T) {
 	}
 	add(c.N2, urlSecret+"\n") // a warning quotes it, but not to another node
 	expectAnswer(t, c.N1, "reload --all", 1, "STOPS SERVING "+network+"103", "--yes")
-	expectAnswer(t, c.N1, "reload --all --yes", 0, "n2 is reloaded")
+	expectAnswer(t, c.N1, "reload --all --yes", 0, "n2 was reloaded")
 
 	for _, node := range c.Nodes() {
 		add(node, "virtual_server "+cluster.VIP+" 81 {\nlb_kind NAT\nreal_server "+c.N2.Addr+" 80 {\nTCP_CHECK {\n}\n}\n}\n")

@@ -43,9 +43,9 @@ func TestPackageGoesBackToKeepalived(t *testing.T) {
 		s.shell("n2", "systemctl is-active solovip; systemctl is-enabled solovip; ! systemctl is-enabled keepalived")
 	}
 	staysWith("solovip serves "+siteVIP, goBack+" --config /srv/missing.conf")
-	staysWith("keepalived finds fault", "(cat "+conf+"; echo nonsense) >/srv/odd.conf; "+goBack+" --config /srv/odd.conf")
+	staysWith("keepalived reports problems", "(cat "+conf+"; echo nonsense) >/srv/odd.conf; "+goBack+" --config /srv/odd.conf")
 	s.put("n2", dropIn, "[Service]\nType=simple\nExecStart=\nExecStart=/bin/false\n")
-	staysWith("keepalived does not start", goBack)
+	staysWith("keepalived failed to start", goBack)
 	s.shell("n2", "rm "+dropIn)
 	s.awaitReady()
 	s.await("n2 hears adverts", func() bool { return claimIn(s.snapshot("n2"), "VI_1").Instances[0].Adverts.Received > 0 })
@@ -76,7 +76,9 @@ func TestHolderGoesBackToKeepalivedFirst(t *testing.T) {
 
 	begin()
 	s.shell("n2", goBack)
-	s.await("n1 is done", func() bool { return strings.Contains(s.written("n1", "/srv/said"), "keepalived runs here") })
+	s.await("n1 is done", func() bool {
+		return strings.Contains(s.written("n1", "/srv/said"), "keepalived is running on this host")
+	})
 	s.shell("n1", isBack)
 	s.await("keepalived holds on n1", func() bool { return s.node("n1").holds() && !s.node("n2").holds() })
 	client.most(t, "back to keepalived", await.Patience)

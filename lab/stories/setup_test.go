@@ -126,7 +126,7 @@ func TestWrongValuesOfInit(t *testing.T) {
 	token = tokenIn(s.must("w1", s.initWith(values)...))
 	s.shell("n1", "echo n | solovip join "+token+"; test ! -e /etc/solovip/cluster.conf")
 	s.must("n1", "join", "--yes", token)
-	s.refuses("w1", "n1 runs in the cluster", s.initWith(values+" --router-id 9")...)
+	s.refuses("w1", "n1 has already joined the cluster", s.initWith(values+" --router-id 9")...)
 	s.shell("n1", "sed -i 's|127.0.0.1/|127.0.0.1:80/|' /etc/solovip/solovip.conf; solovip reload")
 	s.refuses("n2", "n1 has other checks", "join", "--yes", token)
 	s.put("n2", "/etc/solovip/solovip.conf", s.written("n1", "/etc/solovip/solovip.conf"))
@@ -145,13 +145,13 @@ func TestPairWithAMistypedPeer(t *testing.T) {
 	mistyped := s.initWith(flags)
 	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".21"
 	s.refuses("n2", "run that again with the right one", "join", "--yes", tokenIn(s.must("n1", mistyped...)))
-	s.refuses("n1", "If a value was wrong", s.initWith(flags+" --check http://127.0.0.1/")...)
+	s.refuses("n1", "To correct a value", s.initWith(flags+" --check http://127.0.0.1/")...)
 	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".22"
 	s.must("n1", mistyped...)
 	token := tokenIn(s.must("n1", s.initWith("--no-witness --yes")...)) // the peer still gets the VIP
 	s.must("n2", "join", "--yes", token)
 	s.awaitReady()
-	if said := s.must("n2", "join", "--yes", token); !strings.Contains(said, "in the pair with n1 already") {
+	if said := s.must("n2", "join", "--yes", token); !strings.Contains(said, "already paired with n1") {
 		t.Errorf("a second join says:\n%s", said)
 	}
 	s.refuses("n1", "in a pair already", mistyped...)

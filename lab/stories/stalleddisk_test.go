@@ -244,7 +244,7 @@ func TestStalledDiskSparesALivingDaemon(t *testing.T) {
 	const server = "virtual_server " + cluster.VIP + " 80 {\nlb_algo rr\nlb_kind NAT\nprotocol TCP\nreal_server 127.0.0.1 81 {\n}\n}"
 	s.N1.Shell("echo '" + server + "' >>solovip.conf") // only now: a host without IPVS would never have been ready
 	s.stall()
-	if answer := s.N1.Solovip("node", "--take-over"); !strings.Contains(answer.Text, "state directory does not answer") {
+	if answer := s.N1.Solovip("node", "--take-over"); !strings.Contains(answer.Text, "state directory is not responding") {
 		t.Errorf("the live upgrade is not refused: %s", answer.Text)
 	}
 	s.N1.Shell(daemonIDs + "kill -KILL $(pgrep -P $supervisor -f 'worker lvs')")

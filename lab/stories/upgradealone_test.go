@@ -29,7 +29,7 @@ func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 			before, _ := c.N1.Status()
 			install(node, p)
 			said := node.Must("node", "--take-over")
-			if strings.Contains(said, "could not keep") {
+			if strings.Contains(said, "this node lost") {
 				t.Errorf("%s changes to %v: %s", node.Name, p, said)
 			}
 			if mode == arbiter.ModeQuorum && node == c.N2 { // S7: a voter abstains after its start, and here the majority needs it

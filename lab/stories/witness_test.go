@@ -85,7 +85,8 @@ func TestWitnessWithCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.meshKey()
-	if out, code := n1.command("node", "--reload"); code != 1 || !strings.Contains(out, "the mesh key is another one than at the start; restart solovip") {
+	if out, code := n1.command("node", "--reload"); code != 1 || !strings.Contains(out,
+		"the mesh key has changed since solovip started; restart solovip") {
 		t.Errorf("a reload with another key: exit code %d: %s", code, out)
 	}
 }

@@ -26,9 +26,14 @@ import (
 
 // noAddress is the configuration of a host that had no keepalived.conf when it joined.
 const noAddress = "# The members of the cluster are in cluster.conf, which `solovip join` has written.\n\ninclude cluster.conf\n\n" +
-	"# Add the virtual addresses, with the same blocks on each balancer, for instance:\n#\n" +
+	"# Add the virtual addresses, with the same blocks on each node, for instance:\n#\n" +
 	"# vrrp_instance VI_1 {\n#     interface eth0\n#     virtual_router_id 51\n#     priority 150          # lower on the others\n" +
 	"#     virtual_ipaddress {\n#         10.0.0.100/24\n#     }\n# }\n"
+
+// isNoAddress reports whether a file is noAddress, and has not been edited. Earlier releases wrote it with another word for a node.
+func isNoAddress(text []byte) bool {
+	return strings.TrimSpace(strings.Replace(string(text), "balancer", "node", 1)) == strings.TrimSpace(noAddress)
+}
 
 // draft returns the joiner with its next configuration, and the files of that. change is as in draftConfig.
 func (j joiner) draft(ctx context.Context) (next joiner, files drafts, change string, err error) {
@@ -65,7 +70,7 @@ func (j joiner) draftConfig() (files drafts, change string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if text := strings.TrimSpace(string(present)); configured && text != "include "+j.opt.KeepalivedConf && text != strings.TrimSpace(noAddress) {
+	if text := strings.TrimSpace(string(present)); configured && text != "include "+j.opt.KeepalivedConf && !isNoAddress(present) {
 		cfg, _ := config.Load(j.conf(), config.Options{FS: files})
 		switch {
 		case cfg.Cluster == nil:

@@ -34,7 +34,7 @@ func (j joiner) draftPreset(ctx context.Context, files drafts) error {
 			return err
 		}
 	}
-	if string(text) == noAddress {
+	if isNoAddress(text) {
 		text = []byte(presetHead)
 	}
 	files[j.conf()] = fmt.Appendf(bytes.TrimRight(text, "\n"), "\n%s", blocks)

@@ -50,6 +50,7 @@ func TestConfigure(t *testing.T) {
 		{"the package's file", "# Nothing is configured yet.\n", ""},
 		{"solovip in mode vrrp", "include DIR/keepalived.conf\n", ""},
 		{"joined before there was an address", noAddress, ""},
+		{"the same with an earlier release", strings.Replace(noAddress, "each node", "each balancer", 1), ""},
 		{"a file of the operator's", "global_defs {\n    router_id mine\n}\ninclude DIR/keepalived.conf\n", "router_id mine"},
 		{"joined before", "# mine\ninclude DIR/keepalived.conf\ninclude cluster.conf\n", "# mine"},
 	} {

@@ -23,7 +23,8 @@ func TestLostAdvertsNameTheirPlace(t *testing.T) {
 		Name: "lb02", Peers: []Peer{{Name: "lb01", Heard: status.Heard{Fresh: true}}},
 		Holdings: []Holding{{Name: "web", AdvertsLost: "lb01", LostIn: "inside", LostOn: "eth1"}},
 	}
-	if got := n.lostPaths(); len(got) != 1 || !strings.Contains(got[0].Text, "this node receives no VRRP adverts from lb01 (inside on eth1)") {
+	if got := n.lostPaths(); len(got) != 1 || !strings.Contains(got[0].Text,
+		"this node receives no VRRP adverts from lb01 (inside on eth1)") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -20,8 +20,9 @@ func TestRemediesQuoteNames(t *testing.T) {
 		"solovip guard resume " + word:                    {Services: Services{Problem: ServicePaused}},
 		"only if n2 is powered off: solovip take " + word: {Services: Services{Problem: ServiceWaiting, Unheard: []string{"n2"}}},
 		`systemctl status 'a\x2db.service'`:               {Services: Services{Problem: ServiceDown, IDs: []string{`a\x2db.service`}}},
-		`journalctl -u solovip --grep chk_web`:            {Instances: []Instance{{Name: "VI_1", Fault: arbiter.Reason{Code: arbiter.ReasonOther, Subject: "chk_web", Text: "script chk_web is down"}}}},
-		`journalctl -u solovip --grep 'c\+\+'`:            {Instances: []Instance{{Checks: []Check{{Name: "c++"}}}}},
+		`journalctl -u solovip --grep chk_web`: {Instances: []Instance{{Name: "VI_1",
+			Fault: arbiter.Reason{Code: arbiter.ReasonOther, Subject: "chk_web", Text: "script chk_web is down"}}}},
+		`journalctl -u solovip --grep 'c\+\+'`: {Instances: []Instance{{Checks: []Check{{Name: "c++"}}}}},
 
 		"ip address show dev 'a;b'; if that name is wrong, correct it, then: solovip reload": {
 			Instances: []Instance{{Fault: arbiter.Reason{Code: arbiter.ReasonInterface, Subject: "a;b"}}},
@@ -92,11 +93,16 @@ func TestNoChainOfColons(t *testing.T) {
 	}
 	vacant := noHolder.of(subject{claim: "web"}, "")
 	for want, p := range map[string]health.Problem{
-		"lb02: VI_1 is in FAULT because script chk is down, so nobody would take over from lb01":                                          spare[0],
-		"lb03 is unreachable, so nobody would take over from lb01":                                                                        spare[1],
-		"web: no node is known to hold the VIP, because lb01 is in standby mode, and takes no VIP":                                        vacant.Because(standby.of(subject{member: "lb01"})),
-		"web: no node is known to hold the VIP, because lb01's configuration sets mode veto, but the members have agreed on lease":        vacant.Because(otherMode.of(subject{member: "lb01"}, "veto", "lease")),
-		"web: no node is known to hold the VIP, because on lb01 the cluster has only two voters, so the VIPs go down if either one fails": vacant.Because(twoVoters.of(subject{member: "lb01"})),
+		"lb02: VI_1 is in FAULT because script chk is down, so nobody would take over " +
+			"from lb01": spare[0],
+		"lb03 is unreachable, so nobody would take over " +
+			"from lb01": spare[1],
+		"web: no node is known to hold the VIP, because lb01 is in standby mode, and " +
+			"takes no VIP": vacant.Because(standby.of(subject{member: "lb01"})),
+		"web: no node is known to hold the VIP, because lb01's configuration sets mode veto, but the members have agreed " +
+			"on lease": vacant.Because(otherMode.of(subject{member: "lb01"}, "veto", "lease")),
+		"web: no node is known to hold the VIP, because on lb01 the cluster has only two voters, so the VIPs go down if either " +
+			"one fails": vacant.Because(twoVoters.of(subject{member: "lb01"})),
 	} {
 		if got := p.String(); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

@@ -12,7 +12,8 @@ func (gs *Guards) Warnings() (all []diagnose.Warning) {
 	for _, g := range gs.claims.Settings().Config.Guards {
 		if g.Stateful.Pacemaker != "" {
 			all = append(all, diagnose.Warning{
-				Claim: g.Protects, Guard: g.Name, Text: "the OCF agent needs Pacemaker's " + g.Stateful.Pacemaker + ", so a replica may lack data",
+				Claim: g.Protects, Guard: g.Name,
+				Text:   "the OCF agent needs Pacemaker's " + g.Stateful.Pacemaker + ", so a replica may lack data",
 				Remedy: "write promote and role commands of your own, or let the VIP follow the service: see docs/tasks/data.md",
 			})
 		}

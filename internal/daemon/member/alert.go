@@ -69,7 +69,8 @@ func (a *Alerts) Problems(unit string) []health.Problem {
 	}
 	return []health.Problem{{ // the reason may name the command's arguments, which are nobody's business
 		Kind: health.Unwatched, Level: health.Degraded, About: "alert",
-		Text: "the command of `alert` fails, so this node could not report the last incident", Next: "journalctl -u " + unit + " --grep alert",
+		Text: "the command of `alert` fails, so this node could not report the last incident",
+		Next: "journalctl -u " + unit + " --grep alert",
 	}}
 }
 

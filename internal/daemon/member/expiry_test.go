@@ -44,7 +44,8 @@ func TestAuthorityEndsSoon(t *testing.T) {
 	if err := Expires(long, ca.File, NodeRefused, now.AddDate(0, 10, 0)); err != nil {
 		t.Error(err)
 	}
-	if err := Expires(long, ca.File, NodeRefused, now.AddDate(0, 11, 10)); err == nil || !strings.Contains(err.Error(), ca.File+" expires on ") || !strings.Contains(err.Error(), "a new CA") {
+	if err := Expires(long, ca.File, NodeRefused, now.AddDate(0, 11, 10)); err == nil || !strings.Contains(err.Error(),
+		ca.File+" expires on ") || !strings.Contains(err.Error(), "a new CA") {
 		t.Errorf("the authority ends in 20 days: %v", err)
 	}
 	other := authority.New(t, t.TempDir())

@@ -72,7 +72,8 @@ func (rec *Records) WriteFencing(a node.WriteFencing) {
 	}
 	rec.shareFencing(r)
 	if rec.fencings.Size() >= mostFencings {
-		rec.bg.Log.Error("a record could not be written to the fencing history: the disk is too slow", "claim", r.Claim, "cause", r.Cause, "why", r.Why, "result", r.Result)
+		rec.bg.Log.Error("a record could not be written to the fencing history: the disk is too slow", "claim", r.Claim, "cause",
+			r.Cause, "why", r.Why, "result", r.Result)
 		return
 	}
 	rec.fencings.Add(r, func() bool {
