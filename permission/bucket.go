@@ -12,19 +12,26 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// A pair in mode quorum may have a bucket as its third voter. While the other node votes, the bucket is only looked at. When a
-// vote is overdue, the holder renews by a write. A node that gets no vote takes by a write that follows its own after a whole wait.
-// bucketpermit.go has the part of each claim.
+// In a cluster of two nodes in mode quorum, one object in an object-store bucket can be the third voter. Nodes write that object by
+// compare-and-swap, so only one of two competing writes succeeds.
+//
+// While the other node votes, the bucket is only monitored. If that vote is overdue, the holder renews its permission by writing the
+// object. A node that wants to take over without a vote writes once, waits until the holder's permission must have expired, and writes
+// again. It wins only if nobody else has written in between.
+//
+// This file schedules the reads and writes, and decides whether the bucket may vote at all. bucketpermit.go has the part for each claim. A
+// claim is a resource group: VIPs and services that move together. An epoch is the version number of the cluster's list of members.
 
 // AskBucket sends an operation to the bucket. Bucket.Done has to be called with the result.
 type AskBucket struct{ Operation bucket.Operation }
 
 func (AskBucket) action() {}
 
-// Bucket is this node's use of the bucket. A Keeper without one has a nil Bucket, which ignores results.
+// Bucket tracks this node's reads and writes of the object that serves as the third voter. A Keeper without a bucket has a nil Bucket, on
+// which Done and Tried do nothing.
 type Bucket struct {
 	k         *Keeper
-	name      string // tells this object from others
+	name      string // distinguishes this object from any other that could be configured
 	pacer     bucket.Pacer
 	storeTest storeTest
 	demand    demand
@@ -33,15 +40,15 @@ type Bucket struct {
 	took     time.Duration // how long that answer took
 	reads    failures
 	writes   failures
-	refused  bool                        // the last swap has had a conflict, and no read has shown why yet
+	refused  bool                        // the last write was rejected as a conflict, and no read has explained that yet
 	slow     struct{ reads, writes int } // how many of each in a row were slow
-	troubled bool                        // the operator was told that it cannot vote
+	troubled bool                        // the operator has been told that the bucket cannot vote
 
 	requests map[string]request // by claim: what the write under way asks for
 	seen     observed
 }
 
-// theBucket is its name as a source of permission.
+// theBucket is the bucket's name as a source of permission.
 const theBucket = "bucket"
 
 // bucketSource is the bucket as a source of permission.
@@ -79,17 +86,17 @@ func (b bucketSource) Show(now time.Time, s *status.Snapshot) {
 	}
 }
 
-// storeTest is the result of the race at the start, by which a store shows that it keeps conditions.
+// storeTest is the result of a test at start-up, in which competing conditional writes show whether the store lets only one of them win.
 type storeTest struct {
 	passed bool
-	err    error // why it has not passed
-	unsafe bool  // it has ignored a condition
+	err    error // why the store has not passed
+	unsafe bool  // the store has accepted a write whose condition was false
 }
 
-// demand says when a claim last needed the bucket, for each kind of need.
+// demand records when a claim last needed the bucket: to renew, to take over, or to make the first write of a takeover (a bid).
 type demand struct{ renew, take, bid time.Time }
 
-// demandFor is how long a demand counts. A claim that needs the bucket says so each demandEvery.
+// A claim's demand for the bucket expires after demandFor, so the claim repeats it every demandEvery for as long as it needs the bucket.
 const (
 	demandFor   = 400 * time.Millisecond
 	demandEvery = 200 * time.Millisecond
@@ -109,7 +116,7 @@ func (f *failures) note(err error) {
 	}
 }
 
-// lasting returns the last error, unless it was the first one: a healthy store has some.
+// lasting returns the last error if at least two operations in a row have failed. Even a healthy store fails a single request now and then.
 func (f *failures) lasting() error {
 	if f.count < 2 {
 		return nil
@@ -117,10 +124,10 @@ func (f *failures) lasting() error {
 	return f.last
 }
 
-// peer returns the other node; nil: the members are no pair, so the bucket has no vote.
+// peer returns the other node. It returns nil if this node is not part of a cluster of exactly two, in which case the bucket has no vote.
 func (b *Bucket) peer() *other {
 	k := b.k
-	// Among more members a node and the bucket are no majority.
+	// With more than two members, one node and the bucket would not be a majority.
 	isPair := len(k.nodes) == 1 && len(k.witnesses) == 0
 	excluded := k.roll.bar.Code != ""
 	if !isPair || excluded {
@@ -139,14 +146,15 @@ func (b *Bucket) peerInSync(now time.Time) bool {
 	return reachable && b.k.agreement.SharesList(b.k.nodes[0])
 }
 
-// pairing returns what the disk has when this pair is known to use the same object.
+// pairing returns the string that is stored on disk once both nodes, with the current list of members, are known to use the same object.
 func (b *Bucket) pairing() string {
 	members, digest := b.k.roll.Members()
 	return fmt.Sprintf("%s %d %s", b.name, members.Epoch, digest)
 }
 
-// stamp returns the stamp of the newest record, for reports; 0: there is none. A node whose disk names another bucket gives none: after a
-// restart it could vote there.
+// stamp returns the unique number of the newest write that this node has seen, which it reports so that the peer can compare objects. It
+// returns 0 if there is none, or if the store is unsafe. It also returns 0 while the disk still names a different bucket, because after a
+// restart this node could get a vote from that one.
 func (b *Bucket) stamp() uint64 {
 	object, _ := b.pacer.Object()
 	pairedElsewhere := b.k.agreement.OnDisk().Bucket != "" && !b.paired()
@@ -167,7 +175,8 @@ func (b *Bucket) pair(now time.Time) {
 		agreement.SetBucket("")
 		return
 	}
-	// Two nodes with different objects would each get a vote. Equal names prove nothing, but a stamp is unique.
+	// If the nodes used different objects, each would get a vote from its own, and both could hold. Equal names prove nothing, because a
+	// name may lead to different stores on the two hosts. Seeing the same stamp does.
 	sameRecord := b.peerInSync(now) && b.stamp() != 0 && b.peer().store == b.stamp()
 	if sameRecord && b.object().Record.Epoch == b.epoch() {
 		agreement.SetBucket(b.pairing())
@@ -182,7 +191,7 @@ func (b *Bucket) epoch() uint64 {
 	return b.k.agreement.OnDisk().Members.Epoch
 }
 
-// The reasons why the bucket has no vote that are no error of the store.
+// These are the reasons, other than errors of the store, why the bucket has no vote.
 var (
 	errNoPair = bucket.Trouble{
 		Why:  "the members are not two nodes without a witness",
@@ -210,16 +219,16 @@ var (
 	}
 )
 
-// barred returns why no write may permit anything now; nil: one may.
+// barred returns why a successful write must not count as a vote now, or nil if it may count.
 func (b *Bucket) barred() error {
 	switch {
-	case b.storeTest.unsafe: // the store could let both nodes win a swap
+	case b.storeTest.unsafe: // the store could let both nodes win the same compare-and-swap
 		return b.storeTest.err
 	case b.peer() == nil:
 		return errNoPair
-	case b.k.agreement.Changing(): // a majority of the next list does not ask the bucket
+	case b.k.agreement.Changing(): // a majority of the next list of members would not consult the bucket
 		return errChanging
-	case b.object().Record.Epoch > b.epoch(): // the same, for a change that this node has missed
+	case b.object().Record.Epoch > b.epoch(): // likewise, after a change of the members that this node has missed
 		return errSuperseded
 	case !b.paired(): // the other node may write to another object
 		return errUnpaired
@@ -227,14 +236,14 @@ func (b *Bucket) barred() error {
 	return nil
 }
 
-// Trouble returns why this node could not count on the bucket's vote now; nil: it could.
+// Trouble returns why this node could not count on the bucket's vote now, or nil if it could.
 func (b *Bucket) Trouble() error {
 	if b.storeTest.unsafe || b.peer() == nil {
 		return b.barred()
 	}
 	r := b.object().Record
 	foreignWriter := r.Node != "" && r.Node != b.k.set.Name && r.Node != b.k.nodes[0]
-	if foreignWriter && r.Epoch == b.epoch() { // in another epoch it may have been a member
+	if foreignWriter && r.Epoch == b.epoch() { // a writer from a different epoch may have been a member then
 		return errShared
 	}
 	err := cmp.Or(b.reads.lasting(), b.writes.lasting(), b.storeTest.err, b.barred())
@@ -250,13 +259,14 @@ func (b *Bucket) Trouble() error {
 // Troubled reports whether the operator has been told of a Trouble that lasts.
 func (b *Bucket) Troubled() bool { return b.troubled }
 
-// Slow reports whether the store's last answers came so late that a holder could lose its claims while it renews by them.
+// Slow reports whether the store has repeatedly answered so late that a holder which renews through it could lose its claims.
 func (b *Bucket) Slow() bool { return max(b.slow.reads, b.slow.writes) >= 2 }
 
-// Answered returns when the store last answered; zero: never.
+// Answered returns when the store last answered, or the zero time if it never has.
 func (b *Bucket) Answered() time.Time { return b.answered }
 
-// Tried handles the result of the race. With an error the store has not passed; unsafe says that it has ignored a condition.
+// Tried records the result of the start-up test of the store's conditional writes. A non-nil err means that the store has not passed.
+// unsafe means that it has accepted a write whose condition was false, so that it must never vote.
 func (b *Bucket) Tried(err error, unsafe bool) {
 	if b != nil {
 		b.storeTest = storeTest{err == nil, err, unsafe}
@@ -267,7 +277,8 @@ func (b *Bucket) Tried(err error, unsafe bool) {
 func (b *Bucket) need(now time.Time) (need bucket.Need) {
 	mayVote := b.barred() == nil
 	if mayVote {
-		// An untested store may ignore conditions. And a removed node may hold by votes, which the object does not show.
+		// A takeover has two more conditions than a renewal. The store must have passed its test, or both nodes might win. And a node that
+		// was just removed from the cluster must have run out of permission, because it may hold by votes that the object does not show.
 		mayTake := b.storeTest.passed && !b.k.agreement.RemovedMayHold(now, 0)
 		need.Renew = now.Sub(b.demand.renew) < demandFor
 		need.Take = mayTake && now.Sub(b.demand.take) < demandFor
@@ -276,26 +287,28 @@ func (b *Bucket) need(now time.Time) (need bucket.Need) {
 	if b.peerInSync(now) && !b.storeTest.unsafe {
 		r := b.object().Record
 		outdated := !r.Whole || r.Epoch != b.epoch()
-		// Until they are paired the nodes only read a good record, so that both get to see the same stamp.
+		// Until the nodes are paired, they leave a valid record unchanged. If they kept rewriting it, they might never both see the same
+		// stamp.
 		need.Probe = outdated || b.paired()
 		need.Soon = outdated || !need.Probe
 	}
 	writesInDoubt := b.writes.count > 0 || b.slow.writes > 0
-	if writesInDoubt && mayVote { // only a write shows that they work again
+	if writesInDoubt && mayVote { // only another write can show that writes work again
 		need.Probe = true
 		need.Soon = true
 	}
 	return need
 }
 
-// object returns the object as it was last seen. A restored one proves no more than a deleted one.
+// object returns the object as it was last seen. If it was restored from a backup, its record is marked as incomplete (not Whole), because
+// it may lack later writes, just as if it had been deleted.
 func (b *Bucket) object() bucket.Object {
 	o, _ := b.pacer.Object()
 	o.Record.Whole = o.Record.Whole && !b.restored(o.Record)
 	return o
 }
 
-// restored reports whether this node has seen a newer record.
+// restored reports whether the record is older than one that this node has seen before, as after a restore from a backup.
 func (b *Bucket) restored(r bucket.Record) bool {
 	return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial
 }
@@ -374,7 +387,8 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 	b.k.Runs.count(b.object().Record.Serial)
 }
 
-// countFailures counts the failures. A swap that was refused has only lost a race if the next read shows another version.
+// countFailures updates the counts of failed reads and writes. A rejected write is normal if the other node has written first, which the
+// next read shows by a new version. If the version is unchanged, the store has rejected a valid write, and that counts as a failure.
 func (b *Bucket) countFailures(r bucket.Result, out bucket.Outcome, before bucket.Object) {
 	switch {
 	case r.Conflict:
@@ -395,13 +409,14 @@ func (b *Bucket) countFailures(r bucket.Result, out bucket.Outcome, before bucke
 	}
 }
 
-// errRefused is what a proxy looks like that answers writes itself, or reads from its cache.
+// errRefused usually means that a proxy in front of the store answers writes itself, or serves reads from its cache.
 var errRefused = bucket.Trouble{
 	Why:  "the object store refuses a conditional write with the ETag that it has just returned",
 	Next: "check the store, and any proxy or cache in front of it; then test them with `solovip witness setup`",
 }
 
-// learn notes what a record says that this node has not written just now.
+// learn handles a read that has found a new version of the object. It takes over the fencing tokens and the services' stop times in it, and
+// notes whether the other node is renewing.
 func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	k := b.k
 	r := o.Record
@@ -414,7 +429,7 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	}
 	ownWrite := r.Node == k.set.Name && r.Incarnation == k.incarnation
 	if ownWrite {
-		return // its tokens may be of a take that this node goes on with
+		return // the tokens may belong to this node's own unfinished takeover, which they must not outdate
 	}
 	for name, c := range r.Claims {
 		k.Learn(name, c.Token)

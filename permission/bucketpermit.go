@@ -11,29 +11,38 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// bucketPermit is a claim's part of the bucket's vote.
+// This file gets and renews the permission for one claim through the bucket, which is the third voter of a two-node cluster (see
+// bucket.go). A claim is a resource group: VIPs and services that move together. Its fencing token is a number that grows with each new
+// holding.
+//
+// For example, n1 holds and n2 loses power. n1 gets no more votes, so it renews by writing the object. If n1 loses power instead, n2 writes
+// a "bid", waits for bucket.Wait, and writes again. If nobody has written in between, n1's permission has expired, and n2 takes over. One
+// write serves all claims.
+
+// bucketPermit is the state of one claim's permission from the bucket.
 type bucketPermit struct {
 	grant.Passive
 	b      *Bucket
 	c      *Claim
-	linger time.Time     // until when a node that stops waits for its successor
-	since  time.Time     // since when this node has asked for the claim or has held it, without a vote for another node; zero: it does not
-	until  time.Time     // when the permission by the bucket ends
-	token  arbiter.Token // with which the claim is held, or with which a write has permitted its take
+	linger time.Time // until when a node that is shutting down waits for its successor
+	// Since is when this node began to ask for the claim or to hold it. It is zero after a release, or a vote for the other node.
+	since time.Time
+	until time.Time     // when the permission by the bucket ends
+	token arbiter.Token // the token of the holding, or the one with which a write has permitted a takeover
 }
 
 // request is what a write asks for one claim.
 type request struct {
 	token arbiter.Token
-	has   string
-	takes bool // it needs an Outcome that is Alone, because the claim has no permission to renew
+	has   string // the addresses and services that the permission is to cover
+	takes bool   // this is a takeover, which succeeds only if nobody else has written during the wait
 }
 
 // observed is what the object shows of the two nodes.
 type observed struct {
-	renewed time.Time       // when the other node was last seen to renew; zero: the record is not of that
-	read    time.Time       // when the last write was sent that has replaced a whole record
-	runs    succession.List // in this node's last write
+	renewed time.Time       // when the other node was last seen to renew; zero if the record shows no renewal
+	read    time.Time       // when this node sent its last successful write of a complete record
+	runs    succession.List // who last ran each service, according to this node's last write
 }
 
 // askAfter is how long a node waits for the vote of a node that is reachable before it turns to the bucket.
@@ -45,8 +54,8 @@ func (b *Bucket) silent(now time.Time) bool {
 	return o != nil && (o.leaving || now.Sub(o.seen) >= bucket.SilentAfter)
 }
 
-// Foresee is for a claim that this node could take. If its holder is silent, the wait at the bucket begins while the vote for it
-// still binds. The result is when to call it again; zero: there is no hurry.
+// Foresee prepares a takeover. If the holder is unreachable, this node bids while its own last vote for the holder is still valid, so that
+// the two waits overlap and the failover is faster. It returns when to call it again, or the zero time if there is no hurry.
 func (p *bucketPermit) Foresee(now time.Time) time.Time {
 	b := p.b
 	lapse := p.c.Lapsed()
@@ -61,7 +70,7 @@ func (p *bucketPermit) Foresee(now time.Time) time.Time {
 	return now.Add(demandEvery)
 }
 
-// Retry reads and writes as often as a take would. That also keeps the node's series of writes going.
+// Retry keeps reading and writing as often as a takeover would, so that this node notices quickly when a failed store works again.
 func (p *bucketPermit) Retry(now time.Time) time.Time {
 	p.b.demand.take = now
 	return now.Add(demandEvery)
@@ -79,7 +88,7 @@ func (p *bucketPermit) Obtain(now time.Time, _ grant.Wish) (enough bool) {
 	return false
 }
 
-// Renew asks the bucket for a claim that is held, if the vote is overdue.
+// Renew asks the bucket to extend the permission of a held claim, if the other node's vote is overdue.
 func (p *bucketPermit) Renew(now time.Time, h grant.Holding) grant.Holding {
 	b := p.b
 	p.token = h.Token
@@ -87,7 +96,7 @@ func (p *bucketPermit) Renew(now time.Time, h grant.Holding) grant.Holding {
 		p.since = now
 	}
 	switch {
-	case !p.renewable(now): // it is held by a forced takeover
+	case !p.renewable(now): // there is no permission to extend, as after a forced takeover
 		b.demand.take = now
 	case p.c.ordinary(now).Until.Sub(now) <= bucket.Margin:
 		b.demand.renew = now
@@ -95,7 +104,7 @@ func (p *bucketPermit) Renew(now time.Time, h grant.Holding) grant.Holding {
 	return h
 }
 
-// RenewAt looks at the vote in time to turn to the bucket.
+// RenewAt returns when Renew is due: at the next round of votes, or earlier if there would otherwise be no time left to ask the bucket.
 func (p *bucketPermit) RenewAt(now, _ time.Time) time.Time {
 	due := p.c.ordinary(now).Until.Add(-bucket.Margin)
 	if !due.After(now) {
@@ -104,8 +113,8 @@ func (p *bucketPermit) RenewAt(now, _ time.Time) time.Time {
 	return earliest(due, later(p.c.votes.ballot.Asked().Add(p.c.k.set.Timing.Renew), now.Add(time.Millisecond)))
 }
 
-// renewable reports whether the claim is held by a permission that has not ended. Then no other node holds it. A host whose clock
-// has stood still is wrong about that, and learns it from the token of the later holding.
+// renewable reports whether this node holds the claim by an unexpired permission, so that no other node can hold it. The token is checked
+// too: a paused virtual machine wakes up with a permission that looks valid, and only its successor's higher token shows that it is not.
 func (p *bucketPermit) renewable(now time.Time) bool {
 	return p.c.busy && p.c.ordinary(now).Until.After(now) && !p.c.tokens.Superseded(p.token)
 }
@@ -162,7 +171,7 @@ func (p *bucketPermit) Evidence(now time.Time, by arbiter.By) []fencing.Evidence
 	return []fencing.Evidence{e}
 }
 
-// prepareWrite returns what this node writes now, and notes what that asks for.
+// prepareWrite builds the record for the next write, and remembers in b.requests which claims that write is to renew or take.
 func (b *Bucket) prepareWrite(now time.Time, stamp uint64, need bucket.Need) *bucket.Record {
 	k := b.k
 	before := b.object().Record
@@ -192,11 +201,13 @@ func (b *Bucket) prepareWrite(now time.Time, stamp uint64, need bucket.Need) *bu
 	return r
 }
 
-// knownClaims returns the tokens and stop times for a record that replaces before. The next holder may reach only the bucket.
+// knownClaims returns each claim's highest token and its services' stop time, for the record that replaces before. They are written because
+// the next holder may reach only the bucket, and needs them to pick a higher token and to wait for the old services.
 func (b *Bucket) knownClaims(now time.Time, before bucket.Record) map[string]bucket.Claim {
 	var outdated []string
 	if b.peerInSync(now) {
-		outdated = []string{fromBucket} // the other node reports its stop times itself, and they could never shrink otherwise
+		// The other node reports its stop times itself now. If the bucket's old values were copied too, a stop time could never shrink.
+		outdated = []string{fromBucket}
 	}
 	claims := map[string]bucket.Claim{}
 	for _, name := range b.k.tokens.Names() {
@@ -209,7 +220,8 @@ func (b *Bucket) knownClaims(now time.Time, before bucket.Record) map[string]buc
 	return claims
 }
 
-// request returns what a write that is sent now asks for the claim; false: nothing. waited says that the write can take.
+// request returns what the next write should ask for this claim, or false if nothing. waited says that the wait after this node's bid is
+// over, so that the write can take a claim over.
 func (p *bucketPermit) request(now time.Time, waited bool) (request, bool) {
 	switch {
 	case p.since.IsZero(): // this node does not want it
@@ -244,11 +256,14 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 		// The other node holds neither by a write nor by this node's vote.
 		alone := out.Alone && c.Bound(now) == arbiter.Bond{}
 		taken := o.takes && alone
-		renewed := !o.takes && c.bucket.renewable(now) // after a gap in the permission the other node may have taken the claim
+		// If the permission has expired while the write was under way, the other node may have taken the claim, so a renewal is not enough.
+		renewed := !o.takes && c.bucket.renewable(now)
 		if !taken && !renewed {
 			continue
 		}
-		c.bucket.until = out.Sent.Add(bucket.Hold) // from the sending: the other node's wait may have begun before the answer
+		// The permission counts from when the write was sent, because the other node's wait may have begun before the answer arrived here.
+		c.bucket.until = out.Sent.Add(bucket.Hold)
+		// The list of members must not change during the permission, because a majority of a new list would not consult the bucket.
 		b.k.agreement.FreezeUntil(c.bucket.until.Add(bucket.Wait - bucket.Hold))
 		if !c.busy {
 			c.bucket.token = o.token
@@ -263,7 +278,7 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 // would have to wait at the bucket.
 const lingerFor = time.Second
 
-// Unfinished keeps a node that has given the claim away just now, until its successor has taken it.
+// Unfinished delays the shutdown of a node that has just handed the claim over, so that it can still vote for its successor.
 func (p *bucketPermit) Unfinished(now time.Time) grant.Unfinished {
 	return grant.Unfinished{Stop: now.Before(p.linger) && !p.c.tokens.HasSuccessor()}
 }

@@ -13,14 +13,20 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// leases is the witness as a source of permission. trust.go says which etcd cluster that is, and record.go what else it keeps.
+// This file gets permission for claims from the witness, an etcd server, in mode lease. A claim is a resource group: VIPs and services that
+// move together. The witness grants a claim to one node at a time, as a lease that has to be renewed. Each new holding gets a higher
+// number, its fencing token. While the witness is unreachable ("silent"), a node needs the votes of all other nodes instead.
+//
+// grant.Source and grant.Permit document the methods. trust.go decides which etcd cluster counts as the witness.
+
+// leases is the witness as a source of permission, for all claims together.
 type leases struct {
 	*witness.Lease
 	k     *Keeper
 	noted trust.Witness
 }
 
-// theWitness is the name of that source.
+// theWitness is the witness's name as a source of permission.
 const theWitness = "witness"
 
 func (l *leases) Begin(claim string) grant.Permit {
@@ -42,10 +48,11 @@ func (l *leases) Send(now time.Time) {
 // silent reports whether the last answer of the witness is too old to rely on.
 func (l *leases) silent(now time.Time) bool {
 	at, err := l.Answered()
-	failing := err != nil && now.Sub(at) > l.k.set.Timing.Renew // one error right after an answer is no outage
+	failing := err != nil && now.Sub(at) > l.k.set.Timing.Renew // one error right after an answer is not yet an outage
 	return at.IsZero() || failing
 }
 
+// Could forecasts for the status whether o.Node would get a lease if everything in o.Lost failed, and how soon.
 func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	k := l.k
 	left := slices.DeleteFunc(slices.Clone(k.witnesses), func(name string) bool { return slices.Contains(o.Lost, name) })
@@ -63,7 +70,7 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	case hasToTake && l.elsewhere() != "":
 		return grant.Chance{Text: l.elsewhere() + " uses a different witness"}
 	}
-	const trips = 2 // the holder's last renewal and the news of it, and the take
+	const trips = 2 // round trips: the holder's last renewal with the news of it, and then the take
 	after := grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)
 	return grant.Chance{By: arbiter.ByLease, Text: "by its lease", After: after, Lag: trips * l.Took()}
 }
@@ -96,7 +103,7 @@ func (l *leases) Show(now time.Time, s *status.Snapshot) {
 	}
 }
 
-// lease is the witness's part of one claim.
+// lease is the state of one claim's permission from the witness.
 type lease struct {
 	grant.Passive
 	source *leases
@@ -136,13 +143,15 @@ func (l *lease) Record(now time.Time) grant.Record {
 		r.Free = s.At
 	case witness.Unknown:
 	}
-	// An old record must not show the claim as free. An own lease lasts until its deadline, whether the witness answers or not.
+	// While the witness is silent its last record may be outdated, and must not show the claim as free. This node's own lease is the
+	// exception, because it is valid until its deadline whether or not the witness answers.
 	if s.State != witness.Mine && l.source.silent(now) {
 		r.Lease.State = arbiter.LeaseSilent
 	}
 	return r
 }
 
+// Obtain asks the witness for the claim. It returns false if the caller should also ask the other nodes for their votes.
 func (l *lease) Obtain(now time.Time, w grant.Wish) (enough bool) {
 	c := l.c
 	k := l.c.k
@@ -157,21 +166,24 @@ func (l *lease) Obtain(now time.Time, w grant.Wish) (enough bool) {
 		if openToAll {
 			c.scheduleTurn(now, w)
 			if now.Before(c.turn) {
-				return true // a node that goes first is about to take it
+				return true // a better-ranked node gets the chance to take the claim first
 			}
 		}
 		l.source.Take(c.name, c.floor())
 		if free {
-			return true // the next swap takes it
+			return true // the next write to the witness takes the claim
 		}
 	}
-	// Votes come next, except in two cases. A node that was removed just now is not asked, and may still hold by a lease.
+	// The lease is not available now, so votes are the fallback, except in two cases. First, a node that has just been removed from the
+	// cluster is not asked for its vote, but may still hold by a lease.
 	removedMayHold := !k.agreement.PreviousExpired(now)
-	// And a node that is stopping the services would refuse, and needs the votes of all others itself to finish.
+	// Second, a holder that is still stopping its services would refuse its vote, and needs the others' votes itself until it has finished.
 	holderStopping := w.Stopping && !w.Offered
 	return removedMayHold || holderStopping
 }
 
+// Take returns the token of the lease that the witness has granted. If that token has been used before, as after the witness has lost its
+// data, Take gives the lease back and asks for a higher one. Storage could not otherwise tell this holder from the earlier one.
 func (l *lease) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
 	c := l.c
 	g := l.Grant(now)
@@ -191,21 +203,23 @@ func (l *lease) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Toke
 
 func (l *lease) Drop() { l.source.Drop(l.c.name) }
 
-// Renew takes the lease as soon as that is possible, if the claim was taken while the witness was silent. A lease renews itself.
+// Renew reports whether the lease is enough to keep the claim, so that no votes are needed. witness.Lease does the renewing itself. If the
+// claim was taken by votes while the witness was silent, Renew also asks for the missing lease.
 func (l *lease) Renew(now time.Time, h grant.Holding) grant.Holding {
 	g := l.Grant(now)
 	if !g.Until.After(now) {
 		l.source.Take(l.c.name, h.Token-1) // the witness grants the next token, so the holding keeps its own
 		return h
 	}
-	// Votes are needed, too, while the witness answers but has not renewed this claim for some time: its
-	// store may have been replaced twice, or its answers may come too late.
+	// A witness that answers is not enough: if the lease is close to its end, for example because the answers come too late, the node asks
+	// for votes as well, so that it does not lose the claim.
 	h.Granted = g.Token
 	h.Enough = !l.source.silent(now) && g.Until.Sub(now) >= 2*l.c.k.set.Timing.Renew
 	return h
 }
 
-// RenewAt leaves a lease alone that is renewed in time.
+// RenewAt returns when to check the lease again, which is when only two renewal periods of it would be left, but not within the next
+// period.
 func (l *lease) RenewAt(now, until time.Time) time.Time {
 	renew := l.c.k.set.Timing.Renew
 	return later(now.Add(renew), until.Add(-2*renew))
@@ -218,8 +232,8 @@ func (l *lease) GiveBack(now time.Time, to string) {
 
 func (l *lease) Doubtful() bool { return l.source.Unsettled(l.c.name) }
 
-// Unfinished counts on the witness to tell the other nodes of a release. Once the lease has expired they do not need it, and while the
-// witness is silent this node has to tell them itself.
+// Unfinished reports what the witness has not confirmed yet. A release is worth waiting for only while the witness answers and the lease is
+// still valid. After its expiry the other nodes can take over anyway, and while the witness is silent this node has to tell them itself.
 func (l *lease) Unfinished(now time.Time) grant.Unfinished {
 	_, until, ok := l.source.Permission(l.c.name)
 	answers := !l.source.silent(now)

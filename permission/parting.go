@@ -12,30 +12,41 @@ import (
 	"github.com/solovip/solovip/internal/core/stopvote"
 )
 
-// This file connects the parting vote of package stopvote (S35) to the Keeper.
+// This file connects the parting vote of package stopvote to the Keeper (rule S35 in docs/internals/safety.md).
+//
+// In a cluster of two nodes and a witness, an operator may reboot the backup and the witness together. The holder would then have no voter
+// left, and drop its VIPs. So a node that shuts down cleanly leaves a "parting vote", with which its peer can keep its claims for a limited
+// time. A claim is a resource group: VIPs and services that move together. The witness's last report before its own shutdown, the "notice",
+// puts that vote into force.
+//
+// The price is that the node takes no claim after its restart until the vote has ended, because the peer may still hold by it. A "run" is
+// one start of the daemon. A vote is "out" while a permission may still depend on it.
 
-// PartingFor is how long a parting vote counts: the time of a reboot.
+// PartingFor is how long a parting vote counts by default, which is enough for a reboot.
 const PartingFor = 5 * time.Minute
 
-// Parts changes the vote that this node leaves at a clean stop: see Settings.Parting.
+// Parts changes the vote that this node will leave at a clean shutdown. See Settings.Parting.
 func (k *Keeper) Parts(v arbiter.PartingVote) { k.set.Parting = v }
 
 // Parting returns what this member's next report says about parting votes.
 func (k *Keeper) Parting(now time.Time) arbiter.Parting {
 	var own arbiter.PartingVote
-	if k.shutdown.Phase() == stopvote.LeftParting { // not before it is on disk, or the next run might not wait for it
+	// The vote is announced only once it is on disk. Otherwise the next run might not know that it has to wait.
+	if k.shutdown.Phase() == stopvote.LeftParting {
 		own = k.ownVote.Leaving()
 	}
 	return k.pair.Announce(now, own)
 }
 
-// Requested notes a request of another member. A node that is back may be answered before any of its reports is heard.
+// Requested must be called for each request from another member. A request shows that its sender is running again, which ends the sender's
+// parting vote, and it may arrive before any of the sender's reports.
 func (k *Keeper) Requested(now time.Time, r arbiter.Request) {
 	o := k.others[r.From]
 	if o == nil {
 		return
 	}
-	// The last report of a run may overtake that run's requests. Such a request would end the vote of a node that is off.
+	// Packets can be reordered, so a request may arrive just after its sender's final report. Treating that as a return would end the vote
+	// of a node that is really off.
 	sentBeforeStop := o.leaving && now.Sub(o.seen) < overtakesFor && k.pair.FromReportedRun(r)
 	if sentBeforeStop {
 		return
@@ -44,7 +55,8 @@ func (k *Keeper) Requested(now time.Time, r arbiter.Request) {
 	k.pair.PeerIsBack(now, k.terms(), k.holdsBesideVote())
 }
 
-// PartingEnds returns the node whose parting vote is all that this one holds by, and how much longer it counts; empty: there is none.
+// PartingEnds reports whether this node holds its claims only by a parting vote. If so, it returns the node that left the vote and the time
+// until the vote expires. Otherwise node is empty.
 func (k *Keeper) PartingEnds(now time.Time) (node string, left time.Duration) {
 	until, peerAway := k.pair.PeerAway(now, k.terms())
 	if !peerAway || !k.holdsAny() {
@@ -72,7 +84,8 @@ func (k *Keeper) holdsAny() bool {
 	return false
 }
 
-// holdsBesideVote is holdsAny for each event. It spares the walk over all claims while there is no vote or notice to keep.
+// holdsBesideVote is like holdsAny, but returns false at once if there is no parting vote or notice, in which case the answer does not
+// matter. It is called for every event, and there may be thousands of claims.
 func (k *Keeper) holdsBesideVote() bool {
 	if k.pair.Idle() {
 		return false
@@ -90,7 +103,7 @@ func (k *Keeper) updatePair(now time.Time) {
 	k.pair.AcceptWitness(now, k.set.Timing.Wait, holds)
 }
 
-// partingVote returns the vote that this node would leave now; zero: none.
+// partingVote returns the vote that this node would leave if it shut down now, or the zero value if it cannot leave one.
 func (k *Keeper) partingVote() arbiter.PartingVote {
 	vote := k.set.Parting
 	if !k.pair.Allows(vote) {
@@ -109,7 +122,9 @@ func (k *Keeper) leavePartingVote(now time.Time) {
 		return
 	}
 	if k.debts.VoteOut() {
-		return // on disk the vote with a limit would replace a lasting one, and the next run would wait too briefly
+		// A vote without a time limit (a "lasting" vote) is still out. This one would replace it on disk, and the next run would wait too
+		// briefly.
+		return
 	}
 	peer := k.pair.Peer()
 	peerReachable := k.agreement.Reachable(now, peer.From.Name)
@@ -124,12 +139,14 @@ func (k *Keeper) leavePartingVote(now time.Time) {
 	}
 }
 
-// storePartingVote stores the vote as a lasting one with a limit. So a release that knows no parting vote waits, too.
+// storePartingVote writes the vote to disk in the form of a lasting vote with a time limit added. After a downgrade, a release that does
+// not know parting votes then still waits.
 func (k *Keeper) storePartingVote(g stopvote.Given) {
 	k.storeVote(StoreLeft{Left: g.For > 0, Owed: []Debt{Debt(g.To)}, Parting: g.PartingVote})
 }
 
-// awaitsSuccessor reports whether the other node still needs this one's answer. A parting vote cannot be used to take a claim.
+// awaitsSuccessor reports whether this node should delay its exit because the peer has yet to take a claim, and the witness may be away.
+// The peer needs a real vote for that, since a parting vote can only renew a holding.
 func (k *Keeper) awaitsSuccessor() bool {
 	thirdVoterMayBeAway := k.ownVote.Leaving().Always || k.pair.Witness().Stopping
 	untaken := func(c arbiter.ClaimReport) bool { return !c.Holds && c.Barred == "" }
@@ -145,7 +162,8 @@ func (k *Keeper) awaitOwnVote() {
 	}
 }
 
-// updateOwnVote moves that wait towards its end.
+// updateOwnVote advances the wait for the vote of an earlier run, and erases the vote from the disk when the wait is over. If the disk is
+// new, it may have lost such a vote, so the node assumes that one is out.
 func (k *Keeper) updateOwnVote(now time.Time) {
 	if !k.running() {
 		return
@@ -155,7 +173,7 @@ func (k *Keeper) updateOwnVote(now time.Time) {
 		assumed := stopvote.Given{PartingVote: usual, To: k.otherNodes()[0]}
 		k.ownVote = stopvote.StoredVote(assumed)
 		k.awaitOwnVote()
-		k.storePartingVote(assumed) // to the next run the disk does not look new
+		k.storePartingVote(assumed) // the next run will not see a new disk, and has to wait too
 	}
 	if !k.ownVote.Out() {
 		return
@@ -172,14 +190,14 @@ func (k *Keeper) updateOwnVote(now time.Time) {
 
 // forgetOwnVote ends the wait without a write.
 func (k *Keeper) forgetOwnVote() {
-	if k.ownVote.Out() { // otherwise a freeze is the bucket's, and has to stay
+	if k.ownVote.Out() { // without a vote out, any freeze of the members was set by the bucket, and has to stay
 		k.agreement.FreezeUntil(time.Time{})
 	}
 	k.ownVote.Forget()
 }
 
-// waiveOwnVote ends the wait, because an operator confirms that the unreachable members are off. It returns the node that was
-// waited for; empty: none.
+// waiveOwnVote ends the wait because an operator has confirmed that the unreachable members are powered off. It returns the node that was
+// waited for, or "" if no wait was ended.
 func (k *Keeper) waiveOwnVote(now time.Time) string {
 	peer := k.ownVote.Earlier().To.Name
 	if !k.ownVote.Out() || k.agreement.Reachable(now, peer) { // a reachable node is not off, and may hold by the vote
@@ -189,8 +207,8 @@ func (k *Keeper) waiveOwnVote(now time.Time) string {
 	return peer
 }
 
-// ownVoteBar says why this node takes nothing; zero: no vote is out. In a mode without permission Keeper.Exclusion protects the
-// former cluster.
+// ownVoteBar returns the reason why the vote of an earlier run keeps this node from taking any claim, or the zero Reason if it does not. In
+// a mode without permissions it returns none, because Keeper.Exclusion then protects the previous cluster.
 func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 	if !k.ownVote.Blocks(now) || !k.Needed() {
 		return arbiter.Reason{}

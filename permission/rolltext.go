@@ -10,11 +10,16 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// These are the sentences for the codes of package membership. Nothing here decides.
+// This file turns the codes of package membership into messages for operators. It makes no decisions.
+//
+// A Roll is one member's copy of the agreed list of the cluster's members, and each version of that list has a number, its epoch. "The
+// file" is the cluster block of this node's configuration, which may differ from the agreed list. A node whose list or mode differs from
+// the others' could get a majority that does not overlap with theirs, so it may neither hold VIPs nor vote.
 
-// Bars says why the list forbids this member to hold anything; empty: it does not.
+// Bars returns why the list of members forbids this node to hold any VIP, or "" if it does not.
 func (r *Roll) Bars() string { return r.bar.Text }
 
+// exclusionReason returns why the list of members excludes this node, with the remedy, or the zero Reason if it does not.
 func (r *Roll) exclusionReason() arbiter.Reason {
 	mine, _ := r.Members()
 	configured, _ := r.agreement.File().Member(r.name)
@@ -48,7 +53,7 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 	return arbiter.Reason{}
 }
 
-// missedResetText says what to do about two agreed lists of the same epoch.
+// missedResetText explains two different agreed lists with the same epoch, which only `solovip member reset` can cause.
 func (r *Roll) missedResetText() string {
 	mine, _ := r.Members()
 	return fmt.Sprintf("%s has a different list of members than this node, and the epoch is the same (%v): "+
@@ -57,8 +62,7 @@ func (r *Roll) missedResetText() string {
 		r.agreement.Conflicting(), mine)
 }
 
-// Refuses says why this member promises nothing to the sender of q, because it uses another list; empty: it
-// uses the same.
+// Refuses returns why this member refuses its vote to the sender of q because their lists or modes differ, or "" if they are the same.
 func (r *Roll) Refuses(q arbiter.Request) string {
 	return r.refusalText(time.Time{}, r.agreement.CheckSender(q.Epoch, q.Members), q) // none of these refusals names a time
 }
@@ -90,7 +94,8 @@ func (r *Roll) refusalText(now time.Time, refusal membership.Refusal, q arbiter.
 	return ""
 }
 
-// Trouble says what an operator should correct about the list although this member takes part; empty: nothing.
+// Trouble returns what an operator should correct or know about the list of members, even if this member still takes part in the cluster.
+// It returns "" if there is nothing.
 func (r *Roll) Trouble() string {
 	a := r.agreement
 	mine, _ := r.Members()
@@ -124,7 +129,7 @@ func rejectionText(r membership.Rejection) string {
 	return ""
 }
 
-// delayReason continues a sentence that ends with "waits".
+// delayReason says why a change of the members is delayed. The text continues a sentence that ends with "waits".
 func delayReason(d membership.Delay) arbiter.Reason {
 	switch d.Code {
 	case membership.NoDelay:
@@ -154,14 +159,14 @@ func noMajorityText(list arbiter.Members, missing []membership.MissingVoter) str
 		"`solovip member replace`", len(list.List), strings.Join(names, ", "))
 }
 
-// modesDiffer says why a node holds nothing while its file sets another mode than the members have agreed on:
-// the others may hold by the agreed mode.
+// modesDiffer explains why a node holds nothing while its configuration sets a different mode than the agreed one. The other nodes may hold
+// by the agreed mode, and permissions of different modes do not exclude each other.
 func modesDiffer(agreed arbiter.Members, file arbiter.Mode) string {
 	return fmt.Sprintf("the members have agreed on mode %v (epoch %d), but this node's file sets %v: %s and restart solovip, "+
 		"or stop all other members and then run `solovip member reset` here", agreed.Mode, agreed.Epoch, file, ModeBack(agreed.Mode, file))
 }
 
-// ModeBack says how to correct a file that sets another mode than the members have agreed on.
+// ModeBack returns the edit that brings a configuration with the mode file back to the mode that the members have agreed on.
 func ModeBack(agreed, file arbiter.Mode) string {
 	switch {
 	case file == arbiter.ModeVRRP && agreed == arbiter.ModeLease:

@@ -10,16 +10,20 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// A claim that is not held by a lease is held by votes, and several nodes may ask for them at the same time.
-// Each node asks in its turn, by rank. A round that can no longer succeed ends at once and gives its votes
-// back, so that they bind nobody.
+// This file gets permission for a claim by the votes of the other members: a majority in mode quorum, or all other nodes in mode lease
+// while the witness is unreachable. A claim is a resource group: VIPs and services that move together. A vote, also called a promise,
+// "binds" its voter, who may not vote for another node until the vote expires or is given back. Each new holding needs a higher fencing
+// token than all before it.
+//
+// If several nodes asked at once, they could split the votes so that nobody wins. So each node asks in its turn, best rank first, and a
+// round that can no longer succeed gives its votes back at once. grant.Source and grant.Permit document the methods.
 
 const (
 	// turns is how many nodes have their turn within a renewal period. One turn is long enough to ask all
 	// others and get their answers.
 	turns = 8
-	// handoverSpeedup is how many times sooner a node asks again if the holder has released in its favour: nobody else
-	// asks, and a member that refused has only not heard of the release yet.
+	// handoverSpeedup is how many times sooner a node retries if the holder has handed the claim to it. No other node competes then, and a
+	// member that has refused has merely not heard of the release yet.
 	handoverSpeedup = 8
 	// maxFailures limits how much longer a node waits for its next turn after failed rounds.
 	maxFailures = 4
@@ -38,17 +42,19 @@ func (v *voting) Begin(claim string) grant.Permit {
 	return c.votes
 }
 
+// Could forecasts for the status whether o.Node would get enough votes if everything in o.Lost failed, and how soon.
 func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	k := v.k
 	names, needed := k.voters()
 	var missing []string
 	for _, name := range names {
 		if name == o.Node {
-			name = k.set.Name // the question is about another node, and this one has a vote
+			name = k.set.Name // the forecast is for another node, so this node is a voter in its place
 		}
 		why := o.Lacks(name)
 		voteLeft := o.Holds && k.leftVote(now, name)
-		keepsAfterLoss := o.Holds && o.Lost != nil // a holder cannot wait until a voter stops abstaining
+		// A voter that has just started abstains for a while, and a holder's permission would expire during that time.
+		keepsAfterLoss := o.Holds && o.Lost != nil
 		if why != "" && !voteLeft {
 			missing = append(missing, why)
 		} else if keepsAfterLoss && k.mayAbstain(now, name) {
@@ -57,11 +63,11 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	}
 	c := grant.Chance{By: arbiter.ByPromises, Text: "by the votes of a majority"}
 	c.After = grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)
-	const trips = 3 // the holder's last request, a round that comes too early, and the one that counts
+	const trips = 3 // round trips: the holder's last request, a round that comes too early, and the successful one
 	c.Lag = trips * k.rehearsal.took
 	tooFew := len(names)-len(missing) < needed
 	switch {
-	case tooFew && o.Lost != nil: // they may well vote now
+	case tooFew && o.Lost != nil: // the voters are fine now, and only the assumed failure would remove them
 		return grant.Chance{Text: "the vote of " + strings.Join(missing, " and ") + " would be missing"}
 	case tooFew:
 		return grant.Chance{Text: strings.Join(missing, ", ") + " cannot vote"}
@@ -73,14 +79,14 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	return c
 }
 
-// votes is its part of one claim.
+// votes is the state of the voting for one claim.
 type votes struct {
 	grant.Passive
 	c        *Claim
 	ballot   *Ballot
-	asking   string        // Claim.has, as the present round names it
-	bid      arbiter.Token // the token with which members were asked to let this node hold
-	boundTo  time.Time     // when the last vote for another node ends that made a member refuse this round
+	asking   string        // the addresses and services (Claim.has) that the current round asks for
+	bid      arbiter.Token // the fencing token that this node has proposed for its new holding
+	boundTo  time.Time     // when the voters that refused this round are free of their votes for another node
 	failures int           // consecutive rounds that failed
 	timeout  timeout
 }
@@ -124,7 +130,7 @@ func (v *votes) answered(now time.Time, a arbiter.Answer) {
 	}
 }
 
-// scheduleTurn sets when this node may ask, unless that is set. The nodes that go first get time to take the claim.
+// scheduleTurn sets when this node may ask for the claim, unless that is already set. Each better-ranked node gets one turn before it.
 func (c *Claim) scheduleTurn(now time.Time, w grant.Wish) {
 	if c.turn.IsZero() {
 		c.turn = now.Add(time.Duration(nodesAhead(w)) * c.k.set.Timing.Renew / turns)
@@ -139,7 +145,7 @@ func nodesAhead(w grant.Wish) int {
 	return w.Before
 }
 
-// Turn returns when this node may ask for the claim, or ask again; zero: not decided yet.
+// Turn returns when this node may ask for the claim, or ask again. It returns the zero time if that has not been decided yet.
 func (c *Claim) Turn() time.Time {
 	v := c.votes
 	awaitsBoundVoter := v != nil && v.ballot.Running() && !v.boundTo.IsZero()
@@ -155,7 +161,8 @@ func (v *votes) bidAbove(now time.Time, priority uint8) {
 	v.ask(now, v.bid, priority)
 }
 
-// Renew renews the votes, once in each renewal period, and at once if the claim has other addresses.
+// Renew asks for new votes once in each renewal period, unless a lease makes them unnecessary. It asks at once if a reload has changed the
+// claim's addresses, because the existing votes do not cover the new ones.
 func (v *votes) Renew(now time.Time, h grant.Holding) grant.Holding {
 	due := now.Sub(v.ballot.Asked()) >= v.c.k.set.Timing.Renew || v.c.has != v.asking
 	if due && !h.Enough {
@@ -164,8 +171,8 @@ func (v *votes) Renew(now time.Time, h grant.Holding) grant.Holding {
 	return h
 }
 
-// RenewAt returns when the next round is due; zero: the claim does without votes. Claims that have asked together thus stay together,
-// and share their packets and the transactions of the gate.
+// RenewAt returns when the next round is due, or the zero time if the claim is not being renewed by votes. It counts from the last round,
+// so that claims which have asked together stay together, and share their packets and their updates of the kernel's packet filter.
 func (v *votes) RenewAt(now, _ time.Time) time.Time {
 	next := v.ballot.Asked().Add(v.c.k.set.Timing.Renew)
 	if !next.After(now) {
@@ -183,7 +190,8 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 	r.Epoch = members.Epoch
 	r.Members = digest
 	r.Has = v.c.has
-	// Earlier rounds stay open only if they have asked for the same. A late answer would otherwise cover an address that it never saw.
+	// Late answers to earlier rounds still count, but only if those rounds asked for the same addresses. Otherwise a vote given before a
+	// reload would permit an address that the voter never saw.
 	repeats := v.c.busy && v.c.has == v.asking
 	if repeats {
 		r.Bind = v.ballot.renew(now, r.ID)
@@ -197,10 +205,11 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 			v.ballot.Grant(name)
 			continue
 		}
-		// A parting vote has stored no token, so a new holding by it could repeat one.
+		// A node that has shut down may have left a "parting vote". That can renew a holding but not begin one, because the absent node
+		// cannot store the new token, and the token could then be used twice.
 		if v.c.busy && k.pair.Covers(now, name, k.terms()) {
 			k.pair.Rely(now)
-			v.ballot.Grant(name) // it is asked all the same: it may be back
+			v.ballot.Grant(name) // the request is still sent, because the node may be back
 		}
 		r.To = name
 		k.emit(Ask{r})
@@ -208,18 +217,18 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 	v.count()
 }
 
-// count notes what the votes cover, if a round is won. All open rounds have asked for the same.
+// count records which addresses and services the permission covers, once any open round has been won.
 func (v *votes) count() {
 	if v.ballot.wonAny() {
 		v.c.covered = v.asking
 	}
 }
 
-// timeout is how long a node that asks for a claim waits for the answers. At first that is short, because silence mostly
-// means a lost packet.
+// timeout decides how long a candidate waits for the answers to a round. The wait is short at first, because silence usually means a lost
+// packet. It becomes longer once a vote has arrived too late, or a slow voter would make every round fail.
 type timeout struct {
-	gaveUp uint64 // the last round that was given up for silence
-	far    bool   // a vote has come after that: a voter is far away, or its disk is slow
+	gaveUp uint64 // the last round that was given up because answers were missing
+	far    bool   // a vote for such a round came later, so a voter is far away or has a slow disk
 }
 
 // answered notes an answer to any request of this node.
@@ -230,8 +239,8 @@ func (p *timeout) answered(a arbiter.Answer) {
 	}
 }
 
-// overdue reports whether the answers to the present round have taken too long. More than half of the hold time is of no
-// use: the permission would end before its first renewal is answered.
+// overdue reports whether the answers to the current round have taken too long. The limit is at most half of the hold time, because a
+// permission that arrived later would expire before its first renewal could be answered.
 func (v *votes) overdue(now time.Time) bool {
 	limit := v.c.k.set.Timing.Renew / 2
 	if v.timeout.far {
@@ -260,7 +269,7 @@ func (v *votes) review(now time.Time, want arbiter.Want, do arbiter.Do, w grant.
 	if !v.ballot.Running() || do == arbiter.Hold {
 		return
 	}
-	voterFreed := !v.boundTo.IsZero() && !now.Before(v.boundTo) // who has refused could vote in a new round
+	voterFreed := !v.boundTo.IsZero() && !now.Before(v.boundTo) // a member that has refused could vote in a new round
 	refused := voterFreed || v.ballot.Failed(gone)
 	permitted := v.ballot.Until().After(now)
 	timedOut := !refused && !permitted && v.overdue(now)
@@ -294,15 +303,15 @@ func (v *votes) backOff(now time.Time, w grant.Wish) {
 
 // withdraw gives back all votes of the round.
 func (v *votes) withdraw() {
-	v.ballot.End() // first: the release frees the voters, so no answer may count after it
+	v.ballot.End() // this comes first: the release frees the voters, so no late answer may count after it
 	id := v.c.k.NewRequest()
 	for _, name := range v.ballot.Voters() {
 		v.c.k.emit(Ask{arbiter.Request{ID: id, Kind: arbiter.RequestReleased, To: name, Claim: v.c.name, For: v.c.k.set.Name}})
 	}
 }
 
-// Take returns the bid if this node has the votes, and its token is above all that the voters knew. If the
-// token is too low, it asks again with a higher one: the members have voted already.
+// Take returns the proposed token if this node has won the round, and the token is higher than any that the voters knew. If it is too low,
+// Take asks again at once with a higher one and returns 0. There is no need to wait for a turn, as the members have already voted.
 func (v *votes) Take(now time.Time, w grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
 	above := v.c.Highest() < v.bid // otherwise an earlier holding may have had the same token
 	if above && v.ballot.Won() {
@@ -318,7 +327,7 @@ func (v *votes) Take(now time.Time, w grant.Wish, _ arbiter.Token) (arbiter.Toke
 	return 0, true
 }
 
-// Lasts returns how long the votes bind by which this node may hold the claim.
+// Lasts returns for how long the voters are bound by the votes that let this node hold the claim, or 0 if the mode has no votes.
 func (c *Claim) Lasts() time.Duration {
 	if c.votes == nil {
 		return 0

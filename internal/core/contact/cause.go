@@ -2,6 +2,9 @@ package contact
 
 import "errors"
 
+// The etcd client marks each error of a request to the witness with its cause. The status then picks a remedy by that value, and does not
+// have to parse the text of the error.
+
 // Cause is why a request has failed.
 type Cause uint8
 
@@ -12,7 +15,7 @@ const (
 	Unroutable         // there is no route, or a firewall says so
 	Refused            // nothing listens at the port, or a firewall says so
 	Unresolved         // the name has no address
-	WrongService       // what answers is no voting etcd, or differs in its use of TLS
+	WrongService       // the server is not a voting etcd member, or only one side uses TLS
 	WrongName          // the server's certificate is for another address
 	Untrusted          // another CA has signed the server's certificate
 	Expired            // a certificate of either side is not valid at this time

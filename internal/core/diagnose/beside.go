@@ -8,7 +8,9 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// This file has the problems that other programs on the host cause: a keepalived that still runs, and a drill.
+// This file reports two things on the host that interfere with solovip: a keepalived that is still running, and a drill, in which `solovip
+// split` drops traffic on purpose to test a network split. A Row (row.go) is the template of a problem: its kind, severity, text and
+// remedy. A row with the severity health.OK is only a warning.
 
 // Keepalived is a keepalived that runs in the node's network namespace.
 type Keepalived struct {

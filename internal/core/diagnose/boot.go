@@ -6,7 +6,11 @@ import (
 	"github.com/solovip/solovip/health"
 )
 
-// Disabled names the units of a member that would not start at boot. Empty: it is enabled, or not needed.
+// This file warns of systemd units that are not enabled. Everything works until the next reboot, after which the daemon would be missing,
+// or its certificate would no longer be renewed.
+
+// Disabled names the systemd units of a member that would not start at boot: the daemon, and the timer that renews its certificate. A field
+// is empty if its unit is enabled, or is not needed.
 type Disabled struct{ Daemon, Timer string }
 
 // Problems returns at most one problem, whose remedy enables all the units.

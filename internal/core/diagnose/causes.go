@@ -7,40 +7,44 @@ import (
 	"github.com/solovip/solovip/health"
 )
 
-// aboutStrict is what the problem strictDrops is about.
+// A node can hold a VIP and still serve no clients, for example because a firewall rule drops their packets, a load-balanced server has no
+// route, or a notify script has failed. The daemon collects such facts in Causes, and this file turns them into problems for the status. A
+// Row (row.go) is the template of a problem and its remedy. A claim is a resource group: VIPs and services that move together.
+
+// aboutStrict is the About field of the problem strictDrops, by which other nodes recognise that problem in a report.
 const aboutStrict = "vrrp_strict"
 
-// Causes are the known reasons why a VIP that is held may serve nobody.
+// Causes lists what the daemon has found on this host that may keep a held VIP from serving clients.
 type Causes struct {
-	StrictClaims      []string // vrrp_strict drops the packets to their VIPs, and no_accept does not ask for that
+	StrictClaims      []string // claims whose VIPs vrrp_strict blocks, although no_accept is not set
 	Obstacles         []Obstacle
 	FailedScripts     []FailedScript
 	DelayedScripts    []DelayedScript
 	UnrunnableScripts []string // the programs of notify scripts that could not be started now
-	IgnoredScripts    []string // the places of the notify scripts that the loader has dropped
+	IgnoredScripts    []string // file and line of the notify scripts that were rejected on loading
 	Disabled          Disabled
 	Keepaliveds       []Keepalived
 }
 
-// FailedScript is a notify script that has failed in the present state.
+// FailedScript is a notify script that failed when the claim entered its current VRRP state.
 type FailedScript struct {
 	Claim, Program, State string
-	ExitStatus            int // 0: it has none
+	ExitStatus            int // 0 if the script did not exit by itself
 	Unstarted             bool
 }
 
-// DelayedScript is a notify script for leaving MASTER that waits for the program Behind.
+// DelayedScript is a notify script for leaving MASTER that cannot start because an earlier script, Behind, is still running.
 type DelayedScript struct{ Claim, State, Behind string }
 
-// Need is what a forwarding method needs of the director.
+// Need is something that an IPVS forwarding method requires of the load balancer in order to reach a real server.
 type Need uint8
 
 // The needs.
 const (
 	NeedsNothing    Need = iota
-	NeedsRoute           // every method
-	NeedsLink            // DR: no router on the way
-	NeedsForwarding      // NAT: the replies pass the director
+	NeedsRoute           // every method needs a route to the server
+	NeedsLink            // direct routing needs the server on the same link
+	NeedsForwarding      // NAT needs IP forwarding, because the replies pass through this host
 )
 
 // Obstacle is a need that this host does not meet.
@@ -90,12 +94,12 @@ var (
 	notifyIgnored = Row{health.Unwatched, health.Degraded, "the notify script at {about} is ignored", checkFile}
 )
 
-// Problem returns the obstacle in words.
+// Problem returns the obstacle as a problem with its remedy. o.Servers must not be empty.
 func (o Obstacle) Problem() health.Problem {
 	const most = 3
 	servers := strings.Join(o.Servers[:min(most, len(o.Servers))], ", ")
 	if len(o.Servers) > most {
-		servers += " and others" // of a large table not all are known
+		servers += " and others" // no count, because only a part of a large table is examined
 	}
 	rows := map[Need]Row{
 		NeedsRoute:      serverUnrouted,

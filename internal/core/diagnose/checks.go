@@ -6,15 +6,20 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
+// This file warns of health checks that give a false sense of safety, because their failure would not move the VIP. For example, the holder
+// has priority 150 and a script of weight -20, and the backup has 100: even with the script failing, the holder still wins. A claim is a
+// resource group: VIPs and services that move together. The texts are in table.go.
+
 // FutileChecks says that a holder would keep its claim even if all its checks failed.
 type FutileChecks struct {
 	Checks         string // as in "script web and process nginx"
 	Obstacle       readiness.Obstacle
-	Priority       uint8 // of the holder then
+	Priority       uint8 // the holder's priority if all those checks failed
 	Backup         string
 	BackupPriority uint8
 }
 
+// futileChecks returns a problem for each claim with FutileChecks. The remedy says by how much the weight falls short.
 func (n *Node) futileChecks() (all problems) {
 	for _, h := range n.Holdings {
 		f := h.FutileChecks
@@ -36,7 +41,7 @@ func (n *Node) futileChecks() (all problems) {
 // MissingCheck is a health check of this node that another node's file lacks.
 type MissingCheck struct{ Guard, Node string }
 
-// missingChecks names each one once, however many claims it protects.
+// missingChecks returns a problem for each health check that another node lacks, once only, however many claims the check protects.
 func (n *Node) missingChecks() (all problems) {
 	told := map[MissingCheck]bool{}
 	for _, h := range n.Holdings {

@@ -8,14 +8,21 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Observed returns the problems between this node and others that only this node may see, so that it has to report them.
+// This file puts together the verdict that `solovip status` shows for the whole cluster. It runs the rules in the other files of this
+// package, and then hides the problems that are only consequences of others, so that the operator sees the cause first. A claim is a
+// resource group: VIPs and services that move together. A vacancy is a claim without a holder, and a spare is a node that could take it
+// over.
+
+// Observed returns the problems that this node sees between itself and other members, such as lost adverts or different configurations. The
+// others may be unable to see them, so the caller puts them into this node's reports.
 func Observed(n *Node) []health.Problem {
 	return slices.Concat(n.vacancies(true, nil), n.otherModes(), n.lostQuorum(), n.ignoredBlock(), n.outsiders(), n.lostPaths(),
 		n.differentClaims(), n.differentTimings(), n.warmUp(), n.partingVote(), n.futileChecks(), n.missingChecks())
 }
 
-// Cluster returns how the cluster stands, by the reports of all members and what this node sees. own is this node's report,
-// without problems. Later rules look at what earlier ones have found, so that one cause is told once.
+// Cluster returns the verdict and the problems of the whole cluster, from the reports of all members and from what this node sees. own is
+// this node's report, whose problems Cluster fills in. The order of the rules matters: later ones look at what earlier ones have found, so
+// that each cause is reported once.
 func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	own.Problems = slices.Concat(Local(n), Observed(n))
 	heard := append([]status.Heard{{Report: own.Sorted(), Fresh: true}}, n.Heard()...)
@@ -23,7 +30,7 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	all = append(all, n.vacancies(false, all)...)
 	unplugged := n.alone() && slices.ContainsFunc(n.Claims, hasLinkDown)
 	switch {
-	case unplugged: // that explains the silence of all others
+	case unplugged: // this node's own link is down, which explains why it reaches nobody
 		all = slices.DeleteFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness })
 	case n.Unlisted: // the members do not talk to this node, so it cannot tell who is missing
 	default:
@@ -45,13 +52,14 @@ func (n *Node) whyOK() string {
 		return "protected against split brain; the witness and all nodes are reachable"
 	case n.Bucket != nil:
 		return "protected against split brain; the bucket votes and both nodes are reachable"
-	case !n.Mode.Permits(): // with a claim it would be unsafe
+	case !n.Mode.Permits(): // a node with a claim would have been reported as unsafe in this mode
 		return "this node has no vrrp_instance, so it holds no VIP"
 	}
 	return "protected against split brain; all voters are reachable"
 }
 
-// WithFailover makes sure that a cluster is not OK while a failover would not work. So a finding needs no problem of its own.
+// WithFailover adds a problem to an OK judgement if the forecast f says that a failover would not work. This catches every obstacle to a
+// failover that has no rule of its own. f may be nil.
 func WithFailover(j status.Judgement, f *status.Failover) status.Judgement {
 	wouldFail := f != nil && !f.Ready
 	if j.Verdict == health.OK && wouldFail {

@@ -10,8 +10,13 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Contacts is what the mesh of a node or a witness knows about the packets that it drops. Anybody on the link can forge or replay
-// those, so they change the words of a problem, and never a verdict.
+// The mesh is the encrypted network over which members exchange reports. When a member is missing from it, the status can only say
+// "unreachable". But dropped packets and the local set-up often show why: an outdated key, a changed address, or an unfinished `solovip
+// join`. This file replaces the general text with that cause and its remedy. A vacancy is a resource group without a holder, and to demote
+// a problem is to mark it as a mere consequence.
+
+// Contacts is what a node or a witness knows about its connections in the mesh, including the packets that it has dropped. Anybody on the
+// link can forge or replay such packets, so they only change the wording of a problem, and never the verdict.
 type Contacts struct {
 	Self    string
 	MovedTo netip.Addr // this node's address in the agreed list, if it runs at another one
@@ -23,7 +28,7 @@ type Contacts struct {
 	Peers      []Contact
 	Witnesses  []string // the names of those peers that are witnesses
 
-	WrongCertificate bool // that of this witness is for another address than its endpoint
+	WrongCertificate bool // this host is a witness, and its certificate is not for the address of its endpoint
 }
 
 // Contact is the state of the mesh towards another member.
@@ -67,7 +72,7 @@ var (
 	}
 )
 
-// Explain returns the judgement with the cause and its remedy for each member that runs and is not heard.
+// Explain returns a copy of the judgement in which problems about unreachable members name their likely cause and its remedy.
 func (c Contacts) Explain(j status.Judgement) status.Judgement {
 	j.Problems = slices.Clone(j.Problems)
 	all := problems(j.Problems)
@@ -97,7 +102,8 @@ func (c Contacts) Explain(j status.Judgement) status.Judgement {
 	return j
 }
 
-// blameOwnKey explains the problems of a member that hears nobody. The others may hear each other, so its own key is the suspect.
+// blameOwnKey handles a member that reaches nobody, and gets packets with a different key. The others may well reach each other, so the
+// text says that this member's key is the wrong one.
 func (c Contacts) blameOwnKey(all problems) {
 	told := false
 	for _, peer := range c.Peers {
@@ -154,7 +160,8 @@ func (c Contacts) blameUnfinishedJoin(all problems) {
 	})
 }
 
-// blameCertificate explains why a witness with a new address hears nobody. The nodes learn that address from its store.
+// blameCertificate explains why a witness with a new address reaches nobody. The nodes would learn that address from the witness's etcd,
+// but refuse to connect while its certificate is for the old one.
 func blameCertificate(all problems) {
 	cause := storeProblem(contact.WrongName, "", nil)
 	cause.Text = noHolderBecause + cause.Text
@@ -162,6 +169,7 @@ func blameCertificate(all problems) {
 	demote(all, func(p health.Problem) bool { return p.Kind == health.Unheard })
 }
 
+// absenceOf returns a function that matches the plain problem "member is unreachable".
 func absenceOf(member string) func(health.Problem) bool {
 	return func(p health.Problem) bool { return p.Kind == health.Unheard && p.Member == member && p.About == "" }
 }

@@ -1,11 +1,14 @@
 package diagnose
 
-// Edit is a change of the configuration's files that the node has not loaded. The zero Edit is none.
+// An operator may edit the configuration and not reload it. The mistake in such an edit would show only at the next restart or reboot,
+// perhaps months later. This file reports it in the status now. The texts are in table.go.
+
+// Edit describes a change to the configuration files that the running node has not loaded. The zero Edit means that there is none.
 type Edit struct {
 	File  string // one of the files that differ
-	Error string // the first one that a start would find; empty: none
-	Fatal bool   // the node would take no part. Otherwise it would go on without what is broken
-	Harm  string // if there is no error: what clients would lose after a start, were this node the holder; empty: nothing
+	Error string // the first error that a start would find; empty if there is none
+	Fatal bool   // the error would keep the node out entirely; otherwise only the broken part would be skipped
+	Harm  string // for a valid edit: what clients would lose if this node loaded it as the holder; may be empty
 }
 
 // warnings returns the warning about an edit that a start would accept, although it costs clients their service.
@@ -16,7 +19,7 @@ func (e Edit) warnings() (all problems) {
 	return all
 }
 
-// problems returns the problem of an edit that would harm the next start.
+// problems returns a problem if the edit has an error that the next start would run into.
 func (e Edit) problems() (all problems) {
 	switch {
 	case e.Fatal:

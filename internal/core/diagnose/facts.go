@@ -11,17 +11,24 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
+// This file defines the input of the diagnosis: a snapshot of what one node knows, which package node fills in. The rules in the other
+// files turn it into problems with remedies.
+//
+// A claim is a resource group: VIPs and services that move together. Its holder is the node that has it. Members exchange reports over the
+// mesh. The witness is a member that only arbitrates, and its "store" is its etcd. A fenced node has given up its claims, and takes none
+// until that is cleared. Guarded services are those that solovip starts and stops.
+
 // Node is what a node knows at one instant. An empty string or a nil pointer means that there is no such thing.
 type Node struct {
 	Name, ModeInWords string
 	Mode              arbiter.Mode
 	Uptime            time.Duration
 	Wait              time.Duration // how long others wait for this node after a failure, by its configuration
-	Layout            string        // as in its reports
+	Layout            string        // a digest of the claims' addresses and services, which nodes compare
 	MeshPort          uint16
 	WitnessPorts      []uint16
 	Standby           bool
-	LedgerError       string
+	LedgerError       string // why the fencing history cannot be written
 	Watchdog          *status.Watchdog
 	Agreed            arbiter.Members // the list of members in use
 	AgreedBefore      arbiter.Members // the stored list, if the file now sets a mode that needs none
@@ -38,13 +45,14 @@ type Node struct {
 	Holdings          []Holding        // all claims, sorted by name; Local does not need them
 }
 
-// Parting is the vote of a stopped node, if this one holds by that alone.
+// Parting describes the vote that another node left at its clean shutdown, if this node's permission depends on that vote alone.
 type Parting struct {
-	Node string // empty: it does not
+	Node string // the node that left the vote; empty if this node depends on none
 	Left time.Duration
 }
 
-// Failure is a check of the rehearsal that has failed. The zero Failure is none.
+// Failure is a failed check of the rehearsal, the periodic test of whether this node could take over. The zero Failure means that all
+// passed.
 type Failure struct {
 	Why, Next string
 	Link      bool // the node's port is dead
@@ -62,15 +70,15 @@ func (n *Node) Heard() (all []status.Heard) {
 type Witness struct {
 	Silent       bool
 	Cause        contact.Cause // why the last request has failed
-	Alive        bool          // it has answered well after the witness was last heard in the mesh
-	WarmingUp    bool          // it has not been watched for long enough to take a claim over
+	Alive        bool          // etcd has answered well after the witness's last report, so its host is up
+	WarmingUp    bool          // this node has not been connected for long enough to take a claim over
 	OtherUser    string        // a node that uses another witness
-	FormerHolder string        // a node whose records of format 1 delay the migration
+	FormerHolder string        // a node whose leases in the old format 1 delay their migration
 }
 
-// Bucket is the state of the third voter of a pair.
+// Bucket is the state of the object-store bucket that a cluster of two nodes may use as its third voter.
 type Bucket struct {
-	Why, Next string // why it has no vote, and the remedy; empty: it votes
+	Why, Next string // why the bucket has no vote, and the remedy; empty if it can vote
 	Slow      bool
 }
 
@@ -83,14 +91,14 @@ type Peer struct {
 	Outside  bool           // it takes no part in this cluster, and may hold in another one
 	Renews   bool           // it renews at the witness, although the mesh does not hear it
 	Relayed  bool           // it has not been heard directly for a while
-	Edited   bool           // it had the layout that this node has, so a difference comes from its configuration
+	Edited   bool           // its layout once matched this node's, so a difference comes from an edit there
 	ClaimOf  map[string]int // address or service -> index in Report.Claims
 }
 
 // Claim is the state of a claim on this host.
 type Claim struct {
 	Name      string
-	Conflicts []status.Conflict // other stations that use its addresses while it is held here
+	Conflicts []status.Conflict // other hosts that use the claim's addresses while it is held here
 	Rival     string            // with Conflicts: the member that sends adverts of a higher priority
 	Services  Services
 	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
@@ -128,12 +136,12 @@ type Check struct {
 	Bonus            bool   // its weight is positive, and it may be up on one node by design
 }
 
-// Holding is the state of a claim in the cluster.
+// Holding is the state of a claim in the whole cluster, as far as this node knows it.
 type Holding struct {
 	Name, Holder        string
 	Guarded             bool
 	Forced              bool           // held by `solovip take`
-	Advertiser          string         // the member or address that holds it, by adverts alone
+	Advertiser          string         // the member or address that is known as the holder only from VRRP adverts
 	AdvertsOnly         bool           // this node leaves it to a holder that may run keepalived
 	AdvertsLost         string         // the holder, if its adverts do not arrive
 	LostIn, LostOn      string         // with AdvertsLost: the first such instance, and its interface if it has one

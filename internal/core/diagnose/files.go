@@ -12,10 +12,14 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
+// This file finds differences between the configurations of two nodes, which would otherwise show only at a failover, as a missing VIP or
+// service. Nodes do not exchange their files. Each reports a digest of its claims, the "layout", and a holder also reports the addresses
+// and services that it has. A claim is a resource group: VIPs and services that move together. The texts are in table.go.
+
 // ServicePrefix marks a guarded service in a report's list of addresses.
 const ServicePrefix = "service:"
 
-// differentClaims finds the first node that has other addresses or services in its claims than this one.
+// differentClaims returns the first difference that it finds between this node's claims and those of another node.
 func (n *Node) differentClaims() problems {
 	for _, h := range n.Holdings {
 		if h.OtherName != "" {
@@ -37,8 +41,9 @@ func (n *Node) differentClaims() problems {
 	return nil
 }
 
-// differentLayout compares the claims with those of a peer. Different sets of claims may be intended, and link-local addresses
-// include the name of an interface, which may differ between hosts, so neither counts.
+// differentLayout compares this node's claims with those of a peer whose layout differs. It names the difference if it can. Two kinds are
+// not reported: different sets of claims, which may be intended, and claims with link-local addresses, which include an interface name that
+// may differ between hosts.
 func (n *Node) differentLayout(p Peer) problems {
 	if p.Report.Layout == "" || p.Report.Layout == n.Layout {
 		return nil
@@ -99,7 +104,8 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 	case len(extra) > 0:
 		return problems{missingHere.of(about, listed(extra))}
 	}
-	// A holder whose guarded services do not run says so. If it does not, it has none.
+	// A holder whose guarded services are down or paused reports that as a problem. If it reports none, then a service that is missing from
+	// its report is missing from its configuration.
 	off := func(reported health.Problem) bool {
 		return reported.Claim == h.Name && (reported.Kind == health.Service || reported.Kind == health.Paused)
 	}
@@ -114,6 +120,7 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 	return problems{missingThere.of(onHolder, listed(lacks))}
 }
 
+// except returns the elements of a that are not in b.
 func except(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(x string) bool { return slices.Contains(b, x) })
 }
@@ -122,7 +129,7 @@ func listed(resources []string) string {
 	return strings.ReplaceAll(strings.Join(resources, " and "), ServicePrefix, "")
 }
 
-// differentTimings finds the first node that is configured to wait for another time than this one before it takes over.
+// differentTimings returns a problem for the first reachable node whose configured failover wait differs from this node's.
 func (n *Node) differentTimings() problems {
 	for _, p := range n.nodes() {
 		theirs := cmp.Or(p.Report.StartWait, p.Report.Wait)

@@ -7,13 +7,17 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
+// With use_vmac, a VIP lives on an extra interface that has a virtual MAC address. A strict reverse-path rule in the firewall drops packets
+// that arrive on that interface if the route back to the client uses the parent interface. This file reports such rules, with the command
+// that removes them. A Row (row.go) is the template of a problem and its remedy.
+
 // Filter is a strict reverse-path rule of the firewall that drops packets for an interface with a virtual MAC.
 type Filter struct {
 	Interface            string
 	Family, Table, Chain string // as nft writes them
 	Handle               uint64
-	Why                  string // why answers cannot leave by the interface; empty: they can, and only forwarded packets are dropped
-	Held                 bool   // a claim that is held here has an address on the interface
+	Why                  string // why solovip cannot route replies through the interface; empty if it can, so only forwarding is hit
+	Held                 bool   // this node currently holds a VIP on the interface, so clients are affected now
 }
 
 // The problems of filters. {1} is the table, {2} Filter.Why and {3} the remedy.
@@ -36,7 +40,7 @@ var (
 func (f Filter) problem() health.Problem {
 	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or stop using use_vmac",
 		f.Family, shellword.Quote(f.Table), shellword.Quote(f.Chain), f.Handle)
-	if f.Table == "firewalld" { // it would put the rule back
+	if f.Table == "firewalld" { // firewalld would put a deleted rule back
 		next = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf; systemctl restart firewalld"
 	}
 	r := filterHides

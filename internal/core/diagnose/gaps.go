@@ -8,6 +8,10 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
+// This file reports what a host cannot serve although VRRP sees no fault. For example, one VIP is configured on a second interface that
+// does not exist here. On the holder that is an outage, and on a backup it would become one after a failover. A claim is a resource group:
+// VIPs and services that move together. A Row (row.go) is the template of a problem and its remedy.
+
 // Gaps is what a host does not serve, although nothing is in FAULT.
 type Gaps struct {
 	Empty    bool // the configuration has no instance and no virtual server
@@ -25,7 +29,7 @@ type Lack struct {
 	Where       string // the interface, or with NoGateway the gateway
 }
 
-// Altname is an altname that an interface has got after the configuration was read.
+// Altname is an interface name in the configuration (Written) that has become an alternative name of the interface Name since it was read.
 type Altname struct{ Written, Name string }
 
 // Cause is why something of a claim is missing.
@@ -40,7 +44,7 @@ const (
 	IPv6Disabled        // by its sysctl
 	NoIPv6              // the kernel has none, or the MTU is too small
 	NoGateway           // the gateway is on none of the host's links
-	Refused             // only the attempt has shown it
+	Refused             // no cause was visible beforehand, but the kernel refused to add it
 )
 
 // The problems of gaps. In the first two, {1} is the cause and {2} its remedy.
@@ -91,7 +95,8 @@ func (l Lack) explain() (why, next string) {
 	return cmp.Or(l.Where, "the kernel") + " does not accept it", "journalctl -u solovip --grep cannot"
 }
 
-// problems returns one problem for each claim and cause: an interface may have hundreds of addresses.
+// problems returns the problems of the gaps. Missing items are grouped by claim and cause, because one interface may have hundreds of
+// addresses.
 func (g Gaps) problems() (all problems) {
 	if g.Empty {
 		all.add(emptyFile, subject{})
@@ -106,7 +111,7 @@ func (g Gaps) problems() (all problems) {
 	items := map[Lack][]string{}
 	for _, l := range g.Lacks {
 		if l.Held && !l.Address {
-			continue // Host.Missing has it, in the kernel's words
+			continue // Host.Missing already reports the holder's routes and rules, with the kernel's error
 		}
 		group := Lack{Claim: l.Claim, Held: l.Held, Cause: l.Cause, Where: l.Where}
 		if items[group] == nil {

@@ -10,12 +10,17 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// FailedHealth is a health URL that has failed often enough, at this node's service or at a VIP.
+// This file picks the text and the remedy for a failed health check. A check asks either this node's own service, or, with try_vip, the
+// VIP, as a client would. If the VIP fails while the holder's own check passes, the kind of failure hints at the cause, such as a firewall.
+// A Row is the template of a problem, and table.go has the rows. A claim is a resource group: VIPs and services that move together.
+
+// FailedHealth is a health check, of this node's own service or of a VIP, that has failed often enough in a row to count.
 type FailedHealth struct {
 	Check    healthcheck.Check
 	Failure  healthcheck.Failure
 	HeldHere bool
-	// StaysBusy is for how long this holder keeps the VIP because the failure has followed it; 0: it does not.
+	// StaysBusy is how much longer this holder keeps the VIP despite the failure, or 0. It is set when the check fails on whichever node
+	// has the VIP, which suggests an overload that another move would not cure.
 	StaysBusy time.Duration
 
 	Holder        string // of the VIP that was tried
@@ -34,7 +39,7 @@ func (all *problems) addHealth(n *Node, claim string, f FailedHealth) {
 			despite = ""
 		}
 		if f.HeldHere {
-			about.member = "" // as for each problem of this node
+			about.member = "" // a node's own problems leave the member empty
 		}
 		strict := !f.HeldHere && n.peer(f.Holder).isStrict(claim)
 		all.add(f.rowOfVIP(strict), about, endpoint.Address.String(), f.Failure.Detail, port, n.Name, despite)
@@ -57,13 +62,13 @@ func (f FailedHealth) rowOfService() Row {
 		return row.remedy(runCheck)
 	case f.Failure.Cause == healthcheck.WantsName:
 		return row.remedy(nameTheSite)
-	case f.Failure.Cause == healthcheck.WrongAnswer: // it runs, and the URL may have a mistyped path
+	case f.Failure.Cause == healthcheck.WrongAnswer: // the service is running, and the URL may have a mistyped path
 		return row.remedy(readServiceLog)
 	}
 	return row
 }
 
-// rowOfVIP names the likely cause for which a VIP does not answer although the holder's own check passes.
+// rowOfVIP returns the row with the likely reason why a VIP does not answer. strict says that the holder has vrrp_strict in effect.
 func (f FailedHealth) rowOfVIP(strict bool) Row {
 	if f.AnswersSome {
 		return vipLosesRequests

@@ -12,6 +12,12 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
+// This file reports claims that have no holder (vacancies), that are held by a forced takeover, or that no node could take over (no spare).
+// A claim is a resource group: VIPs and services that move together.
+//
+// The order of the remedies matters. `solovip take` overrides the protection against split brain, so it is suggested only if nothing else
+// would help, and with the condition that the unreachable members are powered off. The texts are in table.go.
+
 // startupGrace is how long after its start a node may not have heard yet who holds what.
 const startupGrace = 2 * time.Second
 
@@ -36,7 +42,8 @@ func (n *Node) unreachable() (names []string) {
 	return names
 }
 
-// vacancies finds the claims that nobody holds: those that only this node has, or all the others. A problem in found may be the cause.
+// vacancies returns a problem for each claim without a holder. If onlyHere is true it covers the claims that only this node has configured,
+// and otherwise all the rest. found has the problems known so far, one of which may be the cause.
 func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	outsideCluster := n.isExcluded() && n.Mode.Permits() && n.otherModes() == nil
 	if outsideCluster && onlyHere {
@@ -54,7 +61,7 @@ func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	for _, h := range vacant {
 		name := shellword.Quote(h.Name)
 		if len(vacant) > 1 {
-			name = "GROUP" // the same for all, so that they are told as one
+			name = "GROUP" // identical texts are merged into one line
 		}
 		all = append(all, n.vacancy(h, name, found))
 	}
@@ -84,7 +91,7 @@ func (n *Node) vacanciesSeenFromOutside() (all problems) {
 	return all
 }
 
-// inIsolation returns a vacancy as a node tells it that reaches no other member.
+// inIsolation rewords a vacancy for a node that reaches no other member. Such a node cannot know whether the VIP is really down.
 func (n *Node) inIsolation(p health.Problem) health.Problem {
 	if p.Cause.Kind != "" {
 		p.Text += ". This node cannot reach any other member"
@@ -114,7 +121,8 @@ func (n *Node) onlyHere(claim string) bool {
 	return slices.ContainsFunc(n.nodes(), Peer.active) && !slices.ContainsFunc(n.nodes(), has)
 }
 
-// vacancy says why nobody takes the claim. The remedy calls the claim by name.
+// vacancy returns the problem of a claim without a holder, with the most specific cause and remedy. name is how commands refer to the
+// claim.
 func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
 	v := h.Vacancy
 	claim := subject{claim: h.Name}
@@ -125,7 +133,7 @@ func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
 		return p.Kind == health.Service && p.Level == health.Down && p.Claim == h.Name
 	})
 	switch {
-	case stops >= 0: // nobody holds the claim, so that is its former holder
+	case stops >= 0: // the previous holder is still stopping its services
 		return vacantBecause(claim, found[stops])
 	case n.Uptime < startupGrace:
 		return justStarted.of(claim)
@@ -158,8 +166,8 @@ func withoutMarks(text, claim string) string {
 	return strings.NewReplacer(name, name, "`", "").Replace(text)
 }
 
-// withSpares adds the claims that nobody would take over if their holder failed. If a problem of a backup explains that, it is
-// said there instead.
+// withSpares adds a problem for each claim that no node would take over if its holder failed. If an existing problem of a backup is the
+// reason, that problem is extended instead.
 func (n *Node) withSpares(all problems) problems {
 	nodes := []string{n.Name}
 	for _, p := range n.nodes() {

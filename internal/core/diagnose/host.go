@@ -12,10 +12,14 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Host is what only the daemon knows. The zero Host has no problems.
+// This file reports the problems that the daemon finds on its own host, outside the cluster's logic: lost addresses, expiring certificates,
+// refused reloads, unusable scripts and the like. Each fact in Host is mapped to a row of table.go, which has the text and the remedy. A
+// claim is a resource group: VIPs and services that move together. The mesh is the network over which members exchange reports.
+
+// Host holds the facts that the daemon has gathered about its host. The zero Host has no problems.
 type Host struct {
-	LostAddress               netip.Addr // its address in the cluster block, if the host does not have it
-	Unroutable                []string   // the unheard members to which it has no route; only Judge needs them
+	LostAddress               netip.Addr // the host's address in the cluster block, if no interface has it
+	Unroutable                []string   // unreachable members to which there is no route; only Judge uses it
 	DeadPaths                 []Path
 	MeshPort                  uint16
 	CertificateFile           string
@@ -26,8 +30,8 @@ type Host struct {
 	Edit                      Edit
 	IdleChecks                []IdleCheck
 	UnstartedScripts          []string // the tracked scripts that have become unusable since the configuration was read
-	TakeOverError             string   // why the former program still runs
-	InstalledRefuses          string   // the first error that the installed program finds in the files, if another one runs
+	TakeOverError             string   // why a live upgrade has failed to replace the old program
+	InstalledRefuses          string   // the error that a newly installed program finds in the configuration
 	NewerRecord               error    // about a record of a newer release at the witness
 	Missing                   []status.Missing
 	Signatures                []Signature
@@ -40,10 +44,10 @@ type Host struct {
 	Other     []health.Problem // from parts that describe their own: alerts, unsent adverts
 	Outages   []lvs.Outage
 	Causes    Causes
-	Holds     bool // it holds a claim, so clients come to it
+	Holds     bool // this node holds a claim, so clients depend on it
 }
 
-// Path is a way of the mesh to a member.
+// Path is one of the network paths by which the mesh reaches a member.
 type Path struct {
 	Member, Interface string
 	Remote            netip.Addr
@@ -58,7 +62,8 @@ type IdleCheck struct{ Kind, Name, At, Why, Remedy string }
 // ConfigError names a block of the configuration, and the place of the error that affects it.
 type ConfigError struct{ Name, At string }
 
-// Problems returns the problems of the host, for its reports. They do not change with the time alone.
+// Problems returns the problems of the host, for its reports to the other members. Their texts contain no running times, because each
+// change of a text causes a new report.
 func (h Host) Problems() []health.Problem {
 	var all problems
 	if h.LostAddress.IsValid() {
@@ -147,8 +152,8 @@ func (h Host) scripts() (all problems) {
 	return all
 }
 
-// Judge returns the node's judgement of the cluster with the problems of the node's host. A lost address or route is the cause of
-// what the node does not hear, so it comes before that.
+// Judge adds the host's problems to the node's judgement of the cluster. If the host has lost its address or a route, that is why other
+// members seem unreachable, so that problem is put first, and is raised to the severity of the verdict (at most DOWN).
 func (h Host) Judge(node string, j status.Judgement) status.Judgement {
 	own := h.Problems()
 	lostAddress := h.LostAddress.IsValid()

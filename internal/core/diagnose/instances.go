@@ -9,13 +9,17 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
+// This file reports VRRP instances that are in FAULT, or whose tracked checks fail. One cause, such as an unplugged cable, can affect a
+// thousand instances, and should appear in the status as one line with a count. A claim is a resource group: VIPs and services that move
+// together. The texts are in table.go.
+
 // fewInstances is how many instances with the same fault are named one by one.
 const fewInstances = 2
 
 // instanceCause is a fault or a failing check. Many instances may share one.
 type instanceCause struct {
 	fault    arbiter.Reason
-	instance string // with a fault that only a few have
+	instance string // set only if so few instances have the fault that each is named
 	check    Check
 }
 
@@ -25,7 +29,7 @@ type lastSeen struct {
 	problem int
 }
 
-// instanceTally words a shared cause alike for all claims, so that health.Rank makes one problem of it, with their number.
+// instanceTally gives a shared cause the same text for all claims, so that health.Rank merges those problems into one, with a count.
 type instanceTally struct {
 	faulty map[arbiter.Reason]int // how many instances have each fault
 	last   map[instanceCause]lastSeen
@@ -57,7 +61,8 @@ func (t instanceTally) addClaim(all *problems, c *Claim) {
 	}
 }
 
-// add adds a cause once for each claim. Beyond maxLocal it only counts the claims of known causes.
+// add adds a problem for the cause, once for each claim. When the list has maxLocal problems, it only increases the count of causes that
+// are already listed.
 func (t instanceTally) add(all *problems, claim string, cause instanceCause) {
 	last, known := t.last[cause]
 	switch {
@@ -85,7 +90,8 @@ func (t instanceTally) problem(claim string, cause instanceCause) health.Problem
 	if cause.instance == "" {
 		who = strconv.Itoa(t.faulty[f]) + " instances are"
 	}
-	// The line of the log that says why a check fails does not name the instance.
+	// The remedy searches the journal with this pattern. The log line that says why a check fails does not name the instance, so the
+	// pattern has to match the check as well.
 	pattern := shellword.Pattern(cmp.Or(cause.instance, "FAULT"), "track", "BFD")
 	if f.Subject != "" {
 		pattern = shellword.Pattern(f.Subject)
@@ -96,7 +102,9 @@ func (t instanceTally) problem(claim string, cause instanceCause) health.Problem
 func (c Check) problem(claim string) health.Problem {
 	r := checkDown
 	if c.Bonus {
-		r = r.at(health.OK) // it may be up on one node by design; status.Meet notices if it is up nowhere
+		// A check with a positive weight may be meant to pass on one node only, so this is just a warning. status.Meet reports it if it
+		// passes nowhere.
+		r = r.at(health.OK)
 	}
 	return r.of(subject{claim: claim, about: c.ID}, c.Effect, c.Name)
 }

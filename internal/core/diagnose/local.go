@@ -9,10 +9,14 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
-// maxLocal is the number of problems at which Local stops. With a thousand claims there may be thousands.
+// This file finds the problems that a node has by itself, whatever the other members do, and picks a remedy for each. The node sends them
+// to the others in its reports. A claim is a resource group: VIPs and services that move together. A node is fenced when it has had to give
+// a claim up, for example on losing its permission, and takes nothing until that is cleared. The texts are in table.go.
+
+// maxLocal is roughly how many problems Local returns at most. A thousand claims could otherwise make a report too large to send.
 const maxLocal = 64
 
-// Local returns the problems of the node itself. Each change of them causes a report, so they must not change with the time alone.
+// Local returns the problems of the node itself. Their texts must not contain running times, because each change causes a new report.
 func Local(n *Node) []health.Problem {
 	all := append(n.blockedWitness(), n.bucketTrouble()...)
 	if n.Standby {
@@ -41,7 +45,7 @@ func Local(n *Node) []health.Problem {
 	return all
 }
 
-// fencingEnds says what the open fencing waits for.
+// fencingEnds says what has to happen before the claim's current fencing ends.
 func (c Claim) fencingEnds() string {
 	switch {
 	case c.Fencing.Result != fencing.Done:
@@ -78,7 +82,8 @@ func (all *problems) addClaim(n *Node, c *Claim) {
 	}
 }
 
-// fencingRow returns the row of the open fencing, with the remedy that would help.
+// fencingRow returns the row for a fenced claim. It suggests `solovip fence clear` only if the node has finished releasing and could get
+// permission again, because clearing would otherwise change nothing.
 func (c Claim) fencingRow() Row {
 	clearingHelps := c.Fencing.Result == fencing.Done && !c.CutOff
 	switch {
@@ -92,8 +97,8 @@ func (c Claim) fencingRow() Row {
 	return fenced
 }
 
-// command returns the command that shows the state of the services, or that ends their wait. If the configuration names no
-// service unit, an error may: it quotes systemd or the service's own commands, whose output has no codes.
+// command returns the command to suggest for the services: a forced takeover if their start waits for unreachable nodes, and otherwise one
+// that shows their state. If the configuration names no systemd unit, it looks for one in the error text.
 func (s Services) command(claim string) string {
 	if len(s.Unheard) > 0 {
 		return IfOff(s.Unheard) + ": solovip take " + shellword.Quote(claim)

@@ -8,7 +8,11 @@ import (
 	"github.com/solovip/solovip/permission"
 )
 
-// unsafeModes finds the nodes that can hold without permission.
+// This file reports problems with the cluster's mode and its list of members. The members agree on both and store them, so a node's
+// configuration file can disagree with what is in force. Such a node may be "excluded", and then holds no VIP. Mode.Permits is true for the
+// modes in which a node needs permission to hold a VIP, which are the ones that prevent split brain. The texts are in table.go.
+
+// unsafeModes reports the nodes that can hold a VIP without permission, so that a split brain is possible.
 func (n *Node) unsafeModes() (all problems) {
 	mayHold := !n.isExcluded() && len(n.Holdings) > 0
 	if mayHold && !n.Mode.Permits() {
@@ -23,7 +27,8 @@ func (n *Node) unsafeModes() (all problems) {
 	return all
 }
 
-// abstention returns what a peer reports if it takes nothing because its file sets a mode without permission.
+// abstention returns the peer's own problems about the members, if its configuration sets a mode without permission. A peer that reports
+// one knows that it disagrees with the cluster, and takes no VIP, so it is no danger.
 func (p Peer) abstention() (all problems) {
 	if p.Report.Mode.Permits() {
 		return nil
@@ -36,7 +41,8 @@ func (p Peer) abstention() (all problems) {
 	return all
 }
 
-// otherModes finds the members whose files set another mode than the agreed one. They hold and promise nothing.
+// otherModes reports the members whose configuration sets a different mode than the agreed one. They neither hold nor vote. If no node is
+// left in the agreed mode, the change was probably intended, and the remedy is to reset the members instead of undoing it.
 func (n *Node) otherModes() (all problems) {
 	if !n.Mode.Permits() {
 		return nil
@@ -67,7 +73,8 @@ func (n *Node) otherModes() (all problems) {
 	return all
 }
 
-// lostQuorum finds that the file has lost a member's line. Three nodes are in mode quorum without a line about the mode.
+// lostQuorum reports a cluster that has left mode quorum by accident. Three nodes are in that mode by default, so deleting one member's
+// line from the configuration also changes the mode.
 func (n *Node) lostQuorum() (all problems) {
 	agreed := n.AgreedBefore
 	if agreed.Mode == arbiter.ModeQuorum && n.Mode.ByEvidence() {
@@ -76,7 +83,7 @@ func (n *Node) lostQuorum() (all problems) {
 	return all
 }
 
-// ignoredBlock finds that this node takes part by the agreed list, and its cluster block needs a correction.
+// ignoredBlock reports a cluster block that needs a correction, although this node still takes part by using the agreed list.
 func (n *Node) ignoredBlock() (all problems) {
 	if n.MembersError != "" && !n.isExcluded() {
 		all.add(blockIgnored, subject{member: n.Name}, n.MembersError)
@@ -84,13 +91,13 @@ func (n *Node) ignoredBlock() (all problems) {
 	return all
 }
 
-// membership finds what has to be corrected in the list of members.
+// membership returns the most important problem with the list of members, if there is one.
 func (n *Node) membership() (all problems) {
 	witnessAsNode := slices.IndexFunc(n.nodes(), func(p Peer) bool { return p.Report.Witness })
 	onlyTwoVoters := n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2 && n.Bucket == nil
 	why := n.Excluded
 	switch {
-	case n.isExcluded() && n.otherModes() != nil: // that is the cause
+	case n.isExcluded() && n.otherModes() != nil: // otherModes already reports the cause
 	case n.isExcluded() && n.lostQuorum() != nil:
 		return n.lostQuorum()
 	case n.isExcluded() && !n.Mode.Permits():

@@ -7,7 +7,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// outsiders finds the members that take no part in this cluster, but may run.
+// This file explains why other members are not heard in the mesh, the encrypted network over which members exchange reports. A member may
+// be off, have a different key, be blocked by a firewall, or still run keepalived, and each case has a different remedy. A claim is a
+// resource group: VIPs and services that move together. The texts are in table.go.
+
+// outsiders reports the members that may be running but take no part in this cluster, because they have a different key or never joined.
 func (n *Node) outsiders() problems {
 	all := n.outsideHolders()
 	for _, p := range n.Peers {
@@ -31,7 +35,8 @@ func (n *Node) outsiders() problems {
 	return all
 }
 
-// outsideHolders finds who holds a claim by adverts alone while a member is outside: it runs keepalived, or is in another cluster.
+// outsideHolders reports holders that are known only from their VRRP adverts while some member is outside the cluster. Such a holder runs
+// keepalived or belongs to another cluster, so it asks nobody for permission, and a split brain is possible.
 func (n *Node) outsideHolders() (all problems) {
 	if !slices.ContainsFunc(n.Peers, func(p Peer) bool { return p.Outside }) {
 		return nil
@@ -50,7 +55,7 @@ func (n *Node) outsideHolders() (all problems) {
 	return all
 }
 
-// lostPaths finds the active nodes whose direct messages or adverts do not arrive here.
+// lostPaths reports the reachable nodes whose reports arrive only through other members, or whose VRRP adverts do not arrive here.
 func (n *Node) lostPaths() (all problems) {
 	for _, p := range n.nodes() {
 		if p.active() && p.Relayed {
@@ -76,7 +81,7 @@ func (n *Node) lostPaths() (all problems) {
 	return all
 }
 
-// absentees finds the members that are not heard, unless a problem in found says why.
+// absentees reports the members that are unreachable, unless a problem in found already explains that.
 func (n *Node) absentees(found problems) (all problems) {
 	advertised := slices.IndexFunc(n.Holdings, func(h Holding) bool { return h.AdvertsOnly })
 	for _, p := range n.Peers {
@@ -85,7 +90,7 @@ func (n *Node) absentees(found problems) (all problems) {
 		mayRunKeepalived := !p.Witness && p.neverHeard() && advertised >= 0
 		switch {
 		case p.active() || explained:
-		case onlyWitness && n.Witness.Alive: // with several, the answer may be another one's
+		case onlyWitness && n.Witness.Alive: // with several witnesses, the answer could be from a different one
 			all.add(witnessUnheard, subject{member: p.Name}, meshPort(n.MeshPort))
 		case p.Renews:
 			all.add(meshBlocked, subject{member: p.Name}, meshPort(n.MeshPort))

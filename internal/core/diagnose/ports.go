@@ -6,7 +6,10 @@ import (
 	"strings"
 )
 
-// The ports that remedies name if a program that embeds a node has given none.
+// Some remedies tell the operator which port to open in a firewall. This file formats those port numbers: that of the mesh, over which
+// members exchange reports, and those of the witness's etcd.
+
+// These default ports are named if the caller has not said which ones are in use.
 const (
 	usualMeshPort    = 7946
 	usualWitnessPort = 2379

@@ -8,8 +8,14 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
-// Row describes one problem. In text and next, {member}, {claim} and {about} stand for the subject, and {1}, {2}, ... for details.
-// In next the subject is quoted for the shell. So is a detail that is written {word 1}, and {pattern 1} is one for --grep.
+// This file has the template from which every problem in the status is made. A rule picks a Row, mostly from table.go, and fills in whom it
+// concerns and the details. A claim is a resource group: VIPs and services that move together.
+
+// Row is the template of a problem: its kind, its severity, its text, and the remedy (next). In both strings {member}, {claim} and {about}
+// stand for the subject, and {1}, {2}, ... for details.
+//
+// Operators paste remedies into a shell, so the subject is quoted there. A detail is quoted if it is written as {word 1}, and {pattern 1}
+// makes it a pattern for journalctl --grep.
 type Row struct {
 	kind       health.Kind
 	level      health.Verdict
@@ -47,7 +53,7 @@ func (all *problems) add(r Row, s subject, details ...string) {
 	*all = append(*all, r.of(s, details...))
 }
 
-// IfOff returns the condition that the named members are switched off, as in "if lb01 is off".
+// IfOff returns the condition that must precede the advice to force a takeover, as in "only if lb01 is powered off".
 func IfOff(names []string) string {
 	switch len(names) {
 	case 0:

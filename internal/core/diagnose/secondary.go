@@ -8,7 +8,11 @@ import (
 	"github.com/solovip/solovip/internal/core/contact"
 )
 
-// demote marks the matching problems as secondary. One that affects clients always stays in sight.
+// One fault often causes several problems. A node with a pulled cable, for example, finds each other member unreachable, is fenced, and
+// knows of no holder. This file marks the mere consequences as secondary ("demotes" them), so that the status leads with the problem to act
+// on. A claim is a resource group: VIPs and services that move together. A vacancy is a claim without a known holder.
+
+// demote marks the matching problems as secondary, but only those that are DEGRADED. A more severe one must always stay visible.
 func demote(all problems, matches func(health.Problem) bool) {
 	for i, p := range all {
 		if p.Level == health.Degraded && matches(p) {
@@ -19,7 +23,8 @@ func demote(all problems, matches func(health.Problem) bool) {
 
 func isVacancy(p health.Problem) bool { return p.Kind == health.NoHolder }
 
-// demoteIsolation marks what follows from reaching no other member, if a vacancy says so already.
+// demoteIsolation handles a node that reaches no other member. Its vacancy already says so, which makes the unreachable members secondary,
+// and also any fencing that will end by itself once contact is back.
 func (n *Node) demoteIsolation(all problems) {
 	if !n.alone() || !slices.ContainsFunc(all, isVacancy) {
 		return
@@ -29,13 +34,14 @@ func (n *Node) demoteIsolation(all problems) {
 		endsWithContact[c.Name] = c.Fencing != nil && c.Fencing.Result == fencing.Done && c.CutOff && !c.Manual
 	}
 	demote(all, func(p health.Problem) bool {
-		silent := p.MayBeOff && !n.peer(p.Member).Report.Leaving // one that was stopped has a remedy of its own
+		silent := p.MayBeOff && !n.peer(p.Member).Report.Leaving // a member that was shut down cleanly has a remedy of its own
 		fenced := p.Kind == health.Fenced && p.Member == n.Name && endsWithContact[p.Claim]
 		return silent || fenced
 	})
 }
 
-// demoteDifferences marks the other differences of a claim whose holder has replaced a VIP. They would send the operator to the backup.
+// demoteDifferences handles a holder that has loaded a configuration with a different VIP, which is an outage. The backups report the same
+// difference from their side, and that would send the operator to edit the wrong host.
 func demoteDifferences(all problems) {
 	for _, cause := range all {
 		if cause.Kind == health.FilesDiffer && cause.Level == health.Down {
@@ -44,7 +50,8 @@ func demoteDifferences(all problems) {
 	}
 }
 
-// demoteMovedWitness marks the absence of a witness with a new address. The mesh learns that address from the store.
+// demoteMovedWitness handles a witness with a new address, whose certificate is still for the old one. Nodes learn its address from its
+// etcd, which they now refuse, so its absence from the mesh is only a consequence.
 func (n *Node) demoteMovedWitness(all problems) {
 	if n.Witness.Cause != contact.WrongName {
 		return

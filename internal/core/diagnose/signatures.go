@@ -5,13 +5,17 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
+// With auth_hmac, VRRP adverts carry a signature and a timestamp. This file reports adverts that are discarded because the nodes' keys or
+// clocks differ, or that soon will be. A claim is a resource group: VIPs and services that move together. The texts are in table.go.
+
 // Signature is what is wrong with the signatures of adverts that arrive for a claim.
 type Signature struct {
 	Claim string
 	vrrp.Trouble
 }
 
-// signatures returns the problems with signed adverts. Where only adverts keep nodes apart, dropping them makes two holders.
+// signatures returns the problems with signed adverts. In mode vrrp (ByAdverts) discarded adverts are UNSAFE, because a backup that hears
+// no master becomes master too.
 func (h Host) signatures() (all problems) {
 	for _, s := range h.Signatures[:min(len(h.Signatures), maxLocal)] {
 		r := signatureDiffers
@@ -31,7 +35,7 @@ func (h Host) signatures() (all problems) {
 		}
 		p := r.of(subject{claim: s.Claim, about: s.Source.String()}, s.Why())
 		if dropped {
-			p.Explains = health.Unheard // they do arrive
+			p.Explains = health.Unheard // the adverts do arrive, so no firewall should be blamed for their absence
 		}
 		all = append(all, p)
 	}

@@ -6,6 +6,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
+// In mode lease, nodes get their permission from the "store", the etcd server on the witness. This file picks the text and the remedy for a
+// store that gives no leases although its host is up, according to how the last request failed. A Row (row.go) is the template of a
+// problem.
+
 const (
 	noTakeover       = ", so it could not take over if the holder failed"
 	correctEndpoints = "correct endpoints in the witness block, then: systemctl restart solovip"
@@ -21,7 +25,8 @@ var (
 		"read the error in the witness line of solovip status; on {1}: journalctl -u solovip-witness",
 	}
 
-	// silenceRemedies apply while the mesh hears the witness. A witness that is off causes the same errors.
+	// silenceRemedies are for requests that get no answer from etcd. They apply only while the witness's reports still arrive, because a
+	// witness that is powered off causes the same errors.
 	silenceRemedies = map[contact.Cause]string{
 		contact.Timeout:    "nft list ruleset, on both hosts: something drops TCP to port {2} of {1}",
 		contact.Unroutable: "nft list ruleset, on both hosts: something rejects TCP to port {2} of {1}, or endpoints has a wrong address",
@@ -29,7 +34,7 @@ var (
 		contact.Unresolved: "repair the name service, or use the address of {1}: " + correctEndpoints,
 	}
 
-	// storeRefusals are the errors of a store that answers.
+	// storeRefusals are for errors which prove that a server has answered.
 	storeRefusals = map[contact.Cause]Row{
 		contact.WrongName: {
 			health.Witness, health.Degraded,
@@ -53,10 +58,10 @@ func refusal(text, next string) Row {
 	return Row{health.Witness, health.Degraded, text + noTakeover, next}
 }
 
-// storeProblem returns the problem of a store whose host is up. witness is the member that runs it; empty: none is known to.
+// storeProblem returns the problem of a store whose host is up. witness is the member that runs it, or empty if that is not known.
 func storeProblem(cause contact.Cause, witness string, ports []uint16) health.Problem {
 	about := subject{about: witness}
-	if cause == contact.WrongName { // all nodes see it, and it is mended on the witness
+	if cause == contact.WrongName { // all nodes see this error, and it has to be fixed on the witness
 		about.member = witness
 	}
 	if witness == "" {

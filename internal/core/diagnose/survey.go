@@ -8,7 +8,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Survey returns how a cluster stands by the reports of its members alone, and whether a failover would work. That is what a witness knows.
+// This file computes the status that a witness shows. A witness holds no VIPs and has no configuration for them, so it judges the cluster
+// only by the reports that the members send. A claim is a resource group: VIPs and services that move together.
+
+// Survey judges a cluster by the reports of its members alone. It also returns the failover forecast of the claim that is worst off, or nil
+// if the reports allow none.
 func Survey(all []status.Heard) (status.Judgement, *status.Failover) {
 	claims := map[string]bool{}
 	var members []readiness.Member
@@ -27,7 +31,7 @@ func Survey(all []status.Heard) (status.Judgement, *status.Failover) {
 	return WithFailover(j, worst), worst
 }
 
-// failoverOf returns what would follow if the claim's holder lost power; nil: the reports do not tell.
+// failoverOf forecasts what would happen if the claim's holder lost power. It returns nil if the reports are not enough to tell.
 func failoverOf(all []status.Heard, claim string, ranking readiness.Ranking) *status.Failover {
 	failover := &status.Failover{Claim: claim, InMS: -1, CheckedMS: -1}
 	if ranking.Holder().Name == "" {
@@ -41,7 +45,9 @@ func failoverOf(all []status.Heard, claim string, ranking readiness.Ranking) *st
 		return failover
 	}
 	i := slices.IndexFunc(all, func(h status.Heard) bool { return h.Report.Node == failover.Node })
-	if outlook.Led || all[i].Report.FailoverMS == 0 { // only the taker knows whether it would get permission
+	// There is no forecast if another program chooses the leader, or if the next node has not reported a failover time. Only that node
+	// knows whether it would get permission.
+	if outlook.Led || all[i].Report.FailoverMS == 0 {
 		return nil
 	}
 	taker := all[i]

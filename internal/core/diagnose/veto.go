@@ -7,8 +7,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// AcceptVeto returns the judgement of a node whose operator has accepted mode veto. The mode is no problem then, so the verdict tells
-// a healthy pair from a degraded one. The safety stays as it is: two holders are still possible.
+// Mode veto is for two nodes without a witness. A complete network split can then leave a VIP on both, so the status normally says UNSAFE
+// all the time, which would hide every other problem from monitoring. This file handles an operator who has accepted that risk.
+
+// AcceptVeto returns the judgement without the problem that the node's own mode is unsafe, so that the verdict distinguishes a healthy pair
+// from a degraded one. f is the failover forecast, and may be nil. Safety and SafetyWhy are kept, because two holders are still possible.
 func AcceptVeto(j status.Judgement, f *status.Failover) status.Judgement {
 	isOwnMode := func(p health.Problem) bool { return p.Kind == health.Mode && p.Member == "" && p.Claim == "" }
 	if !slices.ContainsFunc(j.Problems, isOwnMode) {

@@ -16,8 +16,12 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// blockedWitness finds that the witness's store gives no leases although its host is up: the mesh hears it, or the store refuses.
-// The other members would take this node for a healthy backup.
+// This file reports problems with the third party that gives a node permission to hold VIPs: the witness, or an object-store bucket. A node
+// reaches the witness in two ways. Leases come from its etcd (the "store"), and its reports arrive over the mesh, as those of all members
+// do. Comparing the two tells a host that is off from a blocked port. The texts are in table.go.
+
+// blockedWitness reports a store that gives this node no leases although its host is up, as shown by the witness's reports or by an
+// explicit refusal. The problem goes into this node's reports, because the other members would otherwise take it for a working backup.
 func (n *Node) blockedWitness() problems {
 	silent := n.Mode == arbiter.ModeLease && n.Witness.Silent
 	migrating := n.Witness.FormerHolder != "" // witnessFailures names that cause
@@ -38,7 +42,7 @@ func (n *Node) blockedWitness() problems {
 	return problems{storeProblem(n.Witness.Cause, "", n.WitnessPorts)}
 }
 
-// bucketTrouble finds that the bucket could not take the other node's place as a voter.
+// bucketTrouble reports a bucket that could not replace the other node's vote if that node failed.
 func (n *Node) bucketTrouble() (all problems) {
 	b := n.Bucket
 	switch {
@@ -51,13 +55,13 @@ func (n *Node) bucketTrouble() (all problems) {
 	return all
 }
 
-// witnessFailures finds why the witness gives no leases.
+// witnessFailures reports why the witness gives no leases, in the cases that blockedWitness does not cover.
 func (n *Node) witnessFailures() (all problems) {
 	w := n.Witness
 	switch {
 	case n.Mode != arbiter.ModeLease || n.blockedWitness() != nil:
 	case w.FormerHolder != "":
-		if !n.mixedReleases() { // else that is the cause
+		if !n.mixedReleases() { // otherwise the mix of releases is reported as the cause
 			all.add(migrationWaits, subject{member: w.FormerHolder})
 		}
 	case w.Silent:
@@ -73,7 +77,7 @@ func (n *Node) mixedReleases() bool {
 	return slices.ContainsFunc(n.nodes(), func(p Peer) bool { return p.Mismatch != status.NoMismatch })
 }
 
-// mergeWitness makes one problem of a silent store and the unheard witness that runs it.
+// mergeWitness combines "the store does not answer" and "the witness is unreachable" into one problem, since both have the same cause.
 func (n *Node) mergeWitness(all problems) problems {
 	silent := slices.IndexFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness && p.Member == "" })
 	gone := slices.IndexFunc(all, func(p health.Problem) bool {
@@ -87,7 +91,8 @@ func (n *Node) mergeWitness(all problems) problems {
 	return slices.Delete(all, silent, silent+1)
 }
 
-// warmUp finds that this node could not take over at once. A rolling restart has to wait for that.
+// warmUp reports that this node has only just connected to the witness, and could not take over at once. A rolling restart has to wait for
+// this problem to clear before it stops the holder.
 func (n *Node) warmUp() (all problems) {
 	holds := func(p Peer) bool {
 		return p.active() && slices.ContainsFunc(p.Report.Claims, func(c arbiter.ClaimReport) bool { return c.Holds })
@@ -99,7 +104,7 @@ func (n *Node) warmUp() (all problems) {
 	return all
 }
 
-// partingVote finds that an outage is coming.
+// partingVote reports that this node holds only by the vote that its peer left at a clean shutdown. The VIPs go down when that expires.
 func (n *Node) partingVote() (all problems) {
 	p := n.Parting
 	if p.Node != "" {
@@ -108,7 +113,7 @@ func (n *Node) partingVote() (all problems) {
 	return all
 }
 
-// Sources notes what is wrong with the witness or the bucket.
+// Sources fills in n.Witness, n.Parting and n.Bucket from the Keeper. n.Peers and n.Uptime must be set first.
 func (n *Node) Sources(k *permission.Keeper, now time.Time) {
 	n.Witness = Witness{Silent: k.Silent(now), WarmingUp: now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
 	n.Parting.Node, n.Parting.Left = k.PartingEnds(now)

@@ -8,6 +8,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
+// This file defines what a source of permission, such as the witness's lease or the members' votes, has to implement. A claim is a resource
+// group: VIPs and services that move together. To "take" a claim is to become its holder. Each new holding gets a higher number, its
+// fencing token, by which storage can reject a previous holder.
+
 // Source is one way for a node to get permission to hold a claim. While a [Grant] from it lasts, the source must ensure that no other
 // node gets permission for the same claim. That is what prevents a split brain.
 type Source interface {
@@ -71,7 +75,7 @@ type Holder interface {
 	RenewAt(now, until time.Time) time.Time
 	// GiveBack ends the permission in favour of the named node, or of any node if to is empty.
 	GiveBack(now time.Time, to string)
-	// Unfinished says what the source still has to hear of this node.
+	// Unfinished reports which of this node's changes the source has not confirmed yet.
 	Unfinished(now time.Time) Unfinished
 }
 
@@ -83,14 +87,14 @@ type Reporter interface {
 	Record(now time.Time) Record
 	// Doubtful reports whether a take that was sent may still take effect.
 	Doubtful() bool
-	// Evidence says the same in words. by is what the claim is held by.
+	// Evidence describes what the source knows, for the status and the fencing history. by is the kind of permission in use.
 	Evidence(now time.Time, by arbiter.By) []fencing.Evidence
 }
 
 // Wish describes a node's request for a claim that it does not hold. Sources use it to let the best candidate go first.
 type Wish struct {
 	Priority uint8
-	Before   int  // how many other nodes would take it, too, and go first
+	Before   int  // how many better-ranked nodes also want the claim, and go first
 	Offered  bool // the last holder has released it in favour of this node, so nobody else asks
 	Stopping bool // another node is still stopping the claim's guarded services
 }
@@ -124,7 +128,7 @@ type Record struct {
 
 // Unfinished says which of this node's changes a source has not recorded yet.
 type Unfinished struct {
-	Holding bool // it answers, but does not show this node as the holder
+	Holding bool // the source answers, but does not show this node as the holder
 	Release bool // it has not confirmed the release, and that is worth waiting for
-	Stop    bool // a node that is stopping has to stay for it
+	Stop    bool // a node that is shutting down has to wait before it exits
 }

@@ -7,6 +7,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// This file has the core of a member's view of who belongs to the cluster: which list of members it uses, how it adopts a new one, and how
+// long permissions from the previous list may last. Each agreed list has a number, its epoch. A list is "in force" once no lease or vote
+// from its predecessor is left. A claim is a resource group: VIPs and services that move together.
+
 // Agreement is one member's state in agreeing on the list of members. Changes go into a draft first, and the member acts on them only
 // once they are on disk, so that a restart cannot take it back to a list that it has already left.
 type Agreement struct {
@@ -80,7 +84,7 @@ func (a *Agreement) Uses(epoch uint64, digest string) bool {
 	return epoch == a.disk.Members.Epoch && digest == a.digest
 }
 
-// Wait returns how long a lease or a vote may last.
+// Wait returns the longest time for which a lease or a vote may stay valid.
 func (a *Agreement) Wait() time.Duration { return a.wait }
 
 // ExtendWait notes that a lease or a vote may last that long. The wait never shrinks, because an older permission may still last.
@@ -94,7 +98,7 @@ func (a *Agreement) PreviousExpired(now time.Time) bool {
 	return a.disk.Settled || !now.Before(a.ExpiryOfPrevious())
 }
 
-// MarkInForce stores that the list is in force, so that a restart need not wait again.
+// MarkInForce records in the draft that no permission from the previous list is left, so that a restart need not wait for that again.
 func (a *Agreement) MarkInForce(now time.Time) {
 	// The mark would otherwise land on a newer list in the draft, whose wait has not even begun.
 	sameList := a.disk.Members.Epoch == a.draft.Members.Epoch
@@ -153,8 +157,8 @@ func (a *Agreement) Reset() arbiter.Members {
 // resetGap is how many epochs a Reset skips at least: the others may have agreed on lists that this member has not heard of.
 const resetGap = 1000
 
-// resetEpoch returns the epoch of a list that begins anew. Two members that are reset apart from each other get different epochs, so
-// that the higher one counts when they meet.
+// resetEpoch returns the epoch for a Reset. It depends on this member's address, so that two members which are reset while they cannot
+// reach each other get different epochs. When they meet again, the higher one wins.
 func (a *Agreement) resetEpoch() uint64 {
 	self, _ := a.file.Member(a.self)
 	ip := self.Address.As16()

@@ -18,13 +18,13 @@ const (
 
 // contact says when and how the reports of a member have arrived.
 type contact struct {
-	incarnation uint64        // 0: none has
-	since, last time.Time     // they have arrived without a gap between these
+	incarnation uint64        // identifies the member's start; 0 if no report has arrived
+	since, last time.Time     // reports have arrived without a gap between these times
 	direct      time.Time     // when the last one came without a relay
-	relay       string        // the last one
-	sameList    bool          // it uses the same list as this member
-	diskWorks   bool          // it can store a vote
-	wait        time.Duration // how long it gives no vote after a start, by its own timing
+	relay       string        // the member that last relayed a report
+	sameList    bool          // the member uses the same list as this one
+	diskWorks   bool          // the member can store a vote
+	wait        time.Duration // how long the member abstains after a start, by its own timing
 }
 
 func (c contact) fresh(now time.Time) bool { return now.Sub(c.last) <= FreshFor }

@@ -1,5 +1,10 @@
 package membership
 
+// This file says what a disagreement about the cluster's list of members forbids. A member may be excluded from holding any claim, or may
+// have to refuse another member's request for a vote. A claim is a resource group: VIPs and services that move together. The members agree
+// on one list at a time, and each version has a number, its epoch. "The file" is a member's configuration, whose list may differ from the
+// agreed one.
+
 // Exclusion says why the list of members forbids this member to hold any claim. In each case the other nodes could get permission
 // without asking this one, so holding would risk a split brain.
 type Exclusion uint8
@@ -7,22 +12,23 @@ type Exclusion uint8
 // The exclusions.
 const (
 	Included     Exclusion = iota // nothing in the list keeps this member from holding
-	WrongMode                     // it runs in another mode than the members have agreed on
-	MissedReset                   // it is not on its list, and another member has another list of the same epoch
-	Renamed                       // the list has its address under another name
-	NotANode                      // the list lacks it, or has it as a witness
-	WrongAddress                  // the list has another machine under its name
-	FilesDiffer                   // no list is agreed on yet, and another member's file has another one
+	WrongMode                     // this member runs in a different mode than the agreed one
+	MissedReset                   // this member is not on its own list, and a peer has a different list of the same epoch
+	Renamed                       // the list has this member's address under a different name
+	NotANode                      // the list lacks this member, or has it as a witness
+	WrongAddress                  // the list has a different address under this member's name
+	FilesDiffer                   // no list is agreed on yet, and another member's file has a different one
 )
 
-// Exclusion returns why this member may hold nothing.
+// Exclusion returns why this member may not hold any claim, or Included if it may.
 func (a *Agreement) Exclusion() Exclusion {
 	list := a.disk.Members
 	listed, member := list.Member(a.self)
 	configured, _ := a.file.Member(a.self)
 	conflicting := a.conflict.member != ""
 	agreed := list.Epoch > 0
-	// A member that is still founding takes nothing. Its wrong file must not stop a cluster that is running.
+	// A newly installed member takes nothing until all others have confirmed its list. So a mistake in its file is harmless, and must not
+	// stop a cluster that is running.
 	harmlessNewcomer := a.conflict.founding && !a.disk.Founding
 	switch {
 	case a.mode != list.Mode:
@@ -41,7 +47,8 @@ func (a *Agreement) Exclusion() Exclusion {
 	return Included
 }
 
-// Replaced reports whether the list has another machine under this member's name. A file without its address proves nothing.
+// Replaced reports whether the list has a different machine under this member's name. It returns false if the file gives no address for
+// this member, since there is then nothing to compare.
 func (a *Agreement) Replaced() bool {
 	listed, member := a.disk.Members.Member(a.self)
 	configured, _ := a.file.Member(a.self)
@@ -56,16 +63,17 @@ const (
 	NotRefused  Refusal = iota
 	OtherMode           // this member runs in another mode than the members have agreed on
 	OlderList           // the sender's epoch is lower
-	NewerList           // it is higher
-	OtherList           // it is the same, with other members
+	NewerList           // the sender's epoch is higher
+	OtherList           // the epoch is the same, but the members differ
 	Switching           // the next list is chosen already, and is being stored here
 	NotInForce          // a vote under the previous list may still count
 	Frozen              // see Agreement.FreezeUntil
-	Outbid              // this member has promised to ignore proposals that are so low
+	Outbid              // this member has already answered a Paxos proposal with a higher number
 	InvalidList         // the proposed list is no valid successor
 )
 
-// CheckSender returns why a sender with this list gets no vote. Majorities of different lists need not overlap, so both could hold.
+// CheckSender returns why a sender that uses the given list must not get a vote, or NotRefused. Majorities of different lists need not
+// overlap, so two nodes could each get one, and both would hold.
 func (a *Agreement) CheckSender(epoch uint64, digest string) Refusal {
 	switch {
 	case a.mode != a.disk.Members.Mode:

@@ -48,7 +48,8 @@ func (a *Agreement) Accept(list arbiter.Members, id uint64) arbiter.Request {
 	return a.beginPhase(id)
 }
 
-// beginPhase counts anew. The id has to be new, or a late answer to the first phase would count as an acceptance.
+// beginPhase starts a phase with no answers counted. The id has to be new, or a late answer to the first phase would count as an
+// acceptance.
 func (a *Agreement) beginPhase(id uint64) arbiter.Request {
 	a.attempt.request = id
 	a.attempt.yes = map[string]bool{}
@@ -94,7 +95,8 @@ func (a *Agreement) Answered(now time.Time, answer arbiter.Answer) (list arbiter
 	return list, wanted
 }
 
-// belongsToPhase reports whether a member answers the present proposal. Any other answer would fake a majority.
+// belongsToPhase reports whether the answer is from a member, and is to the current phase of the current attempt. Counting any other answer
+// could produce a false majority.
 func (a *Agreement) belongsToPhase(answer arbiter.Answer) bool {
 	current := a.attempt.request != 0 && answer.ID == a.attempt.request
 	return current && answer.Proposal != nil && isMember(a.disk.Members, answer.From)

@@ -48,7 +48,7 @@ type Sync uint8
 // The results of CompareWithWitness.
 const (
 	Abstain Sync = iota // nothing: the members have agreed on another mode
-	Found               // write the first list, unless a member is in another cluster
+	Found               // write the first list, unless a member is in a different cluster
 	Repair              // write the list, which the witness has lost
 	Adopt               // learn the list, which is newer
 	Mute                // write nothing: the records under this node's name belong to another machine
@@ -65,11 +65,12 @@ func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (S
 	case !exists && list.Epoch == 0:
 		list.Epoch = 1
 		return Found, list
-	case !exists, recorded.Epoch < list.Epoch: // it was wiped, or restored from a backup, and would admit removed nodes
+	case !exists, recorded.Epoch < list.Epoch: // the witness was wiped or restored, and would admit removed nodes
 		return Repair, list
 	case recorded.Epoch > list.Epoch:
 		return Adopt, recorded
-	case !recorded.Same(list): // a new node has founded a cluster at a wiped witness, and learns only a higher epoch
+	// A new node has written its own first list to a wiped witness. It would adopt the real list only if that has a higher epoch.
+	case !recorded.Same(list):
 		list.Epoch++
 		return Repair, list
 	case a.Replaced():

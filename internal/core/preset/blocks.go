@@ -5,7 +5,12 @@ import (
 	"strings"
 )
 
-// Blocks returns the configuration of a valid preset. All nodes get the same priority, so no VIP fails back.
+// This file writes the configuration text for a preset: the VIPs and the health check that an operator gave to `solovip init`. Each node
+// that joins the cluster gets these blocks in its configuration file.
+
+// Blocks returns the configuration blocks for a preset, which must have passed Validate. instances is the result of Place. Several
+// instances are put into one sync group, so that their VIPs move together. All nodes get the same priority, so that a VIP does not move
+// back, and interrupt clients again, when a failed node returns.
 func (p Preset) Blocks(instances []Instance, vipCheck VIPCheck) string {
 	var text, names strings.Builder
 	for i, in := range instances {
@@ -35,7 +40,8 @@ func (p Preset) Blocks(instances []Instance, vipCheck VIPCheck) string {
 	return text.String() + p.Guard("", vipCheck)
 }
 
-// Guard returns the block with the check; empty: there is none. protects names its resource group; empty: it protects all.
+// Guard returns the guard block with the preset's health check, or "" if there is no check. protects names the resource group that the
+// check applies to. If it is empty, the check applies to all groups.
 func (p Preset) Guard(protects string, vipCheck VIPCheck) string {
 	if p.Check == "" {
 		return ""
@@ -50,7 +56,9 @@ func (p Preset) Guard(protects string, vipCheck VIPCheck) string {
 		text += "    protects " + protects + "\n"
 	}
 	text += "    health " + p.Check
-	if scheme != "tcp" && vipCheck != WithoutVIPCheck { // some servers lock out a host that only connects
+	// Try_vip makes the nodes send the check to the VIP, too. A plain TCP check does not get it, because some servers lock out a host that
+	// keeps connecting without sending anything.
+	if scheme != "tcp" && vipCheck != WithoutVIPCheck {
 		text += " try_vip"
 	}
 	return text + "\n}\n"

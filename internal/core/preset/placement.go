@@ -7,13 +7,16 @@ import (
 	"strings"
 )
 
+// An operator gives `solovip init` only the VIPs (the preset), because interfaces may have different names on each node. This file finds
+// the interface and the prefix length for each VIP on the node that is joining.
+
 // Network is an address of a host, with the length of its prefix.
 type Network struct {
 	Interface string
 	Prefix    netip.Prefix
 }
 
-// Instance has the VIPs of one family on one interface.
+// Instance is a vrrp_instance to be written: the VIPs of one address family on one interface.
 type Instance struct {
 	Interface string
 	VIPs      []netip.Prefix
@@ -23,7 +26,8 @@ type Instance struct {
 // Is6 reports whether the VIPs are IPv6 addresses.
 func (in Instance) Is6() bool { return in.VIPs[0].Addr().Is6() }
 
-// Place finds the interface of each VIP among the networks of a host. self is the host's address in the cluster.
+// Place groups the VIPs into instances, by the interface whose network contains each one. networks lists the host's addresses, and self is
+// its address in the cluster. Place returns an error with a remedy if a VIP fits no interface, or if the choice is ambiguous.
 func (p Preset) Place(networks []Network, self netip.Addr) (all []Instance, err error) {
 	for _, v := range p.VIPs {
 		network, err := networkOf(v.Addr, networks, self)
@@ -44,7 +48,8 @@ func (p Preset) Place(networks []Network, self netip.Addr) (all []Instance, err 
 	return all, nil
 }
 
-// networkOf returns the smallest network that contains the VIP. If two interfaces have it, the one with self counts.
+// networkOf returns the smallest network that contains the VIP. If several interfaces are in that network, it picks the one that has the
+// address self.
 func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, error) {
 	var fitting []Network
 	var shown []string
@@ -77,7 +82,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 	return best, nil
 }
 
-// within returns the VIP with its prefix. Another length than that of the network would change the holder's routes.
+// within returns the VIP with its prefix length in the network n. Only the network's own length or that of a single host is accepted,
+// because any other would add a wrong route on the node that holds the VIP.
 func (v VIP) within(n Network) (netip.Prefix, error) {
 	network := n.Prefix.Masked()
 	isBroadcast := v.Addr.Is4() && !network.Contains(v.Addr.Next())

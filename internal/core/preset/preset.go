@@ -9,32 +9,37 @@ import (
 	"strings"
 )
 
+// A preset is what an operator gives to `solovip init`: the first VIPs of a new cluster, and a health check for their service. It is sent
+// to each node that joins, and written into that node's configuration. This file defines and validates it. The validation is strict because
+// the values come from another host, and must not be able to inject lines into the file.
+
 const (
 	maxVIPs = 20 // keepalived's adverts carry no more
 	maxURL  = 1000
-	// urlLetters lacks all that means something in a configuration file, such as blanks, quotes, braces, # ! $ and @.
+	// urlLetters are the characters allowed in the check's URL. It omits those with a meaning in a configuration file, such as blanks,
+	// quotes, braces, # ! $ and @.
 	urlLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:/?&=%+,[]"
 )
 
-// Preset is the first resource group of a cluster. Without VIPs there is none.
+// Preset describes the first resource group of a cluster. A Preset without VIPs means that none was given.
 type Preset struct {
 	VIPs     []VIP  `json:"vips"`
-	RouterID uint8  `json:"router_id"`       // 0: not picked yet
-	Check    string `json:"check,omitempty"` // a health URL; empty: none
+	RouterID uint8  `json:"router_id"`       // the VRRP router ID; 0 if it has not been picked yet
+	Check    string `json:"check,omitempty"` // a health URL; empty if there is no check
 }
 
-// Offer is what a host gets when it joins.
+// Offer is what a joining host receives: the preset, and how it compares with a node that is already running.
 type Offer struct {
 	Preset
 
-	Peer string `json:"peer,omitempty"` // a node that runs already; empty: none does
+	Peer string `json:"peer,omitempty"` // a node that is already running; empty if there is none
 	// Change says how the configuration of that node differs from the preset.
 	Change Change `json:"change,omitempty"`
 	// VIPCheck says whether that node has try_vip, so that the files of both nodes agree.
 	VIPCheck VIPCheck `json:"vip_check,omitempty"`
 }
 
-// VIPCheck says whether the health line of a preset has try_vip.
+// VIPCheck says whether a preset's health line has the option try_vip, with which the check is also sent to the VIP.
 type VIPCheck string
 
 // The values of VIPCheck.
@@ -59,7 +64,7 @@ const (
 // VIP is an address, and the length of its prefix if the operator has written one.
 type VIP struct {
 	Addr netip.Addr `json:"address"`
-	Bits int        `json:"bits,omitempty"` // 0: that of the interface's network
+	Bits int        `json:"bits,omitempty"` // 0 means the length of the interface's network
 }
 
 // ParseVIP reads ADDRESS or ADDRESS/LENGTH.
@@ -130,8 +135,8 @@ func isLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || (addr.IsLoopback() && addr.Zone() == "")
 }
 
-// PickRouterID returns a router ID that is not in use; 0: all are. It begins at the last byte of the first VIP, so that the clusters
-// of one network differ even while they are switched off.
+// PickRouterID returns a VRRP router ID that is not in used, or 0 if all are taken. The search begins at the last byte of the first VIP, so
+// that two clusters in one network usually get different IDs even if one is switched off and cannot be detected.
 func (p Preset) PickRouterID(used []uint8) uint8 {
 	const ids = 256
 	bytes := p.VIPs[0].Addr.As16()

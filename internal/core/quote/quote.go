@@ -2,10 +2,13 @@ package quote
 
 import "strings"
 
+// A member describes its own problems in words such as "this node is in standby mode". Shown on another host, that would be misleading. The
+// functions here fit such finished text into a sentence that names the member. Their results are only for display.
+
 // Named replaces "this node" in a node's own words by its name.
 func Named(words, node string) string { return strings.ReplaceAll(words, "this node", node) }
 
-// Reason returns a reason that a node gives as a clause that names the node.
+// Reason rewrites a reason that a node gives about itself so that it names the node: "this node is fenced" becomes "n1 is fenced".
 func Reason(node, clause string) string {
 	named := Named(clause, node)
 	if named != clause {
@@ -39,7 +42,7 @@ func WithSubject(member, text string) (string, bool) {
 	return text, first == member || first == member+"'s"
 }
 
-// WithConsequence returns the text of a problem with one more consequence.
+// WithConsequence appends a consequence to the text of a problem, with ", so", or with ", and" if the text already has a consequence.
 func WithConsequence(text, consequence string) string {
 	if strings.Contains(text, ", so ") {
 		return text + ", and " + consequence
@@ -47,7 +50,7 @@ func WithConsequence(text, consequence string) string {
 	return text + ", so " + consequence
 }
 
-// Unit returns the first service unit that the output of a program names; empty: it names none.
+// Unit returns the first systemd service, such as nginx.service, that a program's output names, or "" if it names none.
 func Unit(output string) string {
 	for word := range strings.FieldsSeq(output) {
 		word = strings.TrimRight(word, ":")

@@ -2,8 +2,8 @@ package quote
 
 import "strings"
 
-// Steps splits a remedy into its steps, which semicolons separate. A semicolon in parentheses or in a quoted word of a command
-// separates nothing.
+// Steps splits the remedy for a problem into its steps, so that a screen can show one on each line. Steps are separated by "; ". A
+// semicolon inside parentheses, or inside a single-quoted shell word, does not end a step.
 func Steps(remedy string) (steps []string) {
 	start := 0
 	depth := 0

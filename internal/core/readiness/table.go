@@ -1,28 +1,35 @@
 package readiness
 
-// Level says how well a node would serve. A node has the lowest level of its findings.
+// This file lists everything that can be wrong with a node, and what follows from it. Each such observation is a "finding". Findings rank
+// the nodes that could take over a claim, and decide whether its holder should hand it over. A claim is a resource group: VIPs and services
+// that move together. A guard is a service that solovip controls or checks, and a tracker is a keepalived-style check that changes the
+// priority.
+
+// Level says how well a node would serve clients if it held the claim. A node has the lowest level of all its findings.
 type Level uint8
 
 // The levels, the worst first.
 const (
-	// Broken serves nobody. It ranks below all other nodes, also below one whose check fails.
+	// Broken means that the node would serve nobody. It ranks below all other nodes, even below one whose tracked script fails.
 	Broken Level = iota
-	// Impaired may serve a part. It ranks below the others while any node would serve in full.
+	// Impaired means that the node might serve only some clients. It ranks below the others as long as any node would serve in full.
 	Impaired
-	// Unproven has failed before, and only holding can show that it is repaired. It ranks like Impaired, but may preempt.
+	// Unproven means that the node failed when it last held the claim, and only holding again can show that it is repaired. It ranks like
+	// Impaired, but may preempt.
 	Unproven
-	// Weak is not counted on, but only its priority decides its rank. That keeps the meaning of weights.
+	// Weak means that the node does not count as a working backup, but is still ranked by its priority alone, so that the weights in a
+	// keepalived configuration keep their meaning.
 	Weak
-	// Doubtful may be as intended. It is counted on for a failover, but not for a planned stop.
+	// Doubtful means that the finding may be harmless or intended. The node counts as a backup for a failover, but not for a planned stop.
 	Doubtful
-	// Ready has no finding.
+	// Ready means that the node has no finding.
 	Ready
 )
 
 // Code is a kind of finding. Codes are sent to other members, so a code keeps its meaning.
 type Code string
 
-// The codes. Their rows in [Table] show the subjects.
+// The codes. The text of each one's row in [Table] says what it means.
 const (
 	DeadLink       Code = "dead-link"
 	DeafLink       Code = "deaf-link"
@@ -52,21 +59,21 @@ const (
 // OnHolder is what a finding means on the node that holds the claim.
 type OnHolder uint8
 
-// The meanings.
+// The effects of a finding on the holder.
 const (
 	HandsOver OnHolder = iota // the holder offers the claim to a better node
-	Stays                     // it counts, but priority or the guard's restarts decide on the move
-	Harmless                  // it concerns only a takeover
+	Stays                     // the finding counts, but a move is left to the priorities or the limit on restarts
+	Harmless                  // the finding matters only for a node that has yet to take over
 )
 
 // Row says what a code means.
 type Row struct {
 	Level    Level
 	OnHolder OnHolder
-	Outage   bool   // clients get nothing from a holder that has it
-	Lowers   bool   // it lowers the priority
+	Outage   bool   // a holder with this finding serves no clients
+	Lowers   bool   // the finding lowers the VRRP priority
 	Refuses  bool   // `solovip handover` does not move a claim to such a node
-	Text     string // {1} is the first subject, and so on
+	Text     string // for operators; {1}, {2} and so on stand for the finding's details
 }
 
 // Table has the row of each code. Only tests change it.
@@ -113,7 +120,8 @@ var Table = map[Code]Row{
 	BonusMissing:   {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 }
 
-// row returns what the code means. A code of a later release moves nothing, but nobody counts on that node.
+// row returns what the code means. An unknown code comes from a newer release. It must not move a VIP during an upgrade, but its node does
+// not count as a working backup either.
 func (c Code) row() Row {
 	if row, known := Table[c]; known {
 		return row

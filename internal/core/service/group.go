@@ -25,10 +25,11 @@ func (g *Group) Of(always bool) *Machine {
 // Paused reports whether an operator has paused supervision. During a pause nothing is started or restarted, and failures do not count.
 func (g *Group) Paused(now time.Time) bool { return now.Before(g.PausedUntil) }
 
-// Missed reports whether services have failed during the pause, and have not been started again.
+// Missed reports whether services have failed during an operator's pause, and have not been started again.
 func (g *Group) Missed() bool { return g.Held.failedInPause || g.Always.failedInPause }
 
-// EndPause ends the pause. With restart, services that have ended meanwhile are started again. That does not touch those that run.
+// EndPause ends an operator's pause. If restart is true, services that have ended during the pause will be started again. Services that are
+// running are not touched.
 func (g *Group) EndPause(restart bool) {
 	for _, m := range []*Machine{&g.Held, &g.Always} {
 		endedInPause := m.failedInPause && m.Up()

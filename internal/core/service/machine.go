@@ -2,6 +2,10 @@ package service
 
 import "time"
 
+// This file has the state of a set of guarded services, and the questions that can be asked about it. A guarded service is one that solovip
+// starts and stops through a driver, such as systemd, and a guard is its block in the configuration. Some guards come "before the address":
+// they start before the VIP is added. To "adopt" services is to take over ones that are already running.
+
 const (
 	// SteadyAfter is how long services have to run before earlier failures are forgotten.
 	SteadyAfter = 30 * time.Second
@@ -62,7 +66,7 @@ func (m *Machine) Serves() bool { return m.Up() || m.lastStep.keepsRunning }
 // Stoppable reports whether a stop could be verified, as far as that is known.
 func (m *Machine) Stoppable() bool { return m.state != Unknown && m.state != Unstopped }
 
-// Partial reports whether the last step leaves those running that come before the address.
+// Partial reports whether the last step left only those services running that start before the VIP is added.
 func (m *Machine) Partial() bool { return m.lastStep.partial }
 
 // Failures returns how many times in a row the services have failed, and the last reason.
@@ -108,7 +112,7 @@ func (m *Machine) Rechecks() bool { return m.recheck }
 // Adopt notes that an earlier run has left the services running.
 func (m *Machine) Adopt() { m.state = Running }
 
-// Resume returns the start that finds adopted services, and begins to watch them.
+// Resume returns the start step for adopted services. It makes the driver find the running services, and begin to monitor them.
 func (m *Machine) Resume() Step { return m.start(Goal{}) }
 
 // busy reports whether a step is under way that starts or stops something.

@@ -16,24 +16,25 @@ func (p *Pair) Allows(vote arbiter.PartingVote) bool {
 	return p.self.Votes && p.hasPeer() && confirmable
 }
 
-// Helps reports whether the other node could use the vote if it were left now. A useless vote only keeps this node waiting after
-// its return. A member that reports no run is of a release without parting votes, or was never reached.
+// Helps reports whether the other node could use the vote if it were left now. A useless vote would only keep this node waiting after its
+// return. A member whose Run is 0 has an older release without parting votes, or was never reached.
 func (p *Pair) Helps(vote arbiter.PartingVote, peerReachable, witnessReachable bool) bool {
 	peer := p.Peer()
 	w := p.Witness()
 	peerGetsIt := peer.Run != 0 && !peer.Stopping && peerReachable
-	// A witness that has crashed gives no notice.
+	// A witness that has crashed cannot send the final report (the notice) that confirms the vote.
 	noticePossible := w.Run != 0 && (w.Stopping || witnessReachable)
 	return peerGetsIt && (vote.Always || noticePossible)
 }
 
-// Ended reports whether a member has said that a vote of this node counts no more, and how long a permission may still rest on it.
+// Ended reports whether the peer or the witness has confirmed that the vote g no longer counts, and for how much longer a permission from
+// it may last. A member confirms that by naming this node's current run, which is one start of its daemon, in its reports.
 func (p *Pair) Ended(g Given) (remaining time.Duration, ended bool) {
 	peer := p.reports[g.To.Name]
 	if peer.From == g.To.Member { // another machine of that name cannot speak for the one that has the vote
 		released := p.runOf(p.self.Name, peer.Parting) == p.self.Run
 		switch {
-		case peer.Run == 0: // it counts no such vote, but its previous run may have
+		case peer.Run == 0: // the peer counts no parting votes now, but its previous run may have
 			return g.Bind, true
 		case released && peer.Run == g.To.Start: // the run that got the vote knows that nothing rests on it
 			return 0, true
@@ -42,8 +43,9 @@ func (p *Pair) Ended(g Given) (remaining time.Duration, ended bool) {
 		}
 	}
 	w := p.Witness()
-	// Once a running witness names this run, its notice cannot name the one that has left the vote. A stopping witness may have sent
-	// that notice already. And a vote with Always needs none.
+	// If a running witness already names this run, its notice can no longer name the run that left the vote, so the vote cannot take
+	// effect. That does not hold for a witness that is stopping, which may have sent the notice, or for a vote with Always, which needs no
+	// notice.
 	noticeRuledOut := !w.Stopping && p.runOf(p.self.Name, w.Parting) == p.self.Run
 	return g.Bind, noticeRuledOut && !g.Always
 }

@@ -7,6 +7,10 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
+// This file is the side of a parting vote that leaves it. A node that shuts down cleanly gives its peer a vote that needs no renewal for a
+// limited time, so that the peer keeps its VIPs even if the witness is rebooted too. A run is one start of the daemon, and a vote is "out"
+// while the peer's permission may still depend on it.
+
 // MaxDelay is how late a message can arrive: the mesh accepts no older packet.
 const MaxDelay = 2 * time.Second
 
@@ -42,7 +46,7 @@ func (o *OwnVote) Out() bool { return o.earlier.For != 0 }
 // Earlier returns the vote that an earlier run has left, or the zero Given if there is none.
 func (o *OwnVote) Earlier() Given { return o.earlier }
 
-// FreeAt returns when no permission rests on it any more; zero if none is out, or the wait has not begun.
+// FreeAt returns when the vote of an earlier run can no longer support any permission. It is zero if no vote is out, or before Start.
 func (o *OwnVote) FreeAt() time.Time { return o.freeAt }
 
 // Blocks reports whether the other node may hold by that vote now, so that this one may take nothing.
@@ -62,7 +66,7 @@ func (o *OwnVote) MayHaveLost(usual arbiter.PartingVote, uptime time.Duration) b
 	return o.diskLost && usual.For > 0 && uptime < usual.For
 }
 
-// EndBy notes that no permission rests on the vote after that instant. It never prolongs the wait. A zero instant says nothing.
+// EndBy shortens the wait, because no permission can depend on the vote after the given time. A later or zero time is ignored.
 func (o *OwnVote) EndBy(at time.Time) {
 	sooner := o.freeAt.IsZero() || at.Before(o.freeAt)
 	if sooner && !at.IsZero() {
@@ -86,7 +90,8 @@ func (o *OwnVote) Leave(now time.Time, vote arbiter.PartingVote, peer Report) (G
 		if o.earlier.To.Member != peer.From {
 			return Given{}, false // the next run would not wait for the machine that has the earlier one
 		}
-		store.To.Start = 0 // different runs may have the two, so no run can say that nothing rests on either
+		// The two votes may have gone to different runs of the peer, so no single run can confirm that neither is in use.
+		store.To.Start = 0
 		store.For = max(vote.For, o.earlier.For)
 		store.Bind = max(vote.Bind, o.earlier.Bind)
 		store.Always = vote.Always || o.earlier.Always

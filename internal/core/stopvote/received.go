@@ -13,7 +13,7 @@ import (
 // receivedVote is a parting vote of the other node. The zero value is none.
 type receivedVote struct {
 	arbiter.PartingVote
-	run      uint64 // that has left it
+	run      uint64 // the run (start of the daemon) that left the vote
 	recorded uint64 // the run of that node in the witness's records when the vote arrived
 	epoch    uint64 // with digest: the list of members for which it counts
 	digest   string
@@ -28,15 +28,17 @@ type Terms struct {
 	Wait     time.Duration // how long a vote has to bind
 }
 
-// Idle reports whether there is neither a vote nor a notice. Then it does not matter whether this node holds anything.
+// Idle reports whether there is neither a vote nor a notice. The holds argument of the other methods then has no effect.
 func (p *Pair) Idle() bool { return p.vote.run == 0 && p.notice == 0 }
 
 // inForce reports whether the other node's vote counts now.
 func (p *Pair) inForce(now time.Time, t Terms) bool {
 	v := p.vote
-	// A witness that is running, or has named a later run, may have told that node that its vote has ended. It cannot end one with Always.
+	// The vote needs the witness's notice, unless it has Always. Without the notice, the witness might have told the returning node that
+	// its vote has ended, and that node could take a claim while this one still holds it.
 	confirmed := v.Always || p.notice == v.run
-	// A majority of another list may do without both nodes.
+	// The vote counts only for the list of members under which it was left, because a majority of a different list might include neither
+	// node.
 	sameMembers := v.epoch == t.Epoch && v.digest == t.Digest && !t.Changing
 	return now.Before(v.until) && confirmed && sameMembers
 }
@@ -79,7 +81,7 @@ func (p *Pair) ExpireVote(now time.Time, t Terms, holds bool, recorded uint64) {
 		return
 	}
 	reportsNewRun := p.Peer().Run != p.vote.run
-	// The records may lag behind, so neither the run that they had before nor the one that has left the vote is news.
+	// The witness's records may lag behind. Only a run that is neither the previously recorded one nor the vote's own shows a restart.
 	recordsNewRun := recorded != p.vote.recorded && recorded != p.vote.run
 	if reportsNewRun || recordsNewRun {
 		p.PeerIsBack(now, t, holds)

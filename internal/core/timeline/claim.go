@@ -10,26 +10,33 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// claimStory follows one claim through the entries of all members.
+// This file turns what all members have recorded about one claim into a single list of events, and measures each outage. A claim is a
+// resource group: VIPs and services that move together. A "take" is a node becoming the holder.
+//
+// For example, n1 records that nginx has failed and that it has released the claim, n2 records its take, and the witness records that it
+// saw n2 take over. The result is one failure and one move, with the time from the failure until n2 served. An entry that a member writes
+// about itself ("first-hand") is trusted over another member's observation, because the observer may just have been cut off.
+
+// claimStory is the state of one claim while its entries are replayed in the order of time.
 type claimStory struct {
 	events []status.Event
 	runs   spans
 
-	holding *Entry  // the take that is in force; nil: nobody is known to hold the claim
-	vacancy *Entry  // what has ended the last holding; nil: the claim is held, or never was
-	failure *Entry  // why the present or last holder does not serve; nil: nothing says so
-	outage  *outage // nil: nothing says that the service is down
+	holding *Entry  // the current holder's entry; nil if no holder is known
+	vacancy *Entry  // the entry that ended the last holding; nil if the claim is held, or never was
+	failure *Entry  // why the current or last holder does not serve; nil if no failure is known
+	outage  *outage // nil unless the service is known to be down
 }
 
 // outage is a time without service.
 type outage struct {
 	since   time.Time
 	cause   string
-	atLeast bool // a check notices a failure some time after it began
+	atLeast bool // it may have begun earlier, because a check notices a failure with a delay
 	unsure  bool // it is counted from the last sign of a holder, which may have served for longer
 }
 
-// tellOfClaim returns the events of one claim. It changes the entries, which are in the order of their times.
+// tellOfClaim returns the merged events of one claim. The entries must be sorted by time, and are modified.
 func tellOfClaim(entries []*Entry, runs spans) []status.Event {
 	entries = oneEntryPerTake(entries)
 	takesAfterReleases(entries)
@@ -65,7 +72,7 @@ func (s *claimStory) heldBy(member string) bool {
 	return s.holding != nil && s.holding.Member == member
 }
 
-// holderTells reports whether the holder writes entries itself.
+// holderTells reports whether the current holder is known from its own entry, and not merely from another member's observation.
 func (s *claimStory) holderTells() bool { return s.holding != nil && s.holding.firstHand() }
 
 // begin notes an outage, unless one has begun earlier.
@@ -75,7 +82,7 @@ func (s *claimStory) begin(o outage) {
 	}
 }
 
-// end returns the event with the length of the outage that it ends.
+// end closes the current outage, if there is one, and returns e with the outage's length filled in.
 func (s *claimStory) end(e status.Event) status.Event {
 	if s.outage != nil {
 		e.OutageMS = max(1, e.Time.Sub(s.outage.since).Milliseconds())
@@ -87,7 +94,8 @@ func (s *claimStory) end(e status.Event) status.Event {
 	return e
 }
 
-// isNews reports whether an observed take tells anything new.
+// isNews reports whether another member's observation of a take adds anything. It does not if it only repeats the known holder, or names an
+// IP address that may be that holder's.
 func (s *claimStory) isNews(e *Entry) bool {
 	if s.heldBy(e.Member) {
 		tookAgain := e.Former == e.Member && e.GapMS > 0 && e.Time.Sub(s.holding.Time) > together
@@ -97,14 +105,17 @@ func (s *claimStory) isNews(e *Entry) bool {
 	return !mayBeHolder
 }
 
+// take handles an entry that names a new holder. The take ends the outage, unless the holder's services are still starting.
 func (s *claimStory) take(e *Entry) {
 	if !e.firstHand() && !s.isNews(e) {
 		return
 	}
-	// A member that was off finds a holder, and cannot tell since when that has served.
+	// An observer that was started after the claim became vacant cannot tell how long the holder has been serving, so no outage is
+	// reported.
 	unwatched := !e.firstHand() && s.vacancy != nil && s.runs[e.Run].first.After(s.vacancy.Time)
 	released := s.vacancy != nil && s.vacancy.What == status.Released
-	// A holder that is cut off releases only when its permission ends. Its clients may have lost it as early as the taker did.
+	// A holder that is cut off releases only when its permission expires, but its clients probably lost it when the new holder did. The
+	// outage then counts from that earlier time, and not from the release.
 	lostEarlier := released && e.Failover && s.vacancy.Failover
 	move := e.Event
 	switch {
@@ -127,7 +138,7 @@ func (s *claimStory) take(e *Entry) {
 	s.tell(move)
 }
 
-// afterRelease returns a take with what the former holder has said of its release.
+// afterRelease returns the event for a take, with the time and the reason taken from the previous holder's own entry about its release.
 func (s *claimStory) afterRelease(take *Entry) status.Event {
 	release := s.vacancy
 	move := take.Event
@@ -137,7 +148,8 @@ func (s *claimStory) afterRelease(take *Entry) status.Event {
 	move.AtLeast = false
 	bothTell := take.firstHand() && take.By != release.By
 	move.Unsure = take.Unsure && !bothTell
-	byItself := !release.Failover && !release.InOrder // neither an operator nor a lost permission has moved it
+	// If neither an operator nor a lost permission caused the move, the holder's failure is the real reason.
+	byItself := !release.Failover && !release.InOrder
 	if byItself && s.failure != nil {
 		move.Why = causeOf(s.failure)
 	}
@@ -146,9 +158,9 @@ func (s *claimStory) afterRelease(take *Entry) status.Event {
 
 func causeOf(failure *Entry) string { return quote.Problem("on ", failure.Member, failure.Why) }
 
-// release handles the end of a holding, as the holder tells it. If the claim is taken soon, the take tells of both.
+// release handles a holder's own entry about its release. If taken is true, a take follows soon, and one event describes both.
 func (s *claimStory) release(e *Entry, taken bool) {
-	replaced := s.holding != nil && !s.heldBy(e.Member) // it was frozen, or there were two holders
+	replaced := s.holding != nil && !s.heldBy(e.Member) // another node has taken over already, as when this one was frozen
 	if !taken {
 		s.tell(e.Event)
 	}
@@ -160,13 +172,13 @@ func (s *claimStory) release(e *Entry, taken bool) {
 	s.begin(outage{since: e.Time, cause: e.Why, atLeast: e.AtLeast})
 }
 
-// vanish handles that a member knows of no holder.
+// vanish handles an entry in which a member says that it knows of no holder. If taken is true, a take follows soon, and is shown instead.
 func (s *claimStory) vanish(e *Entry, taken bool) {
 	switch {
-	case s.vacancy != nil: // that is known
+	case s.vacancy != nil: // the vacancy is already known
 		return
 	case s.holding == nil, s.heldBy(e.By):
-	case s.runs.outlived(s.holding.Member, e.Time): // the author was cut off
+	case s.runs.outlived(s.holding.Member, e.Time): // the holder ran on and recorded no release, so the observer was cut off
 		return
 	}
 	if s.holding != nil {
@@ -179,7 +191,7 @@ func (s *claimStory) vanish(e *Entry, taken bool) {
 	}
 }
 
-// correct takes back an observer's word that nobody held the claim.
+// correct handles an entry in which an observer retracts its report that nobody held the claim.
 func (s *claimStory) correct(e *Entry) {
 	if s.vacancy == nil || s.vacancy.What != status.Nobody {
 		return
@@ -190,7 +202,7 @@ func (s *claimStory) correct(e *Entry) {
 	s.tell(e.Event)
 }
 
-// remove handles that a reload has removed the claim. Nobody misses its service then.
+// remove handles a reload that has removed the claim. If nobody holds it, the time from then on is not an outage.
 func (s *claimStory) remove(e *Entry) {
 	if s.holding == nil {
 		s.outage = nil
@@ -201,7 +213,7 @@ func (s *claimStory) remove(e *Entry) {
 
 // ownService handles what a holder says of its service.
 func (s *claimStory) ownService(e *Entry) {
-	if s.holding == nil || s.heldBy(e.Member) { // it may have adopted the claim from an earlier release
+	if s.holding == nil || s.heldBy(e.Member) { // a holder has no entry for its take if it inherited the claim in an upgrade
 		if s.holding != nil { // the check may have failed before the take, or during the last outage
 			e.EarlierMS = min(e.EarlierMS, e.Time.Sub(s.holding.Time).Milliseconds())
 		}
@@ -211,14 +223,14 @@ func (s *claimStory) ownService(e *Entry) {
 	}
 }
 
-// observedService handles what a report has said of the guarded services of a holder.
+// observedService handles another member's observation of the holder's services. It counts only if the holder records nothing itself.
 func (s *claimStory) observedService(e *Entry) {
 	if s.heldBy(e.Member) && !s.holderTells() {
 		s.service(e, e.What == status.ServiceRuns)
 	}
 }
 
-// service notes that the holder serves, or fails to.
+// service records that the holder has begun to serve, which ends an outage, or that it has failed, which begins one.
 func (s *claimStory) service(e *Entry, serves bool) {
 	told := status.Event{Time: e.Time, Claim: e.Claim, Member: e.Member, By: e.By, More: e.More, GapMS: -1}
 	knownFailure := s.failure != nil && s.failure.Why == e.Why
@@ -237,7 +249,8 @@ func (s *claimStory) service(e *Entry, serves bool) {
 	}
 }
 
-// problem tells of a problem, unless the holder's entries about its service say the same. near has the entries of about that time.
+// problem handles the beginning or end of a problem. It is left out if the holder's entries about its service already say the same. near
+// has the entries from about the same time.
 func (s *claimStory) problem(e *Entry, near []*Entry) {
 	ofService := slices.Contains([]health.Kind{health.Service, health.CheckFails, health.Check, health.Fault}, e.Kind) && e.firstHand()
 	counterpart := status.Fails

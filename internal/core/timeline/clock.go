@@ -6,17 +6,20 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// inSync is by how much two clocks may differ and still count as the same. Members with NTP then show the same times to the digit.
+// The history of a cluster mixes entries from several hosts, whose wall clocks may differ or be set while the daemon runs. This file
+// converts all times to the local host's current clock, so that events appear in the right order and outages have the right length.
+
+// inSync is how much two clocks may differ and still count as equal. No correction is applied then, so hosts with NTP show identical times.
 const inSync = 25 * time.Millisecond
 
-// Exchange has the wall clocks of a request and its answer.
+// Exchange has the wall-clock times of one request to another host, and of its answer.
 type Exchange struct {
 	Asked, Received time.Time // on this host
 	Answered        time.Time // on the other one
 }
 
-// Skew returns what has to be added to the other host's times to get those of this host. It keeps the last result while that fits,
-// so that the entries of one author keep their distances.
+// Skew returns what has to be added to the other host's times to convert them to this host's clock. last is the previous result. It is kept
+// if it still places the answer between the request and its arrival, so that network jitter does not change the intervals between entries.
 func Skew(x Exchange, last time.Duration) time.Duration {
 	for _, skew := range []time.Duration{last, 0} {
 		answered := x.Answered.Add(skew)
@@ -28,11 +31,11 @@ func Skew(x Exchange, last time.Duration) time.Duration {
 	return x.Received.Sub(x.Answered)
 }
 
-// Replay corrects the times of entries that are in the order in which a host has stored them. When its clock was set, all that it had
-// stored since the start of its daemon moves with the clock. So an outage keeps its length, and a host that boots without a date
-// gets the right one afterwards.
+// Replay corrects, in place, the times of entries that are in the order in which this host stored them. If the host's clock was set, all
+// entries stored earlier in the same run of the daemon are shifted by the same step. For example, a host boots in 1970 and then gets the
+// time by NTP: its first entries get the right date, and an outage across the step keeps its real length.
 func Replay(entries []Entry) {
-	var steps time.Duration // those that follow in the same run
+	var steps time.Duration // the sum of the later clock steps in the same run
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]
 		e.Time = e.Time.Add(steps)

@@ -7,7 +7,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Run identifies one start of a member's daemon. It is random, so a restored or emptied disk repeats none.
+// This file defines the entries of the cluster's history. Each member records what it does and sees, and copies the entries of the others.
+// The member that wrote an entry (By) is its author, and may differ from the member that the entry is about (Member).
+
+// Run identifies one start of a member's daemon. It is random, so it is not repeated even if the disk is wiped or restored.
 type Run uint64
 
 // Entry is an event as its author, the member By, has recorded it. Members send and store entries, so fields may only be added.
@@ -16,27 +19,27 @@ type Entry struct {
 	Run Run    `json:"run"`
 	Seq uint64 `json:"seq"` // counts the entries of the run, from 1
 
-	Failover  bool           `json:"failover,omitempty"`   // with Holds: the author has seen no release
-	Pending   bool           `json:"pending,omitempty"`    // with Holds: the author does not serve yet, and Serves follows when it does
+	Failover  bool           `json:"failover,omitempty"`   // for status.Holds: the author saw no release by the previous holder
+	Pending   bool           `json:"pending,omitempty"`    // for status.Holds: the services are still starting
 	Level     health.Verdict `json:"level,omitzero"`       // of a problem
 	About     string         `json:"about,omitempty"`      // what has failed, such as "script web"
-	EarlierMS int64          `json:"earlier_ms,omitempty"` // with Fails: how long before that the check first failed
-	StepMS    int64          `json:"step_ms,omitempty"`    // with ClockSet: by how much
+	EarlierMS int64          `json:"earlier_ms,omitempty"` // for status.Fails: how much earlier the check first failed
+	StepMS    int64          `json:"step_ms,omitempty"`    // for status.ClockSet: the size of the step
 	Own       bool           `json:"own,omitempty"`        // the host that has this copy is the author
 }
 
-// New returns an entry about a member, without a time.
+// New returns an entry about a member. The caller has to fill in the time, the author, the run and the sequence number.
 func New(what status.What, member, why string) Entry {
 	return Entry{Event: status.Event{What: what, Member: member, GapMS: -1, Why: why}}
 }
 
-// firstHand reports whether the author tells of itself.
+// firstHand reports whether the entry is about its own author.
 func (e *Entry) firstHand() bool { return e.By == e.Member }
 
 // maxText limits each text of an entry, in bytes.
 const maxText = 400
 
-// Trimmed returns the entry with texts of a limited length.
+// Trimmed returns a copy of the entry with each long text cut short, so that a script's output cannot make it too large to send.
 func (e *Entry) Trimmed() Entry {
 	short := *e
 	for _, text := range short.texts() {
@@ -60,7 +63,7 @@ func (e *Entry) size() int {
 	return size
 }
 
-// Valid reports whether the entry has what each one needs, and a time that JSON can express.
+// Valid reports whether the entry has an author, a run, a sequence number, a kind of event, and a time that JSON can express.
 func (e *Entry) Valid() bool {
 	numbered := e.By != "" && e.Run != 0 && e.Seq != 0
 	dated := e.Time.Year() > 1900 && e.Time.Year() < 9000

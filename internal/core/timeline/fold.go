@@ -4,11 +4,15 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// fewClaims is how many claims keep a line of their own when the same happens to them.
+// When a node with a thousand claims fails, the history has a thousand nearly identical events. This file folds them into one line. A claim
+// is a resource group: VIPs and services that move together. A "crowd" is a set of events that differ only in their claim, and follow each
+// other closely.
+
+// fewClaims is the size up to which a crowd is not folded, so that each claim keeps its own line.
 const fewClaims = 3
 
-// Fold returns a story for people. When the same has happened to many claims, the event of the one that suffered longest stands for
-// all of them, and More counts the others.
+// Fold shortens a history for display. When the same thing has happened to many claims at about the same time, it keeps only the event with
+// the longest outage, and adds the number of the others to that event's More.
 func Fold(story []status.Event) (folded []status.Event) {
 	type likeness struct {
 		what                status.What
@@ -21,6 +25,7 @@ func Fold(story []status.Event) (folded []status.Event) {
 		like := likeness{e.What, e.Member, e.Former, e.Why}
 		c, known := latest[like]
 		own, again := crowdOf[subjectOf(e)]
+		// If the same thing happens to one claim twice, that is a new incident, and begins a new crowd.
 		isMember := again && own == c
 		joins := known && !isMember && e.Claim != "" && e.Time.Sub(story[crowds[c][len(crowds[c])-1]].Time) < together
 		if !joins {

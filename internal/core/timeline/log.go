@@ -7,6 +7,12 @@ import (
 	"time"
 )
 
+// This file has the bookkeeping by which members copy each other's history. A run is one start of a member's daemon, and its entries are
+// numbered from 1. So the number of the last entry, the "head", says all that a host has of that run.
+//
+// A member announces its heads ([Log.Digest]). Another one finds where it is behind ([Log.Missing]), asks for the rest in batches
+// ([Piece]), and records what arrives ([Log.Add]).
+
 // Head is the last entry that a host has of a run.
 type Head struct {
 	Run Run    `json:"run"`
@@ -14,24 +20,24 @@ type Head struct {
 }
 
 const (
-	// MaxHeads limits a digest. With 60 bytes each they fit into memberlist's exchange of state many times.
+	// MaxHeads limits the length of a digest. At 60 bytes for each head, it easily fits into the state that memberlist exchanges.
 	MaxHeads = 512
 	// runsEach is how many of a member's latest runs a digest offers.
 	runsEach = 16
-	// pieceBytes limits a piece. JSON makes a text six times as long at worst, which still fits into one message of the mesh.
+	// pieceBytes limits the size of a batch. JSON's escapes make a text at most six times as long, which still fits into one mesh message.
 	pieceBytes = 48 << 10
 )
 
-// Log knows how far a host has the entries of each run. The zero Log has none.
+// Log records up to which entry this host has each run. The zero Log is empty and ready to use.
 type Log struct{ runs map[Run]progress }
 
 type progress struct {
 	Head
-	member string // empty: the host has no entry of the run
+	member string // the run's author; empty if this host has no entry of the run
 	latest time.Time
 }
 
-// Add returns the entries that are new, and notes them. Those of a run have to come in their order.
+// Add records the entries, and returns those that are valid and new. The entries of each run must be passed in ascending order.
 func (l *Log) Add(entries []Entry) (fresh []Entry) {
 	for i := range entries {
 		e := &entries[i]
@@ -43,7 +49,8 @@ func (l *Log) Add(entries []Entry) (fresh []Entry) {
 	return fresh
 }
 
-// Skip stops missing the entries up to these heads. The member that has offered them has none left.
+// Skip treats the entries up to these heads as received. Call it when the member that offered them no longer has them, because this host
+// would otherwise ask for them for ever.
 func (l *Log) Skip(heads []Head) {
 	for _, head := range heads {
 		p := l.runs[head.Run]
@@ -61,7 +68,8 @@ func (l *Log) set(p progress) {
 	l.runs[p.Run] = p
 }
 
-// Digest returns the heads of each member's latest runs. That of the present run is among them, whatever the clock has done.
+// Digest returns the heads of each member's latest runs, to announce to the others. The run named by present is always included, even if a
+// wrong clock makes it look old.
 func (l *Log) Digest(present Run) (heads []Head) {
 	newestFirst := func(a, b progress) int { return cmp.Or(b.latest.Compare(a.latest), cmp.Compare(a.Run, b.Run)) }
 	offered := map[string]int{}
@@ -75,7 +83,7 @@ func (l *Log) Digest(present Run) (heads []Head) {
 	return heads
 }
 
-// Missing returns this host's heads of the runs in which a digest is ahead.
+// Missing compares another member's digest with this log. It returns this host's own head of each run of which the other has more.
 func (l *Log) Missing(digest []Head) (behind []Head) {
 	for _, theirs := range digest {
 		own := l.runs[theirs.Run].Seq
@@ -86,7 +94,7 @@ func (l *Log) Missing(digest []Head) (behind []Head) {
 	return behind
 }
 
-// Piece returns the first entries that follow the heads, and whether there are more.
+// Piece returns one batch of the entries that come after the given heads, and whether more remain.
 func Piece(entries []Entry, after []Head) (piece []Entry, more bool) {
 	wanted := map[Run]uint64{}
 	for _, head := range after {
@@ -108,7 +116,7 @@ func Piece(entries []Entry, after []Head) (piece []Entry, more bool) {
 	return piece, false
 }
 
-// Continue reports whether the entries have the next one after each head.
+// Continue reports whether entries contains the direct successor of every head, so that a copy from them would leave no gap.
 func Continue(entries []Entry, heads []Head) bool {
 	for _, head := range heads {
 		isNext := func(e Entry) bool { return e.Run == head.Run && e.Seq == head.Seq+1 }

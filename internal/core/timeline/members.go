@@ -6,7 +6,10 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// tellOfMembers returns the events that concern no claim. What several members have recorded is told once.
+// This file merges the history's entries about the members themselves, such as starts, stops and lost contact. Several members usually
+// record the same incident, and the history should show it once.
+
+// tellOfMembers returns the events that concern no claim (resource group), without duplicates. The entries must be sorted by time.
 func tellOfMembers(entries []*Entry) (story []status.Event) {
 	stopped := map[string]bool{}
 	told := map[subject]*Entry{}
@@ -17,9 +20,11 @@ func tellOfMembers(entries []*Entry) (story []status.Event) {
 		case status.Started:
 			stopped[e.Member] = false
 		case status.HeardAgain:
+			// That a member is reachable again is no news if its start is shown at about the same time.
 			stopped[e.Member] = false
 			repeats = repeats || slices.ContainsFunc(around(entries, i, together), startOf(e.Member))
 		case status.Stopping:
+			// A stop is shown once until the member is back, unless a later entry gives a reason.
 			repeats = stopped[e.Member] && e.Why == ""
 			stopped[e.Member] = true
 		}
@@ -31,6 +36,7 @@ func tellOfMembers(entries []*Entry) (story []status.Event) {
 	return story
 }
 
+// startOf returns a function that matches the entries about a start of the member's daemon.
 func startOf(member string) func(*Entry) bool {
 	return func(e *Entry) bool { return e.What == status.Started && e.Member == member }
 }

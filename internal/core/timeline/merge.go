@@ -9,13 +9,17 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// together is how far apart two members may date the same thing.
+// This file combines the entries that all members have recorded into one history, the "story", in which each incident appears once. Entries
+// are merged separately for each claim. A claim is a resource group: VIPs and services that move together. A run is one start of a member's
+// daemon.
+
+// together is how far apart the times of two members' entries may be if they describe the same incident.
 const together = 3 * time.Second
 
 // Merge returns the history of the cluster, oldest first. The order of the entries does not matter.
 //
-// earlier has events that this host has recorded without an entry, as earlier releases did. They are added as they are, unless the
-// entries tell of the same.
+// earlier has events that this host stored in the format of older releases. They are included unchanged, unless the entries describe the
+// same incident.
 func Merge(entries []Entry, earlier []status.Event) []status.Event {
 	byClaim := map[string][]*Entry{}
 	entries = slices.Clone(entries)
@@ -47,7 +51,7 @@ type subject struct {
 
 func subjectOf(e status.Event) subject { return subject{e.What, e.Claim, e.Member} }
 
-// untold returns the events that the story lacks.
+// untold returns those of the events for which the story has no matching event at about the same time.
 func untold(events, story []status.Event) []status.Event {
 	told := map[subject][]time.Time{}
 	for _, e := range story {
@@ -66,7 +70,7 @@ type span struct {
 
 type spans map[Run]span
 
-// spansOf needs the entries in the order of their times.
+// spansOf returns the span of each run. The entries must be sorted by time.
 func spansOf(entries []Entry) spans {
 	all := spans{}
 	for i := range entries {
@@ -81,7 +85,8 @@ func spansOf(entries []Entry) spans {
 	return all
 }
 
-// outlived reports whether a run of the member went on well after an instant. Then it has told itself what happened to it.
+// outlived reports whether the member's daemon was running at the given time, and still wrote entries well after it. If so, the member has
+// recorded for itself what happened, and another member's guess that it had died is wrong.
 func (all spans) outlived(member string, at time.Time) bool {
 	for _, s := range all {
 		if s.member == member && !s.first.After(at) && s.last.Sub(at) > together {
@@ -91,7 +96,7 @@ func (all spans) outlived(member string, at time.Time) bool {
 	return false
 }
 
-// around returns the entries within a distance of the one at index i, which is among them. They are in the order of their times.
+// around returns the entries whose times are within distance of entries[i], including that one. The entries must be sorted by time.
 func around(entries []*Entry, i int, distance time.Duration) []*Entry {
 	at := entries[i].Time
 	compare := func(e *Entry, t time.Time) int { return e.Time.Compare(t) }

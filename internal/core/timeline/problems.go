@@ -9,7 +9,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// lasts is how long a problem has to be there, or gone, before an entry says so. Each start and each move causes shorter ones.
+// The status lists the problems that exist now. This file watches that list, and writes an entry to the cluster's history when a problem
+// begins and when it ends. Problems that last only a moment are left out.
+
+// lasts is how long a problem has to be present, or absent, before that is recorded. Every normal start and every move of a VIP causes
+// briefer problems, which would clutter the history.
 const lasts = 1500 * time.Millisecond
 
 // Problems turns the problems that a member finds into entries for their beginnings and ends. The zero Problems has seen none.
@@ -19,21 +23,23 @@ type Problems struct{ open []*episode }
 type episode struct {
 	health.Problem
 	began time.Time
-	ended time.Time // zero: it was there at the last look
-	told  bool
+	ended time.Time // zero if the problem was still present at the last call of Look
+	told  bool      // the entry about its beginning has been returned
 }
 
-// is reports whether a problem is that of the episode. The text does not count, as it may have times.
+// is reports whether p is the episode's problem. The texts are not compared, because they may contain times that keep changing.
 func (e *episode) is(p health.Problem) bool {
 	return p.Kind == e.Kind && p.Level == e.Level && p.Member == e.Member && p.Claim == e.Claim && p.About == e.About
 }
 
-// hasOwnEvents reports whether other entries tell of a problem. That a mode permits two holders is a choice, and no event.
+// hasOwnEvents reports whether a problem is left out of the history. A missing holder, standby mode and fencing have entries of their own.
+// An unsafe mode is a choice in the configuration, and not an event.
 func hasOwnEvents(p health.Problem) bool {
 	return slices.Contains([]health.Kind{health.NoHolder, health.Standby, health.Fenced, health.Mode}, p.Kind)
 }
 
-// Look notes the present problems of the member self, and returns the entries that are due. Their times are in At.
+// Look takes the problems that the member self has found now, and returns the entries to record. Call it regularly. Each entry's At is when
+// its problem really began or ended, and not when that was confirmed.
 func (w *Problems) Look(now time.Time, self string, found []health.Problem) (due []Entry) {
 	found = slices.DeleteFunc(health.Rank(found), hasOwnEvents)
 	for _, p := range found {

@@ -8,10 +8,14 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
+// A "take" is a node becoming the holder of a claim. A claim is a resource group: VIPs and services that move together. The new holder
+// records its take, and so does each member that observes it. Before the history is put together, this file removes those duplicates, and
+// repairs the order of a release and a take whose hosts' clocks differ slightly. All functions expect one claim's entries, sorted by time.
+
 // clockError is by how much the times of two members may still be off after Skew.
 const clockError = time.Second
 
-// takenWithin reports whether a take follows the first entry that soon.
+// takenWithin reports whether a take follows entries[0] within the time soon.
 func takenWithin(entries []*Entry, soon time.Duration) bool {
 	return slices.ContainsFunc(around(entries, 0, soon), func(e *Entry) bool { return e.What == status.Holds })
 }
@@ -24,7 +28,8 @@ func oneEntryPerTake(entries []*Entry) (kept []*Entry) {
 			kept = append(kept, e)
 			continue
 		}
-		// A node that has just started does not know when the last holder was lost. A member that has watched does.
+		// A node that has just started does not know when the previous holder was lost. An observer that was running does, so its details
+		// are copied into the holder's entry.
 		holderGuesses := own.GapMS < 0 || own.AtLeast
 		observerKnows := e.GapMS >= 0 && !e.AtLeast
 		if holderGuesses && observerKnows {
@@ -39,7 +44,7 @@ func oneEntryPerTake(entries []*Entry) (kept []*Entry) {
 	return kept
 }
 
-// ownTake returns the holder's entry for the take that the entry at index i has observed; nil: there is none.
+// ownTake returns the new holder's own entry for the take that entries[i] has observed, or nil if there is none.
 func ownTake(entries []*Entry, i int) *Entry {
 	seen := entries[i]
 	if seen.What != status.Holds || seen.firstHand() {
@@ -55,13 +60,15 @@ func ownTake(entries []*Entry, i int) *Entry {
 	return nil
 }
 
-// isAddress reports whether a holder is known only by the source of its adverts.
+// isAddress reports whether a holder is named by an IP address, because it is known only from its VRRP adverts.
 func isAddress(holder string) bool {
 	_, err := netip.ParseAddr(holder)
 	return err == nil
 }
 
-// takesAfterReleases puts each take after the release that it has followed. A handover is shorter than the error of a clock.
+// takesAfterReleases moves each take behind the release that preceded it. A handover takes milliseconds, which is less than the error
+// between two clocks, so the take may seem to come first, as if there had been two holders. The fencing tokens, which grow with each
+// holding, show the real order.
 func takesAfterReleases(entries []*Entry) {
 	later := map[*Entry]time.Time{}
 	for i, take := range entries {
@@ -75,6 +82,7 @@ func takesAfterReleases(entries []*Entry) {
 			}
 		}
 	}
+	// The later entries of the same run move along, so that they do not end up before the take.
 	var moved *Entry
 	for _, e := range entries {
 		at, late := later[e]

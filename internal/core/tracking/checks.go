@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// A tracked script or process with a positive weight may be a health check, which should pass on every node. Or it may pick out one node,
+// such as a database's primary. The configuration does not say which, so this file learns it from the results of all nodes.
+
 // Checks remembers the history of tracked scripts and processes, to tell whether a failing one is a problem.
 //
 // A check with a positive weight, a bonus, may pass on one node by design, as on the primary of a database. Once it has passed on two
@@ -43,7 +46,7 @@ func (c *Checks) Configure(rules []Rule) {
 	}
 }
 
-// Passing returns the bonuses that pass here, for the report.
+// Passing returns the names of the checks with a positive weight that pass on this node, for its report to the peers.
 func (c *Checks) Passing(here Values) (names []string) {
 	for _, r := range c.bonuses {
 		if here[r.ID] != Down {
@@ -83,7 +86,7 @@ func (c *Checks) isCommon(r Rule) bool { return slices.Contains(c.common, r.Stri
 // DownByDesign reports whether a tracker may be meant to be up on one node only. It is then no problem if it is down here.
 func (c *Checks) DownByDesign(r Rule) bool {
 	if r.Weight <= 0 {
-		return false // a penalty says that down is bad
+		return false // only a positive weight can be meant to pick out one node
 	}
 	return r.Leader || r.Advisory || !c.isCommon(r)
 }

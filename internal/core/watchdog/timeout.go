@@ -6,6 +6,10 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
+// The hardware watchdog resets a host that hangs, unless it is "petted" in time. This file computes its timeout, and the latest time for
+// that reset. If a holder hangs, its permission expires and the kernel's packet filter (the gate) blocks its VIPs, but only a reset stops
+// its services. That has to happen before the next holder starts its own.
+
 // Cluster holds the cluster's timing, from which this file derives the watchdog's timeout and the latest safe reset. The package comment
 // explains the formula.
 type Cluster struct {

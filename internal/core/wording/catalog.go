@@ -1,5 +1,9 @@
 package wording
 
+// This file has the catalog of the sentences that a node logs or shows. The other files of the package register each sentence under a code,
+// and get a constructor for its Phrase. The values that are filled into a sentence, such as a node's name, are its "subjects". Tests
+// compare the codes, so a sentence can be reworded without changing them.
+
 // Entry is a sentence of the catalog.
 type Entry struct {
 	Code     string // stays when the sentence is reworded
@@ -19,11 +23,11 @@ func enter(code, format string, sample ...any) *Entry {
 	return e
 }
 
-// plain enters a sentence without subjects.
+// plain registers a sentence that has no subjects, and returns its Phrase.
 func plain(code, text string) Phrase { return Phrase{entry: enter(code, text)} }
 
-// with1 enters a sentence with one subject, and returns its constructor. So the compiler checks the number and the types of subjects.
-// They are comparable, so that phrases are.
+// with1 registers a sentence with one subject, and returns its constructor, through which the compiler checks the number and the types of
+// the arguments. Subjects must be comparable, so that phrases can be compared with ==.
 func with1[A comparable](code, format string) func(A) Phrase {
 	e := enter(code, format, *new(A))
 	return func(a A) Phrase { return Phrase{e, [4]any{a}} }

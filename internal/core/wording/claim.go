@@ -11,7 +11,11 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// Stage is how far a claim is on its way to this node, or from it.
+// This file words two answers that the status gives for each claim: why this node holds it or does not (Why), and what would have to happen
+// for that to change (Needs). A claim is a resource group: VIPs and services that move together. The decision itself, the verdict, comes
+// from package arbiter. Nothing here affects it.
+
+// Stage says how far this node has got in taking or releasing a claim.
 type Stage uint8
 
 // The stages.
@@ -23,13 +27,13 @@ const (
 	Releasing       // the witness has to confirm the release
 )
 
-// Claim is how a claim stands on a node. The status explains it from this value alone.
+// Claim is a snapshot of a claim's state on this node, with everything that is needed to explain it.
 type Claim struct {
 	Name       string
 	Mode       arbiter.Mode
 	Stage      Stage
 	Guarded    bool
-	State      vrrp.State    // of its instances together
+	State      vrrp.State    // the combined state of the claim's VRRP instances
 	AllBackup  bool          // each of them is BACKUP
 	MasterDown time.Duration // the longest master-down interval
 	Wanted     bool          // this node would like to take it
@@ -37,13 +41,13 @@ type Claim struct {
 	Barred     arbiter.Reason // why this node may not hold it, whatever the others say
 	ThirdVoter string         // the name of the store that votes beside the nodes; empty: there is none
 
-	Master    *Master    // nil: no adverts arrive
-	Postponed *Postponed // nil: no failback is
-	Fenced    *Fenced    // nil: this node is not
-	CutOff    *CutOff    // nil: somebody could give this node permission, or permission would not help
+	Master    *Master    // nil if no adverts arrive
+	Postponed *Postponed // nil unless a move back to this node is being delayed
+	Fenced    *Fenced    // nil unless this node is fenced
+	CutOff    *CutOff    // set if this node lacks only permission, and reaches nobody who could give it
 
-	Restraint  Phrase // why this node leaves it to a holder of lower priority; zero: it does not
-	Timed      bool   // that ends by itself
+	Restraint  Phrase // why this node leaves the claim to a holder of lower priority, if it does
+	Timed      bool   // the restraint ends by itself
 	HandedOver bool   // an operator has chosen that holder
 }
 
@@ -57,12 +61,12 @@ type Master struct {
 // Postponed is a failback that has to wait.
 type Postponed struct{ Why Phrase }
 
-// Fenced is a fencing that has not been cleared.
+// Fenced describes a node that has had to give the claim up, and may not take it again until WaitsFor has happened.
 type Fenced struct{ WaitsFor string }
 
 // Why says why this node holds the claim, or does not.
 func (c Claim) Why() string {
-	// The arbiter knows only that such a node does not want the claim. The operator asks why not.
+	// If this node does not want the claim, the arbiter's verdict says only that. The operator needs to know why it does not.
 	abstains := c.Verdict.Do == arbiter.Refuse && c.Barred.Code == ""
 	switch {
 	case abstains && !c.Restraint.IsZero():
@@ -75,7 +79,7 @@ func (c Claim) Why() string {
 	return c.Verdict.Why
 }
 
-// whyBackup says why VRRP leaves this node a backup. It has no age in it, so that the status can fold claims with the same reason.
+// whyBackup says why VRRP leaves this node a backup. The text has no times in it, so that the status can merge claims with the same reason.
 func (c Claim) whyBackup() string {
 	if c.Master == nil {
 		return "this node waits for adverts until its master down timer expires"
@@ -100,7 +104,7 @@ func (c Claim) nextChange() arbiter.Reason {
 	switch {
 	case c.Stage != Idle:
 		return arbiter.Because(arbiter.ReasonOther, c.endOfStage())
-	case c.Fenced != nil: // it bars the node too, but has a command of its own
+	case c.Fenced != nil: // a fenced node is also barred, but this case has a more specific remedy
 		const format = "this node waits for %s. `solovip fence clear %s` clears the fencing at once"
 		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf(format, c.Fenced.WaitsFor, shellword.Quote(c.Name)))
 	case c.Barred.Code != "":

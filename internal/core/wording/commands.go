@@ -7,7 +7,12 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// The answers to commands that move or fence a VIP, or change the members.
+// This file has the answers that operators get to their commands. It has only text: package node decides which sentence applies. Each is
+// registered under a stable code (see catalog.go). plain is a fixed sentence, and with1 to with4 return a function that takes that many
+// values to fill in.
+
+// The answers to commands that move or fence a VIP, or change the members. The names that end in NotOff refuse a command for which the
+// operator has confirmed that a host is powered off, because packets show that it is not.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -117,7 +122,7 @@ var (
 	PauseOver = plain("pause-over", "the pause is over: solovip monitors the guarded services again")
 )
 
-// A live upgrade, and why it has to wait.
+// The messages of a live upgrade, in which a new process takes over without releasing the VIPs. Most say why it has to wait.
 //
 //nolint:gochecknoglobals // a table
 var (

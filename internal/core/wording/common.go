@@ -1,6 +1,7 @@
 package wording
 
-// Parts that several kinds of text share.
+// These fragments are shared by several of the messages for operators. Each is registered under a stable code (see catalog.go). Both and
+// Detailed are functions that join two texts.
 //
 //nolint:gochecknoglobals // a table
 var (

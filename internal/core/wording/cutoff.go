@@ -8,19 +8,23 @@ import (
 	"github.com/solovip/solovip/internal/shellword"
 )
 
-// CutOff is what a node sees that reaches nobody who could give it permission.
-type CutOff struct {
-	Silent     []string // the members that it does not hear
-	AllSilent  bool     // those are all others
-	Station    string   // the host that answers ARP for a VIP, as the arbiter describes it; empty: none does
-	Advertiser string   // the source of adverts that arrive; empty: none do
+// This file words the advice for a node that is cut off: it wants a claim, but reaches nobody who could give it permission. A claim is a
+// resource group: VIPs and services that move together. Such a node cannot tell whether the others are down, or are serving behind a broken
+// network. A forced takeover (`solovip take`) ends the outage in the first case, and causes a split brain in the second.
 
-	Stranger          string // a member that runs with another mesh key; empty: none does
+// CutOff is the evidence about other hosts that is available to a node which reaches nobody who could give it permission.
+type CutOff struct {
+	Silent     []string // the members that are unreachable
+	AllSilent  bool     // Silent has all other members
+	Station    string   // a description of the host that answers ARP for a VIP, if any does
+	Advertiser string   // the sender of the VRRP adverts that arrive, if any do
+
+	Stranger          string // a member that is running with a different mesh key, if there is one
 	StrangerIsWitness bool
 }
 
-// rescue says what an operator can do for a node that is cut off. It advises a forced takeover only if nothing proves that another
-// member runs, because that would give two holders.
+// rescue returns the advice for a node that is cut off. It suggests a forced takeover only if nothing shows that another member is running,
+// because there could then be two holders.
 func (c Claim) rescue(cut CutOff) string {
 	switch {
 	case cut.Station != "":
@@ -28,7 +32,7 @@ func (c Claim) rescue(cut CutOff) string {
 			cmp.Or(AllOf(cut.Silent), "the other members") +
 			". If the network works, `solovip member list` there shows whether this node is still a member" +
 			". If that host is not a member, remove the VIP from it"
-	case cut.StrangerIsWitness: // it was installed anew, and only nodes can join
+	case cut.StrangerIsWitness: // the witness was reinstalled, and only nodes can run join
 		return cut.Stranger + " is running with a different mesh key than this node: run `solovip join` here"
 	case slices.Contains(cut.Silent, cut.Stranger):
 		return cut.Stranger + " is running with a different mesh key than this node: run `solovip join` on one of the two, " +
@@ -39,7 +43,7 @@ func (c Claim) rescue(cut CutOff) string {
 	return c.forcedTakeover(cut) + ". Otherwise " + c.nextChange().Text
 }
 
-// forcedTakeover advises `solovip take`, with what to rule out first.
+// forcedTakeover returns the advice to run `solovip take`, together with what the operator has to rule out first.
 func (c Claim) forcedTakeover(cut CutOff) string {
 	text := diagnose.IfOff(cut.Silent) + ": `solovip take " + shellword.Quote(c.Name) + "`"
 	if c.Fenced != nil {
@@ -49,7 +53,7 @@ func (c Claim) forcedTakeover(cut CutOff) string {
 		text = "adverts of " + cut.Advertiser + " arrive. If that host runs, see `solovip member list` there, " +
 			"and add this node again with `solovip member add` if it is missing. Otherwise, " + text
 	}
-	if cut.AllSilent && c.ThirdVoter == "" { // nobody could have told this node that it was removed
+	if cut.AllSilent && c.ThirdVoter == "" { // this node may have been removed, with nobody to tell it so
 		text += ". If other members run and this node was off for a while, `solovip member list` there shows whether it is still a member"
 	}
 	return text

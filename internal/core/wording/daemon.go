@@ -4,7 +4,11 @@ import (
 	"time"
 )
 
-// Start, stop and disk.
+// This file has the messages about the daemon as a whole: its start and stop, its disk, reloads, and the periodic test of whether it could
+// take over. It has only text: package node decides which sentence applies. Each is registered under a stable code (see catalog.go). plain
+// is a fixed sentence, and with1 to with4 return a function that takes that many values to fill in.
+
+// The messages about starting, stopping, and the disk that has the node's state.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -19,7 +23,7 @@ var (
 	GroupUnusable     = plain("group-unusable", "this resource group of the new configuration cannot be used")
 )
 
-// Reloads that regroup instances, and files that differ between the nodes.
+// The messages about reloads that move instances between sync groups, and about nodes whose configurations group them differently.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -41,7 +45,7 @@ var (
 		"the witness says that %s holds %s in resource group %s: use the same instances and groups in both configurations")
 )
 
-// Failed rehearsals, and their remedies.
+// The failures of the periodic test of a takeover (the rehearsal), and their remedies.
 //
 //nolint:gochecknoglobals // a table
 var (

@@ -1,6 +1,13 @@
 package wording
 
-// Services with roles.
+// This file has the messages about services with data, such as a replicated database. A node whose copy may be outdated must not take over:
+// it "stays out" until it has rejoined as a replica, or an operator has cleared it. A guard is the configuration block by which solovip
+// controls a service.
+//
+// There is only text here: package node decides which sentence applies. Each is registered under a stable code (see catalog.go). plain is a
+// fixed sentence, and with1 to with4 return a function that takes that many values to fill in.
+
+// The messages about services that run on every node, and are promoted to primary on the node that has the VIP.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -17,7 +24,7 @@ var (
 		"no node has a primary of %s yet: run `solovip guard clear %[1]s` on the one with the newest data")
 )
 
-// The record of who last ran a service.
+// The messages about the replicated record of which node last ran a service, and so has the newest data.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -35,7 +42,7 @@ var (
 	OthersExcluded = with1[string]("others-excluded", "the other nodes will not take over %s until they are cleared")
 )
 
-// Rejoining, and the commands that change the record.
+// The messages about rejoining as a replica, and the answers to the commands that change that record.
 //
 //nolint:gochecknoglobals // a table
 var (

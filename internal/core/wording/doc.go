@@ -1,9 +1,10 @@
-// Package wording has the sentences of a node: for its log, its status, the ledger, and the answers to operators and peers.
+// Package wording has the sentences that a node writes: in its log, its status and its fencing history, and in answers to operators and
+// peers. Keeping them here lets the code that decides stay free of text.
 //
-// Package node decides, and names each reason by a [Phrase]: a code with its subjects. A phrase becomes text where it goes into a
-// released field. Older members read those fields, so they stay filled. The explanation of a claim takes several sentences, and is
-// made from one plain value, a [Claim].
+// Package node names each reason by a [Phrase], which is a stable code and the values to fill in (its subjects). The phrase is turned into
+// text only when it is logged, shown or sent. The longer explanation of why a node holds a resource group, or does not, is made from a
+// [Claim].
 //
-// Nothing here decides who holds a VIP, and nothing here has state. So any sentence may be reworded, as long as it keeps its code
-// and its subjects. Package diagnose words the problems, and package readiness the findings.
+// Nothing here affects who holds a VIP. So any sentence may be reworded, as long as it keeps its code and its subjects. The texts of
+// problems are in package diagnose, and those about a node's fitness to serve are in package readiness.
 package wording

@@ -4,7 +4,9 @@ import (
 	"time"
 )
 
-// The reasons of the events in the history.
+// These are the reasons that `solovip events` gives for what has happened, mostly for why a VIP has moved. The holder is the node that has
+// the VIP. Each sentence is registered under a stable code (see catalog.go). plain is a fixed sentence, and with1 to with4 return a
+// function that takes that many values to fill in.
 //
 //nolint:gochecknoglobals // a table
 var (

@@ -4,7 +4,14 @@ import (
 	"time"
 )
 
-// Fencings, and their steps in the ledger.
+// This file has the messages about fencing, which makes sure that a node no longer serves a VIP. A node fences itself by blocking the VIP's
+// traffic, removing the address and stopping its services. A fence agent powers off another node, and the watchdog resets a host that
+// hangs.
+//
+// There is only text here: package node decides which sentence applies. Each is registered under a stable code (see catalog.go). plain is a
+// fixed sentence, and with1 to with4 return a function that takes that many values to fill in.
+
+// The messages of a node that fences itself. Those that begin with Step are the steps that the fencing history records.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -27,7 +34,7 @@ var (
 	AwaitsRelease         = plain("awaits-release", "the release to finish")
 )
 
-// Fence agents.
+// The messages about powering off another node through a fence agent.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -39,7 +46,7 @@ var (
 	SwitchedOff = plain("switched-off", "a fence agent has switched another node off")
 )
 
-// The watchdog.
+// The messages about the hardware watchdog.
 //
 //nolint:gochecknoglobals // a table
 var (

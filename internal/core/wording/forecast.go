@@ -4,7 +4,12 @@ import (
 	"time"
 )
 
-// What would follow from the loss of a member.
+// This file has the sentences that predict what would happen if a member failed or were stopped. The holder is the node that has the VIP.
+// There is only text here: package node works out the forecast. Each sentence is registered under a stable code (see catalog.go). plain is
+// a fixed sentence, and with1 to with4 return a function that takes that many values to fill in. Those that take a Phrase add a
+// qualification to it.
+
+// The forecasts of what would happen to a VIP after the loss of a member.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -38,7 +43,7 @@ var (
 	Between      = with2[time.Duration, time.Duration]("between", "%v to %v")
 )
 
-// Why a failover would not work, or this host may not be stopped.
+// The reasons why a failover would not work, or why stopping this host would interrupt a service.
 //
 //nolint:gochecknoglobals // a table
 var (

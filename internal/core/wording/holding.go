@@ -7,7 +7,13 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// Why a node may not hold a claim, and how it knows the holder.
+// This file has the messages about taking, keeping and releasing a claim. A claim is a resource group: VIPs and services that move
+// together. Its holder is the node that has it, and a fencing token is a number that grows with each new holding.
+//
+// There is only text here: package node decides which sentence applies. Each is registered under a stable code (see catalog.go). plain is a
+// fixed sentence, and with1 to with4 return a function that takes that many values to fill in.
+
+// The reasons why a node may not hold a claim, and (KnownBy...) the ways in which it knows who does.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -23,7 +29,7 @@ var (
 	KnownByAdvert          = with1[time.Duration]("known-by-advert", "vrrp advert, %v ago")
 )
 
-// Why a backup does not take over.
+// The reasons why a backup does not take over.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -57,7 +63,7 @@ var (
 	LinkOf = with1[string]("link-of", "the link of %s")
 )
 
-// Taking a claim.
+// The messages about taking a claim.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -69,7 +75,7 @@ var (
 	OtherBecameMaster = plain("other-became-master", "another node has become master meanwhile")
 )
 
-// Handovers and releases.
+// The messages about handovers and releases, and the reasons for refusing a handover.
 //
 //nolint:gochecknoglobals // a table
 var (

@@ -8,7 +8,11 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// Other hosts that answer for a VIP.
+// This file has the messages about what a node sees on the network: ARP answers, VRRP adverts, and the mesh over which members exchange
+// reports. It has only text: package node decides which sentence applies. Each is registered under a stable code (see catalog.go). plain is
+// a fixed sentence, and with1 to with4 return a function that takes that many values to fill in.
+
+// The messages about other hosts that answer ARP or neighbour discovery for a VIP.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -30,7 +34,7 @@ var (
 			"Any other device has to be found and stopped")
 )
 
-// Adverts, and the states of VRRP.
+// The messages about VRRP adverts and changes of state.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -43,7 +47,7 @@ var (
 	AskingPeers = with1[Phrase]("asking-peers", "%s; asking the peers")
 )
 
-// The mesh.
+// The messages about other members, and the answers to their requests.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -55,7 +59,7 @@ var (
 	VoterWithoutDisk  = with1[string]("voter-without-disk", "%s (it cannot store its state)")
 )
 
-// The evidence in the status and in the ledger.
+// The pieces of evidence about who holds a VIP, as the status and the fencing history list them.
 //
 //nolint:gochecknoglobals // a table
 var (

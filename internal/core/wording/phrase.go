@@ -10,7 +10,10 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// Phrase is a code with its subjects. Two phrases are equal if those are, whatever their words. The zero Phrase says nothing.
+// This file defines Phrase, the form in which a node passes a reason around before it is logged or shown, and has helpers to join names.
+
+// Phrase is a sentence of the catalog together with the values to fill in, its subjects. Phrases can be compared with ==, which compares
+// the catalog entry and the subjects, so rewording a sentence never changes the result. The zero Phrase is an empty text.
 type Phrase struct {
 	entry    *Entry
 	subjects [4]any // their types are those of the entry's constructor
@@ -19,12 +22,12 @@ type Phrase struct {
 // IsZero reports whether the phrase says nothing.
 func (p Phrase) IsZero() bool { return p.entry == nil }
 
-// String returns the phrase in words; empty for the zero Phrase.
+// String returns the phrase's text, or "" for the zero Phrase. Durations are formatted as on all other screens.
 func (p Phrase) String() string {
 	switch {
 	case p.IsZero():
 		return ""
-	case p.entry.Subjects == 0: // most reasons are such, and a node words them at each step
+	case p.entry.Subjects == 0: // the common case, which a node needs for every event, so it avoids Sprintf
 		return p.entry.Format
 	}
 	subjects := p.subjects
@@ -36,10 +39,10 @@ func (p Phrase) String() string {
 	return fmt.Sprintf(p.entry.Format, subjects[:p.entry.Subjects]...)
 }
 
-// Err returns the phrase as the refusal of a command.
+// Err returns the phrase's text as an error, for refusing a command.
 func (p Phrase) Err() error { return errors.New(p.String()) }
 
-// Reason returns the phrase as reports carry it, with the class by which other members decide.
+// Reason returns the phrase in the form that is sent to other members. They show its text, but base their decisions only on class.
 func (p Phrase) Reason(class arbiter.ReasonCode) arbiter.Reason {
 	return arbiter.Because(class, p.String())
 }
@@ -47,7 +50,7 @@ func (p Phrase) Reason(class arbiter.ReasonCode) arbiter.Reason {
 // verbatim is the entry of Verbatim.
 var verbatim = &Entry{Format: "%s", Subjects: 1} //nolint:gochecknoglobals // a constant
 
-// Verbatim passes on text from elsewhere, such as a name, an error or the arbiter's verdict. Empty text gives the zero Phrase.
+// Verbatim wraps text from elsewhere, such as a name or an error message, in a Phrase. An empty text gives the zero Phrase.
 func Verbatim(text string) Phrase {
 	if text == "" {
 		return Phrase{}
@@ -61,8 +64,8 @@ func AllOf(names []string) string { return strings.Join(names, " and ") }
 // AnyOf returns names as in "a or b".
 func AnyOf(names []string) string { return strings.Join(names, " or ") }
 
-// Together returns the services of one resource group, as in "a with b".
+// Together joins the names of one resource group's services, as in "a with b".
 func Together(names []string) string { return strings.Join(names, " with ") }
 
-// WithoutBackticks returns a phrase for the text of a problem, which marks no commands.
+// WithoutBackticks removes the backquotes around commands, for a text that becomes part of a problem in the status.
 func WithoutBackticks(text string) string { return strings.ReplaceAll(text, "`", "") }

@@ -4,7 +4,11 @@ import (
 	"time"
 )
 
-// Starts, stops and failures of guarded services.
+// This file has the messages about guarded services, which are those that solovip starts, stops or checks together with a VIP. The holder
+// is the node that has the VIP. There is only text here: package node decides which sentence applies. Each is registered under a stable
+// code (see catalog.go). plain is a fixed sentence, and with1 to with4 return a function that takes that many values to fill in.
+
+// The messages about starts, stops and failures.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -35,7 +39,7 @@ var (
 	StaysUnstopped   = with2[string, string]("stays-unstopped", "%s; it stays on this node, because it %s")
 )
 
-// The wait for the services of a former holder.
+// The messages of a new holder that delays its services, because the previous holder may still be stopping its own.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -51,7 +55,7 @@ var (
 	NoBan             = plain("no-ban", "this record does not keep any node from taking the VIP")
 )
 
-// Health URLs.
+// The messages about health checks.
 //
 //nolint:gochecknoglobals // a table
 var (

@@ -7,7 +7,11 @@ import (
 	"github.com/solovip/solovip/internal/core/tracking"
 )
 
-// The faults of trackers.
+// This file words the results of trackers: the scripts, processes, files and interfaces that a VRRP instance watches, as in keepalived. A
+// tracker either changes the instance's priority by its weight, or puts the instance into FAULT. A "bonus" is a tracker with a positive
+// weight, which is added only while it is up. Package tracking does the arithmetic.
+
+// The reasons why a tracker puts an instance into FAULT.
 //
 //nolint:gochecknoglobals // a table
 var (
@@ -20,7 +24,8 @@ var (
 	interfaceMissing = with1[tracking.ID]("interface-missing", "%v does not exist, or that name is only an alternative name (altname)")
 )
 
-// TrackerFault returns a fault as reports carry it. own is the interface of the instance.
+// TrackerFault returns a fault in the form that is sent to other members: its text, and a code by which the status picks a remedy. own is
+// the interface on which the instance sends its adverts.
 func TrackerFault(f tracking.Fault, own string) arbiter.Reason {
 	why := arbiter.Reason{Code: arbiter.ReasonOther, Subject: f.Tracker.Name}
 	switch f.Cause {
@@ -39,7 +44,7 @@ func TrackerFault(f tracking.Fault, own string) arbiter.Reason {
 	case tracking.IsDown:
 		why.Text = trackerDown(f.Tracker).String()
 		if f.Tracker.Kind == tracking.Interface {
-			why.Code = arbiter.ReasonLinkDown // the status then advises to set it up
+			why.Code = arbiter.ReasonLinkDown // the status then advises `ip link set ... up`
 		}
 	}
 	// The status has a remedy of its own for the interface that carries the adverts.
@@ -51,7 +56,7 @@ func TrackerFault(f tracking.Fault, own string) arbiter.Reason {
 	return why
 }
 
-// TrackerState says what a value does to the priority, as in "is down (-2)"; empty: nothing.
+// TrackerState says what a tracker's value does to the priority, as in "is down (-2)". It returns "" if the value has no effect.
 func TrackerState(r tracking.Reading) string {
 	add, _ := r.Effect()
 	switch {
@@ -67,10 +72,10 @@ func TrackerState(r tracking.Reading) string {
 	return fmt.Sprintf("is up (%+d)", add)
 }
 
-// TrackerEffect is TrackerState after the tracker's name.
+// TrackerEffect returns the tracker's name followed by its TrackerState, as in "script web is down (-2)".
 func TrackerEffect(r tracking.Reading) string { return r.String() + " " + TrackerState(r) }
 
-// Weights returns a line for each tracker that explains the priority of an instance.
+// Weights explains an instance's priority, with one line for each tracker that changes it, and for each bonus that is missing.
 func Weights(values tracking.Values, in tracking.Instance) (lines []string) {
 	if !in.HasWeights() {
 		return nil
@@ -78,7 +83,7 @@ func Weights(values tracking.Values, in tracking.Instance) (lines []string) {
 	for _, rule := range in.Rules {
 		reading, counts := values.Read(rule)
 		add, _ := reading.Effect()
-		explains := add != 0 || rule.IsBonus() // a bonus that is missing does, too
+		explains := add != 0 || rule.IsBonus() // a missing bonus adds 0, but explains a low priority
 		if counts && explains {
 			lines = append(lines, TrackerEffect(reading))
 		}
