@@ -183,16 +183,6 @@ func (r reverter) runningPeers(ctx context.Context) (running []peer, err error) 
 // awaitRestart watches a peer whose mesh port is closed, until it is clear whether solovip has stopped there or is only restarting.
 func (r reverter) awaitRestart(ctx context.Context, p peer) peerState {
 	watch := peerWatch{peer: p}
-	for _, known := range r.now.Peers {
-		if known.Name != p.name || known.Heard {
-			continue
-		}
-		silentMS := known.AgeMS
-		if silentMS < 0 { // it has not been heard since this node started
-			silentMS = r.now.UptimeMS
-		}
-		watch.closedSince = time.Now().Add(-time.Duration(silentMS) * time.Millisecond)
-	}
 	state := watch.look(ctx)
 	if state == peerMayRestart {
 		r.progress("solovip is not running on %s. Checking for up to %v that it is not just restarting...", p.name, longerThanRestart)
