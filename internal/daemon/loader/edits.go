@@ -93,7 +93,8 @@ func (w *editWatch) run(ctx context.Context, read *member.Files, cluster *config
 // isDue reports whether the files have to be read again.
 func (w *editWatch) isDue() bool {
 	now := w.stamps.Again()
-	recheck := w.found.Load().Error != "" && time.Since(w.readAt) >= recheckEvery
+	found := w.found.Load()
+	recheck := (found.Error != "" || found.Harm != "") && time.Since(w.readAt) >= recheckEvery
 	return !now.HasPipe() && (recheck || !maps.Equal(now, w.stamps))
 }
 
