@@ -55,11 +55,15 @@ func handOver(c *cli.Context) error {
 	err = operatePatiently(c, func(ctx context.Context, client *control.Client) (string, error) {
 		return client.Handover(ctx, name, m.to)
 	}, m.follow, m.isStopping)
-	if m.startsOn != "" && errors.Is(err, errUnfinished) {
-		_, err = fmt.Fprintf(c.App.Writer, "%s is held by %s, where its service is still starting. Follow it with: solovip status --watch\n",
-			name, m.startsOn)
+	switch {
+	case m.startsOn == "" || !errors.Is(err, errUnfinished):
+		return cmp.Or(err, m.err)
+	case m.serviceFails:
+		return m.serviceError()
 	}
-	return cmp.Or(err, m.err)
+	_, err = fmt.Fprintf(c.App.Writer, "%s is held by %s, where its service is still starting. Follow it with: solovip status --watch\n",
+		name, m.startsOn)
+	return err
 }
 
 // claimNamed returns the claim of that name; zero: there is none.
@@ -77,6 +81,7 @@ type move struct {
 	token           arbiter.Token // with which the source has held it
 	left            bool          // this node has let go
 	startsOn        string        // the node that has taken the claim, while its guarded services are starting
+	serviceFails    bool          // they had failed in the last status, or that node had given the claim up
 	err             error
 }
 
@@ -111,22 +116,24 @@ func (m *move) follow(s status.Snapshot) (outcome string, over bool) {
 	return m.followService(s, claim)
 }
 
-// followService waits for the guarded services on the new holder. Clients get nothing from a VIP until those run.
+// followService waits for the guarded services on the new holder. Clients get nothing from a VIP until those run. A start that fails
+// is not the end yet, because the holder may restart the service. The move has failed once a different node holds the claim.
 func (m *move) followService(s status.Snapshot, claim status.Claim) (outcome string, over bool) {
-	condition := arbiter.Failing // unless the node still holds the claim
-	if claim.Holder == m.startsOn {
-		condition = conditionOnHolder(s, claim)
+	if claim.Holder != m.startsOn {
+		m.serviceFails = true
+		if claim.Holder != "" {
+			m.err = m.serviceError()
+		}
+		return "", m.err != nil
 	}
-	switch condition {
-	case arbiter.Serving:
-		return m.claim + " is held by " + m.startsOn + ", and its service is running", true
-	case arbiter.Failing:
-		m.err = fmt.Errorf("%s has moved to %s, but its service did not start there: 'solovip events' says why, "+
-			"and 'solovip status' shows whether clients are served now", m.claim, m.startsOn)
-		return "", true
-	case arbiter.NotServing:
-	}
-	return "", false
+	condition := conditionOnHolder(s, claim)
+	m.serviceFails = condition == arbiter.Failing
+	return m.claim + " is held by " + m.startsOn + ", and its service is running", condition == arbiter.Serving
+}
+
+func (m *move) serviceError() error {
+	return fmt.Errorf("%s has moved to %s, but its service did not start there: 'solovip events' says why, "+
+		"and 'solovip status' shows whether clients are served now", m.claim, m.startsOn)
 }
 
 // conditionOnHolder returns whether the guarded services run on the claim's holder.
