@@ -8,6 +8,7 @@ import (
 
 	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
+	"github.com/solovip/solovip/status"
 )
 
 // TestSimSequencesOfServiceFaults plays random faults of the service, repairs and handovers, one after the other and on top of each
@@ -136,6 +137,9 @@ func (s *sequence) handOver() {
 	others := slices.DeleteFunc(slices.Clone(s.Hosts), func(o *sim.Host) bool { return o == h })
 	s.handsOver(h)
 	h.HandOverTo(others[s.Rand.IntN(len(others))].Name)
+	if now, _ := h.Status(); len(now.Claims) > 0 && now.Claims[0].Phase == status.Held {
+		s.ordered = "" // the holder has refused
+	}
 }
 
 func (s *sequence) repair() { s.repairHost(s.Hosts[s.Rand.IntN(len(s.Hosts))]) }
