@@ -174,7 +174,8 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	if !ok {
 		return nil, fmt.Errorf("no member of a cluster here has the address %v.\n"+
 			"If `solovip init` was given a wrong address for this host, and another node has already joined the witness, "+
-			"run `solovip member replace NAME NAME %[1]v` on that node, and then `solovip invite` on the witness.\n"+
+			"run `solovip member replace NAME NAME %[1]v` on that node, with this host's node name as NAME both times. "+
+			"Then run `solovip invite` on the witness.\n"+
 			"If there is no witness, or no node has joined it yet, run `solovip init` again with the right address, "+
 			"and follow its advice.\n"+
 			"To add a further node, run `solovip invite NAME=%[1]v` on the witness",

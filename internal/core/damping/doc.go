@@ -11,7 +11,7 @@
 // and takes it back (a failback) after VRRP's usual wait. After the second failure, n1 has to stay healthy for 30 s longer, after the
 // third for 60 s, and so on up to 10 minutes. Without that penalty, clients would lose their connections twice at every failure.
 //
-// docs/reference/ranking.md describes the rules for operators. They only delay moves and never give or end a permission to hold, so a
+// docs/internals/moves.md describes the rules for operators. They only delay moves and never give or end a permission to hold, so a
 // mistake here cannot cause a split brain.
 //
 // The package does no I/O and reads no clock. Start reading at [Record.Preempt].

@@ -37,7 +37,7 @@ func TestHostProblems(t *testing.T) {
 		"reload: the last reload was refused (unknown word {2})", // a detail is not a template
 		"reload: VI_2 is left out, because the configuration has an error (a.conf:3)",
 		"reload: VI_3 leaves the VIP to any other node, because the configuration has an error (a.conf:9)",
-		"program: the previous version of solovip is still running (it is paused). The new one can replace it without a failover",
+		"program: the previous version of solovip is still running, because the last live upgrade was refused (it is paused)",
 		"version: the witness stores data that a newer release wrote (format 9)",
 		"network: web: route r is missing (no gateway)",
 		"network: clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",

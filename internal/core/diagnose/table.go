@@ -488,8 +488,8 @@ var (
 	}
 	formerProgram = Row{
 		health.Program, health.Degraded,
-		"the previous version of solovip is still running ({1}). The new one can replace it without a failover",
-		"solovip node --take-over",
+		"the previous version of solovip is still running, because the last live upgrade was refused ({1})",
+		"remove that cause, unless it is gone already; then: solovip node --take-over",
 	}
 	installedRefuses = Row{
 		health.Program, health.Degraded,
