@@ -23,7 +23,8 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 		return p.out.String()
 	}
 	about := slices.DeleteFunc(slices.Clone(s.Problems), func(o health.Problem) bool { return o.Claim != c.Name || o.Kind == health.NoHolder })
-	if p.problems(about, s.Node); p.out.Len() > 0 {
+	p.problems(about, s.Node)
+	if p.out.Len() > 0 {
 		p.gap()
 	}
 	switch {

@@ -50,7 +50,8 @@ func TestHistory(t *testing.T) {
 			Evidence: []fencing.Evidence{{Source: "witness", AgeMS: 2810, Says: "silent: connection refused"}, {Source: "mesh", Who: "lb02", Path: "via w1", AgeMS: -1, Says: "unreachable by every path"}},
 			Actions: []fencing.Step{{What: "VIP traffic blocked"}, {What: "VIPs removed", AtMS: 1}, {What: "guarded services stopped",
 				AtMS: 1052, Tries: 2}},
-			Result: fencing.Done, DoneMS: 1052, To: "lb02", Cleared: &fencing.Clearing{AtMS: 30000, By: "rule", Why: "the cause is gone and clear_after is over"},
+			Result: fencing.Done, DoneMS: 1052, To: "lb02",
+			Cleared: &fencing.Clearing{AtMS: 30000, By: "rule", Why: "the cause is gone and clear_after is over"},
 		},
 		{
 			ID: "17-2", Time: at.Add(time.Hour), Node: "lb01", Mode: "lease", Claim: "mail", Cause: fencing.Guard, Why: "solovip cannot verify that a guarded service has stopped", Token: 4,

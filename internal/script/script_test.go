@@ -203,7 +203,8 @@ func TestAwaitLetsASlowScriptGoOn(t *testing.T) {
 	defer r.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	err = shell(`sleep 1; echo done >"$0"`, pipe).Await(ctx, 10*time.Millisecond)
-	if cancel(); err == nil || !strings.Contains(err.Error(), "still running after 10ms") {
+	cancel()
+	if err == nil || !strings.Contains(err.Error(), "still running after 10ms") {
 		t.Errorf("a slow script is %v", err)
 	}
 	if err := r.SetReadDeadline(time.Now().Add(plenty)); err != nil {

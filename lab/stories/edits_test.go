@@ -78,7 +78,8 @@ func TestReloadAsksBeforeItTakesAnAddressThatIsInUse(t *testing.T) {
 	c.Start()
 	addVIP := func(address string) {
 		for _, node := range c.Nodes() {
-			node.Shell(`test -e correct.conf || cp solovip.conf correct.conf; sed '\|\.100/24|a ` + address + `/24' correct.conf >solovip.conf`)
+			node.Shell("test -e correct.conf || cp solovip.conf correct.conf")
+			node.Shell(`sed '\|\.100/24|a ` + address + `/24' correct.conf >solovip.conf`)
 		}
 	}
 	addVIP(c.Client.Addr)

@@ -21,7 +21,8 @@ func TestAgentThatNeedsPacemaker(t *testing.T) {
 	}
 	s.await("n1 holds", s.node("n1").holds)
 	s.awaitOut("n2")
-	if s.awaitSaying("n1", "the OCF agent needs Pacemaker's"); s.snapshot("n1").Verdict == health.OK {
+	s.awaitSaying("n1", "the OCF agent needs Pacemaker's")
+	if s.snapshot("n1").Verdict == health.OK {
 		t.Error("the verdict is OK")
 	}
 	s.pullPlug("n1")

@@ -41,7 +41,7 @@ func Address(text string) (netip.Addr, error) {
 		return netip.Addr{}, fmt.Errorf("%.60q has a port: write only the address, %v", text, withPort.Addr())
 	}
 	if strings.ContainsFunc(bare, unicode.IsLetter) && !strings.Contains(bare, ":") {
-		return netip.Addr{}, fmt.Errorf("%.60q looks like a host name: write the host's IP address, which works even when DNS is down", text)
+		return netip.Addr{}, fmt.Errorf("%.60q looks like a host name: write the host's IP address, which works without DNS", text)
 	}
 	return netip.Addr{}, fmt.Errorf("%.60q is not an IP address: write one such as 10.0.0.12 or 2001:db8::12", text)
 }

@@ -59,7 +59,7 @@ func (h Host) Init(ctx context.Context, opt InitOptions) error {
 		return err
 	}
 	if port := opt.meshPort(); !opt.Quorum && port == etcdPort {
-		return UsageError{fmt.Errorf("--mesh-port cannot be %d, because the witness needs that port for its leases: choose a different one", port)}
+		return UsageError{fmt.Errorf("--mesh-port cannot be %d, because the witness needs that port: choose a different one", port)}
 	}
 	var err error
 	opt.Preset, err = opt.completePreset(ctx)
@@ -136,7 +136,8 @@ func localWitness(name, address string, nodes []config.Member) (self config.Memb
 		}
 	}
 	if address != "" {
-		if self.Addr, err = argument.Address(address); err == nil && !isLocal(self.Addr) {
+		self.Addr, err = argument.Address(address)
+		if err == nil && !isLocal(self.Addr) {
 			err = fmt.Errorf("this host does not have the address %v: specify one of its own addresses that the nodes can reach", self.Addr)
 		}
 	} else {

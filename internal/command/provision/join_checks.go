@@ -34,7 +34,8 @@ func (j joiner) checkSwitch(ctx context.Context, standalone bool) error {
 	if standalone {
 		j.warnOfLease(j.self.Addr)
 	}
-	err := cmp.Or(j.checkMeshPort(ctx), j.checkKeepalivedCanBeStopped(), j.checkNothingIsLost(ctx), j.checkScripts(unitname.Unit(), standalone))
+	err := cmp.Or(j.checkMeshPort(ctx), j.checkKeepalivedCanBeStopped(), j.checkNothingIsLost(ctx),
+		j.checkScripts(unitname.Unit(), standalone))
 	if err != nil || j.runs {
 		return err
 	}

@@ -62,7 +62,8 @@ func checkedEndpoint(p preset.Preset) (none healthcheck.Endpoint, err error) {
 	const file = "/check.conf"
 	sample := preset.Preset{RouterID: 1, Check: p.Check}
 	anywhere := preset.Instance{Interface: "eth0", VIPs: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}}
-	cfg, report := config.Load(file, config.Options{FS: drafts{file: []byte(sample.Blocks([]preset.Instance{anywhere}, preset.WithVIPCheck))}})
+	blocks := sample.Blocks([]preset.Instance{anywhere}, preset.WithVIPCheck)
+	cfg, report := config.Load(file, config.Options{FS: drafts{file: []byte(blocks)}})
 	if report.HasErrors() {
 		first := report.Errors()[0]
 		return none, fmt.Errorf("--check: %s: %s", first.Text, first.Remedy)

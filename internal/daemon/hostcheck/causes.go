@@ -40,7 +40,8 @@ func (c *Causes) Watch(ctx context.Context, s *settings.Settings) {
 	c.found = new(atomic.Pointer[diagnose.Causes])
 	c.found.Store(&known)
 	keepalived := &keepalivedWatch{vips: VIPsOf(s.Config)}
-	go watchCauses(ctx, NewDirector(s.Config), notifyPrograms(s.Config), keepalived, c.found) // not awaited: a script's file system may hang
+	// Nothing waits for this goroutine, because the file system with a script may hang.
+	go watchCauses(ctx, NewDirector(s.Config), notifyPrograms(s.Config), keepalived, c.found)
 }
 
 // Found returns the result of the last look. Watch has to be called first.

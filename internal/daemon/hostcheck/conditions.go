@@ -36,7 +36,8 @@ func WarnOfNodeNameCondition(cfg *config.Config, report *config.Report, configID
 			}
 			report.Add(config.Finding{
 				Pos: config.Pos{File: file, Line: i + 1, Col: strings.Index(line, "@") + 1}, Severity: config.Warning,
-				Text:   fmt.Sprintf("@%s does not match this host, because @ compares with the host name (%s), not the node name", self.Name, id),
+				Text: fmt.Sprintf("@%s does not match this host, because @ compares with the host name (%s), not the node name",
+					self.Name, id),
 				Remedy: fmt.Sprintf("replace @%s with @%s in every line, on all nodes", self.Name, id),
 			})
 			report.Findings[len(report.Findings)-1].Line = "" // it may have a password

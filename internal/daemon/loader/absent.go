@@ -97,8 +97,9 @@ func (l *Loader) absent(cfg *config.Config) string {
 	was, _ := background.Within(background.DiskAnswers, func() (member.Stored, error) { return member.ReadStored(filepath.Join(l.opt.StateDir, "node.json")) }) // without it the host is new
 	for _, n := range c.Nodes {
 		if was.Cluster == c.Name && was.Node == n.Name {
-			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: give this host that address. If it is gone for good, follow "+
-				`"Give a node another address" or "All nodes have new addresses" in docs/tasks/cluster.md`, n.Addr, n.Name, c.Name)
+			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: give this host that address. "+
+				`If it is gone for good, follow "Give a node another address" or "All nodes have new addresses" in docs/tasks/cluster.md`,
+				n.Addr, n.Name, c.Name)
 		}
 	}
 	if !slices.ContainsFunc(host, netip.Addr.IsGlobalUnicast) {

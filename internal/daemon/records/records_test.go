@@ -139,11 +139,13 @@ func TestHolderIsOneLine(t *testing.T) {
 		{
 			status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31,
 				Why: "an operator requested a handover"},
-			`level=INFO msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=19 gap=31ms why="an operator requested a handover"`,
+			`level=INFO msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=19 gap=31ms ` +
+				`why="an operator requested a handover"`,
 		},
 		{
 			status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 20, GapMS: 2700, Lost: true, Why: "lb02 was not heard any more"},
-			`level=WARN msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=20 gap=2.7s why="lb02 was not heard any more"`,
+			`level=WARN msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=20 gap=2.7s ` +
+				`why="lb02 was not heard any more"`,
 		},
 		{
 			status.Event{What: status.Nobody, Claim: "web", Former: "lb01", GapMS: 6900, Why: "the permission has ended"},

@@ -52,7 +52,8 @@ func (t *trial) tryNewAddresses(ctx context.Context) {
 		owners, err := hostcheck.WhoHas(ctx, link, unused...)
 		for _, addr := range unused {
 			if devices := owners[addr]; len(devices) > 0 {
-				t.loss(fmt.Sprintf("the new VIP %v is IN USE by the device %v on %s, which is not a member of the cluster", addr, devices[0], link))
+				t.loss(fmt.Sprintf("the new VIP %v is IN USE by the device %v on %s, which is not a member of the cluster",
+					addr, devices[0], link))
 			}
 		}
 		if err != nil && !errors.Is(err, vip.ErrInterface) { // tryLinks reports a missing interface
