@@ -268,8 +268,10 @@ func decidePermission(in Input) Verdict {
 				p.source())}
 		} else if ok && p.Token == in.Token && in.By == ByWord {
 			// Each permission has its own token, but an operator's word is given without asking the others.
-			return Verdict{Code: ReasonHeld,
-				Why: fmt.Sprintf("%s holds the VIP too, and this node has it only by a forced takeover (%s)", p.Name, p.source())}
+			return Verdict{
+				Code: ReasonHeld,
+				Why:  fmt.Sprintf("%s holds the VIP too, and this node has it only by a forced takeover (%s)", p.Name, p.source()),
+			}
 		}
 		if in.Mode == ModeLease && in.Lease.Theirs > in.Token {
 			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("the witness shows that %s has taken the VIP with the higher fencing "+
@@ -299,8 +301,10 @@ func decidePermission(in Input) Verdict {
 	case in.ARP == Yes:
 		return Verdict{Code: ReasonManual, Why: in.outside(), Manual: true}
 	case in.ARP == Unknown:
-		return Verdict{Do: Consult, Code: ReasonUnanswered,
-			Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold the VIP"}
+		return Verdict{
+			Do: Consult, Code: ReasonUnanswered,
+			Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold the VIP",
+		}
 	}
 	switch wary := in.Unmet != "" && !in.Vouched; {
 	case !permitted && in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:

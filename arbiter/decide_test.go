@@ -380,17 +380,36 @@ func TestDecideTwoPeers(t *testing.T) {
 		{"one silent is enough to consult", veto, []Peer{says("n2", No), silent("n3")}, Consult, "", "no answer yet from n3"},
 		{"silence goes before absence", veto, []Peer{{Name: "n2", Alive: No}, silent("n3")}, Consult, "", "no answer yet from n3"},
 		{"all absent are named", veto, []Peer{{Name: "n2", Alive: No}, {Name: "n3", Alive: No}}, Refuse, "", "no path reaches n2, n3, and on_isolation is hold"},
-		{"one holder vetoes for all", veto, []Peer{says("n2", No), holder("n3", 1, 1, "")}, Refuse, "n3",
-			"n3 is alive and holds the VIP (reported over the mesh, direct, 0 ms ago)"},
-		{"of two holders the higher token is asked", preempting, []Peer{holder("n2", 7, 90, ""), holder("n3", 8, 80, "")}, Handover,
-			"n3", "n3 holds the VIP with the lower priority 80"},
-		{"of two holders the higher priority is named", veto, []Peer{holder("n2", 7, 90, ""), holder("n3", 7, 91, "")}, Refuse, "n3",
-			"n3 is alive and holds the VIP (reported over the mesh, direct, 0 ms ago)"},
-		{"equal holders: the higher address is named", veto, []Peer{holder("n2", 7, 90, "10.0.0.10"), holder("n3", 7, 90, "10.0.0.9")},
-			Refuse, "n2", "n2 is alive and holds the VIP (reported over the mesh, direct, 0 ms ago)"},
-		{"the best holder counts against us", holding, []Peer{holder("n2", 4, 200, ""), holder("n3", 6, 1, "")}, Refuse, "",
+		{
+			"one holder vetoes for all", veto,
+			[]Peer{says("n2", No), holder("n3", 1, 1, "")},
+			Refuse, "n3",
+			"n3 is alive and holds the VIP (reported over the mesh, direct, 0 ms ago)",
+		},
+		{
+			"of two holders the higher token is asked", preempting,
+			[]Peer{holder("n2", 7, 90, ""), holder("n3", 8, 80, "")},
+			Handover,
+			"n3", "n3 holds the VIP with the lower priority 80",
+		},
+		{
+			"of two holders the higher priority is named", veto,
+			[]Peer{holder("n2", 7, 90, ""), holder("n3", 7, 91, "")},
+			Refuse, "n3",
+			"n3 is alive and holds the VIP (reported over the mesh, direct, 0 ms ago)",
+		},
+		{
+			"equal holders: the higher address is named", veto,
+			[]Peer{holder("n2", 7, 90, "10.0.0.10"), holder("n3", 7, 90, "10.0.0.9")},
+			Refuse, "n2", "n2 is alive and holds the VIP (reported over the mesh, direct, 0 ms ago)",
+		},
+		{
+			"the best holder counts against us", holding,
+			[]Peer{holder("n2", 4, 200, ""), holder("n3", 6, 1, "")},
+			Refuse, "",
 			"n3 holds the VIP too and wins by fencing token, priority or address, so this node releases it: token 6, priority 1 " +
-				"(reported over the mesh, direct, 0 ms ago)"},
+				"(reported over the mesh, direct, 0 ms ago)",
+		},
 		{"lesser holders do not", holding, []Peer{holder("n2", 4, 200, ""), holder("n3", 5, 99, "")}, Hold, "", "no live holder outranks this node"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

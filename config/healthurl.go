@@ -66,8 +66,10 @@ func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 	case healthcheck.TCP, healthcheck.Exec:
 	}
 	if u.User != nil || u.RequestURI() != "/" {
-		return e, &urlMistake{"may contain only an address and a port, because a tcp check only connects",
-			"remove the rest, or write http://"}
+		return e, &urlMistake{
+			"may contain only an address and a port, because a tcp check only connects",
+			"remove the rest, or write http://",
+		}
 	}
 	return e, nil
 }

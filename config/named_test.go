@@ -19,11 +19,16 @@ func TestOwnBlocksBesideAPlatformsFile(t *testing.T) {
 		finding string // of the last one
 	}{
 		"none": {nil, false, ""},
-		"as join writes": {map[string]string{"cluster.conf": clusterBlock, "solovip.conf": "include /k.conf\ninclude cluster.conf\n"},
-			true, ""},
+		"as join writes": {
+			map[string]string{"cluster.conf": clusterBlock, "solovip.conf": "include /k.conf\ninclude cluster.conf\n"},
+			true, "",
+		},
 		"a backup": {map[string]string{"cluster.conf.bak": clusterBlock}, false, ""},
-		"with an instance": {map[string]string{"a.conf": clusterBlock + platformsFile}, true,
-			"reads only its own blocks from /own/a.conf"},
+		"with an instance": {
+			map[string]string{"a.conf": clusterBlock + platformsFile},
+			true,
+			"reads only its own blocks from /own/a.conf",
+		},
 		"a misspelled name": {map[string]string{"a.conf": strings.Replace(clusterBlock, "cluster", "clustr", 1)}, true, `unknown keyword "clustr"`},
 	} {
 		t.Run(name, func(t *testing.T) {

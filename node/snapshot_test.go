@@ -224,8 +224,10 @@ func TestVerdict(t *testing.T) {
 // has to be named.
 func TestWhy(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
-		{"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
-			"VI_1: no node is known to hold the VIP, but the other members do not talk to this node, so it cannot tell"},
+		{
+			"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
+			"VI_1: no node is known to hold the VIP, but the other members do not talk to this node, so it cannot tell",
+		},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
 			"VI_1: n2 has the VIPs, but takes no part in this cluster, so two nodes can hold them at once",
@@ -270,8 +272,10 @@ func TestWhy(t *testing.T) {
 			"the other one uses the next witness already", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 sees=77\nrun 1s",
 			"n2 and this node use different witnesses, so there is no automatic failover until all nodes use the same one",
 		},
-		{"quorum without a third voter", "node mode=quorum peers=n2\n" + holderScene,
-			"the cluster has only two voters, so the VIPs go down if either one fails"},
+		{
+			"quorum without a third voter", "node mode=quorum peers=n2\n" + holderScene,
+			"the cluster has only two voters, so the VIPs go down if either one fails",
+		},
 		{
 			"nobody holds", "node mode=lease peers=n2\n" + holderScene + "\nwitness down\npeer n2 silent\nrun 10s",
 			"VI_1: no node is known to hold the VIP, but this node cannot reach any other member, so it cannot tell",
@@ -285,16 +289,22 @@ func TestWhy(t *testing.T) {
 			"VI_1: no node would take over the VIP from n1, because n2 would not take VI_1: its configuration does not have this " +
 				"instance or sync group",
 		},
-		{"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s",
-			"VI_1: no node would take over the VIP from n1, because n2 would not take VI_1: ill"},
-		{"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nlease n3 on\nrun 10s",
-			"protected against split brain; the witness and all nodes are reachable"},
+		{
+			"the other one cannot serve", "node mode=lease peers=n2\nstart\npeer n2 barred=ill\nrun 10s",
+			"VI_1: no node would take over the VIP from n1, because n2 would not take VI_1: ill",
+		},
+		{
+			"one of two others can", "node mode=lease peers=n2,n3\nstart\npeer n2 barred=ill\npeer n3\nlease n3 on\nrun 10s",
+			"protected against split brain; the witness and all nodes are reachable",
+		},
 		{
 			"this node's disk is full", "node mode=lease peers=n2\n" + holderScene + "\ndisk no space left\nrun 1s",
 			"n1 cannot store its state, and neither takes a VIP nor votes until it can (no space left)",
 		},
-		{"it was full", "node mode=lease peers=n2\n" + spareScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s",
-			"protected against split brain; the witness and all nodes are reachable"},
+		{
+			"it was full", "node mode=lease peers=n2\n" + spareScene + "\ndisk full\nrun 1s\ndisk works\nrun 1s",
+			"protected against split brain; the witness and all nodes are reachable",
+		},
 		{
 			"the witness's disk is full", "node mode=quorum peers=n2 witnesses=w1\npeer w1 disk=full\n" + holderScene,
 			"w1 cannot store its state, and neither takes a VIP nor votes until it can (full)",
@@ -319,8 +329,10 @@ func TestWhy(t *testing.T) {
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
 			"VI_1 on n1: 02:00:00:00:00:66 is using the VIP 10.0.0.100 too, so clients may reach either host",
 		},
-		{"it has stopped that", "node mode=lease peers=n2\n" + spareScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s",
-			"protected against split brain; the witness and all nodes are reachable"},
+		{
+			"it has stopped that", "node mode=lease peers=n2\n" + spareScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 5s",
+			"protected against split brain; the witness and all nodes are reachable",
+		},
 		{
 			"this node hears the witness in the mesh, and gets no answer of its etcd", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
 			"n1 gets no answer from the etcd of the witness, though the host w1 is up, so it could not take over if the holder failed",
@@ -347,22 +359,32 @@ func TestWhy(t *testing.T) {
 			"the witness still shows a holder that has let go", "node mode=lease peers=n2\n" + leasedScene + "\nadvert n2 off\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
 			"VI_1: no node is known to hold the VIP",
 		},
-		{"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s",
-			"n2 is offline (solovip was stopped), so nobody would take over from n1"},
-		{"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s",
-			"n2 is unreachable, so nobody would take over from n1"},
+		{
+			"the only spare is stopped", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s",
+			"n2 is offline (solovip was stopped), so nobody would take over from n1",
+		},
+		{
+			"the only spare is not heard", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 silent\nrun 10s",
+			"n2 is unreachable, so nobody would take over from n1",
+		},
 		{"a spare that renews at the witness is not heard", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\npeer n2 " +
 			"silent\nrun 10s", "n2 is running, but is unreachable in the mesh"},
 		{
 			"a spare has just died", "node mode=lease peers=n2\n" + holderScene + "\nlease n2 on\nrun 3s\nlease n2 off\npeer n2 silent\nrun 1500ms",
 			"n2 is unreachable, so nobody would take over from n1",
 		},
-		{"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s",
-			"n2 is unreachable"},
-		{"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s",
-			"n1 is in standby mode, and takes no VIP, so nobody would take over from n2"},
-		{"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s",
-			"VI_1: no node would take over the VIP from n1, because there is no other node"},
+		{
+			"one of two spares is not heard", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3\npeer n2 silent\nrun 10s",
+			"n2 is unreachable",
+		},
+		{
+			"this node in standby is the only spare", "node mode=lease peers=n2\n" + backupScene + "\nstandby on\nrun 2s",
+			"n1 is in standby mode, and takes no VIP, so nobody would take over from n2",
+		},
+		{
+			"the only node", "node mode=lease peers=n2\n" + holderScene + "\nlist n1\nrun 10s",
+			"VI_1: no node would take over the VIP from n1, because there is no other node",
+		},
 		{
 			"the files have other timings", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 wait=6s\nrun 1s",
 			"n1's timing (advert_int, timing) differs from that of n2, so after a failure others wait 3.0 s for it, and 6.0 s for n2",
@@ -394,10 +416,14 @@ func TestRemovedNodeBlamesNobody(t *testing.T) {
 func TestOthersAreTold(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{"all well", holderScene, ""},
-		{"the direct way from n2 is lost", "start\npeer n2 via=w1\nrun 15s",
-			"this node reaches n2 only through other members, and would lose contact if they failed"},
-		{"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s",
-			"no node is known to hold the VIP"},
+		{
+			"the direct way from n2 is lost", "start\npeer n2 via=w1\nrun 15s",
+			"this node reaches n2 only through other members, and would lose contact if they failed",
+		},
+		{
+			"nobody holds a claim that only this node has", "start\ndisk no space left\npeer n2 claim=VI_9\nrun 5s",
+			"no node is known to hold the VIP",
+		},
 		{
 			"adverts are lost", "start\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nrun 30s",
 			"this node receives no VRRP adverts from n2 (VI_1 on eth0)",
@@ -579,8 +605,10 @@ func TestKnownHolder(t *testing.T) {
 		{"this node", "node mode=lease peers=n2\n" + holderScene, "n1", "this node"},
 		{"nobody", "node mode=lease peers=n2\nstart", "", ""},
 		{"by the mesh", "node mode=lease peers=n2\n" + backupScene, "n2", "reported over the mesh, direct, 0 ms ago"},
-		{"by a relay", "node mode=veto peers=n2 witnesses=w1\nstart\npeer n2 holds via=w1\nrun 500ms", "n2",
-			"reported over the mesh, via w1, 100 ms ago"},
+		{
+			"by a relay", "node mode=veto peers=n2 witnesses=w1\nstart\npeer n2 holds via=w1\nrun 500ms", "n2",
+			"reported over the mesh, via w1, 100 ms ago",
+		},
 		{"by the witness", "node mode=lease peers=n2\nstart\nlease n2 on\nlease n2 take VI_1\nrun 5s", "n2", "witness, renewed 577 ms ago"},
 		{"by adverts", "node peers=n2\nstart\nadvert n2 200\nrun 5500ms", "10.0.0.12", "vrrp advert, 500 ms ago"},
 		{"released: nobody", "node mode=lease peers=n2\nstart\nlease n2 on\nlease n2 take VI_1\nrun 3100ms\nlease n2 release VI_1 n3\nrun 100ms", "", ""},

@@ -45,10 +45,14 @@ func TestPromises(t *testing.T) {
 		steps []step
 	}{
 		{"refuses after its start, for it may have promised before", []step{
-			{ms: 0, ask: ask(1, "n2"), why: "the member has just started, and a vote of its previous run may count for another 715 ms",
-				to: forgotten},
-			{ms: 714, ask: ask(2, "n2"), why: "the member has just started, and a vote of its previous run may count for another 1 ms",
-				to: forgotten},
+			{
+				ms: 0, ask: ask(1, "n2"), why: "the member has just started, and a vote of its previous run may count for another 715 ms",
+				to: forgotten,
+			},
+			{
+				ms: 714, ask: ask(2, "n2"), why: "the member has just started, and a vote of its previous run may count for another 1 ms",
+				to: forgotten,
+			},
 			{ms: 715, ask: ask(3, "n2"), to: "n2"},
 		}},
 		{"only to one at a time", []step{

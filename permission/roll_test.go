@@ -51,8 +51,10 @@ func TestRollFollowsTheFile(t *testing.T) {
 		{"one more in the file", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "n3", "w1"), "[add node n3 10.0.0.51]", "", ""},
 		{"one in the place of another", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n3", "w1"), "[remove n2 add node n3 10.0.0.51]", "", ""},
 		{"another address", agreed, cluster(quorum, "n1", "n2", "w1"), moved, "[remove n2 add node n2 10.0.0.99]", "", ""},
-		{"three at once", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n4", "n5", "w1"), "[]", "",
-			"the cluster block changes more than one member"},
+		{
+			"three at once", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n4", "n5", "w1"), "[]", "",
+			"the cluster block changes more than one member",
+		},
 		{"the others have changed it", changed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), "[]", "", "is not what the members have agreed on"},
 		{"and this file follows", changed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "n3", "w1"), "[]", "", ""},
 		{"removed, with the old disk and file", cluster(quorum, "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), "[]", "run `solovip member add n1 10.0.0.49`", "is not what"},

@@ -201,8 +201,10 @@ const IfBlocksLost = "if only the cluster and witness blocks are lost: "
 // Absent returns what is wrong with a member that is not heard. leaving says that it has said goodbye, voters that the
 // cluster needs a majority of them.
 func Absent(name string, witness, leaving, voters bool) health.Problem {
-	p := health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: name, Text: name + " is unreachable",
-		Next: "power the host on, or if it is already up: systemctl status solovip"}
+	p := health.Problem{
+		Kind: health.Unheard, Level: health.Degraded, Member: name, Text: name + " is unreachable",
+		Next: "power the host on, or if it is already up: systemctl status solovip",
+	}
 	p.MayBeOff = true
 	if leaving {
 		p.Text, p.Next = name+" is offline (solovip was stopped)", "systemctl start solovip"
@@ -311,8 +313,10 @@ func Survey(all []Heard) Judgement {
 		switch {
 		case here || Apart(problems, h.Report.Node):
 		case h.New && !h.Report.Witness:
-			problems = append(problems, health.Problem{Kind: health.Unheard, Level: health.Degraded, Member: h.Report.Node,
-				Text: h.Report.Node + " has not joined yet", Next: Join})
+			problems = append(problems, health.Problem{
+				Kind: health.Unheard, Level: health.Degraded, Member: h.Report.Node,
+				Text: h.Report.Node + " has not joined yet", Next: Join,
+			})
 		default:
 			problems = append(problems, Absent(h.Report.Node, h.Report.Witness, h.Report.Leaving, h.Report.Mode == arbiter.ModeQuorum))
 		}
@@ -331,22 +335,30 @@ func Survey(all []Heard) Judgement {
 	switch {
 	case heard:
 	case mixed:
-		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down,
-			Text: "no node is reachable, so no holder is known", Next: "on " + release.Member + ": " + release.Next})
+		problems = append(problems, health.Problem{
+			Kind: health.NoHolder, Level: health.Down,
+			Text: "no node is reachable, so no holder is known", Next: "on " + release.Member + ": " + release.Next,
+		})
 	case !joined:
-		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no node has joined yet",
-			Next: "on each node: " + Join})
+		problems = append(problems, health.Problem{
+			Kind: health.NoHolder, Level: health.Down, Text: "no node has joined yet",
+			Next: "on each node: " + Join,
+		})
 	default:
-		problems = append(problems, health.Problem{Kind: health.NoHolder, Level: health.Down, Text: "no node is reachable",
-			Next: "power the nodes on; if they are already up, run solovip status on each of them"})
+		problems = append(problems, health.Problem{
+			Kind: health.NoHolder, Level: health.Down, Text: "no node is reachable",
+			Next: "power the nodes on; if they are already up, run solovip status on each of them",
+		})
 	}
 	for _, claim := range slices.Sorted(maps.Keys(holders)) {
 		others := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return name == holders[claim] })
 		switch {
 		case holders[claim] == "" && explained(claim):
 		case holders[claim] == "":
-			p := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: claim, Text: "no node is known to hold the VIP",
-				Next: "solovip status, on a node"}
+			p := health.Problem{
+				Kind: health.NoHolder, Level: health.Down, Claim: claim, Text: "no node is known to hold the VIP",
+				Next: "solovip status, on a node",
+			}
 			if why, found := reason(problems, nodes, claim, spares[claim]); found {
 				p = p.Because(why)
 				p.Next = "on " + why.Member + ": " + why.Next

@@ -75,17 +75,33 @@ func TestSurvey(t *testing.T) {
 		why  string
 	}{
 		{"all well", []Heard{member("lb01", 60_000), member("lb02", 0)}, health.OK, "all members are reachable, and every VIP has one holder"},
-		{"the spare was stopped", []Heard{member("lb01", 60_000), stopped}, health.Degraded,
-			"lb02 is offline (solovip was stopped), so nobody would take over from lb01"},
-		{"a member that never joined holds", []Heard{member("lb01", 0, alone), {Report: arbiter.Report{Node: "lb02"}}}, health.Unsafe,
-			"VI_1: lb02 runs keepalived"},
+		{
+			"the spare was stopped",
+			[]Heard{member("lb01", 60_000), stopped},
+			health.Degraded,
+			"lb02 is offline (solovip was stopped), so nobody would take over from lb01",
+		},
+		{
+			"a member that never joined holds",
+			[]Heard{member("lb01", 0, alone), {Report: arbiter.Report{Node: "lb02"}}},
+			health.Unsafe,
+			"VI_1: lb02 runs keepalived",
+		},
 		{"nobody holds", []Heard{gone, member("lb02", 0)}, health.Down, "VI_1: no node is known to hold the VIP"},
-		{"nobody holds, and a balancer says why it does not", []Heard{gone, barred}, health.Down,
-			"VI_1: no node is known to hold the VIP, because lb02 is in standby"},
+		{
+			"nobody holds, and a balancer says why it does not",
+			[]Heard{gone, barred},
+			health.Down,
+			"VI_1: no node is known to hold the VIP, because lb02 is in standby",
+		},
 		{"all were stopped", []Heard{stopped, stopped}, health.Down, "no node is reachable"},
 		{"nobody has joined yet", []Heard{{Report: arbiter.Report{Node: "lb01"}, New: true}}, health.Down, "no node has joined yet"},
-		{"one has joined", []Heard{member("lb01", 60_000), {Report: arbiter.Report{Node: "lb02"}, New: true}}, health.Degraded,
-			"lb02 has not joined yet, so nobody would take over from lb01"},
+		{
+			"one has joined",
+			[]Heard{member("lb01", 60_000), {Report: arbiter.Report{Node: "lb02"}, New: true}},
+			health.Degraded,
+			"lb02 has not joined yet, so nobody would take over from lb01",
+		},
 		{"nobody was ever heard", []Heard{{Report: arbiter.Report{Node: "lb01"}}}, health.Down, "no node is reachable"},
 	} {
 		if got := Survey(c.all); got.Verdict != c.want || got.Why != c.why {

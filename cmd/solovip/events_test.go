@@ -37,8 +37,10 @@ func TestEvents(t *testing.T) {
 		args string
 		want []string // one for each line
 	}{
-		{"", []string{"web   lb01 holds the VIP (fencing token 7)", "web   lb02 holds the VIP (fencing token 8)",
-			"mail  lb02 holds the VIP (fencing token 3)"}},
+		{"", []string{
+			"web   lb01 holds the VIP (fencing token 7)", "web   lb02 holds the VIP (fencing token 8)",
+			"mail  lb02 holds the VIP (fencing token 3)",
+		}},
 		{"--since 1h --claim web", []string{"web  lb02 holds the VIP (fencing token 8)"}},
 		{"--claim mail --json", []string{`"event":"holds","claim":"mail","member":"lb02","token":3`}},
 		{"--claim ftp", []string{"no matching events"}},

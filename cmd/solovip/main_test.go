@@ -78,8 +78,10 @@ func TestUsage(t *testing.T) {
 			"solovip: say 'solovip fence why [GROUP]': 'solovip status' shows the resource groups\n",
 		},
 		{"too few balancers", "init lb01=10.0.0.11", 2, "", "solovip: say 'solovip init NAME=ADDRESS NAME=ADDRESS...': for instance lb01=10.0.0.11 lb02=10.0.0.12\n"},
-		{"a word that no command reads", "trust-witness w1 --yes", 2, "",
-			"solovip: unexpected argument \"w1\": 'solovip trust-witness --help' shows the usage\n"},
+		{
+			"a word that no command reads", "trust-witness w1 --yes", 2, "",
+			"solovip: unexpected argument \"w1\": 'solovip trust-witness --help' shows the usage\n",
+		},
 		{"keepalived's flags", "node -t -nlD -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{"keepalived's long flags", "witness --config-test --dont-fork --log-console --log-detail --config-id a --use-file /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{"keepalived's flags without an effect", "node -t -DdGXRam -S 0 -x -P -r /run/v.pid -c /run/c.pid -b /run/b.pid -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},

@@ -138,11 +138,15 @@ func TestStandbyWarnsOnABackupWhileNobodyServes(t *testing.T) {
 // TestMemberReplaceKeepsTheRole: a witness that was replaced by a balancer would not count.
 func TestMemberReplaceKeepsTheRole(t *testing.T) {
 	for _, c := range []struct{ args, steps, asks string }{
-		{"replace w1 w2 10.0.0.14", "[remove w1 add witness w2 10.0.0.14]",
-			"w1 will leave the cluster, and witness w2 10.0.0.14 will take its place."},
+		{
+			"replace w1 w2 10.0.0.14", "[remove w1 add witness w2 10.0.0.14]",
+			"w1 will leave the cluster, and witness w2 10.0.0.14 will take its place.",
+		},
 		{"replace lb02 lb03 10.0.0.14", "[remove lb02 add node lb03 10.0.0.14]", "lb02 will hand over its VIPs and leave the cluster."},
-		{"replace lb02 lb02 10.0.0.14", "[remove lb02 add node lb02 10.0.0.14]",
-			"lb02 will hand over its VIPs, and rejoin from the address 10.0.0.14."},
+		{
+			"replace lb02 lb02 10.0.0.14", "[remove lb02 add node lb02 10.0.0.14]",
+			"lb02 will hand over its VIPs, and rejoin from the address 10.0.0.14.",
+		},
 		{"replace --witness lb02 w2 10.0.0.14", "[remove lb02 add witness w2 10.0.0.14]", ""},
 		{"remove w1", "[remove w1]", "w1 is a witness. Without it, nodes that are cut off"},
 	} {

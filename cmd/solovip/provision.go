@@ -48,8 +48,10 @@ func initCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "vip", Usage: "a free `ADDRESS` in the nodes' network; repeat it for VIPs that move together"},
 			&cli.StringFlag{Name: "check", Usage: "with --vip: the health check `URL` that each node requests, such as http://127.0.0.1/"},
-			&cli.Uint64Flag{Name: "router-id", Usage: "with --vip: the virtual_router_id, a `NUMBER` from 1 to 255",
-				DefaultText: "a free one"},
+			&cli.Uint64Flag{
+				Name: "router-id", Usage: "with --vip: the virtual_router_id, a `NUMBER` from 1 to 255",
+				DefaultText: "a free one",
+			},
 			&cli.BoolFlag{Name: "no-witness", Usage: "set up two nodes without a third host (mode veto); this host is one of the nodes"},
 			&cli.StringFlag{Name: "config", Value: "/etc/keepalived/keepalived.conf", Usage: "with --no-witness: the existing " +
 				"keepalived.conf `FILE` to keep using"},
@@ -62,8 +64,10 @@ func initCommand() *cli.Command {
 				"lease from this host"},
 			&cli.BoolFlag{Name: "fast", Usage: "fail over in 0.7 s (timing fast); a one-second stall of the holder then also moves the " +
 				"VIP"},
-			&cli.Uint64Flag{Name: "mesh-port", Usage: "the TCP and UDP `PORT` for traffic between members, if the default port is in use",
-				DefaultText: "7946"},
+			&cli.Uint64Flag{
+				Name: "mesh-port", Usage: "the TCP and UDP `PORT` for traffic between members, if the default port is in use",
+				DefaultText: "7946",
+			},
 			&cli.StringFlag{Name: "bucket", Usage: "the `URL` of an S3 bucket to use as the tiebreaker instead of a third host"},
 			&cli.StringFlag{Name: "bucket-credentials", Usage: "with --bucket: the `FILE` with aws_access_key_id and aws_secret_access_key"},
 			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: its `REGION` (default: the one in Amazon's URL, or us-east-1)"},

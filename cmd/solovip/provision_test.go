@@ -77,8 +77,12 @@ func TestLeave(t *testing.T) {
 	}{
 		{"the last one", []status.Member{lb01, w1}, false, "", "nothing was changed: lb01 is the last node"},
 		{"the other one is off", []status.Member{lb01, lb02, w1}, false, "", "Start solovip on lb02 first"},
-		{"the other one is in standby", []status.Member{lb01, lb02, w1}, true, "it is in standby",
-			"no other node would take web; lb02: it is in standby"},
+		{
+			"the other one is in standby",
+			[]status.Member{lb01, lb02, w1},
+			true, "it is in standby",
+			"no other node would take web; lb02: it is in standby",
+		},
 		{"it fails later", []status.Member{lb01, lb02, w1}, true, "", "solovip is still running on this host"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -165,8 +165,10 @@ func TestSplitTellsWhatTheNodeMakesOfIt(t *testing.T) {
 		took > 2*time.Second+deadline {
 		t.Errorf("a cut of 2s is over after %q", word)
 	}
-	for _, want := range []string{"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "s\nDEGRADED", "\nover after ",
-		"s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before."} {
+	for _, want := range []string{
+		"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "s\nDEGRADED", "\nover after ",
+		"s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before.",
+	} {
 		at := strings.Index(out, want)
 		if at < 0 {
 			t.Fatalf("%q does not come, or not in its place, in what is left of the output:\n%s", want, out)

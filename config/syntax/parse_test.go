@@ -170,14 +170,22 @@ func TestFindings(t *testing.T) {
 		}},
 		{"undefined in braces", "a ${B} c", []string{"1:3 error: ${B} is not defined: keepalived reads its braces as a block"}},
 		{"defined, not replaced", "$A=v\na $A/24", []string{`2:3 warning: $A is not replaced, because "/" follows it`}},
-		{"uses itself", "$A=$A x\na $A",
-			[]string{"2:1 error: this definition refers to itself, or to too many other definitions: the line is skipped"}},
-		{"uses itself in lines", "$A= \\\n x \\\n $A\n$A",
-			[]string{"3:2 error: this definition refers to itself, or to too many other definitions: the line is skipped"}},
-		{"text in the first line", "$A=x \\\n y\n$A",
-			[]string{"1:4 error: text after the = of a multi-line definition: keepalived drops the other lines"}},
-		{"text behind several lines", "$A= \\\n x \\\n y\n$A z",
-			[]string{"4:4 warning: text after the multi-line definition $A: keepalived would drop it"}},
+		{
+			"uses itself", "$A=$A x\na $A",
+			[]string{"2:1 error: this definition refers to itself, or to too many other definitions: the line is skipped"},
+		},
+		{
+			"uses itself in lines", "$A= \\\n x \\\n $A\n$A",
+			[]string{"3:2 error: this definition refers to itself, or to too many other definitions: the line is skipped"},
+		},
+		{
+			"text in the first line", "$A=x \\\n y\n$A",
+			[]string{"1:4 error: text after the = of a multi-line definition: keepalived drops the other lines"},
+		},
+		{
+			"text behind several lines", "$A= \\\n x \\\n y\n$A z",
+			[]string{"4:4 warning: text after the multi-line definition $A: keepalived would drop it"},
+		},
 		{"NUL", "a\x00b", []string{"1:1 error: line with a NUL byte: keepalived drops the text after it"}},
 		{"long line", "a " + strings.Repeat("x", 1022), []string{"1:1 error: line of 1024 bytes: keepalived reads what follows byte 1023 as another line"}},
 		{"long line that is split beside a brace", "a" + strings.Repeat(" ", 1100) + "{ b\n\t}" + strings.Repeat("\t", 1100) + "c\n" + strings.Repeat(" ", 9000) + "d # }", nil},
@@ -196,8 +204,10 @@ func TestFindings(t *testing.T) {
 		{"sequence, negative", "~SEQx(i,-1,1) a", []string{"1:1 error: ~SEQ: hexadecimal values cannot be negative: keepalived drops the line"}},
 		{"list without values", "~LST(i) a", []string{"1:1 error: ~LST: no values: keepalived drops the line"}},
 		{"list, too many", "~LST({i,j},{a,b,c}) x", []string{"1:1 error: ~LST: 3 values for 2 names: keepalived drops the line"}},
-		{"list with blanks", "~LST(i,a b) x",
-			[]string{`1:1 error: ~LST: a value must not contain spaces, quotes or braces: "a b": keepalived drops the line`}},
+		{
+			"list with blanks", "~LST(i,a b) x",
+			[]string{`1:1 error: ~LST: a value must not contain spaces, quotes or braces: "a b": keepalived drops the line`},
+		},
 		{"endless sequence", "~SEQ(i,1,2000000000) a", []string{"1:1 error: more than 5000 lines after expansion: the rest is not read"}},
 		{"no-break spaces", "a\u00a0b\n\u00a0c # \u00a0\n", []string{"1:2 error: a no-break space (U+00A0), 2 times in this file, " +
 			"first here: keepalived does not treat it as a space, so words run together"}},
@@ -352,8 +362,10 @@ func TestInclude(t *testing.T) {
 		{"pattern, includea", "includea no*", "", []string{`1:10 error: includea finds no file that matches "no*"`}},
 		{"directory", "include d\nz", "[z]", []string{"1:9 warning: include d: is a directory"}},
 		{"directory, includer", "includer d\nz", "[z]", []string{"1:10 error: include d: is a directory"}},
-		{"itself", "include self.inc\nz", "[z]",
-			[]string{"1:9 error: include self.inc: the file includes itself: keepalived would read it in an endless loop"}},
+		{
+			"itself", "include self.inc\nz", "[z]",
+			[]string{"1:9 error: include self.inc: the file includes itself: keepalived would read it in an endless loop"},
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -23,16 +23,20 @@ func TestEvents(t *testing.T) {
 	add(time.Hour+2700*time.Millisecond, status.Event{What: status.Holds, Claim: "web", Member: "lb02", Former: "lb01", Token: 18, GapMS: 2700, Unsure: true, Why: "lb01 became unreachable"})
 	add(time.Hour+5500*time.Millisecond, status.Event{What: status.ServiceRuns, Claim: "web", Member: "lb02", GapMS: 5500, Unsure: true})
 	add(2*time.Hour, status.Event{What: status.HeardAgain, Member: "lb01", GapMS: -1})
-	add(3*time.Hour, status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31,
-		Why: "an operator requested a handover"})
+	add(3*time.Hour, status.Event{
+		What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31,
+		Why: "an operator requested a handover",
+	})
 	add(4*time.Hour, status.Event{What: status.WasFenced, Claim: "web", Member: "lb01", Token: 19, GapMS: -1, Why: "the permission has expired"})
 	add(4*time.Hour, status.Event{What: status.Nobody, Claim: "web", Former: "lb01", GapMS: 6900, Why: "the permission has expired"})
 	add(5*time.Hour, status.Event{What: status.WasCleared, Claim: "web", Member: "lb01", GapMS: -1, Why: "nobody has taken the VIP for 6s"})
 	add(5*time.Hour, status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb01", Token: 20, GapMS: 3_600_000, Why: "the permission has expired"})
 	add(6*time.Hour, status.Event{What: status.MembersNew, GapMS: -1, Why: "lb01, lb02, lb03, w1 (epoch 5)"})
 	add(6*time.Hour, status.Event{What: status.NoReload, Member: "lb01", GapMS: -1, Why: "/etc/solovip.conf:17:3: there is no keyword 'virtual_ipadress'"})
-	add(7*time.Hour, status.Event{What: status.TwoHolders, Claim: "web", Member: "lb01", Former: "lb02", Token: 20, GapMS: -1,
-		Why: "no peer holds the VIP"})
+	add(7*time.Hour, status.Event{
+		What: status.TwoHolders, Claim: "web", Member: "lb01", Former: "lb02", Token: 20, GapMS: -1,
+		Why: "no peer holds the VIP",
+	})
 	add(7*time.Hour, status.Event{What: "of a newer version", Member: "lb02", GapMS: -1})
 	golden.File(t, "testdata/events.text", Events(events, EventsColumn(events), 100))
 }

@@ -48,8 +48,10 @@ func TestHistory(t *testing.T) {
 		{
 			ID: "17-1", Time: at, Node: "lb01", Mode: "lease", Claim: "VI_1", Cause: fencing.Permission, Why: "the permission has expired", Token: 17,
 			Evidence: []fencing.Evidence{{Source: "witness", AgeMS: 2810, Says: "silent: connection refused"}, {Source: "mesh", Who: "lb02", Path: "via w1", AgeMS: -1, Says: "unreachable by every path"}},
-			Actions: []fencing.Step{{What: "VIP traffic blocked"}, {What: "VIPs removed", AtMS: 1}, {What: "guarded services stopped",
-				AtMS: 1052, Tries: 2}},
+			Actions: []fencing.Step{{What: "VIP traffic blocked"}, {What: "VIPs removed", AtMS: 1}, {
+				What: "guarded services stopped",
+				AtMS: 1052, Tries: 2,
+			}},
 			Result: fencing.Done, DoneMS: 1052, To: "lb02",
 			Cleared: &fencing.Clearing{AtMS: 30000, By: "rule", Why: "the cause is gone and clear_after is over"},
 		},
@@ -225,8 +227,10 @@ func TestEqualPriorities(t *testing.T) {
 // TestReasonIsToldOnce: the line that says that nobody holds a claim has the reason and the next command.
 func TestReasonIsToldOnce(t *testing.T) {
 	standby := health.Problem{Kind: health.Standby, Level: health.Degraded, Member: "lb01", Text: "it is in standby", Next: "solovip standby off"}
-	down := health.Problem{Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "no node is known to hold the VIP",
-		Next: "solovip standby off"}.Because(standby)
+	down := health.Problem{
+		Kind: health.NoHolder, Level: health.Down, Claim: "VI_1", Text: "no node is known to hold the VIP",
+		Next: "solovip standby off",
+	}.Because(standby)
 	other := standby
 	other.Member = "lb02"
 	const want = "DOWN: VI_1: no node is known to hold the VIP, because lb01 is in standby\n  next  solovip standby off\n" +

@@ -146,8 +146,10 @@ func inspectAgent(ctx context.Context, cfg Config) []Doubt {
 	env := cfg.timed(ctx, slices.Concat(os.Environ(), cfg.Env), 0)
 	said, err := runSaying(ctx, slog.New(slog.DiscardHandler), ocf.Validate, []string{program, ocf.Validate}, env)
 	if err = cfg.inWords(err); err != nil && !errors.Is(err, ocf.Unimplemented) {
-		return []Doubt{{"the OCF agent rejects the parameters on this host: " + explain(ctx, err, said).Error(),
-			"see man ocf_" + agentPage(program)}}
+		return []Doubt{{
+			"the OCF agent rejects the parameters on this host: " + explain(ctx, err, said).Error(),
+			"see man ocf_" + agentPage(program),
+		}}
 	}
 	return nil
 }

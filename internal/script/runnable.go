@@ -92,8 +92,10 @@ func readable(path string) error {
 	case err == nil:
 		return nil
 	case strings.HasSuffix(reader, "\r"):
-		return &NotRunnableError{Why: "it has Windows line endings, so the kernel cannot run it",
-			Remedy: "convert it: sed -i 's/\\r$//' " + path}
+		return &NotRunnableError{
+			Why:    "it has Windows line endings, so the kernel cannot run it",
+			Remedy: "convert it: sed -i 's/\\r$//' " + path,
+		}
 	default:
 		return &NotRunnableError{Why: fmt.Sprintf("its first line names %q, which cannot be run", reader), Remedy: remedy}
 	}

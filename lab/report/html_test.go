@@ -334,8 +334,10 @@ func zooms(t *testing.T, b *browser.Browser) {
 	mouse("mouseReleased", .5, nil)
 	var said string
 	b.Eval(&said, `return document.querySelector("#run1 .at").textContent`)
-	for _, part := range []string{"+4.0", "n2 answers ARP for the VIP", "the firewall of n2 lets traffic for the VIP through",
-		"n1 says that it is MASTER"} {
+	for _, part := range []string{
+		"+4.0", "n2 answers ARP for the VIP", "the firewall of n2 lets traffic for the VIP through",
+		"n1 says that it is MASTER",
+	} {
 		if !strings.Contains(said, part) {
 			t.Errorf("an instant says %q, not %q", said, part)
 		}

@@ -106,8 +106,10 @@ func (r *Run) vipLanes(p part, node string) []swimLane {
 		{verify.ARP, drawHolds, "%s answers ARP for " + p.vip},
 	}, verify.Address, verify.ARP)}
 	if slices.ContainsFunc(p.Spans, func(s verify.Span) bool { return s.Source == verify.Gate }) {
-		lanes = append(lanes, r.lane("gate", node, p, []layer{{verify.Gate, drawHolds,
-			"the firewall of %s lets traffic for " + p.vip + " through"}}))
+		lanes = append(lanes, r.lane("gate", node, p, []layer{{
+			verify.Gate, drawHolds,
+			"the firewall of %s lets traffic for " + p.vip + " through",
+		}}))
 	}
 	return lanes
 }

@@ -60,8 +60,10 @@ var (
 		{name: "a mistyped interface", from: "interface eth0", to: "interface eht0", named: "no interface eht0"},
 		{name: "a mistyped dev on the holder", from: "dev eth0", to: "dev eht0", only: "n1", named: "no interface eht0"},
 		{name: "a mistyped tracked interface", from: instanceHead, to: instanceHead + "track_interface {\neht1\n}\n", named: "eht1"},
-		{name: "another host's source", from: instanceHead, to: instanceHead + "mcast_src_ip " + siteNet + ".12\n",
-			named: "not an address of"},
+		{
+			name: "another host's source", from: instanceHead, to: instanceHead + "mcast_src_ip " + siteNet + ".12\n",
+			named: "not an address of",
+		},
 		{name: "no_accept", from: instanceHead, to: instanceHead + "no_accept\n", named: "drops the packets"},
 		{name: "a router ID on one node", from: "router_id 100", to: "router_id 101", only: "n2", named: "would differ"},
 		{name: "a lost brace", from: "timeout 5\n}", to: "timeout 5", only: "n2", named: "n2 rejects"},

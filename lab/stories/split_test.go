@@ -34,8 +34,10 @@ func TestSplitOnARealNode(t *testing.T) {
 	out := answer.Text
 	t.Log(out)
 	rest := out
-	inOrder := []string{"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "NO KNOWN HOLDER", "\nover after 15",
-		"\n--- after\n"}
+	inOrder := []string{
+		"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "NO KNOWN HOLDER", "\nover after 15",
+		"\n--- after\n",
+	}
 	for _, want := range inOrder {
 		at := strings.Index(rest, want)
 		if at < 0 {

@@ -28,17 +28,34 @@ func TestSyncCluster(t *testing.T) {
 	}{
 		{"nothing has changed", false, nil, witnessBlock, []status.Member{lb01, lb02, w1}, was, ""},
 		{"nothing is agreed on", false, nil, witnessBlock, nil, was, ""},
-		{"one more", false, nil, witnessBlock, []status.Member{lb01, lb02, lb03, w1},
-			"    node lb01 192.0.2.11\n    node lb02 192.0.2.12\n    node lb03 192.0.2.14\n", "now lists the cluster's current nodes"},
-		{"another address", false, nil, witnessBlock, []status.Member{lb01, moved, w1},
-			"    node lb01 192.0.2.11\n    node lb02 192.0.2.22\n", "now lists the cluster's current nodes"},
-		{"one less", false, nil, witnessBlock, []status.Member{lb02, w1}, "    node lb02 192.0.2.12\n",
-			"now lists the cluster's current nodes"},
-		{"one less, and it must not change the mode", false, nil, "", []status.Member{lb02, w1},
-			"    node lb02 192.0.2.12\n    mode quorum\n", "now lists the cluster's current nodes"},
+		{
+			"one more", false, nil, witnessBlock,
+			[]status.Member{lb01, lb02, lb03, w1},
+			"    node lb01 192.0.2.11\n    node lb02 192.0.2.12\n    node lb03 192.0.2.14\n", "now lists the cluster's current nodes",
+		},
+		{
+			"another address", false, nil, witnessBlock,
+			[]status.Member{lb01, moved, w1},
+			"    node lb01 192.0.2.11\n    node lb02 192.0.2.22\n", "now lists the cluster's current nodes",
+		},
+		{
+			"one less", false, nil, witnessBlock,
+			[]status.Member{lb02, w1},
+			"    node lb02 192.0.2.12\n",
+			"now lists the cluster's current nodes",
+		},
+		{
+			"one less, and it must not change the mode", false, nil, "",
+			[]status.Member{lb02, w1},
+			"    node lb02 192.0.2.12\n    mode quorum\n", "now lists the cluster's current nodes",
+		},
 		{"lb02 was invited just now", false, []netip.Addr{netip.MustParseAddr(lb02.Address)}, witnessBlock, []status.Member{lb01, w1}, was, ""},
-		{"edited", true, nil, witnessBlock, []status.Member{lb01, lb02, lb03, w1}, was,
-			"Put these lines in its cluster block: node lb01 192.0.2.11, node lb02 192.0.2.12, node lb03 192.0.2.14"},
+		{
+			"edited", true, nil, witnessBlock,
+			[]status.Member{lb01, lb02, lb03, w1},
+			was,
+			"Put these lines in its cluster block: node lb01 192.0.2.11, node lb02 192.0.2.12, node lb03 192.0.2.14",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			here := install(t, nil)

@@ -113,8 +113,10 @@ func (o *overload) countFutileMove(now time.Time, ranking readiness.Ranking, che
 // moveTo starts tracking a new holder, and keeps the count of futile moves. A failback can end a holding before the load has reached
 // that node. Such a holding proves nothing, so the new holder is compared with the node before it.
 func (o *overload) moveTo(now time.Time, holder string) {
-	next := overload{holder: holder, former: o.holder, arrived: now, leftOnFailure: o.failed, futile: o.futile, tried: o.tried,
-		stay: o.stay}
+	next := overload{
+		holder: holder, former: o.holder, arrived: now, leftOnFailure: o.failed, futile: o.futile, tried: o.tried,
+		stay: o.stay,
+	}
 	if !o.failed && o.leftOnFailure && o.former != holder {
 		next.former = o.former
 		next.leftOnFailure = true

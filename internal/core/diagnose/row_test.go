@@ -20,8 +20,10 @@ func TestRemediesQuoteNames(t *testing.T) {
 		"solovip guard resume " + word:                    {Services: Services{Problem: ServicePaused}},
 		"only if n2 is powered off: solovip take " + word: {Services: Services{Problem: ServiceWaiting, Unheard: []string{"n2"}}},
 		`systemctl status 'a\x2db.service'`:               {Services: Services{Problem: ServiceDown, IDs: []string{`a\x2db.service`}}},
-		`journalctl -u solovip --grep chk_web`: {Instances: []Instance{{Name: "VI_1",
-			Fault: arbiter.Reason{Code: arbiter.ReasonOther, Subject: "chk_web", Text: "script chk_web is down"}}}},
+		`journalctl -u solovip --grep chk_web`: {Instances: []Instance{{
+			Name:  "VI_1",
+			Fault: arbiter.Reason{Code: arbiter.ReasonOther, Subject: "chk_web", Text: "script chk_web is down"},
+		}}},
 		`journalctl -u solovip --grep 'c\+\+'`: {Instances: []Instance{{Checks: []Check{{Name: "c++"}}}}},
 
 		"ip address show dev 'a;b'; if that name is wrong, correct it, then: solovip reload": {
@@ -45,8 +47,11 @@ func TestRemedyForAFencing(t *testing.T) {
 		claim      Claim
 		says, next string
 	}{
-		{Claim{Fencing: done}, "end by itself",
-			"wait for the fencing to clear by itself (clear_after), or clear it now: solovip fence clear web"},
+		{
+			Claim{Fencing: done},
+			"end by itself",
+			"wait for the fencing to clear by itself (clear_after), or clear it now: solovip fence clear web",
+		},
 		{Claim{Fencing: done, Manual: true}, "until an operator clears it", "solovip fence clear web"},
 		{Claim{Fencing: done, CutOff: true}, "while it cannot get permission", "solovip fence why web"},
 		{Claim{Fencing: &fencing.Record{}}, "has not finished releasing", "solovip fence why web"},

@@ -137,8 +137,10 @@ func TestHolderIsOneLine(t *testing.T) {
 		want  string
 	}{
 		{
-			status.Event{What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31,
-				Why: "an operator requested a handover"},
+			status.Event{
+				What: status.Holds, Claim: "web", Member: "lb01", Former: "lb02", Token: 19, GapMS: 31,
+				Why: "an operator requested a handover",
+			},
 			`level=INFO msg="the VIP has a new holder" claim=web holder=lb01 former=lb02 token=19 gap=31ms ` +
 				`why="an operator requested a handover"`,
 		},
