@@ -13,8 +13,9 @@ import (
 )
 
 // In this file, a check is a tracked script or process, as in keepalived's track_script. Its result changes the VRRP priority. The file
-// turns failing checks into findings for the ranking of the nodes, and detects checks that could never move their claim (a group of VIPs
-// and services that move together).
+// turns failing checks into findings, which are the problems by which the nodes are ranked. It also detects checks that could never move
+// their claim (a group of VIPs and services that move together). A "bonus" is a check with a positive weight, n.tracked has the last result
+// of each tracker, and a claimView is a claim at one instant.
 
 type (
 	// Passed reports a successful run of a tracked script. The node ignores it, because Tracked reports every change of a result.

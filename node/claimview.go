@@ -42,7 +42,7 @@ func (c *claim) wakeAt(now, at time.Time) {
 	}
 }
 
-// hears reports whether a member's last report is recent, and does not announce its shutdown.
+// hears reports whether a member's last report is recent (at most keeper.Fresh old), and does not announce its shutdown.
 func (s claimView) hears(p *peer) bool { return p.heard(s.now, s.n.keeper.Fresh()) }
 
 // unheardMembers returns the members that are unreachable or have shut down.
@@ -60,8 +60,9 @@ func (s claimView) peerThat(so func(arbiter.ClaimReport) bool) string {
 	return ""
 }
 
-// isFenced reports whether this node has fenced itself for the claim, and that fencing has not been cleared yet.
+// isFenced reports whether this node has been forced to give the claim up, and has to stay out of it until that fencing is cleared.
 func (c *claim) isFenced() bool { return c.n.fencings.open[c.cfg.Name] != nil }
 
-// hasGuards reports whether the claim has guarded services, whether they run only on the holder or on every node.
+// hasGuards reports whether the claim has guarded services, whether they run only on the holder or on every node. A guarded service is one
+// that solovip starts and stops.
 func (c *claim) hasGuards() bool { return c.cfg.Guarded || c.cfg.GuardedAlways }

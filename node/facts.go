@@ -17,6 +17,10 @@ import (
 
 // This file collects facts about the node, its peers and its claims (groups of VIPs and services that move together) as plain values.
 // Package diagnose turns them into the problems and the verdict that `solovip status` shows. Nothing here affects who holds a VIP.
+//
+// A view is the node at one instant, and a claimView is one claim at one instant. The keeper manages the node's permissions to hold claims,
+// and keeper.Needed is true in the modes that have them, lease and quorum. A claim is Idle while this node is a backup for it. A node is
+// "barred" if it may not hold the claim for a reason of its own, such as standby mode.
 
 // pathLostAfter is how long a peer's direct messages or adverts have to be missing before that is reported as a problem.
 const pathLostAfter = 10 * time.Second
@@ -43,7 +47,8 @@ func (v view) judgement(facts *diagnose.Node) status.Judgement {
 	return diagnose.Cluster(facts, own)
 }
 
-// localFacts returns the facts that diagnose.Local needs. It runs after every change, so it leaves out what is expensive to compute.
+// localFacts returns the facts that diagnose.Local needs to find this node's own problems. It runs after every change, so it leaves out
+// what is expensive to compute.
 func (v view) localFacts() *diagnose.Node {
 	n, k := v.n, v.n.keeper
 	f := &diagnose.Node{
@@ -93,6 +98,7 @@ func (v view) clusterFacts() *diagnose.Node {
 		f.Agreed, _ = k.Members()
 		f.MembersError, _ = k.MembersTrouble()
 	}
+	// A layout is a digest of a node's addresses and services. The full lists are needed only to say how two layouts differ.
 	differ := slices.ContainsFunc(f.Peers, func(p diagnose.Peer) bool { return p.Report.Layout != "" && p.Report.Layout != f.Layout })
 	f.Holdings = make([]diagnose.Holding, 0, len(v.n.claims))
 	for _, c := range v.n.inOrder() {
@@ -121,17 +127,17 @@ func (v view) renews(p *peer) bool {
 // claimFacts returns what is wrong with the claim on this node.
 func (s claimView) claimFacts() diagnose.Claim {
 	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts(), Health: s.healthFacts()}
-	if !s.hasGuards() && s.unproven() {
+	if !s.hasGuards() && s.unproven() { // a VIP did not answer when this node last held it
 		c.Services = diagnose.Services{Problem: diagnose.VIPFailedBefore, Detail: s.damping.Trial().Failed}
 	}
-	if len(c.Conflicts) > 0 {
+	if len(c.Conflicts) > 0 { // other hosts use the VIPs too, and one may be a member that still runs keepalived
 		c.Rival = outsider(s)
 	}
 	if f := s.n.fencings.open[c.Name]; f != nil {
 		c.Fencing = &f.record
 		c.Rescuable = s.rescuable()
 		c.CutOff = s.n.outOfReach(s.now) != ""
-		c.Manual = f.ban.Until.IsZero()
+		c.Manual = f.ban.Until.IsZero() // a fencing without an end time is cleared only by an operator
 	}
 	c.Discarded = s.discardedAdvert()
 	for _, in := range s.instances {
@@ -173,6 +179,8 @@ func (s claimView) failingChecks(in *instance) (checks []diagnose.Check) {
 
 // holdingFacts returns who holds the claim and what is wrong with that, or else why no node holds it.
 func (s claimView) holdingFacts() diagnose.Holding {
+	// Forced means held by `solovip take`. AdvertsOnly means that adverts keep coming while some node was never heard in the mesh, and that
+	// no other sign of a holder has come for a whole master-down interval.
 	h := diagnose.Holding{
 		Name:          s.cfg.Name,
 		Guarded:       s.hasGuards(),
@@ -187,6 +195,7 @@ func (s claimView) holdingFacts() diagnose.Holding {
 		h.Advertiser, _ = nodeWithAddress(s, m.MasterAddr())
 	}
 	last := s.n.history.tenures[h.Name]
+	// Missing adverts are no fault just after a move, or while the holder is still starting the services that come before its VIP.
 	heldForLong := last != nil && last.gone.IsZero() && s.now.Sub(last.from) > pathLostAfter
 	if i := slices.IndexFunc(s.instances, s.missesAdverts); i >= 0 && heldForLong && !s.unprepared() {
 		h.AdvertsLost = last.holder
@@ -195,6 +204,7 @@ func (s claimView) holdingFacts() diagnose.Holding {
 	}
 	if h.Holder == "" {
 		h.Vacancy = &diagnose.Vacancy{Barred: s.barred(), Needs: s.situation().Needs(), Rescuable: s.rescuable()}
+		// If this node's file sets a mode without permissions although the members have agreed on one, it does not count on the others.
 		anotherWould := s.peerRanking().AnyWilling() && len(s.n.keeper.AgreedBefore().List) == 0
 		h.Vacancy.Able = h.Vacancy.Barred.Code == "" || anotherWould
 	}
@@ -218,7 +228,7 @@ func (s claimView) rescuable() bool {
 	holdsBack := s.n.cfg.Mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationHold
 	refusedWithoutHolder := s.verdict.Do == arbiter.Refuse && s.verdict.Peer == ""
 	isolated := holdsBack && refusedWithoutHolder && len(s.unheardMembers()) > 0
-	if !s.orphaned() && !isolated {
+	if !s.orphaned() && !isolated { // orphaned: no holder is known, and none can follow unless an operator acts
 		return false
 	}
 	why := s.unable().Code
@@ -226,7 +236,8 @@ func (s claimView) rescuable() bool {
 	if why != "" && !onlyFenced {
 		return false
 	}
-	// Each of these signs shows that another node is running. Taking the claim could then cause a split brain, so the command would
+	// Each of these signs shows that another node is running: a host (station) answers ARP for a VIP, a member (stranger) sends with a
+	// different mesh key, or a member runs an incompatible release. Taking the claim could then cause a split brain, so the command would
 	// refuse.
 	station, _ := s.link.Stands(s.now)
 	otherRuns := station == arbiter.Yes || s.n.keeper.Stranger(s.now) != "" || view{s.n, s.now}.runsOtherRelease() != nil

@@ -15,6 +15,10 @@ import (
 
 // This file condenses the forecasts of forecast.go into two answers for the operator. Would a failover of a claim (a group of VIPs and
 // services) work now? And can this host be stopped without an outage?
+//
+// A forecast is the present state of a claim, from which f.after simulates the loss of members. Its giver is a node that has removed the
+// VIPs, and is still stopping its services. In the ranking of the nodes, one is "barred" if it would not take the claim, and "blocked" if
+// it would get no permission once the holder is gone.
 
 // rehearsalOf returns the result of a node's periodic takeover tests (see rehearsal.go), and its age in milliseconds. The age is -1 if
 // the node runs no such tests.
@@ -54,7 +58,7 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 	rehearsal, age := f.rehearsalOf(is.Node)
 	is.CheckedMS = age
 	is.Unchecked = rehearsal.Unchecked
-	if o := f.after(is.Node, false, holder); is.Ready && !o.shoots {
+	if o := f.after(is.Node, false, holder); is.Ready && !o.shoots { // nobody knows how long it takes to power off ("shoot") the old holder
 		is.InMS = o.serves.Milliseconds()
 	}
 	return is
@@ -86,7 +90,7 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 		return unserved(cmp.Or(failover.Why, to.Blocked.Text))
 	case !to.Serves():
 		return unserved(quote.Reason(to.Name, to.Worst().String()))
-	case f.n.keeper.WarmsUp(f.now, to.Name):
+	case f.n.keeper.WarmsUp(f.now, to.Name): // a voter that has just started gives no permission for a few seconds
 		return wording.HandoverWouldBeSlow(to.Name)
 	case to.Level == readiness.Doubtful:
 		return wording.BackupDoubtful(quote.Reason(to.Name, to.Worst().String()), shellword.Quote(f.cfg.Name))

@@ -17,6 +17,10 @@ import (
 // A finding is a problem that would keep this node from serving a claim (a group of VIPs and services that move together), such as a
 // failing health check or a dead link. This file gathers the findings from all parts of the node. They go into the node's reports, and
 // package readiness ranks the nodes by them.
+//
+// A claimView is a claim at one instant. s.damping remembers this node's recent failures with the claim, and its Trial says whether the
+// services or VIPs worked when the node last held it. Guarded services are those that solovip starts and stops: services.Held run only on
+// the holder, and services.Always on every node.
 
 // Findings is an event by which a part of the daemon reports one kind of problem on this host. It replaces the previous Findings with
 // the same code, so an event without subjects clears the problem.
@@ -93,6 +97,7 @@ func (s claimView) localFindings() []readiness.Finding {
 	if vip := s.missingVIP(); vip != "" {
 		all = append(all, readiness.Found(readiness.MissingVIP, vip))
 	}
+	// A failed take counts for as long as this node keeps away from the claim because of it.
 	if last := s.damping.LastFailure(); last.Cause == damping.Take && s.early(s.damping.StaysOut(readiness.Serving)) {
 		all = append(all, readiness.Found(readiness.TakeFailed, last.Why))
 	}
@@ -109,7 +114,7 @@ func (s claimView) serviceFindings() (all []readiness.Finding) {
 	if s.isBlind() {
 		all = append(all, s.blindFinding())
 	}
-	if guard := s.services.roles.warns; guard != "" {
+	if guard := s.services.roles.warns; guard != "" { // a database's role command warns about the replica on this node
 		all = append(all, readiness.Found(readiness.RoleWarns, guard))
 	}
 	if s.unproven() {
@@ -135,7 +140,7 @@ func (c *claim) blindFinding() readiness.Finding {
 func (s claimView) unproven() bool {
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
 	if !s.hasGuards() {
-		proven = !s.triesVIPs() // a reload has removed what has failed
+		proven = !s.triesVIPs() // without try_vip, as after a reload has removed it, there is nothing left to prove
 	}
 	return s.damping.Trial().Failed != "" && !s.is(Held) && !proven
 }

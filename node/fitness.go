@@ -13,6 +13,10 @@ import (
 // This file decides whether this node should leave a claim (a group of VIPs and services that move together) to other nodes because it
 // has recently failed to serve it. The answer always depends on what the others offer. If n1's nginx has failed and n2 is healthy, n1
 // keeps away. If n2 is off, n1 takes the claim anyway, because a VIP whose service may come back is better than no VIP.
+//
+// Guarded services are those that solovip starts and stops: services.Held run only on the holder, and services.Always on every node.
+// s.damping remembers this node's failures, and its StaysOut says until when to keep away, given what the others offer. s.early(t) reports
+// whether t is still in the future, and if so has the claim evaluated again at t.
 
 // staysOut explains why this node is keeping away from the claim after a failure. It returns the zero Reason if it is not.
 func (s claimView) staysOut() arbiter.Reason {
@@ -37,14 +41,17 @@ func (s claimView) unfit() arbiter.Reason {
 		return why
 	}
 	always := &s.services.Always
-	blind := s.isBlind() && !s.cfg.Stateful.Roles // a database with roles may be unable to answer only because it is recovering
+	// This backup is "blind" if it cannot tell whether the holder-only services are running here, so that a start would probably fail. That
+	// is excused for a database that runs on every node and is promoted on the holder (Roles), because it may be unable to answer only
+	// while it is recovering.
+	blind := s.isBlind() && !s.cfg.Stateful.Roles
 	switch {
 	case blind && s.others() != readiness.Nobody:
 		return servicesFailed(arbiter.ReasonOther, s.services.Held.Blind())
-	case !s.failsAlways():
-	case !always.Up() && s.others() != readiness.Nobody:
+	case !s.failsAlways(): // the services that run on every node still have restarts left
+	case !always.Up() && s.others() != readiness.Nobody: // they are down, so any other node is at least as good
 		return servicesFailed(arbiter.ReasonOther, always.Why())
-	case always.Up() && s.early(always.SteadyAt()) && s.others() == readiness.Serving:
+	case always.Up() && s.early(always.SteadyAt()) && s.others() == readiness.Serving: // they have only just come back
 		return servicesFailed(arbiter.ReasonRecovering, wording.FailedUntilSteady(always.Why()).String())
 	}
 	return arbiter.Reason{}
@@ -59,6 +66,8 @@ func (s claimView) failsAlways() bool {
 // alwaysSteadyAt returns when the `run_on always` services will have run long enough to count as repaired. It returns the zero time if
 // they have nothing to prove.
 func (s claimView) alwaysSteadyAt() time.Time {
+	// If all services run on every node, then a node on which they failed during its last holding ("unproven") can show as a backup that
+	// they are repaired, by running them steadily.
 	beingProven := !s.cfg.Guarded && s.cfg.GuardedAlways && s.unproven()
 	if beingProven || s.failsAlways() {
 		return s.services.Always.SteadyAt()
@@ -71,6 +80,9 @@ func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
 		return readiness.Serving
 	}
+	// The argument says whether this node has the claim, which it does not while it is a backup (Idle) or is only storing its token for a
+	// take. A holder gives way even to a peer that has failed before. Two backups that have both failed must not keep away for each other,
+	// or nobody would take the claim.
 	return s.comparedPeers().Offer(!s.is(Idle, Storing))
 }
 
@@ -86,15 +98,20 @@ func (s claimView) comparedPeers() readiness.Ranking {
 	return readiness.Rank(peers)
 }
 
-// lastResort reports whether the reason that bars this node would lapse if no other node had the claim or would take it. The peers then
-// count on this node for a failover, although it is barred.
+// lastResort reports whether this backup would still take the claim if no other node could, although barred says why it may not take it
+// now. The peers then count on this node for a failover.
 func (s claimView) lastResort(barred arbiter.Reason) bool {
 	if barred.Code == "" || !s.is(Idle) {
 		return false
 	}
 	if barred.Code != arbiter.ReasonFenced {
+		// Keeping away after a failure (unfit) is only for the sake of better nodes. A hindrance, such as standby mode, applies even if
+		// there are none.
 		return s.unfit().Code != "" && s.hindrance().Code == ""
 	}
+	// This node is fenced: it was forced to give the claim up, and is banned from it. A ban with an end time is only a precaution, and ends
+	// early if no other node takes the claim, provided that the release has finished. A ban without one needs an operator. And even without
+	// the ban, the node would not take the claim while its data may be outdated (keepsOut) or an operator has paused its services.
 	fenced := s.n.fencings.open[s.cfg.Name]
 	timed := fenced.record.Result == fencing.Done && !fenced.ban.Until.IsZero()
 	return timed && !s.services.succession.keepsOut() && !s.services.Paused(s.now)
@@ -106,7 +123,7 @@ func (c *claim) unstoppable() wording.Phrase {
 	switch m := &c.services.Held; {
 	case m.Stoppable():
 		return wording.Phrase{}
-	case m.Blind() != "":
+	case m.Blind() != "": // Blind says why solovip cannot tell whether the services run
 		return wording.StopUnverifiable(m.Blind())
 	}
 	return wording.NotShownStopped

@@ -19,6 +19,10 @@ import (
 // The forecast has no rules of its own, so it cannot drift apart from the real decision. It copies the evidence, removes what is lost,
 // assumes that all waits are over, asks the sources of permission whether they could still give it, and lets package arbiter decide.
 // About another node it knows only what that node reports.
+//
+// A claimView is a claim at one instant. The keeper manages this node's permissions. A node is "barred" if it may not hold the claim for a
+// reason of its own, and is a "last resort" if that bar ends once no other node would take the claim. guardsWait is how long a new holder
+// delays its services, because the old one may still be killing its own. patience is VRRP's master-down interval.
 
 // forecast is the current state of a claim, from which losses are simulated.
 type forecast struct {
@@ -88,7 +92,7 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 		o.blocked = arbiter.Because(v.Code, o.Text)
 	case v.Do != arbiter.Hold:
 		o.blocked = v.Reason()
-	case !holds && node != n.cfg.Name:
+	case !holds && node != n.cfg.Name: // the peer may have reported an obstacle that this node cannot see
 		r := n.peers.by[node].report
 		o.blocked = arbiter.Because(r.BlockedCode, status.Named(r.Blocked, node))
 	}
@@ -125,9 +129,9 @@ func (f forecast) chance(node string, holds bool, lost []string) grant.Chance {
 func (f forecast) evidenceAfter(node string, by arbiter.By, lost []string) arbiter.Input {
 	n := f.n
 	in := f.present
-	if node != n.cfg.Name {
+	if node != n.cfg.Name { // a peer's own evidence is not known here, so it is assumed to have no local obstacle
 		in = arbiter.Input{Now: f.now, Mode: in.Mode, Isolation: in.Isolation, Reference: arbiter.Yes}
-	} else if n.cfg.Reference {
+	} else if n.cfg.Reference { // the reference is an address, such as the router, that has to answer before a take
 		in.Reference = n.reference.last
 	}
 	if in.BarredCode != "" && f.lastResort(f.barred()) { // the loss would lift this bar, because no better node would be left

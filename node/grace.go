@@ -12,6 +12,10 @@ import (
 // holder must not wait that long after every crash. So the old holder keeps renewing its permission while the services stop, which keeps
 // the next holder waiting. If the permission ends, it kills them. After a crash or a partition, the next holder therefore only has to
 // wait for as long as a kill takes.
+//
+// A claim is a group of VIPs and services that move together, and its guarded services are those that solovip starts and stops.
+// keeper.Needed is true in the modes that have permissions. cfg.GuardKill is how long the services may still take to stop once this node
+// has lost the right to the claim, and is 0 if their whole stop is no slower than a kill. c.again(t) has the claim evaluated again at t.
 
 // grace is the period in which guarded services may stop in an orderly way before they are killed.
 type grace struct {
@@ -50,7 +54,7 @@ func (s *services) watchGrace(now time.Time) {
 	if c.cfg.GuardKill == 0 && !retimed {
 		return // the stop ends within the time that the next holder waits anyway
 	}
-	// Without this limit a fenced or outranked node would keep the rightful holder waiting for its whole orderly stop.
+	// Without this limit, a node that is fenced or has been replaced would keep the rightful holder waiting for its whole orderly stop.
 	if g.cut.IsZero() && !c.at(now).undisputed() {
 		g.cut = now.Add(c.cfg.GuardKill)
 	}
@@ -97,6 +101,7 @@ func (s claimView) undisputed() bool {
 	in := s.evidence()
 	in.Holding = true
 	in.Barred = s.n.keeper.Bar(s.now, true).Text // its own reasons, such as standby mode, are no dispute
+	// Plain VRRP has no permissions, so there the adverts of another master are what disputes the claim.
 	outranked := !s.n.cfg.Mode.Consults() && hearing(s.now, s.instances) != nil
 	return arbiter.Decide(in).Do == arbiter.Hold && !outranked && !s.isFenced()
 }

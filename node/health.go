@@ -14,6 +14,10 @@ import (
 // This file runs the health checks of a claim (a group of VIPs and services that move together), and turns their states into findings.
 // Every node checks its own copy of the service, so a backup's fault is known before a failover. A failing check lowers the node in the
 // ranking, which makes a holder hand over to a healthier node. Checks of the VIP itself are in tryvip.go.
+//
+// A finding is a problem by which the nodes are ranked. A monitor holds the state of one check: Pending before its first pass, then Passing
+// or Down, with Doubted and Recovering in between until enough results in a row agree. A check that is sent to a VIP, as a client would
+// send it, is called a try.
 
 type (
 	// RunCheck tells the daemon to run a health check once. CheckDone follows within the check's timeout.
@@ -83,7 +87,7 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 		m.Redirect = ev.Redirect
 		tried = n.claims[m.Claim]
 	}
-	if tried != nil && !m.Of.Own {
+	if tried != nil && !m.Of.Own { // a backup's failed try does not count if it has lost contact with the holder
 		ev.Failure = tried.at(now).judgeTry(m, ev.Failure)
 	}
 	before, after := n.health.Finish(now, ev.Run, ev.Failure)
@@ -94,7 +98,7 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 		return
 	}
 	if !after.TriesVIP() {
-		n.agenda.all = true // a finding has changed
+		n.agenda.all = true // a finding has changed, so all claims are evaluated again
 		n.track(now)
 	}
 	target := targetOf(after.Check)

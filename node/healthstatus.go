@@ -14,6 +14,11 @@ import (
 
 // This file presents the results of health checks: for the status, for the reports to other members, and for package diagnose. A check
 // either tests this node's own service, or "tries" a VIP as a client would. A claim is a group of VIPs and services that move together.
+//
+// A monitor holds the state of one check. For a try, m.Of names the holder that it tests, and m.Of.Own says that this is the node itself.
+// The holder's own request never crosses the network, so a backup that gets an answer "contradicts" its failure. LosesRequests means that a
+// backup's requests only time out now and then, which suggests packet loss. currentTry returns nil unless there is a usable result about
+// the present holder.
 
 // targetOf returns the address or URL that a check tests, in the form shown to operators.
 func targetOf(c healthcheck.Check) string {

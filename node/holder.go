@@ -14,6 +14,10 @@ import (
 // This file works out which node holds a claim (a group of VIPs and services that move together), for the status and the history. The
 // sources can disagree for a moment, so they are used in order of reliability: the nodes' own reports, then the record at the witness or
 // in the bucket, and last the VRRP adverts. Permission to hold never depends on the result.
+//
+// A claimView is a claim at one instant. A token is a number that grows with each new holder. A tenure is what the history remembers of the
+// last holder: gone is since when nobody has held the claim, let says that the holder released it itself, and noted is when this node
+// noticed that.
 
 // holderSign is the latest evidence of who holds a claim.
 type holderSign struct {
@@ -52,7 +56,7 @@ func (s claimView) knownHolder() (seen holderSign) {
 		return holderSign{p.name, s.permission.Known(), p.seen, byItself}
 	}
 	if holder := s.permission.Record(s.now).Holder; holder != "" && !s.denies(holder) {
-		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait {
+		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait { // an older record has expired
 			return holderSign{holder, s.permission.Known(), at, byRecord}
 		}
 	}
@@ -80,14 +84,14 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 	case seen.name == t.holder && t.gone.IsZero():
 		return true
 	case seen.by == byItself:
-		return t.gone.IsZero() || !c.stillPrepares(seen.name)
+		return t.gone.IsZero() || !c.stillPrepares(seen.name) // after a gap, a holder counts only once it has added the VIPs
 	case seen.sign.Before(t.sign), releasedSince:
 		return false
 	case seen.by == byAdvert:
 		return true
 	}
 	sameRecord := t.record.name == seen.name && t.record.token == seen.token
-	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait
+	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait // after such a gap, a renewal has to be seen afresh
 	if !sameRecord || interrupted {
 		t.record = seen
 	}

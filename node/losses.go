@@ -14,6 +14,11 @@ import (
 
 // This file fills in the "what if" part of the status for a claim (a group of VIPs and services that move together). It simulates the
 // loss of each member in turn with forecast.after, and picks the phrase that describes the result. No decision depends on it.
+//
+// The holder is the node that has the claim, and the giver is one that has removed the VIPs and is still stopping its services. In an
+// outcome, blocked says why a node would not hold the claim, and shoots says that it would first have a fence agent power the old holder
+// off. Mode.Permits is true in the modes that prevent split brain by permissions, and Mode.ByEvidence in mode veto, which only asks the
+// peers and the link.
 
 // candidateOf converts a possible next holder to the form that the status shows.
 func candidateOf(n readiness.Node) status.Candidate {
@@ -94,7 +99,7 @@ func (f forecast) ofThisNode(lost []string) wording.Phrase {
 func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder string, follows wording.Phrase) {
 	holder = cmp.Or(f.holder.name, f.giver)
 	switch {
-	case view{f.n, f.now}.unlisted():
+	case view{f.n, f.now}.unlisted(): // the members have agreed on a list without this node, and tell it nothing
 		return "", wording.NotAMember
 	case holder == "":
 		return "", wording.NoHolderKnown
@@ -106,7 +111,7 @@ func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder stri
 				return taker, wording.ButWouldNotServe(f.takes(taker, o), quote.Reason(taker, n.Worst().String()))
 			}
 			return taker, f.takes(taker, o)
-		case o.blocked.Code == "" && f.n.reports.differs():
+		case o.blocked.Code == "" && f.n.reports.differs(): // the nodes group their VIPs differently
 			return "", wording.ReadyOnlyInOtherGroup
 		case o.blocked.Code == "":
 			return "", wording.NobodyReady

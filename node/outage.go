@@ -11,6 +11,10 @@ import (
 //
 // The hard case is a check with a positive weight, called a bonus. It may be meant to pass on one node only, as "is this the database's
 // primary?" is, and then its failure elsewhere is normal. But the same syntax is also used for "is nginx running?".
+//
+// A tracker is a script, process, file or interface that changes the VRRP priority, and a check is a script or process that watches the
+// service. An advisory tracker is one whose failure is not meant to move the VIP. A finding is a problem that this node reports to its
+// peers.
 
 // codeOfTracker classifies a tracker that lowers the priority: as a bonus that may be missing by design, as a failed service check, or
 // as some other tracker.
@@ -28,7 +32,7 @@ func (s claimView) codeOfTracker(rule tracking.Rule) readiness.Code {
 // holder, a service check counts as failed if it changed during this holding, or if it passes on no other node either.
 func (s claimView) mayLackBonus(rule tracking.Rule) bool {
 	switch {
-	case !s.n.checks.DownByDesign(rule):
+	case !s.n.checks.DownByDesign(rule): // it is no bonus, or it has been seen to pass on two nodes at once
 		return false
 	case !s.is(Held):
 		return true
@@ -46,6 +50,7 @@ func (s claimView) mayPassElsewhere(rule tracking.Rule) bool {
 	return slices.ContainsFunc(s.n.peers.nodes, func(name string) bool {
 		p := s.n.peers.by[name]
 		said, _ := p.report.Claim(s.cfg.Name)
+		// A peer is known to fail the check only if its priority is lowered, and the check is missing from its list of passing ones.
 		fails := said.Lowered && p.report.Ranks && !slices.Contains(p.report.Passing, rule.String())
 		return s.hears(p) && !fails
 	})

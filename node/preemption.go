@@ -15,6 +15,9 @@ import (
 //
 // While adverts arrive, the VRRP state machine says when to ask. If a firewall drops them, the holder's reports in the mesh still carry
 // its priority, so the same wait is run here on those reports. Package damping may delay the request further.
+//
+// A failback is the claim's return to the node with the higher priority. A tracker is a script or another check that changes the priority.
+// s.early(t) reports whether t is still in the future, and if so has the claim evaluated again at t.
 
 // preemption tracks for how long the holder has reported a lower priority than this node's.
 type preemption struct {
@@ -48,7 +51,8 @@ func (in *instance) mayPreempt() bool {
 func (c *claim) mayPreempt() bool { return slices.ContainsFunc(c.instances, (*instance).mayPreempt) }
 
 // outranksByReports reports whether this node should ask for the claim because the holder has reported a lower priority for long enough.
-// It waits for the first results of its own trackers, which might lower its priority and send the claim straight back.
+// It waits for the first results of its own trackers, which might lower its priority and send the claim straight back. It also waits while
+// the holder is still starting the services that come before its VIP (unprepared), because that holder sends no adverts yet.
 func (s claimView) outranksByReports() bool {
 	since := s.preemption.since
 	if since.IsZero() || s.unprepared() || slices.ContainsFunc(s.instances, s.awaitsResult) {
@@ -92,7 +96,7 @@ func (c *claim) preemptAfter() (shortest time.Duration) {
 
 // failbackWait returns why this node does not yet ask a holder of lower priority for the claim, or the zero Wait if it may ask.
 func (s claimView) failbackWait() damping.Wait {
-	if !s.n.cfg.Mode.Consults() && !s.damping.HandedOver() {
+	if !s.n.cfg.Mode.Consults() && !s.damping.HandedOver() { // plain VRRP has no ranking, so only an operator's handover delays it
 		return damping.Wait{}
 	}
 	ranking := s.ranking()

@@ -12,6 +12,10 @@ import (
 // Normally a node adds the VIPs of a claim (a group of VIPs and services that move together) first, and then starts its guarded
 // services. Guards with before_address reverse that order: a database, for example, has to be promoted before clients can reach it. This
 // file is the phase in which those guards start.
+//
+// A guard is the configuration block of a service that solovip starts and stops. The token is a number that grows with each new holder, and
+// is stored before anything else happens. c.verdict is the current decision on whether this node may hold the claim, and keeper.Needed is
+// true in the modes in which that takes a permission.
 
 // preparing is the first part of the phase Adding. The node renews its permission and reports that it holds the claim, but has no VIP
 // yet and sends no adverts, so no client reaches this host.
@@ -21,7 +25,7 @@ func (*preparing) is() Phase { return Adding }
 
 // prepare begins to put the claim in place, now that its token is stored.
 func (c *claim) prepare(now time.Time) {
-	c.damping.Chosen()
+	c.damping.Chosen() // this node is taking the claim, so it no longer keeps away after earlier failures
 	if !c.comesEarly() {
 		c.add(now)
 		return
@@ -75,7 +79,7 @@ func (c *claim) stillPrepares(node string) bool {
 		return false
 	}
 	r, _ := p.report.Claim(c.cfg.Name)
-	return r.Holds && r.Since == 0
+	return r.Holds && r.Since == 0 // Since is set only once the VIPs are up
 }
 
 // comesEarly reports whether some guards of the claim start before its address. That is switched off while a member runs a release that

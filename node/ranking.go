@@ -13,6 +13,9 @@ import (
 // This file connects a claim (a group of VIPs and services that move together) with package readiness, which ranks the nodes, and with
 // package damping, which remembers recent moves. Together they answer two questions: which node should get the claim next, and should an
 // unhealthy holder hand it over now? Such a voluntary handover is called relief.
+//
+// A finding is one problem of a node, and a holder is "unfit" if it has one for which it should hand over. A claimView is a claim at one
+// instant. Mode.Consults is false only in plain VRRP, where the nodes exchange no reports, and so cannot be ranked.
 
 // ranking ranks all nodes for the claim. This node is judged by the report that it is about to send, as its peers will judge it.
 func (s claimView) ranking() readiness.Ranking {
@@ -95,7 +98,7 @@ func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 // reliefWait returns why this unfit holder should keep the claim for now instead of handing it to better, or the zero Wait.
 func (s claimView) reliefWait(better readiness.Node) damping.Wait {
 	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil, Served: s.lastServed(better)}
-	if target, dead := s.deadLink(); dead.Code != "" {
+	if target, dead := s.deadLink(); dead.Code != "" { // a dead link gets as long as a backup waits for adverts
 		holding.LinkDue = later(target.Answered, s.since).Add(s.patience())
 	}
 	return s.damping.Relieve(s.now, holding)
@@ -113,13 +116,13 @@ func (s claimView) lastServed(other readiness.Node) time.Time {
 	return served
 }
 
-// lasts reports whether w is a real wait. Like early, it arranges for the claim to be evaluated again when the wait ends.
+// lasts reports whether w is a real wait. If the wait ends at a known time, it also arranges for the claim to be evaluated again then.
 func (s claimView) lasts(w damping.Wait) bool { return s.early(w.Until) || w.Reason != damping.None }
 
 // relief returns the healthier node to which this holder should hand the claim now, and the finding that is the reason. The name is
 // empty if the holder should keep the claim.
 func (s claimView) relief() (to string, why readiness.Finding) {
-	if !s.damping.Unfit() {
+	if !s.damping.Unfit() { // the holder seems healthy, but a VIP may still answer nobody
 		return s.vipRelief()
 	}
 	ranking := s.ranking()
@@ -135,7 +138,7 @@ func (s claimView) relief() (to string, why readiness.Finding) {
 	if better.Name == "" {
 		return s.vipRelief()
 	}
-	if m := s.failsAlone(better); m != nil {
+	if m := s.failsAlone(better); m != nil { // name the check that the move will cure
 		return better.Name, healthFinding(m)
 	}
 	return better.Name, self.Beside(better.Checks).Unfit()

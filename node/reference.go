@@ -26,7 +26,7 @@ const probeEvery = 5 * time.Second
 // node was cut off.
 func (n *Node) probeBeforeTake(now time.Time) {
 	r := &n.reference
-	if !n.cfg.Reference || now.Sub(r.at) <= n.keeper.Fresh()/2 {
+	if !n.cfg.Reference || now.Sub(r.at) <= n.keeper.Fresh()/2 { // Fresh is how long an answer counts as current
 		return
 	}
 	*r = reference{at: now, last: r.last}

@@ -14,7 +14,8 @@ import (
 // A backup can be broken for months without anybody noticing, until a failover needs it. So every node regularly tests what a takeover
 // would need, for example that the voters answer in time and that its disk can be written. These tests are called the rehearsal.
 //
-// They cast no vote and start no service. A failed test shows in the status and in the ranking, but never prevents a failover.
+// They cast no vote and start no service. A failed test shows in the status and in the ranking, but never prevents a failover. A finding is
+// a problem by which the nodes are ranked, and a claim is a group of VIPs and services that move together.
 
 type (
 	// Rehearse is an event that makes the node test its voters. The daemon has to send it once per RehearseEvery. Checks lists the tests
@@ -105,9 +106,12 @@ func (n *Node) rehearsed(now time.Time) (sum arbiter.Rehearsal, failed diagnose.
 			oldest = last.at
 		}
 	}
+	// A backup that cannot tell whether its guarded services are running ("blind") could not start them after a failover either.
 	if i := slices.IndexFunc(n.inOrder(), (*claim).isBlind); i >= 0 {
 		failed = diagnose.Failure{Why: n.inOrder()[i].blindFinding().String(), Next: wording.ReadLog.String()}
 	}
+	// The targets are third parties on the link, such as the router. One that answers a peer but not this node shows a dead port. The loop
+	// runs backwards so that the first such target is the one that is reported.
 	for _, t := range slices.Backward(n.targets) {
 		if dead := n.linkFinding(now, t); dead.Code != "" {
 			failed = diagnose.Failure{Why: dead.String(), Next: wording.CheckCable(t.Interface).String(), Link: true}
@@ -153,7 +157,8 @@ func (n *Node) rehearsalFindings(now time.Time) (all []readiness.Finding) {
 	return all
 }
 
-// roleWarning describes a replica on this node whose role command gives a warning, or returns "" if there is none.
+// roleWarning describes a database replica on this node for which the role command, which tells a primary from a replica, gives a warning.
+// It returns "" if there is none.
 func (n *Node) roleWarning() string {
 	for _, c := range n.inOrder() {
 		if guard := c.services.roles.warns; guard != "" {

@@ -7,9 +7,10 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A database's former primary may have writes that the new primary lacks, and lacks those made since. So it stays out: it may not hold
-// the claim (the VIPs and services of its group) again. succession.go has that rule. This file has the two ways back in, which are the
-// guard's rejoin command and an operator's confirmation. It also lets a holder put the other nodes out.
+// A database's former primary may have writes that the new primary lacks, and lacks those made since. So it stays out: it may not hold the
+// claim (the VIPs and services of its group) again. For that, the members keep a record of who last ran the service, which l.last returns
+// (see succession.go). This file has the two ways back in, which are the guard's rejoin command and an operator's confirmation. It also
+// lets a holder put the other nodes out. A guard is the configuration block of the service.
 
 type (
 	// Rejoin tells the daemon to run a guard's rejoin command, which makes this node's server a replica of Holder. RejoinDone follows.
@@ -109,12 +110,12 @@ func (o order) clearGuard(name string) (text string, err error) {
 	switch why, unread := l.waits(s); {
 	case l.keepsOut():
 		c.n.keeper.Runs.Clear(l.guard(), l.last().At)
-		c.services.roles.served = true
+		c.services.roles.served = true // this ends the time in which a node with a primary gets the first chance at the claim
 		outcome = wording.GuardCleared(c.cfg.Name)
-	case c.serves() && unread:
+	case c.serves() && unread: // this holder is waiting for unreachable nodes that may have a newer record
 		l.vouched = true
 		outcome = wording.StartsUnread(l.guard(), why)
-	case c.cfg.Stateful.Roles && l.last().Node == "":
+	case c.cfg.Stateful.Roles && l.last().Node == "": // the database has never been promoted by solovip
 		l.chosen = true
 		outcome = wording.MayPromoteFirst(l.guard())
 	default:
@@ -132,7 +133,9 @@ func (o order) excludeOthers(ev ExcludeOthers) error {
 		return err
 	case !l.c.cfg.Stateful.StayOut:
 		return wording.LacksStayOut(l.guard()).Err()
-	case !l.c.is(Adding, Held) || !l.counted: // a node with older data would put the one with the newest out
+	// Only a holder whose own record is safely stored (counted) may do this. Otherwise a node with older data could put the one with the
+	// newest out.
+	case !l.c.is(Adding, Held) || !l.counted:
 		return wording.ExcludeOnHolder(l.guard(), l.c.cfg.Name).Err()
 	}
 	l.write(o.now, true)

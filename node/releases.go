@@ -30,12 +30,13 @@ func Formats(n *Node) status.Formats {
 	return status.AgreeOnFormat(n.cfg.Name, others)
 }
 
-// Lagging returns the comma-separated names of the members whose last report was in format 2, or "" if there are none. Such a release
-// does not support guards that start before the address, roles, or the record of who last ran a service.
+// Lagging returns the comma-separated names of the members whose last report was in format 2 (format.Unnumbered), or "" if there are none.
+// Such a release does not support services that start before the VIP is added, databases that are promoted on the holder, or the record of
+// who last ran a service.
 func Lagging(n *Node) string {
 	names := slices.DeleteFunc(slices.Concat(n.peers.nodes, n.peers.witnesses), func(name string) bool {
 		r := &n.peers.by[name].report
-		return r.Incarnation == 0 || r.Format > format.Unnumbered
+		return r.Incarnation == 0 || r.Format > format.Unnumbered // a member that has never reported is not known to lag
 	})
 	return strings.Join(names, ", ")
 }

@@ -11,6 +11,10 @@ import (
 // to primary. This file covers the time in which solovip has not promoted it itself: after a boot, or when solovip is put in front of a
 // running database. One server may then be a healthy primary already. That server is left running and its node gets the claim, because
 // promoting a different one would create two primaries or lose writes.
+//
+// services.Always runs the server, and services.Held promotes it, so Held.MayRun means that this node may have promoted it.
+// services.succession has the members' record of who last ran the service, which "keeps out" a node whose data may be outdated. A replica
+// is also called a standby. s.early(t) reports whether t is still in the future, and if so has the claim evaluated again at t.
 
 // RoleSeen is an event that reports the role of a claim's services on this host. It arrives after each check while this node has not
 // promoted them.
@@ -120,7 +124,7 @@ func (r *roles) bars(s claimView) arbiter.Reason {
 func (r *roles) firstRun(s claimView) arbiter.Reason {
 	guard := s.cfg.Stateful.Guard
 	switch {
-	case r.seen == arbiter.RolePrimary || s.services.succession.chosen:
+	case r.seen == arbiter.RolePrimary || s.services.succession.chosen: // chosen: an operator has picked this node
 		return arbiter.Reason{}
 	case r.seen != arbiter.RoleStandby:
 		return wording.RoleUnknown(guard).Reason(arbiter.ReasonOther)

@@ -15,6 +15,10 @@ import (
 // This file writes the events about guarded services into the node's history: when they failed, when they ran again, and how long the
 // gap was. The VIP may move in a second while the service needs ten more, and clients notice the sum. A claim is a group of VIPs and
 // services that move together.
+//
+// Guarded services are those that solovip starts and stops: services.Held run only on the holder, and services.Always on every node. A
+// tenure is what the history remembers of the claim's last holder. Its field gone is since when nobody has held the claim, and let says
+// that the holder released it itself.
 
 // serviceRun is what the history remembers about a claim's guarded services.
 type serviceRun struct {
@@ -25,7 +29,9 @@ type serviceRun struct {
 	unsure bool      // they may have run on an unreachable node, so the gap may have been shorter
 }
 
-// condition returns whether the claim's guarded services are running, failing or not yet serving on this node as the holder.
+// condition returns whether the claim's guarded services are running, failing or not yet serving on this node as the holder. They are
+// failing if one has failed and is not back, if one has ended during an operator's pause (Missed), or if their start has used up its time
+// limit (trialHasFailed).
 func (s claimView) condition() arbiter.Condition {
 	only, always := &s.services.Held, &s.services.Always
 	switch {
@@ -64,7 +70,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 		return
 	}
 	if !t.gone.IsZero() {
-		v.ends(t.gone, !t.let || h.n.missesNodes(now))
+		v.ends(t.gone, !t.let || h.n.missesNodes(now)) // the end is uncertain if the holder just vanished, or a node is unreachable
 		return
 	}
 	switch p := h.n.peers.by[t.holder]; {

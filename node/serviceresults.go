@@ -15,6 +15,11 @@ import (
 // This file handles what the drivers of guarded services report: a finished start or stop, or a failure. It passes each report to the
 // state machine in package service, logs the outcome, and decides whether the node should give up the claim (the group of VIPs and
 // services), so that another node can try.
+//
+// Guarded services are those that solovip starts and stops, and a guard is the configuration block of one. The machine Held has those that
+// run only on the holder, and Always those that run on every node. A service with roles is a database that Always runs and Held promotes to
+// primary. A "stray" is a service that somebody else has started. The services "on trial" are those whose start has a time limit, after
+// which another node gets the claim.
 
 // observation translates the event into the terms of package service.
 func (ev GuardsDone) observation() service.Observation {
@@ -51,11 +56,12 @@ func (ev GuardsDone) observation() service.Observation {
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
+	// If clients have already waited for seconds and another node could take over, this failure uses up all remaining restarts.
 	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).tooLateToRestart() && s.hasBackup(now) {
 		o = o.Final(s.rules())
 	}
 	switch {
-	case s.Excuses(now, m, o):
+	case s.Excuses(now, m, o): // an operator has paused the supervision, so a failure does not count
 		m.ObserveInPause(now, o)
 	case ev.Stray && m.Rechecks() && s.c.is(Held): // not a stray: the service ran here before a reload gave it a guard
 	case ev.Stray && s.roles.spares(s.c.at(now)): // not a stray: a primary that solovip has found running is left alone
@@ -76,7 +82,7 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 	outcome := s.Observe(now, s.rules(), m, o)
 	switch outcome {
 	case service.Started:
-		if took, cold := m.ColdStart(); cold && m == s.onTrial() {
+		if took, cold := m.ColdStart(); cold && m == s.onTrial() { // a normal start sets the time limit of later ones
 			c.damping.Started(took)
 		}
 		if o.Unseen != "" {
@@ -93,7 +99,7 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 		tellFailure(c.n, c.cfg.Name, wording.ServicesNotStopped, errors.New(o.Why))
 	case service.Lost:
 		tellFailure(c.n, c.cfg.Name, wording.ServicesUnknown, errors.New(o.Why))
-	case service.Abandoned:
+	case service.Abandoned: // they were stopped because their status command hangs
 		if c.serves() {
 			s.giveUp(now, m)
 		}
@@ -117,7 +123,8 @@ func (s *services) tellBroken(m *service.Machine, outcome service.Outcome) {
 	}
 }
 
-// stopped records the result of a stop as a step of a fencing, if one is under way. A service with roles is a standby after its stop.
+// stopped records the result of a stop in the fencing history, if this node is being forced to give the claim up. A database with roles is
+// a replica (standby) after its demotion.
 func (s *services) stopped(now time.Time, ev GuardsDone) {
 	switch {
 	case ev.Always:

@@ -11,6 +11,10 @@ import (
 // A claim is a group of VIPs and services that move together. Its guarded services are those that solovip starts and stops: some only on
 // the holder (Held), and some on every node (Always). The rule that matters here is that the holder's services never run on two nodes at
 // once. They start only after the previous holder's have stopped, and are killed when the permission ends.
+//
+// A guard is the configuration block of one service. Some guards come early, which means that they start before the VIP is added, while the
+// claim "prepares". A service with roles is a database that Always runs and Held promotes to primary. c.damping remembers this node's
+// recent failures, and for how long it keeps away from the claim because of them. c.again(t) has the claim evaluated again at t.
 
 // services connects a claim with the state machines in package service. It derives their goal from the claim's phase and permission, and
 // turns their steps into actions. serviceresults.go handles the results.
@@ -18,6 +22,7 @@ type services struct {
 	c *claim
 	service.Group
 
+	// formerWait is the wait for the previous holder's services, which ends at the time in its field from.
 	formerWait
 	grace    grace     // for the stop of the services that run only on the holder
 	restarts bool      // the services that run on every node are in the orderly stop of a restart
@@ -59,7 +64,7 @@ func (s *services) reconcile(now time.Time) {
 		s.giveUp(now, &s.Held)
 		c.again(now)
 	}
-	s.endTrial(now)
+	s.endTrial(now) // abandons a first start that has used up its time limit
 	if c.cfg.Guarded {
 		s.endWait(now, false)
 		s.reconcileHeld(now)
@@ -87,7 +92,7 @@ func (s *services) quiet(now time.Time) bool {
 	case c.cfg.GuardedAlways && !well(&s.Always):
 		return false
 	case !c.is(Held):
-		beingProven := !c.cfg.Guarded && c.at(now).unproven()
+		beingProven := !c.cfg.Guarded && c.at(now).unproven() // they failed in this node's last holding, and have yet to run steadily
 		return !s.Held.MayRun() && !beingProven && !now.Before(c.damping.StaysOut(readiness.Serving))
 	}
 	return !c.damping.HasFailed() && (!c.cfg.Guarded || well(&s.Held))
@@ -108,7 +113,7 @@ func (s *services) endWait(now time.Time, always bool) {
 	if m.State() != service.Starting || s.Paused(now) {
 		return
 	}
-	if !always && s.c.at(now).restartIsTrial() {
+	if !always && s.c.at(now).restartIsTrial() { // they have failed on every node, so the longer limit of endTrial applies
 		return
 	}
 	failure, at := m.Overdue(now, s.rules(), s.hasBackup(now))
@@ -163,7 +168,7 @@ func (s *services) reconcileHeld(now time.Time) {
 // clearToRun reports whether the holder's services may run here now, because no other node can still be running them.
 func (s *services) clearToRun(now time.Time) (run bool) {
 	started := s.Held.MayRun()
-	overlap := s.c.cfg.Overlap
+	overlap := s.c.cfg.Overlap // the configuration says that running on two nodes for a moment does no harm
 	formerMayRun := false
 	// Once started they keep running, even if the answers that allowed an early start are no longer fresh. With overlap a start
 	// proves nothing, so the wait goes on beside them.
@@ -186,10 +191,12 @@ func (s *services) clearToRun(now time.Time) (run bool) {
 	return true
 }
 
-// reconcileAlways keeps the services running that run on every node, and kills them while this one is fenced.
+// reconcileAlways keeps the services running that run on every node, and kills them while this one is fenced. A node is fenced after it has
+// been forced to give the claim up.
 func (s *services) reconcileAlways(now time.Time) {
 	c := s.c
 	run := !c.isFenced()
+	// A database's server is not started while the daemon is shutting down. Kill applies only when run is false.
 	to := service.Goal{Run: run, Wait: c.cfg.Stateful.Roles && c.n.stopping, Kill: true, Permitted: true}
 	step, again := s.StepAlways(now, s.rules(), to)
 	c.again(again)
@@ -224,7 +231,7 @@ func (s *services) tune(now time.Time, next ClaimConfig) {
 	if s.Held.MayRun() && otherTimes {
 		s.retimed = now
 	}
-	if len(next.GuardVersions) > len(cfg.GuardVersions) {
+	if len(next.GuardVersions) > len(cfg.GuardVersions) { // the reload has added a guard, which has to start, and may make starts slower
 		s.Held.Recheck(s.c.is(Held))
 		s.Always.Recheck(true)
 		s.c.damping.ForgetStarts()

@@ -14,6 +14,12 @@ import (
 // This file describes the guarded services of a claim (a group of VIPs and services that move together) for the status, and names their
 // most important problem for package diagnose. It decides nothing. Throughout, `only` is the set of services that run only on the
 // holder, and `always` the set that runs on every node.
+//
+// Guarded services are those that solovip starts and stops, and a guard is the configuration block of one. A service with roles is a
+// database that runs on every node, and is promoted to primary on the holder. For a machine of such services, Why is its last failure,
+// Doubt is a failed health check that does not count yet, and Blind says why solovip cannot tell whether they run. services.told is set
+// while another node may be running them under a different claim name, and servicesWait is true while the previous holder may still be
+// stopping them. s.early(t) reports whether t is still in the future.
 
 // servicesOf returns the state of the claim's guarded services for the status.
 func (s claimView) servicesOf() status.Services {
@@ -124,9 +130,9 @@ func (s claimView) serviceFacts() diagnose.Services {
 		return is(diagnose.ServiceDownOnBackup, "", always.Why())
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:
 		return is(diagnose.ServiceRecovering, "", wording.AgainWhenSteady.String())
-	case s.unproven():
+	case s.unproven(): // they failed when this node last held the claim, and have not worked here since
 		return is(diagnose.ServiceFailedBefore, "", s.damping.Trial().Failed)
-	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
+	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "": // Lagging names the members whose release lacks these features
 		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}
 	return diagnose.Services{}
@@ -154,7 +160,8 @@ func (s claimView) whyDown() string {
 	return cmp.Or(only.Why(), only.State().String())
 }
 
-// successionFacts returns why the record of who last ran the service keeps this node from running it.
+// successionFacts returns why the record of who last ran the service keeps this node from running it. keepsOut means that this node's data
+// may be outdated, and unread that an unreachable node may have a newer record.
 func (s claimView) successionFacts() diagnose.Services {
 	record := &s.services.succession
 	f := diagnose.Services{Names: record.guard(), IDs: s.cfg.Services}
@@ -172,7 +179,7 @@ func (s claimView) successionFacts() diagnose.Services {
 		f.Problem = diagnose.ServiceStaysOut
 		f.Detail = record.whyOut().String()
 	case why.IsZero() || !s.serves() || s.servicesWait():
-	case unread && !s.early(s.since.Add(slowAfter)):
+	case unread && !s.early(s.since.Add(slowAfter)): // a normal read takes a moment, so only a slow one is reported as such
 		f.Problem = diagnose.ServiceUnsure
 		f.Detail = why.String()
 	case unread:

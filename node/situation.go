@@ -14,6 +14,10 @@ import (
 
 // This file gathers what `solovip explain` and the status need to say why a claim (a group of VIPs and services that move together) is
 // or is not on this node. It only collects values and chooses phrases. Package wording has the sentences.
+//
+// A claimView is a claim at one instant. A failback is the claim's return to the node with the higher priority, and s.damping decides how
+// long it has to wait. A node is "barred" if it may not hold the claim for a reason of its own, and "fenced" if it was forced to give the
+// claim up, and has to stay out until that is cleared.
 
 // situation returns the claim's state on this node as a plain value, which package wording turns into an explanation.
 func (s claimView) situation() wording.Claim {
@@ -38,7 +42,7 @@ func (s claimView) situation() wording.Claim {
 		Timed:      !s.whyFailbackWaits().IsZero() && !s.failbackWait().Until.IsZero(),
 		HandedOver: s.damping.HandedOver(),
 	}
-	if stores := s.n.keeper.States(s.now); len(stores) > 0 {
+	if stores := s.n.keeper.States(s.now); len(stores) > 0 { // the witness's etcd or a bucket, if the mode has one
 		c.ThirdVoter = stores[0].Name
 	}
 	if s.now.Before(s.request.postponed) {
@@ -61,10 +65,12 @@ func (s claimView) heardMaster() *wording.Master {
 	return &wording.Master{Name: name, Priority: m.MasterPriority(), NoPreempt: mayNotPreempt && m.Priority() > m.MasterPriority()}
 }
 
-// cutOff describes what this node can still see, if unreachable voters are all that keeps it from the claim. Otherwise it returns nil.
+// cutOff describes what this node can still see, if unreachable voters are all that keeps it from the claim. Otherwise it returns nil. It
+// collects the signs that another node is running, because a forced takeover would then cause a split brain: a Stranger is a member that
+// sends with a different mesh key, a Station is a host on the link that answers ARP for a VIP, and an Advertiser sends VRRP adverts.
 func (s claimView) cutOff() *wording.CutOff {
 	faulty := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.fault.Code != "" })
-	permissionWouldHelp := s.is(Idle) && !faulty && s.n.keeper.Exclusion().Code == ""
+	permissionWouldHelp := s.is(Idle) && !faulty && s.n.keeper.Exclusion().Code == "" // Exclusion: the list of members rules this node out
 	if !permissionWouldHelp || s.n.outOfReach(s.now) == "" {
 		return nil
 	}
@@ -123,7 +129,8 @@ func timeLeft(now time.Time, w damping.Wait) time.Duration {
 }
 
 // staysBusy returns how much longer this holder keeps the claim although the guard's check fails, because the service is probably just
-// overloaded. It returns 0 if the claim is not being kept for that reason.
+// overloaded. It returns 0 if the claim is not being kept for that reason. That includes a check that fails on the next node too, because a
+// move would then be pointless anyway.
 func (s claimView) staysBusy(guard string) time.Duration {
 	next := s.peerRanking().Successor()
 	wait := s.reliefWait(next)

@@ -15,6 +15,9 @@ import (
 //
 // So the members keep a record of who last ran the service. A new holder reads it before it starts anything, and writes it before
 // clients can reach the service. A record "counts" once enough members have stored it that every later holder will read it.
+//
+// Each record is stored under the name of the service's guard, which is its configuration block. A service with roles is a database that
+// runs on every node, and is promoted to primary on the holder. Lagging names the members whose release is too old to know the record.
 
 type (
 	// StoreRuns tells the daemon to store the records of who last ran the guarded services. RunsStored follows.
@@ -65,7 +68,7 @@ func (l *successionState) whyOut() wording.Phrase {
 	switch last, me := l.last(), l.c.n.cfg.Name; {
 	case last.Node == me:
 		return wording.OwnRunForgotten(l.guard())
-	case last.All.Before(last.Out[me]):
+	case last.All.Before(last.Out[me]): // a node is out either by name (Out), or because a holder put all others out (All)
 		return wording.RanAfterThisNode(last.Node, l.guard())
 	default:
 		return wording.RanWithoutThisNode(last.Node, l.guard())
@@ -134,13 +137,15 @@ func (l *successionState) writeRecord(now time.Time) (done bool) {
 		if !mayStart {
 			return false // its record would replace the one that keeps it out
 		}
-		l.write(now, l.vouched || l.c.cfg.Stateful.Alone) // in these cases the other nodes stay out until they have caught up
+		// The record puts all other nodes out if an operator has overruled silent ones (vouched), or if nothing shows that a replica
+		// follows this node (Alone). They then stay out until they have caught up.
+		l.write(now, l.vouched || l.c.cfg.Stateful.Alone)
 	}
 	if l.counted {
 		return true
 	}
 	// Until the record counts, a later holder may miss it, and serve without the writes that clients make here.
-	l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now)
+	l.counted = !l.c.cfg.Stateful.keepsOut() || l.counts(now) // only a record that keeps nodes out is worth waiting for
 	if !l.counted {
 		l.spread(now)
 	}
@@ -154,7 +159,7 @@ func (l *successionState) write(now time.Time, alone bool) {
 
 // counts reports whether enough members have the last record of this holding.
 func (l *successionState) counts(now time.Time) bool {
-	return l.c.n.keeper.Runs.Counts(l.guard(), l.mark, l.c.permission.Vouched(now))
+	return l.c.n.keeper.Runs.Counts(l.guard(), l.mark, l.c.permission.Vouched(now)) // after a forced takeover, this node's disk is enough
 }
 
 // spread sends the record to the members, which answer with theirs.

@@ -16,7 +16,7 @@ import (
 // Missing adverts do not show whose port is dead: it may be the backup's own. So each node regularly probes third parties on the link,
 // such as the router, and reports which of these targets answer. If the router answers n2 but not n1, then n1 has a finding, and hands
 // its claims over. The exception is a link on which the two nodes reach each other. That port works, and the router may only be limiting
-// ARP.
+// ARP. A finding is a problem by which the nodes are ranked.
 
 // Targets is an event with the state of all third parties that this host probes. It replaces the previous Targets.
 type Targets []Target
@@ -102,7 +102,8 @@ func (s claimView) deadLink() (Target, readiness.Finding) {
 }
 
 // unverifiedLink returns an interface of the claim that nothing shows to be working, or "" if there is none. A failback waits for such
-// proof, so that the VIP does not move to a dead port. Adverts, the mesh or an answering target can give it.
+// proof, so that the VIP does not move to a dead port. Adverts, the mesh or an answering target can give it. A failback is the claim's
+// return to the node with the higher priority, and the mesh is the network over which the members exchange reports.
 func (s claimView) unverifiedLink(holder string) string {
 	for _, t := range s.n.targets {
 		unansweredHere := t.Claims[s.cfg.Name] && t.State != TargetAnswers
@@ -113,7 +114,7 @@ func (s claimView) unverifiedLink(holder string) string {
 	for _, in := range s.instances {
 		iface := in.cfg.Interface
 		answers := func(t Target) bool { return t.Interface == iface && t.State == TargetAnswers }
-		byAdverts := in.preempts || s.hearsAdverts(in)
+		byAdverts := in.preempts || s.hearsAdverts(in) // preempts: VRRP wants to replace a master whose adverts it hears
 		byMesh := slices.Contains(s.n.neighbours[iface], holder)
 		byTarget := slices.ContainsFunc(s.n.targets, answers)
 		if !byAdverts && !byMesh && !byTarget {

@@ -16,6 +16,10 @@ import (
 
 // This file records what only the holder of a claim (a group of VIPs and services) knows: when it started and stopped serving clients,
 // and why it released the claim. Package timeline merges these entries from all members into the history that `solovip events` shows.
+//
+// The "outage" of a claim is the finding, or problem, which shows that this holder serves nobody. c.recorded is what the history last said
+// about the claim. A health check is Doubted after its first failures, and HealthRecovers after its first passes, until enough results in a
+// row agree.
 
 // maxEntries limits how many entries are kept until Entries is called. Further ones are dropped. One step adds at most three per claim.
 const maxEntries = 4 * arbiter.MaxClaims
@@ -69,7 +73,7 @@ func (s claimView) ownService() ownService {
 	started := !s.hasGuards() || s.condition() == arbiter.Serving
 	is := ownService{held: s.is(Held), serves: started && outage.Code == ""}
 	switch {
-	case outage.Code != readiness.HealthRecovers:
+	case outage.Code != readiness.HealthRecovers: // a recovering check is no new failure
 		is.failure = s.failureOf(outage)
 	case started:
 		is.answers = cmp.Or(s.claim.recorded.answers, s.now)
@@ -129,14 +133,14 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 			e.Failover = l.forced
 			e.AtLeast = !l.planned // after a failure, the outage may have begun before the release
 		}
-		e.InOrder = h.n.stopping || h.n.kept.Standby || c.damping.HandedOver()
+		e.InOrder = h.n.stopping || h.n.kept.Standby || c.damping.HandedOver() // an operator has caused the release
 		h.enter(e)
 		c.recorded = ownService{}
 	case is.serves && !was.serves:
 		e := entry(status.Serves, "")
 		e.At = cmp.Or(was.answers, now)
 		h.enter(e)
-	case !is.serves:
+	case !is.serves: // keep the first failure, so that it is not recorded again
 		c.recorded.failure = cmp.Or(was.failure, is.failure)
 	}
 }

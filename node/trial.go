@@ -15,6 +15,9 @@ import (
 //
 // For example, nginx normally becomes healthy within 4 s, so it gets 12 s. If it is still unhealthy then and another node could take
 // over, the holder skips its remaining restarts and hands over. Otherwise clients would wait for the full start timeout of each restart.
+//
+// Guarded services are those that solovip starts and stops, and a guard is the configuration block of one. c.damping remembers the start
+// times and the failures. Mode.Consults is false only in plain VRRP, where a node knows nothing about the others, and so has no trials.
 
 // onTrial returns the services whose start is judged: those that run only on the holder if there are any, and otherwise those that run
 // on every node.
@@ -24,8 +27,8 @@ func (s *services) onTrial() *service.Machine { return s.Of(!s.c.cfg.Guarded) }
 // guard's own timeout applies.
 func (c *claim) usualLimit() time.Duration {
 	data := c.cfg.Stateful
-	mayRecover := data.Roles || data.Early || data.StayOut // a database may be recovering, and must not be interrupted
-	configuredToWait := c.cfg.GuardTimed || c.cfg.GuardTries == 0
+	mayRecover := data.Roles || data.Early || data.StayOut        // a database may be recovering, and must not be interrupted
+	configuredToWait := c.cfg.GuardTimed || c.cfg.GuardTries == 0 // the operator has set a start_timeout, or has ruled out giving up
 	if mayRecover || configuredToWait || !c.n.cfg.Mode.Consults() {
 		return 0
 	}

@@ -21,6 +21,10 @@ import (
 //
 // A failed try on a backup only shows in the status, because the fault may be the backup's own. The VIP moves only if it answers neither
 // its holder nor any backup. Each other node then gets it once per outage.
+//
+// A monitor holds the state of one check, and m.Of.Own says that it tests this node's own VIP. Such a request never crosses the network, so
+// a backup that gets an answer "contradicts" its failure. c.damping keeps the "trial", which is the record of how the VIPs answered when
+// this node last held them. The mesh is the network over which the members exchange reports.
 
 // triesVIPs reports whether any check of the claim is sent to a VIP.
 func (c *claim) triesVIPs() bool {
@@ -100,7 +104,7 @@ func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 		return time.Time{}
 	case s.isAdjacent(m):
 		return holder.direct // the mesh reaches the holder on this very link
-	case m.Adjacent: // a cut in one direction lets the adverts through
+	case m.Adjacent:
 		return time.Time{} // the mesh used to reach it there; adverts can still arrive if the link is cut in one direction
 	case onLink < 0: // nothing but the requests uses that link
 		return holder.seen

@@ -13,6 +13,10 @@ import (
 // of claims that can take seconds, and permissions would expire in the meantime. So once the timer has been overdue for a quarter of a
 // renewal period, an ordinary event also does the urgent work of the held claims: renewals, gate deadlines, address lifetimes and
 // adverts. That extra work is called upkeep.
+//
+// The gate is the kernel's packet filter, which silences a VIP when its permission expires. The agenda decides which claims a Step
+// evaluates. A claim "rests" if routine events cannot change anything for it, and is then "spared" the full evaluation. A permission comes
+// from a lease at the witness, whose renewal is a "swap", or else from the votes of the other nodes.
 
 // watchLag records how far the loop is behind its timer, and reports whether this Step has to do the upkeep.
 func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
@@ -23,7 +27,7 @@ func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	a.awaitLeases(now, n, ev)
 	_, tick := ev.(Tick)
 	switch {
-	case tick, !passed(now, due), !n.batches(), !n.keeper.Needed():
+	case tick, !passed(now, due), !n.batches(), !n.keeper.Needed(): // no timer is overdue, or the node has few claims, or no permissions
 		a.behindSince = time.Time{}
 	case isOwnResult(ev): // upkeep would be in vain: the loop handles these before it reads the answer to a renewal
 	case a.behindSince.IsZero():
@@ -61,10 +65,10 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 		h, _ := c.phase.(*held)
 		c.tick(now, true)
 		switch {
-		case a.all, slices.Contains(a.turn, c):
-		case !rests(now, c) || n.reports.differs():
+		case a.all, slices.Contains(a.turn, c): // this Step evaluates the claim anyway
+		case !rests(now, c) || n.reports.differs(): // it needs the full evaluation
 			a.note(c)
-		default:
+		default: // it only needs its gate and its addresses extended
 			if h.extends(now, c) {
 				h.extend(now, c)
 			}
@@ -107,7 +111,7 @@ func (c *claim) skipsVotes(now time.Time) bool {
 		return false
 	}
 	g := c.permission.Grant(now)
-	return g.By == arbiter.ByLease && g.Token == c.token && !c.permission.Vouched(now)
+	return g.By == arbiter.ByLease && g.Token == c.token && !c.permission.Vouched(now) // Vouched: it is held by a forced takeover
 }
 
 // isOverloaded reports whether the loop is late, and the node has too many claims to ask for votes for each of them.

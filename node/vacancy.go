@@ -11,7 +11,8 @@ import (
 //
 // Suppose that the network fails for a few seconds, and the holder's permission expires. The holder drops the VIP, but cannot tell
 // anybody. When the network is back, waiting for VRRP's timer or for the witness would only prolong the outage, since all nodes report
-// that they hold nothing. So a node tries to take the claim at once. It still needs permission, so safety does not depend on this.
+// that they hold nothing. So a node tries to take the claim at once. It still needs permission, so safety does not depend on this. A token
+// is a number that grows with each new holder.
 
 // vacancy holds the evidence that a claim has lost its holder.
 type vacancy struct {
@@ -27,12 +28,12 @@ const vacantAfter = reportEvery / 2
 
 // watch notes what the other nodes say of a claim.
 func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
-	if v.dropped < c.permission.Known() {
+	if v.dropped < c.permission.Known() { // a higher token shows that another node has held the claim since
 		v.dropped = 0
 	}
 	mayHold := func(p arbiter.Peer) bool {
 		r, _ := c.n.peers.by[p.Name].report.Claim(c.cfg.Name)
-		return p.Holds != arbiter.No || r.Guards
+		return p.Holds != arbiter.No || r.Guards // services that may still run count as holding
 	}
 	switch {
 	case !c.hadHolder() || !c.is(Idle, Storing) || slices.ContainsFunc(peers, mayHold):
@@ -43,7 +44,8 @@ func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 }
 
 // hadHolder reports whether some node has held the claim by permission since this node started. Before that, the node waits for VRRP's
-// timer, so that the highest priority wins when several nodes start together.
+// timer, so that the highest priority wins when several nodes start together. The evidence is that this node has held it (link.settled), or
+// that a peer has said that it holds it or has released it (link.Word).
 func (c *claim) hadHolder() bool {
 	return c.n.keeper.Needed() && (c.link.settled || !c.link.Word().IsZero())
 }

@@ -12,6 +12,9 @@ import (
 // The backup sets no limit of its own, because only the holder knows the stop timeouts, which may come from systemd units. When they are
 // over, the holder kills the services. It then ends the report even if the kill cannot be verified, so that the backup does not wait
 // forever.
+//
+// Guarded services are those that solovip starts and stops. cfg.Overlap says that they may safely run on two nodes for a moment. A sight is
+// a claim at one instant.
 
 // excludesByVeto reports whether the backup's wait for the holder's stop is all that keeps the claim's services from running on two
 // nodes.
@@ -32,7 +35,8 @@ func (s sight) awaitsStopOf(p *peer) bool {
 	report, _ := p.report.Claim(s.cfg.Name)
 	if a := s.asking.answers[p.name]; a.at.After(p.seen) {
 		// The peer's answer is newer than its last report, and may have overtaken the first report of the stop. So a report that still
-		// says "holds" counts as stopping too.
+		// says "holds" counts as stopping too. In an answer, yes means that the peer holds the claim, and guards that its services may
+		// still run.
 		return a.guards && !a.yes && (report.Stopping || report.Holds)
 	}
 	return report.Stopping

@@ -15,6 +15,10 @@ import (
 // Suppose that n1 is cut off. Its permission expires and its VIP falls silent, so n2 may add the VIP. But n1 may still be killing its
 // database, and n2 cannot see that. So n2 waits for as long as the kill can take. The wait ends early on proof that the services are
 // off: n1 says so, a fence agent finds it powered off, or an operator confirms that.
+//
+// Guarded services are those that solovip starts and stops, and GuardLimit is the longest time that killing them takes. A token is a number
+// that grows with each new holder. An "offer" is a peer's message that it has released the claim. It is "unsettled" if that peer was itself
+// still waiting for an earlier holder's services. Vouched means that this node holds by a forced takeover.
 
 // formerWait is the state of a new holder's wait for the guarded services of an earlier holder.
 type formerWait struct {
@@ -98,7 +102,7 @@ func (c *claim) inDoubt() []string {
 	return slices.DeleteFunc(slices.Clone(c.n.peers.nodes), func(name string) bool {
 		p, a := c.n.peers.by[name], c.asking.answers[name]
 		last, _ := p.report.Claim(c.cfg.Name)
-		answered := !a.asked.Before(since) && !a.yes && !a.guards
+		answered := !a.asked.Before(since) && !a.yes && !a.guards // asked since then, it neither holds nor runs the services
 		left := p.report.Leaving && !p.said.Before(since) && !last.Holds && !last.Guards
 		switchedOff := !p.power.off.Before(since) || slices.Contains(c.services.off, name)
 		return answered || left || switchedOff
@@ -178,7 +182,8 @@ func (c *claim) endWait(now time.Time, off []string) (text string, err error) {
 	return wording.StartingConfirmed(s.cfg.Name, why).String(), nil
 }
 
-// recordConfirmation writes an operator's confirmation into the ledger.
+// recordConfirmation writes an operator's confirmation into the fencing history. The record is cleared at once, because it only documents
+// the decision, and must not keep this node from the claim.
 func (c *claim) recordConfirmation(now time.Time, why wording.Phrase) {
 	s := c.at(now)
 	r := s.n.fencings.record(s.now, s.cfg.Name, fencing.Word, why)

@@ -13,6 +13,9 @@ import (
 // This file connects the claims (groups of VIPs and services that move together) with the window of package pacing. The window limits
 // how many claims move at once, so that a node with hundreds of claims still has time to renew those it holds. A claim asks for a slot
 // before a take, a failback or a release for standby mode. While it is queued, Step skips it.
+//
+// A take gets a claim that has no holder, and a failback gets it from a working holder of lower priority. keeper.Needed is true in the
+// modes in which a node needs permission to hold a claim.
 
 // enterWindow asks for a slot, and reports whether the claim may begin the move now.
 func (c *claim) enterWindow(now time.Time, m pacing.Move) bool {
@@ -31,6 +34,7 @@ func (c *claim) paceTake(now time.Time, wish permission.Wish) bool {
 	awaitsStop := wish.Stopping && !wish.Offered
 	// One write to the bucket serves all claims that ask, so batches would only add slow writes.
 	sharesWrite := c.n.keeper.Bucket != nil
+	// A claim that inherits an instance from another claim after a reload skips the queue too, because that move has to finish in time.
 	if awaitsStop || sharesWrite || inherits(c) {
 		c.leaveWindow(now)
 		return true
@@ -83,7 +87,7 @@ func (c *claim) forgoFailback(now time.Time) {
 func (a *agenda) admit(now time.Time, n *Node) {
 	for _, name := range a.window.Advance(now, n.renewPeriod()) {
 		if c := n.claims[name]; c != nil {
-			c.turn.rest.is = false
+			c.turn.rest.is = false // a resting claim would be skipped
 			a.note(c)
 		}
 	}

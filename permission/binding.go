@@ -11,6 +11,10 @@ import (
 //
 // Suppose that a member votes for n1, restarts at once, and then votes for n2. Both nodes could have a majority. The member does not
 // store whom it has voted for, only how long its longest vote binds. After a start it stays out for that long.
+//
+// A run is one start of the daemon. The length of a vote is called its "bind", and Timing.Wait is the length that this node itself asks
+// for. A token is a number that grows with each new holder. A voter stores it before it votes, and the bind is written together with it.
+// k.Voting is true in mode quorum, where a majority decides. In mode lease, votes are only the fallback for an unreachable witness.
 
 // binding tracks how long this member's votes bind it, in this run of the daemon and from earlier runs.
 type binding struct {
@@ -81,11 +85,12 @@ func (k *Keeper) longestLostVote() (longest time.Duration, certain bool) {
 
 // binds returns the value to store on disk: how long this member's votes may still bind its next run.
 func (k *Keeper) binds() time.Duration {
-	bind := max(k.bound, expired, k.ahead.bind)
+	bind := max(k.bound, expired, k.ahead.bind) // expired is a tiny value, because 0 would mean that no vote was ever given
 	p := k.promises
 	switch {
 	case p == nil: // before Start
 	case p.lost.IsZero():
+		// The disk has lost no votes, or they have expired. In the other cases, p.found says that their length is known.
 		bind = max(bind, p.Longest())
 	case p.found: // the write clears Bound.Lost, so it has to cover the lost votes
 		bind = max(bind, p.Longest(), p.lostFor)

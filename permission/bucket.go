@@ -20,7 +20,10 @@ import (
 // again. It wins only if nobody else has written in between.
 //
 // This file schedules the reads and writes, and decides whether the bucket may vote at all. bucketpermit.go has the part for each claim. A
-// claim is a resource group: VIPs and services that move together. An epoch is the version number of the cluster's list of members.
+// claim is a resource group: VIPs and services that move together. An epoch is the version number of the cluster's list of members. A
+// "stamp" is the unique number of one write, and the nodes are "paired" once both have seen the same stamp, which proves that they use the
+// same object. The record in the object also says who last ran each stateful service, and is "whole" unless a deletion or a restore may
+// have lost some of that.
 
 // AskBucket sends an operation to the bucket. Bucket.Done has to be called with the result.
 type AskBucket struct{ Operation bucket.Operation }
@@ -31,8 +34,8 @@ func (AskBucket) action() {}
 // which Done and Tried do nothing.
 type Bucket struct {
 	k         *Keeper
-	name      string // distinguishes this object from any other that could be configured
-	pacer     bucket.Pacer
+	name      string       // distinguishes this object from any other that could be configured
+	pacer     bucket.Pacer // times the reads and writes, and remembers the object
 	storeTest storeTest
 	demand    demand
 
@@ -129,7 +132,7 @@ func (b *Bucket) peer() *other {
 	k := b.k
 	// With more than two members, one node and the bucket would not be a majority.
 	isPair := len(k.nodes) == 1 && len(k.witnesses) == 0
-	excluded := k.roll.bar.Code != ""
+	excluded := k.roll.bar.Code != "" // the list of members rules this node out
 	if !isPair || excluded {
 		return nil
 	}
@@ -171,7 +174,7 @@ func (b *Bucket) pair(now time.Time) {
 	if drafted == b.pairing() {
 		return
 	}
-	if drafted != "" {
+	if drafted != "" { // the old pairing has to be erased first; until then this node reports no stamp
 		agreement.SetBucket("")
 		return
 	}
@@ -273,7 +276,8 @@ func (b *Bucket) Tried(err error, unsafe bool) {
 	}
 }
 
-// need returns what this node wants of the bucket now.
+// need returns what this node wants of the bucket now: to renew, to take over, to make the first write of a takeover (Bid), or only to
+// refresh the record and test that writes work (Probe).
 func (b *Bucket) need(now time.Time) (need bucket.Need) {
 	mayVote := b.barred() == nil
 	if mayVote {
@@ -378,7 +382,7 @@ func (b *Bucket) Done(now time.Time, r bucket.Result) {
 		*slow = 0
 	}
 	switch {
-	case !out.Done:
+	case !out.Done: // the write has lost to another one
 	case out.Write != nil:
 		b.written(now, out)
 	case r.Object.Version != before.Version:

@@ -18,6 +18,10 @@ import (
 // For example, n1 holds and n2 loses power. n1 gets no more votes, so it renews by writing the object. If n1 loses power instead, n2 writes
 // a "bid", waits for bucket.Wait, and writes again. If nobody has written in between, n1's permission has expired, and n2 takes over. One
 // write serves all claims.
+//
+// A claim is "busy" while this node has it or is taking it. c.ordinary is its permission from votes or the bucket, as opposed to a forced
+// takeover. c.Bound says whether this node has voted for the other one, and c.Lapsed when that vote expires. A successful write permits for
+// bucket.Hold, and a holder turns to the bucket when only bucket.Margin of its permission is left.
 
 // bucketPermit is the state of one claim's permission from the bucket.
 type bucketPermit struct {
@@ -60,11 +64,11 @@ func (p *bucketPermit) Foresee(now time.Time) time.Time {
 	b := p.b
 	lapse := p.c.Lapsed()
 	switch {
-	case b.peer() == nil || !now.Before(lapse):
+	case b.peer() == nil || !now.Before(lapse): // there is no pair, or the vote has expired and Obtain asks instead
 		return time.Time{}
 	case !b.silent(now):
 		return b.peer().seen.Add(bucket.SilentAfter)
-	case lapse.Sub(now) <= bucket.Wait:
+	case lapse.Sub(now) <= bucket.Wait: // the bid's wait will now last at least until the vote expires
 		b.demand.bid = now
 	}
 	return now.Add(demandEvery)
@@ -235,7 +239,7 @@ func (p *bucketPermit) request(now time.Time, waited bool) (request, bool) {
 	case p.c.busy: // a forced takeover gets an ordinary permission, with the token that it has
 		return request{p.token, p.c.has, true}, !p.c.tokens.Superseded(p.token)
 	}
-	return request{p.c.tokens.Next(p.c.floor()), p.c.has, true}, true
+	return request{p.c.tokens.Next(p.c.floor()), p.c.has, true}, true // the new token is above all known ones
 }
 
 // written gives the claims the permission that a successful write has asked for.
@@ -253,7 +257,7 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 		if !wantedThroughout {
 			continue // this node has released it meanwhile, or has voted for the other one, which may hold now
 		}
-		// The other node holds neither by a write nor by this node's vote.
+		// The other node holds neither by a write, because it has made none for a whole wait (Alone), nor by this node's vote.
 		alone := out.Alone && c.Bound(now) == arbiter.Bond{}
 		taken := o.takes && alone
 		// If the permission has expired while the write was under way, the other node may have taken the claim, so a renewal is not enough.
@@ -268,7 +272,7 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 		if !c.busy {
 			c.bucket.token = o.token
 		}
-		if alone {
+		if alone { // only then is it certain that the other node has none of these addresses and services
 			c.covered = o.has
 		}
 	}

@@ -9,6 +9,9 @@ import (
 // A node may get permission for a claim (a group of VIPs and services) while the previous holder is still stopping its guarded services,
 // for example after a partition. The new holder then has to delay its own services. This file says whether that delay is needed, which
 // depends on how much the source of the permission knows about the previous holder.
+//
+// Guarded services are those that solovip starts and stops. A permission is a lease from the witness (k.lease, nil in mode quorum), the
+// votes of other members, or an operator's forced takeover (Vouched).
 
 // FormerMayRun reports whether guarded services of an earlier holder may still be running. limit is the longest time that they need to
 // stop. offered says that the last holder has released the claim to this node, and that no services of any earlier holder were left
@@ -16,7 +19,7 @@ import (
 func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) bool {
 	k := c.k
 	switch {
-	case !k.Needed():
+	case !k.Needed(): // this mode has no permissions, so there is no deadline to wait for
 		return false
 	case k.lease == nil || c.Vouched(now): // neither a majority nor a forced takeover has to include the former holder
 		return !offered

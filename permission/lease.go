@@ -17,7 +17,9 @@ import (
 // move together. The witness grants a claim to one node at a time, as a lease that has to be renewed. Each new holding gets a higher
 // number, its fencing token. While the witness is unreachable ("silent"), a node needs the votes of all other nodes instead.
 //
-// grant.Source and grant.Permit document the methods. trust.go decides which etcd cluster counts as the witness.
+// grant.Source and grant.Permit document the methods. Timing.Renew is the time between two renewals. Leases from two different etcd
+// clusters do not exclude each other, so a node accepts only one, the "trusted" cluster (see trust.go). elsewhere names a node that may
+// still hold at a different one. c.floor is the token that the next holding has to exceed.
 
 // leases is the witness as a source of permission, for all claims together.
 type leases struct {
@@ -76,6 +78,8 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 }
 
 func (l *leases) State(now time.Time) grant.State {
+	// If a different etcd cluster (a stranger) answers in place of the trusted one, its ID is reported, so that the other nodes learn that
+	// this one sees it.
 	s := grant.State{Name: theWitness, Member: len(l.k.witnesses) > 0, Store: l.Stranger(), Out: l.silent(now)}
 	if s.Store == 0 {
 		s.Store = l.Trusted()
@@ -162,7 +166,7 @@ func (l *lease) Obtain(now time.Time, w grant.Wish) (enough bool) {
 	} else {
 		s := l.source.Standing(now, c.name)
 		free := !l.source.silent(now) && s.State == witness.Free
-		openToAll := free && s.To != k.set.Name
+		openToAll := free && s.To != k.set.Name // the last holder has not released it in favour of this node
 		if openToAll {
 			c.scheduleTurn(now, w)
 			if now.Before(c.turn) {

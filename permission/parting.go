@@ -20,7 +20,8 @@ import (
 // puts that vote into force.
 //
 // The price is that the node takes no claim after its restart until the vote has ended, because the peer may still hold by it. A "run" is
-// one start of the daemon. A vote is "out" while a permission may still depend on it.
+// one start of the daemon. A vote is "out" while a permission may still depend on it. A vote counts for the time For, and each permission
+// that the peer gets from it lasts for at most Bind. A vote with Always is configured to need no notice.
 
 // PartingFor is how long a parting vote counts by default, which is enough for a reboot.
 const PartingFor = 5 * time.Minute

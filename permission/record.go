@@ -8,7 +8,9 @@ import (
 )
 
 // Besides the leases, the witness stores the list of members, and how long each node may keep holding after its last renewal. This file
-// keeps those records and this node's own state in step. A claim is a group of VIPs and services that move together.
+// keeps those records and this node's own state in step. A claim is a group of VIPs and services that move together. Each version of the
+// list has a number, its epoch. A new list is "in force" once no node can hold by the previous one. Wait is how long this node waits after
+// a holder's last renewal before it takes over.
 
 // noteOutlasting stores on disk how long the slowest node may keep holding after its last renewal, if that is longer than this node's
 // own Wait. Otherwise, if the witness lost its data and this node restarted, the node would wait too briefly, and take a claim that the
@@ -37,18 +39,18 @@ func (l *leases) reconcileMembers(now time.Time) {
 	}
 	sync, list := k.agreement.CompareWithWitness(recorded, version != 0)
 	switch sync {
-	case membership.Abstain:
-	case membership.Found:
+	case membership.Abstain: // this node runs in a different mode than the agreed one
+	case membership.Found: // the witness has no list, and no cluster has been founded yet
 		if k.mayFound(now) {
 			l.Agree(now, list)
 		}
-	case membership.Repair:
+	case membership.Repair: // the witness has lost the list, or has an outdated one
 		l.Agree(now, list)
-	case membership.Adopt:
+	case membership.Adopt: // the witness has a newer list
 		k.agreement.Learn(list)
-	case membership.Mute:
+	case membership.Mute: // another machine has this node's name now, so its records must not be touched
 		l.Mute()
-	case membership.Proceed:
+	case membership.Proceed: // both have the same list
 		l.acknowledge(now, list, version)
 		l.proposeNext(now)
 	}
@@ -73,7 +75,7 @@ func (l *leases) proposeNext(now time.Time) {
 	next, wanted := k.agreement.PlanNext(now)
 	switch {
 	case !wanted:
-		l.Retract() // the command that wanted it has failed
+		l.Retract() // a command that wanted a change has given up, so its pending write is withdrawn
 	case k.counts(now): // the current list is in force
 		l.Agree(now, next)
 	default: // a further change would forget the nodes that may still hold under the previous list

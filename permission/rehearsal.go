@@ -7,8 +7,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// rehearsal regularly tests whether the voters answer fast enough for a takeover, so that the status can warn of a slow one before a
-// failover depends on it. A real vote would bind the voters, so the test asks a harmless question that every release answers.
+// rehearsal regularly tests whether the voters answer fast enough for a takeover. The voters are the members whose votes permit a node to
+// hold its VIPs. The status can then warn of a slow one before a failover depends on it. A real vote would bind the voters, so the test
+// asks a harmless question that every release answers.
 type rehearsal struct {
 	id      uint64
 	asked   time.Time

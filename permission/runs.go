@@ -15,6 +15,10 @@ import (
 // of them after it has got permission. Its own record "counts" once enough of them have stored it while the permission lasts. Any two
 // such sets overlap, so every holder reads the last record that counted. A member passes on only what is on its disk, because a crash
 // would otherwise take back a confirmation.
+//
+// Each record is kept under the name of the service's guard, which is its configuration block. A "run" is one holder's time with the
+// service, and a mark identifies its record. The bucket is an object store that a pair of nodes can use as its third voter. A member's copy
+// is "whole" unless a new disk may have lost some records.
 
 // StoreRuns writes the records to disk. Runs.Stored has to be called with the result.
 type StoreRuns struct{ Kept succession.Kept }
@@ -148,7 +152,7 @@ func (r *Runs) Asked(req arbiter.Request) {
 
 func (r *Runs) answered(a arbiter.Answer) {
 	r.learn(a.Runs)
-	if a.Yes && a.ID > r.answers[a.From].ID { // a member of format 2 says no
+	if a.Yes && a.ID > r.answers[a.From].ID { // a release that is too old to keep the records says no
 		r.answers[a.From] = a
 	}
 }
@@ -197,7 +201,7 @@ func (r *Runs) Unread(q Inquiry) []string {
 	readBucket := r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.seen.read.After(q.began)
 	l := r.k.lease
 	switch {
-	case q.first == 0:
+	case q.first == 0: // nobody has been asked yet
 	case l != nil && witness.ReadSince(l.Lease, q.began):
 		return slices.DeleteFunc(missing, l.Met)
 	case readBucket, r.majority(r.stored.Whole, answeredWhole):
@@ -233,7 +237,7 @@ func (r *Runs) majority(self bool, counts func(name string) bool) bool {
 		return false
 	}
 	names, needed := r.k.voters()
-	if !self {
+	if !self { // needed assumes that this member counts itself
 		needed++
 	}
 	return len(slices.DeleteFunc(names, func(name string) bool { return !counts(name) })) >= needed

@@ -17,6 +17,10 @@ import (
 //
 // If several nodes asked at once, they could split the votes so that nobody wins. So each node asks in its turn, best rank first, and a
 // round that can no longer succeed gives its votes back at once. grant.Source and grant.Permit document the methods.
+//
+// A ballot counts the answers to one round. A claim is "busy" while this node has it or is taking it, and c.floor is the token that the
+// next holding has to exceed. Timing.Renew is the time between two renewals, and Timing.Hold is how long a won round permits the node to
+// hold.
 
 const (
 	// turns is how many nodes have their turn within a renewal period. One turn is long enough to ask all
@@ -201,7 +205,7 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 	v.boundTo = time.Time{}
 	v.asking = v.c.has
 	for _, name := range v.ballot.Voters() {
-		if k.PromiseLeft(now, name) {
+		if k.PromiseLeft(now, name) { // that node has shut down, and left a vote that lasts until the witness is back
 			v.ballot.Grant(name)
 			continue
 		}
@@ -277,7 +281,7 @@ func (v *votes) review(now time.Time, want arbiter.Want, do arbiter.Do, w grant.
 		v.noteTimeout()
 	}
 	failed := refused || timedOut
-	if do == arbiter.Obtain && !failed {
+	if do == arbiter.Obtain && !failed { // the round is still wanted, and may yet be won
 		return
 	}
 	v.withdraw()

@@ -87,24 +87,26 @@ func (r *Record) Preempt(now time.Time, b Bid) Wait {
 }
 
 // failback returns the wait for a move away from a holder that works. Such a move cuts the clients' connections and gains them nothing,
-// so this node first has to show that it is healthy.
+// so this node first has to show that it is healthy. The cases go from the most serious doubt about this node to the least. A node is
+// "unproven" if its services or VIPs failed when it last held the claim, and a holder is "lowered" if a failing tracker has reduced its
+// VRRP priority.
 func (r *Record) failback(now time.Time, b Bid) Wait {
 	unproven := b.Self.FailedTrial()
 	holderFails := b.Holder.Lowered() || b.Holder.Level == readiness.Broken
 	switch {
 	case now.Before(b.SteadyAt):
 		return Wait{Reason: Recovering, Until: latest(b.SteadyAt, r.fitness.provenAt(b.Delay))}
-	case unproven && (r.trial.Spent || !b.Testable):
+	case unproven && (r.trial.Spent || !b.Testable): // the one further try is used up, or a failure would not be undone quickly
 		return Wait{Reason: Unproven}
 	case unproven && now.Before(r.trial.Due):
 		return Wait{Reason: Unproven, Until: r.trial.Due}
 	case now.Before(r.failures.nextFailback):
 		return Wait{Reason: TakeFailed, Until: r.failures.nextFailback}
 	case b.Holder.Lowered() && !r.fitness.gaveWay:
-		return Wait{} // weights move a claim as in keepalived
+		return Wait{} // a weight moves the claim at once, as in keepalived, unless this node has recently had to hand it over
 	case r.fitness.unhealthy, b.Self.Has(readiness.HealthDoubted):
 		return Wait{Reason: Worse}
-	case !b.LinkShown && !holderFails:
+	case !b.LinkShown && !holderFails: // the VIP could move to a dead port, which is worth the risk only if the holder fails
 		return Wait{Reason: NoLink}
 	case r.Overload(now).Reason != None:
 		return r.Overload(now)
@@ -113,6 +115,7 @@ func (r *Record) failback(now time.Time, b Bid) Wait {
 }
 
 // unfitGrace is how long a holder may be unfit before it hands over, so that a link which is down for a moment does not move the claim.
+// "Unfit" means that it has a problem, such as a dead link or a failing health check, for which it should give way to a better node.
 const unfitGrace = 5 * time.Second
 
 // Holding is the input of [Record.Relieve]: what a holder knows when [Record.Unfit] is true.

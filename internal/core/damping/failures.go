@@ -9,15 +9,19 @@ import (
 
 // This file decides how long a node keeps away from a claim after it has failed to take it or to run its services. Without these waits,
 // a broken node with the highest priority would take the claim, fail, release it, and take it again in a loop.
+//
+// A claim is a group of VIPs and services that move together. A backup can ask the holder for it in two ways: a "failback" takes it from a
+// holder that works, and a "rescue" takes it from one that is failing. The "trial" is this node's record of whether the services worked
+// when it last held the claim.
 
 // Cause says which step of taking or serving a claim has failed.
 type Cause uint8
 
 // The causes.
 const (
-	Permission Cause = iota // permission did not come, or expired during the take; nothing is wrong with the host
-	Take                    // the token could not be stored, or an address could not be added
-	EarlyGuard              // a guard that comes before the address has failed, which ends the holding
+	Permission Cause = iota // the permission to hold did not come, or expired during the take; nothing is wrong with the host
+	Take                    // the fencing token could not be stored, or an address could not be added
+	EarlyGuard              // a service that has to start before the VIP is added has failed, which ends the holding
 	Service                 // the guarded services have used up their restarts
 )
 
@@ -67,7 +71,9 @@ type failures struct {
 // Fail records a failure of this node, and starts the waits that follow from its cause. Repeated failures lengthen the waits.
 func (r *Record) Fail(now time.Time, failure Failure) {
 	f := &r.failures
-	if failure.Cause == Service { // with `restart 0` the services have run until this very moment
+	// With `restart 0` the services have run until this very moment. That run has to be recorded as ended first, or it could later end the
+	// outage that this failure begins.
+	if failure.Cause == Service {
 		r.WatchServices(now, r.outage.holder, false)
 	}
 	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait.

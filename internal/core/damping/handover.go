@@ -8,7 +8,8 @@ import (
 )
 
 // handover remembers that an operator has moved the claim to another node with `solovip handover`. While that choice is active, this
-// node does not take the claim back, even if its priority is higher.
+// node does not take the claim back, even if its priority is higher. A claim is a group of VIPs and services that move together, and a
+// tracker is a script or another check whose failure lowers the VRRP priority.
 type handover struct {
 	active bool
 	lead   int // the smallest difference seen so far between this node's priority and the holder's
@@ -35,7 +36,8 @@ func (r *Record) ReviewHandover(self, holder readiness.Node) {
 	onlyThere := slices.DeleteFunc(holder.Lowering(), func(name string) bool { return slices.Contains(downHere, name) })
 	isNew := func(name string) bool { return !slices.Contains(h.accepted, name) }
 	lead := int(self.Priority) - int(holder.Priority)
-	droppedFurther := holder.Lowered() && !self.Lowered() && lead > h.lead // a tracked file can do that without a new name
+	// The holder can also get worse without a new name: a tracked file lowers the priority by the number in it, which may change.
+	droppedFurther := holder.Lowered() && !self.Lowered() && lead > h.lead
 	if h.reviewed && (droppedFurther || slices.ContainsFunc(onlyThere, isNew)) {
 		h.active = false
 	}

@@ -9,6 +9,9 @@ import (
 
 // This file tracks which nodes have already tried to run a claim's guarded services during the current outage. Every node should get one
 // quick try, because the fault may be local. Once all have failed, further moves are unlikely to help, so a start gets much more time.
+//
+// A claim is a group of VIPs and services that move together, and its guarded services are those that solovip starts and stops. A start is
+// "cut" when the holder abandons it at its time limit. Each long start that is cut doubles the limit of the next one.
 
 const (
 	// outageEndsAfter is how long guarded services have to run before their next failure begins a new outage. Without it, a service that
@@ -90,7 +93,8 @@ func (r *Record) endOutage() {
 	o.failedHere = false
 	o.longCuts = 0
 	o.offeredTo = nil
-	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before.
+	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before. owedTry
+	// lets this node ask for the claim then without its usual wait.
 	if r.holderFailure.since.IsZero() && r.failures.last.Cause == Service {
 		r.failures.owedTry = true
 	}
@@ -130,7 +134,7 @@ func (r *Record) FailedInOutage(n readiness.Node) bool {
 // failedEverywhere reports whether the services have failed during the present outage here, and on each peer that could run them.
 func (r *Record) failedEverywhere(peers readiness.Ranking) bool {
 	deservesTry := func(n readiness.Node) bool {
-		available := n.Willing || n.LastResort
+		available := n.Willing || n.LastResort // LastResort: it would take the claim if no other node did
 		hadItsTurn := r.FailedInOutage(n) || slices.Contains(r.outage.offeredTo, n.Name)
 		return available && n.Level != readiness.Broken && !hadItsTurn
 	}

@@ -10,6 +10,10 @@ import (
 // This file decides when a backup may rescue a claim, which means asking a failing holder for it without the long waits of a failback.
 // For example, n1 is waiting out a ten-minute penalty when a weighted script fails on the holder n2. n2 only lowers its priority, and
 // does not hand over by itself. Without a rescue, clients would stay on the broken node for the rest of the ten minutes.
+//
+// A claim is a group of VIPs and services that move together. A failback is the ordinary return of a claim to the node with the higher
+// priority. A node is "lowered" while a failing tracker reduces its priority, and a Bid is what a backup knows about itself and the holder
+// when it considers asking.
 
 // holderFailure tracks those failures of the holder for which it does not hand over by itself.
 type holderFailure struct {
@@ -25,8 +29,8 @@ func (r *Record) WatchHolder(now time.Time, self, holder readiness.Node) {
 		*d = holderFailure{holder: holder.Name}
 	}
 	d.best = max(d.best, holder.Priority)
-	// Only a drop in priority counts. A holder whose priority has always been lowered may serve well: it may merely lack a leader's
-	// bonus.
+	// Only a drop in priority counts. A holder whose priority has always been lowered may serve well: it may merely fail a check with a
+	// positive weight that is meant to pass on one node only, such as "is this the primary?".
 	fell := holder.Lowered() && holder.Priority < d.best
 	// A holder that lacks an address or route hands over only to a node that is fully ready. If this node's only flaw is an earlier
 	// failure of its services, it has to ask.

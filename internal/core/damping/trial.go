@@ -9,7 +9,8 @@ import (
 // A service that runs only on the holder cannot be tested on a backup. So the only test is a trial: move the claim there, and see
 // whether the service becomes healthy in time. This file remembers the results of trials, and sets their time limit. For example, if
 // nginx normally needs 4 s to become healthy, a trial gets 12 s. After a failed trial, a preferred node gets one more failback an hour
-// later. If that fails too, the node waits for `solovip guard resume`.
+// later. If that fails too, the node waits for `solovip guard resume`. A claim is a group of VIPs and services that move together, and a
+// failback is its return to the node with the higher priority.
 
 const (
 	// trialAfter is how long after their failure the guarded services of a preferred node are tried once more.
@@ -17,7 +18,8 @@ const (
 	// A start may be unhealthy for so many times the longest good start, but at least for shortestLimit.
 	startMargin   = 3
 	shortestLimit = 10 * time.Second
-	// These two bounds only keep the limit from overflowing. The driver's own timeout has ended the start long before.
+	// These two bounds only keep the limit from overflowing: longestStart caps the recorded start time, and mostCuts how often the limit of
+	// a long start is doubled. The service's own start timeout has ended the start long before either matters.
 	longestStart = 24 * time.Hour
 	mostCuts     = 10
 )
@@ -46,6 +48,7 @@ func (r *Record) Trial() Trial { return r.trial }
 // Restore loads a Trial that the previous run of the daemon has stored.
 func (r *Record) Restore(t Trial) { r.trial = t }
 
+// fail records a failed trial, and schedules one more. If this was already that further trial, it is marked as spent.
 func (t *Trial) fail(now time.Time, why string) {
 	// Earlier failures are forgotten only after a long healthy period. Otherwise a service that lives for a minute would earn a new
 	// trial every hour.

@@ -6,9 +6,10 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// This file remembers whether the VIPs with try_vip have answered while this node held them. A VIP can be silent although the service is
-// healthy, for example because the server does not listen on it. Each node gets one try per outage, so that a VIP which is silent
-// everywhere does not move forever.
+// With the option try_vip, a health check is also sent to the VIP, as a client would send it. This file remembers whether such VIPs have
+// answered while this node held them. A VIP can be silent although the service is healthy, for example because the server does not listen
+// on it. Each node gets one try per outage, so that a VIP which is silent everywhere does not move forever. The results are kept in the
+// Trial, which is this node's stored record of how its last holding went.
 
 // SilentVIP is how long a VIP has to answer nobody before it moves. Many servers need seconds to notice a new address.
 const SilentVIP = 10 * time.Second

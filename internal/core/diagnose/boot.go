@@ -7,7 +7,7 @@ import (
 )
 
 // This file warns of systemd units that are not enabled. Everything works until the next reboot, after which the daemon would be missing,
-// or its certificate would no longer be renewed.
+// or its certificate would no longer be renewed. The problems are made from rows of table.go, which have the text and the remedy.
 
 // Disabled names the systemd units of a member that would not start at boot: the daemon, and the timer that renews its certificate. A field
 // is empty if its unit is enabled, or is not needed.

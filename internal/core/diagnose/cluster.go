@@ -11,7 +11,8 @@ import (
 // This file puts together the verdict that `solovip status` shows for the whole cluster. It runs the rules in the other files of this
 // package, and then hides the problems that are only consequences of others, so that the operator sees the cause first. A claim is a
 // resource group: VIPs and services that move together. A vacancy is a claim without a holder, and a spare is a node that could take it
-// over.
+// over. In a mode that "permits", a node needs permission from the witness or from a majority to hold a claim. To "demote" a problem is to
+// mark it as a mere consequence.
 
 // Observed returns the problems that this node sees between itself and other members, such as lost adverts or different configurations. The
 // others may be unable to see them, so the caller puts them into this node's reports.

@@ -13,7 +13,7 @@ import (
 // The mesh is the encrypted network over which members exchange reports. When a member is missing from it, the status can only say
 // "unreachable". But dropped packets and the local set-up often show why: an outdated key, a changed address, or an unfinished `solovip
 // join`. This file replaces the general text with that cause and its remedy. A vacancy is a resource group without a holder, and to demote
-// a problem is to mark it as a mere consequence.
+// a problem is to mark it as a mere consequence. To "blame" something is to name it as that cause.
 
 // Contacts is what a node or a witness knows about its connections in the mesh, including the packets that it has dropped. Anybody on the
 // link can forge or replay such packets, so they only change the wording of a problem, and never the verdict.
@@ -112,7 +112,7 @@ func (c Contacts) blameOwnKey(all problems) {
 		}
 		cause := keyOutOfStep.of(subject{}, c.Self, peer.Name)
 		reword(all, absenceOf(peer.Name), cause)
-		if !told {
+		if !told { // the vacancy names one peer, which is enough to copy the key from
 			cause.Text = noHolderBecause + cause.Text
 			reword(all, isVacancy, cause)
 		}

@@ -28,7 +28,7 @@ type Node struct {
 	MeshPort          uint16
 	WitnessPorts      []uint16
 	Standby           bool
-	LedgerError       string // why the fencing history cannot be written
+	LedgerError       string // why the ledger, which is the history of fencings, cannot be written
 	Watchdog          *status.Watchdog
 	Agreed            arbiter.Members // the list of members in use
 	AgreedBefore      arbiter.Members // the stored list, if the file now sets a mode that needs none
@@ -87,11 +87,11 @@ type Peer struct {
 	status.Heard
 	Name     string
 	Witness  bool
-	Stranger bool           // its packets have another mesh key or cluster name
+	Stranger bool           // its packets have another mesh key or cluster name, so it belongs to another cluster
 	Outside  bool           // it takes no part in this cluster, and may hold in another one
 	Renews   bool           // it renews at the witness, although the mesh does not hear it
 	Relayed  bool           // it has not been heard directly for a while
-	Edited   bool           // its layout once matched this node's, so a difference comes from an edit there
+	Edited   bool           // its Layout once matched this node's, so a difference comes from an edit there
 	ClaimOf  map[string]int // address or service -> index in Report.Claims
 }
 

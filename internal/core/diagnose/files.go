@@ -14,7 +14,8 @@ import (
 
 // This file finds differences between the configurations of two nodes, which would otherwise show only at a failover, as a missing VIP or
 // service. Nodes do not exchange their files. Each reports a digest of its claims, the "layout", and a holder also reports the addresses
-// and services that it has. A claim is a resource group: VIPs and services that move together. The texts are in table.go.
+// and services that it has. A claim is a resource group: VIPs and services that move together. The texts are in table.go. A guard is the
+// configuration block of a service that solovip starts and stops.
 
 // ServicePrefix marks a guarded service in a report's list of addresses.
 const ServicePrefix = "service:"
@@ -29,7 +30,7 @@ func (n *Node) differentClaims() problems {
 	for _, p := range n.nodes() {
 		for _, h := range n.Holdings {
 			theirs, _ := p.Report.Claim(h.Name)
-			if theirs.Always && !h.Guarded {
+			if theirs.Always && !h.Guarded { // the peer has a service that runs on every node, and this node has none
 				return problems{guardMissing.of(subject{claim: h.Name, about: p.Name})}
 			}
 		}
@@ -83,6 +84,7 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 		}
 	}
 	services := slices.DeleteFunc(slices.Clone(has), func(name string) bool { return !strings.HasPrefix(name, ServicePrefix) })
+	// A report lists "-" if the holder has nothing, which must not be taken for an address.
 	extra := slices.Concat(except(has, slices.Concat(h.Addresses, services, []string{"-"})), MissingServices(services, h.Services))
 	for _, a := range extra {
 		i := slices.IndexFunc(n.Holdings, func(o Holding) bool { return slices.Contains(o.Addresses, a) })
@@ -97,7 +99,7 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 	replaced := len(extra) > 0 && len(lacks) > 0
 	onHolder := subject{member: p.Name, claim: h.Name, about: n.Name}
 	switch {
-	case replaced && p.Edited && h.Holder == p.Name:
+	case replaced && p.Edited && h.Holder == p.Name: // the holder has loaded the change, so the old address is now served by nobody
 		return problems{vipReplaced.of(onHolder, listed(lacks), listed(extra))}
 	case replaced:
 		return problems{vipsDiffer.of(about, listed(lacks), listed(extra))}

@@ -17,6 +17,9 @@ import (
 //
 // The order of the remedies matters. `solovip take` overrides the protection against split brain, so it is suggested only if nothing else
 // would help, and with the condition that the unreachable members are powered off. The texts are in table.go.
+//
+// A node is "excluded" if the agreed list of members forbids it to hold anything, for example because it is not on that list. A peer is
+// "active" if its reports arrive and it has not announced a shutdown, and a node is "alone" if it has no active peer.
 
 // startupGrace is how long after its start a node may not have heard yet who holds what.
 const startupGrace = 2 * time.Second
@@ -139,13 +142,13 @@ func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
 		return justStarted.of(claim)
 	case v.Rescuable && !mixed: // a node of another release is unreachable but runs, so a forced takeover could make two holders
 		return noHolder.of(claim, IfOff(n.unreachable())+": solovip take "+name)
-	case hindered && !v.Able:
+	case hindered && !v.Able: // a problem of this node keeps it from the claim, and no other node would take it
 		return noHolder.of(claim, hindrance.Next).Because(hindrance)
 	case mixed:
 		return vacantBecause(claim, release)
 	case len(refusing) > 0:
 		return vacantBecause(claim, refusing[0])
-	case v.Needs.Manual():
+	case v.Needs.Manual(): // only an operator can help, and the text names the command
 		return noHolder.of(claim, withoutMarks(v.Needs.Text, h.Name))
 	case v.Barred.Code == arbiter.ReasonWaiting:
 		return noHolderYet.of(claim, v.Barred.Text)
@@ -174,7 +177,7 @@ func (n *Node) withSpares(all problems) problems {
 		nodes = append(nodes, p.Name)
 	}
 	for _, h := range n.Holdings {
-		lacksBackup := h.NoSpare.Code != "" && h.NoSpare.Code != arbiter.ReasonFollower
+		lacksBackup := h.NoSpare.Code != "" && h.NoSpare.Code != arbiter.ReasonFollower // a follower only awaits another program's choice
 		if !lacksBackup {
 			continue
 		}

@@ -81,7 +81,7 @@ func (h Host) Problems() []health.Problem {
 	}
 	if h.ReloadError != "" {
 		all.add(reloadRefused, subject{}, h.ReloadError, cmp.Or(h.ReloadRemedy, checkFile))
-	} else {
+	} else { // a refused reload already reports the error of the edit
 		all = append(all, h.Edit.problems()...)
 	}
 	all = append(all, h.Edit.warnings()...)
@@ -128,7 +128,7 @@ func (h Host) outages() (all problems) {
 			all.add(misbalanced, subject{}, o.Why)
 		case o.Partly:
 			all.add(belowQuorum, subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
-		case h.Holds:
+		case h.Holds: // clients are sent to this node, so they are affected now
 			all.add(unserved.at(health.Down), subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
 		default:
 			all.add(unserved, subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)

@@ -11,7 +11,8 @@ import (
 
 // This file finds the problems that a node has by itself, whatever the other members do, and picks a remedy for each. The node sends them
 // to the others in its reports. A claim is a resource group: VIPs and services that move together. A node is fenced when it has had to give
-// a claim up, for example on losing its permission, and takes nothing until that is cleared. The texts are in table.go.
+// a claim up, for example on losing its permission, and takes nothing until that is cleared. The texts are in table.go. The rehearsal is
+// the node's periodic test of whether it could take over, and the ledger is its history of fencings.
 
 // maxLocal is roughly how many problems Local returns at most. A thousand claims could otherwise make a report too large to send.
 const maxLocal = 64
@@ -87,7 +88,7 @@ func (all *problems) addClaim(n *Node, c *Claim) {
 func (c Claim) fencingRow() Row {
 	clearingHelps := c.Fencing.Result == fencing.Done && !c.CutOff
 	switch {
-	case c.Rescuable:
+	case c.Rescuable: // the members that could give permission are unreachable
 		return fenced.remedy("only if all unreachable members are powered off: solovip take {claim}")
 	case !clearingHelps:
 		return fenced.remedy("solovip fence why {claim}")

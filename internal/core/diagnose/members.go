@@ -48,6 +48,7 @@ func (n *Node) otherModes() (all problems) {
 		return nil
 	}
 	agreed := n.Agreed.Mode
+	// A peer that uses a newer list than this node (a higher epoch) may be right about the mode, so it is not judged.
 	known := func(p Peer) bool { return p.active() && p.Report.Mode.Permits() && p.Report.Epoch <= n.Agreed.Epoch }
 	served := n.Mode == agreed || slices.ContainsFunc(n.nodes(), func(p Peer) bool { return known(p) && p.Report.Mode == agreed })
 	check := func(name string, mode arbiter.Mode, witness bool) {

@@ -10,12 +10,15 @@ import (
 // This file explains why other members are not heard in the mesh, the encrypted network over which members exchange reports. A member may
 // be off, have a different key, be blocked by a firewall, or still run keepalived, and each case has a different remedy. A claim is a
 // resource group: VIPs and services that move together. The texts are in table.go.
+//
+// A peer is "active" if its reports arrive and it has not announced a shutdown. It is a "stranger" if its packets have a different mesh key
+// or cluster name, and "outside" if it takes no part in this cluster and may hold VIPs in another one.
 
 // outsiders reports the members that may be running but take no part in this cluster, because they have a different key or never joined.
 func (n *Node) outsiders() problems {
 	all := n.outsideHolders()
 	for _, p := range n.Peers {
-		explained := status.Apart(all, p.Name) || p.Mismatch != status.NoMismatch
+		explained := status.Apart(all, p.Name) || p.Mismatch != status.NoMismatch // already reported, or it runs an incompatible release
 		isThisNode := n.Excluded.Code == arbiter.ReasonRenamed && n.Excluded.Subject == p.Name
 		switch {
 		case p.active() || explained:
@@ -27,7 +30,7 @@ func (n *Node) outsiders() problems {
 			all.add(otherKey.remedy("solovip invite; then run the command that it prints on each node"), subject{member: p.Name}, n.Name)
 		case p.Stranger:
 			all.add(otherKey, subject{member: p.Name}, n.Name)
-		case isThisNode:
+		case isThisNode: // the list has this very host under another name, which is reported elsewhere
 		case p.Outside && p.neverHeard():
 			all.add(neverJoined, subject{member: p.Name})
 		}
@@ -92,7 +95,7 @@ func (n *Node) absentees(found problems) (all problems) {
 		case p.active() || explained:
 		case onlyWitness && n.Witness.Alive: // with several witnesses, the answer could be from a different one
 			all.add(witnessUnheard, subject{member: p.Name}, meshPort(n.MeshPort))
-		case p.Renews:
+		case p.Renews: // it renews its lease at the witness, so it is running
 			all.add(meshBlocked, subject{member: p.Name}, meshPort(n.MeshPort))
 		case mayRunKeepalived:
 			all.add(advertsOnly, subject{member: p.Name}, n.Holdings[advertised].Name, n.Name, meshPort(n.MeshPort))

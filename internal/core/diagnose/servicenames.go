@@ -5,10 +5,13 @@ import (
 	"strings"
 )
 
-// A guard with a start command is known to other nodes by several names: its own, a digest of the command, and the unit if the command
-// starts one. Exclusion needs all of them, because any one may show that two differently written guards run the same service. But when
-// two configurations are compared, the names are alternatives. `mysqld --server-id=1` and `mysqld --server-id=2` have different
-// digests, and are still the same service if both guards are called db.
+// This file compares the guarded services of two nodes, which are the services that solovip starts and stops. A guard is the configuration
+// block of such a service.
+//
+// A guard with a start command is known to other nodes by several names: its own, a digest of the command, and the systemd unit if the
+// command starts one. To keep a service from running on two nodes, solovip needs all of them, because any one may show that two differently
+// written guards run the same service. But when two configurations are compared, the names are alternatives. `mysqld --server-id=1` and
+// `mysqld --server-id=2` have different digests, and are still the same service if both guards are called db.
 
 // MissingServices returns the guarded services in the first list that have none of their names in the second list.
 // Each is returned by the name of its guard or unit. The first list must be in the order of the configuration.
@@ -23,7 +26,8 @@ func MissingServices(names, among []string) (missing []string) {
 	return missing
 }
 
-// namesOfFirstService returns how many names at the beginning of the list belong to one service.
+// namesOfFirstService returns how many names at the beginning of the list belong to one service. The guard's name comes first. A digest
+// follows if the guard has a start command, and then a unit such as nginx.service if that command starts one.
 func namesOfFirstService(names []string) int {
 	if len(names) < 2 {
 		return 1

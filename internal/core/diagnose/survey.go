@@ -54,7 +54,7 @@ func failoverOf(all []status.Heard, claim string, ranking readiness.Ranking) *st
 	failover.Ready = true
 	failover.InMS = taker.Report.FailoverMS
 	rehearsal := taker.Report.Rehearsal
-	if rehearsal.At != 0 {
+	if rehearsal.At != 0 { // the next node regularly tests whether it could take over, and this is the age of that test
 		failover.CheckedMS = max(0, taker.Report.Clock-rehearsal.At) + taker.AgeMS
 		failover.Unchecked = rehearsal.Unchecked
 	}

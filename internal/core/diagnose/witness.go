@@ -18,7 +18,8 @@ import (
 
 // This file reports problems with the third party that gives a node permission to hold VIPs: the witness, or an object-store bucket. A node
 // reaches the witness in two ways. Leases come from its etcd (the "store"), and its reports arrive over the mesh, as those of all members
-// do. Comparing the two tells a host that is off from a blocked port. The texts are in table.go.
+// do. Comparing the two tells a host that is off from a blocked port. The texts are in table.go. A "parting vote" is one that a node leaves
+// to its peer at a clean shutdown, and that stays valid for a few minutes.
 
 // blockedWitness reports a store that gives this node no leases although its host is up, as shown by the witness's reports or by an
 // explicit refusal. The problem goes into this node's reports, because the other members would otherwise take it for a working backup.
@@ -34,7 +35,7 @@ func (n *Node) blockedWitness() problems {
 	switch {
 	case heard >= 0:
 		return problems{storeProblem(n.Witness.Cause, witnesses[heard].Name, n.WitnessPorts)}
-	case !answers:
+	case !answers: // without an answer, nothing shows that the host is up
 		return nil
 	case len(witnesses) == 1:
 		return problems{storeProblem(n.Witness.Cause, witnesses[0].Name, n.WitnessPorts)}
@@ -113,7 +114,8 @@ func (n *Node) partingVote() (all problems) {
 	return all
 }
 
-// Sources fills in n.Witness, n.Parting and n.Bucket from the Keeper. n.Peers and n.Uptime must be set first.
+// Sources fills in n.Witness, n.Parting and n.Bucket from the Keeper, which manages this node's permissions. n.Peers and n.Uptime must be
+// set first.
 func (n *Node) Sources(k *permission.Keeper, now time.Time) {
 	n.Witness = Witness{Silent: k.Silent(now), WarmingUp: now.Before(k.WatchedAt()), OtherUser: k.Elsewhere()}
 	n.Parting.Node, n.Parting.Left = k.PartingEnds(now)

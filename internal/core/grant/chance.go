@@ -9,7 +9,9 @@ import (
 )
 
 // This file has the types for forecasts. The status shows what would happen if a member failed, and for that it asks each source of
-// permission whether it could still let a node hold the claim, and how soon.
+// permission whether it could still let a node hold the claim, and how soon. A claim is a group of VIPs and services that move together.
+// The sources are the witness's lease, the members' votes, and a bucket, which is an object store that a pair of nodes can use as its third
+// voter.
 
 // Outlook is the question that [Source.Could] answers: could Node get permission for Claim if everything in Lost failed now?
 type Outlook struct {
@@ -42,7 +44,8 @@ func (w Window) notBefore(other Window) Window {
 // ReportEvery is how often a node reports its state to the mesh, even if nothing has changed.
 const ReportEvery = 200 * time.Millisecond
 
-// ByBucket returns the window of mode quorum for a pair with a bucket. The time of three of the store's answers comes on top.
+// ByBucket adjusts a window of mode quorum for a pair with a bucket. There the backup first has to miss its peer for SilentAfter, counted
+// from the peer's last report, and then to wait at the bucket for Wait. The time that the store needs for three answers is not included.
 func (w Window) ByBucket() Window {
 	wait := bucket.SilentAfter + bucket.Wait
 	return w.notBefore(Window{wait - ReportEvery, wait})
@@ -53,8 +56,9 @@ func (w Window) ByBucket() Window {
 // the same timing. The window is as wide as one period, because the last advert and the last renewal were sent up to
 // one period before the fault.
 func TakeOver(mode arbiter.Mode, t witness.Timing, advert, down time.Duration) Window {
+	// In a mode with permissions, the holder renews every t.Renew, and the others wait for t.Wait after its last renewal.
 	if mode.Permits() {
-		return Window{t.Wait - t.Renew, t.Wait} // once the lease or the promise has expired nobody waits for adverts
+		return Window{t.Wait - t.Renew, t.Wait} // the backup takes Wait after the last renewal, without waiting for adverts
 	}
 	return Window{down - advert, down}
 }

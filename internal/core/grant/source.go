@@ -10,7 +10,8 @@ import (
 
 // This file defines what a source of permission, such as the witness's lease or the members' votes, has to implement. A claim is a resource
 // group: VIPs and services that move together. To "take" a claim is to become its holder. Each new holding gets a higher number, its
-// fencing token, by which storage can reject a previous holder.
+// fencing token, by which storage can reject a previous holder. The mesh is the network over which the members exchange reports, and a step
+// is the handling of one event by the node.
 
 // Source is one way for a node to get permission to hold a claim. While a [Grant] from it lasts, the source must ensure that no other
 // node gets permission for the same claim. That is what prevents a split brain.
@@ -40,7 +41,7 @@ type Runner interface {
 type State struct {
 	Name   string       // as operators know it
 	Member bool         // it runs on a member of the mesh, and is lost with it
-	Store  uint64       // as arbiter.Report.Store
+	Store  uint64       // identifies the store, so that nodes can tell whether they use the same one
 	Out    bool         // it has failed
 	Event  status.Event // what the history notes when Out changes; zero if nothing is known yet
 }

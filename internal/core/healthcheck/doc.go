@@ -5,7 +5,7 @@
 // check to the VIP, as a client would. The "holder" is the node that has the VIP, and the others are backups. No permission to hold
 // waits for a check, so a mistake here cannot cause a split brain.
 //
-// The states of a [Monitor]. A state changes for good only after Fall results in a row.
+// The states of a [Monitor]. It takes Fall results in a row, a number from the configuration, to get from Passing to Down or back.
 //
 //	           passes              fails
 //	Pending ----------> Passing <--------> Doubted
@@ -16,6 +16,7 @@
 //	   |                           passes     ^
 //	   +--------------------------------------+
 //
-// The two states in between keep a fault that all nodes share from moving the VIP. When the holder is Down, a backup with the same fault
-// is at least Doubted. When that backup is Passing again, the holder is at least Recovering.
+// The states Doubted and Recovering keep a fault that all nodes share from moving the VIP, although the nodes do not check at the same
+// instant. By the time that the holder is Down, a backup with the same fault is at least Doubted, and so is not handed the VIP. By the time
+// that this backup is Passing again, the holder is at least Recovering, and so does not hand over.
 package healthcheck

@@ -12,15 +12,16 @@ const (
 	deadAfterErrors = 10 * time.Second
 )
 
-// classifyFailure updates Dead and Served from the result of a run. Call it before that result changes the state.
+// classifyFailure updates two fields from the result of a run: Dead, which says that load cannot explain the current failures, and Served,
+// which is when the service last did useful work. Call it before that result changes the state.
 //
 // Timeouts and "busy" answers may be caused by load, while a refused connection never is. Other errors are ambiguous: a proxy returns
 // 502 when its application is dead, but also when the application's queue is full. Only in the second case do good answers come in
 // between, so such errors count as load only while the service is flapping.
 func (m *Monitor) classifyFailure(now time.Time, failure Failure) {
 	passed := failure == Failure{}
-	passesAfterError := passed && m.State == Doubted && m.Failure.isError()
-	errsAfterPass := failure.isError() && m.State == Recovering
+	passesAfterError := passed && m.State == Doubted && m.Failure.isError() // Doubted: it was passing, and has just failed
+	errsAfterPass := failure.isError() && m.State == Recovering             // Recovering: it was down, and has just passed
 	if passesAfterError || errsAfterPass {
 		m.flappedAt = now
 	}

@@ -31,7 +31,8 @@ func (l *losses) observe(now time.Time, failure Failure) {
 }
 
 // LosesRequests reports whether a backup's check of a VIP counts as failed only because of timeouts, while the VIP has answered
-// recently. That suggests packet loss between the two nodes, and not an outage.
+// recently. That suggests packet loss between the two nodes, and not an outage. It is always false on the holder itself (m.Of.Own), whose
+// requests cross no network.
 func (m *Monitor) LosesRequests() bool {
 	if !m.TriesVIP() || m.Of.Own || !m.State.Failed() || m.Failure.Cause != Unanswered || m.losses.answered.IsZero() {
 		return false

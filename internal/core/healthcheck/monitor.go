@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// State is what the last runs of a check show.
+// State is what the last runs of a check show. Fall is the configured number of results in a row that it takes to change the verdict.
 type State uint8
 
 // The states.
@@ -44,12 +44,12 @@ type Monitor struct {
 	Served    time.Time // when a run last passed, or found that the service serves clients all the same
 	flappedAt time.Time // when errors and good answers last came in turn
 
-	// For a holder's own VIP: see Compare.
+	// These fields let the backups' results overrule a holder's failed request to its own VIP, which never crosses the network.
 	answersBackup bool
 	lastServed    time.Time
 	misleads      bool // the request has failed at a time when a backup was served
 
-	losses losses // for a backup: see LosesRequests
+	losses losses // on a backup, this tells packet loss from an outage of the VIP
 
 	streak int       // results in a row that speak for another state
 	run    uint64    // the number of the run whose result is awaited; 0 if none is

@@ -6,7 +6,7 @@ import "time"
 // firewall rule. Backups reach the VIP over the network, as clients do. This file lets their results overrule the holder's, so that a
 // working VIP is not moved.
 
-// Backups is what the backups have found at the VIP.
+// Backups is what the backups have found at the VIP. A check is Down once it has failed often enough in a row, and Passing while it works.
 type Backups struct {
 	Answered time.Time // when the VIP last answered a backup whose check passes; zero if there is no such backup
 	Failed   bool      // the check of at least one backup counts as failed
@@ -21,6 +21,7 @@ func (m *Monitor) Compare(b Backups) {
 		m.misleads = false
 	case m.answersBackup:
 		m.lastServed = b.Answered
+		// Only an answer that came after the holder's failures began shows that they are misleading.
 		m.misleads = m.misleads || (m.State == Down && b.Answered.After(m.FailingSince))
 	case b.Failed:
 		m.misleads = false

@@ -7,7 +7,7 @@ import (
 
 // Schedule decides when each of a node's health checks runs, and owns their monitors. Call Start at the Deadline, run what it returns,
 // and pass each result to Finish. A check never has two runs at once, so a hanging service cannot pile up requests. The zero Schedule is
-// empty.
+// empty. A Monitor turns the results of one check into a state, such as passing or down.
 type Schedule struct {
 	monitors []*Monitor
 	byCheck  map[Check]*Monitor
@@ -48,13 +48,14 @@ func (s *Schedule) Of(c Check) *Monitor {
 // Deadline returns when Start has to be called; zero if there is no check.
 func (s *Schedule) Deadline() time.Time { return s.deadline }
 
-// Run is one request.
+// Run is one execution of a check. Its Number has to be passed to Finish with the result.
 type Run struct {
 	Number   uint64
 	Check    Check
 	OnHolder bool // with TriesVIP: this node has the VIP
 	// Held is set if this node's own service seems to be overloaded. It has the VIPs that the check protects and that this node holds.
-	// If the run fails, it then looks for signs that the service still serves clients.
+	// If the run fails, it then looks for signs that the service still serves clients. A VIP is "protected" by the check if it moves when
+	// the check fails.
 	Held VIPs
 }
 
@@ -64,7 +65,7 @@ func (s *Schedule) Start(now time.Time) (runs []Run) {
 	for _, m := range s.monitors {
 		if m.run == 0 && !now.Before(m.due) {
 			m.due = now.Add(m.Interval)
-			nobodyToAsk := m.TriesVIP() && m.Of == Holding{}
+			nobodyToAsk := m.TriesVIP() && m.Of == Holding{} // the check is for a VIP, and no holder is ready to answer it
 			if !nobodyToAsk {
 				s.lastRun++
 				m.run = s.lastRun

@@ -6,7 +6,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// This file is the acceptor's side of changing the list of members. Each agreed list has a number, its epoch.
+// This file is the acceptor's side of changing the list of members. Each agreed list has a number, its epoch. Changes to this member's
+// state go into a.draft first, and count only once they are stored, which makes them a.disk. Each change raises the draft's Revision.
 
 // In mode quorum a majority chooses the next list by Lamport's Paxos, once for each epoch:
 //
@@ -16,14 +17,15 @@ import (
 // Two neighbouring lists differ in one member. So every majority of one shares a member with every majority of the other, and that
 // member votes for one holder only (Ongaro's single-server changes of Raft, dissertation, section 4.1).
 
-// unsentAnswer may be sent when the revision is on disk.
+// unsentAnswer is an answer that is held back until the draft with this revision is on disk.
 type unsentAnswer struct {
 	answer   arbiter.Answer
 	revision uint64
 }
 
-// FreezeUntil makes this member refuse all proposals until the given time. Call it while a node may be holding by a bucket or by a
-// parting vote. A majority of the next list would not know of that, and could give the claim to a second node.
+// FreezeUntil makes this member refuse all proposals until the given time. Call it while a node may be holding its VIPs by the vote of an
+// object-store bucket, or by a vote that its peer left at a shutdown. A majority of the next list would not know of that, and could give
+// the same VIPs to a second node.
 func (a *Agreement) FreezeUntil(until time.Time) { a.frozenUntil = until }
 
 // Changing reports whether this member has accepted another list, or is about to use one.

@@ -10,6 +10,9 @@ import (
 // This file has the core of a member's view of who belongs to the cluster: which list of members it uses, how it adopts a new one, and how
 // long permissions from the previous list may last. Each agreed list has a number, its epoch. A list is "in force" once no lease or vote
 // from its predecessor is left. A claim is a resource group: VIPs and services that move together.
+//
+// "The file" is the list in this member's configuration. A new cluster in mode quorum is "founding" until all members have confirmed that
+// list, and takes nothing until then. Later lists are chosen by Paxos, in acceptor.go and proposer.go.
 
 // Agreement is one member's state in agreeing on the list of members. Changes go into a draft first, and the member acts on them only
 // once they are on disk, so that a restart cannot take it back to a list that it has already left.
@@ -26,8 +29,8 @@ type Agreement struct {
 	usedSince   time.Time     // when this run began to use that list
 	wait        time.Duration // how long a lease or a vote may last
 	removedAt   time.Time     // when a removed node may last have got permission; zero if none was removed
-	frozenUntil time.Time     // see FreezeUntil
-	outlast     time.Duration // the disk has at least this State.Outlast
+	frozenUntil time.Time     // no proposal for a next list is accepted before then
+	outlast     time.Duration // a value of State.Outlast, the wait for a slower node, that is certain to be on disk
 
 	file      arbiter.Members // what the configuration says now
 	fileStale bool            // it differs from the agreed list, and nobody has edited it
@@ -57,7 +60,7 @@ func New(self string, file arbiter.Members, disk State) *Agreement {
 	}
 	a.FileChanged(file)
 	newDisk := len(disk.Members.List) == 0
-	if newDisk {
+	if newDisk { // nothing is stored yet, so the list in the file is all that this member can go by
 		a.draftFirstList(file)
 		a.disk.Members = file
 		a.disk.Settled = true
@@ -166,7 +169,8 @@ func (a *Agreement) resetEpoch() uint64 {
 	return (a.draft.Members.Epoch/resetGap+2)*resetGap + host%resetGap
 }
 
-// droppedBy returns State.Dropped for the next list: the other members that it lacks, with those that were dropped before.
+// droppedBy returns State.Dropped for the next list: the other members that it lacks, with those that were dropped before. They stay in the
+// mesh, so that one which returns learns of its removal instead of holding by its old list.
 func (a *Agreement) droppedBy(next arbiter.Members) (dropped []arbiter.Member) {
 	for _, m := range slices.Concat(a.draft.Members.List, a.draft.Dropped) {
 		// The mesh can have each name and each address only once.

@@ -8,7 +8,9 @@ import (
 )
 
 // This file queues the changes to the list of members that an operator has asked for, by a command or by editing the file, and picks the
-// next one to propose. A change waits if it would leave the cluster without a working majority.
+// next one to propose. A change waits if it would leave the cluster without a working majority. "The file" is this member's configuration,
+// and a.disk.Members is the agreed list that it uses. A list is "in force" once no permission from its predecessor is left. Each list has a
+// number, its epoch.
 
 // wantedChange is a change that an operator wants.
 type wantedChange struct {
@@ -104,7 +106,7 @@ func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
 // dropVoidChanges drops all changes of a machine that is no member. It also drops those whose command has reported its failure: they
 // would happen when nobody expects it any more.
 func (a *Agreement) dropVoidChanges(now time.Time) {
-	if !isMember(a.disk.Members, a.self) || a.Replaced() {
+	if !isMember(a.disk.Members, a.self) || a.Replaced() { // Replaced: the list has a different machine under this name
 		a.wanted = nil
 	}
 	expired := func(c wantedChange) bool { return !c.fromFile() && now.After(c.until) }
@@ -130,7 +132,7 @@ type MissingVoter struct {
 // LosesMajority reports whether too few members could vote after a change, and which ones could not. Then no node could hold
 // anything, and no majority could undo the change.
 func (a *Agreement) LosesMajority(now time.Time, from, to arbiter.Members) (missing []MissingVoter, lost bool) {
-	if a.mode != arbiter.ModeQuorum {
+	if a.mode != arbiter.ModeQuorum { // in mode lease the witness gives the permissions, so no majority is needed
 		return nil, false
 	}
 	cannotVote := func(m arbiter.Member) bool { return !a.canVote(now, m) }

@@ -7,7 +7,9 @@ import (
 )
 
 // This file tracks which members are reachable, and which list of members each one uses. Majorities of different lists need not overlap,
-// so a member has to notice when another one uses a newer or a conflicting list.
+// so a member has to notice when another one uses a newer or a conflicting list. Each agreed list has a number, its epoch, and a digest of
+// its contents. A member of a new cluster is "founding" until all others have confirmed the list in its configuration file, and holds
+// nothing until then.
 
 const (
 	// FreshFor is how long a member's report counts as current. Several reports are sent in that time.

@@ -2,7 +2,7 @@
 // while n4 believes them to be n3, n4 and n5. Each could find a majority without the other, and both would hold the same claim (a group
 // of VIPs and services). So the list is agreed on and stored, and each version of it has a number, its epoch.
 //
-// A lease or a vote excludes only nodes that use the same list of members. Two rules of docs/internals/safety.md follow:
+// A lease or a vote excludes only nodes that use the same list of members. That leads to two rules, named as in docs/internals/safety.md:
 //
 //   - S17: a member stores a list before it uses it, and votes only for members that use the same one. After the first start
 //     the configuration file is only a request for a change.
@@ -11,11 +11,14 @@
 //
 // In mode lease the witness keeps the list (witness.go). In mode quorum a majority chooses it by Paxos (acceptor.go, proposer.go).
 //
-//	new disk --> founding --all members report the same list--> in force <--------------+
-//	             (quorum)                                          |                    |
-//	                                                   a newer list is agreed on   older permissions
-//	                                                               v                 have expired
-//	                                                            drafted --stored--> in use
+// A list goes through these stages:
+//
+//  1. Drafted: it has been agreed on, and is being written to disk.
+//  2. In use: it is stored, and this member votes and asks for votes by it.
+//  3. In force: all permissions under the previous list have expired, so the next change may begin.
+//
+// The very first list comes from the configuration file, and has no predecessor to wait for. But in mode quorum a member is "founding",
+// and holds nothing, until all members have confirmed that list.
 //
 // The package is pure, and answers with codes. permission.Roll sends its messages and words its codes. Start reading at [Agreement].
 package membership

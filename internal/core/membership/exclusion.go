@@ -67,7 +67,7 @@ const (
 	OtherList           // the epoch is the same, but the members differ
 	Switching           // the next list is chosen already, and is being stored here
 	NotInForce          // a vote under the previous list may still count
-	Frozen              // see Agreement.FreezeUntil
+	Frozen              // a node may hold by a vote that a majority of the next list would not know of
 	Outbid              // this member has already answered a Paxos proposal with a higher number
 	InvalidList         // the proposed list is no valid successor
 )

@@ -7,7 +7,8 @@ import (
 )
 
 // After the first start, the list of members in the configuration file is only a request: the list that the members have agreed on is
-// what counts. This file turns an edit of the file into a requested change, or rejects it.
+// what counts. This file turns an edit of the file into a requested change, or rejects it. An edit is noticed by comparing the file with
+// a.draft.File, which is the list that it had last time.
 
 // Rejection is why an edit of the configuration file is not followed. The zero Rejection is none.
 type Rejection struct {
@@ -53,7 +54,7 @@ func (a *Agreement) FileChanged(file arbiter.Members) {
 		if len(a.wanted) > 0 { // the operator may have taken back an edit that is still waiting
 			a.Want(time.Time{}, steps...)
 		}
-	case file.Same(previous):
+	case file.Same(previous): // nobody has edited it, so the agreed list has changed without it
 		a.fileStale = true
 	case file.Mode != agreed.Mode:
 		a.rejection = Rejection{Code: ChangesMode, FileMode: file.Mode, Agreed: agreed.Mode}

@@ -6,9 +6,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// This file is the proposer's side of the Paxos round by which members in mode quorum choose their next list.
+// This file is the proposer's side of the Paxos round by which members in mode quorum choose their next list of members. Each list has a
+// number, its epoch. A round has two phases. In the first (Prepare), a majority promises to ignore lower proposals, and tells which list it
+// has already accepted, if any. In the second (Accept), the list that a majority accepts becomes the next one.
 
-// attempt is one run of Paxos by this member. acceptor.go describes the phases.
+// attempt is one run of both phases by this member.
 type attempt struct {
 	request  uint64 // the ID of the present phase; 0 if no attempt is running
 	began    time.Time
@@ -25,11 +27,11 @@ const attemptFor = 500 * time.Millisecond
 func (a *Agreement) MayPropose(now time.Time) bool {
 	running := a.attempt.request != 0 && now.Sub(a.attempt.began) < attemptFor
 	switch {
-	case a.disk.Founding: // a majority of an unconfirmed list may be no majority of the real cluster
+	case a.disk.Founding: // not all members have confirmed the first list, so its majority may be no majority of the real cluster
 		return false
 	case running: // a new attempt would outbid it
 		return false
-	case !a.PreviousExpired(now): // the last change is not in force
+	case !a.PreviousExpired(now): // votes under the previous list may still count, and lists two changes apart need not overlap
 		return false
 	}
 	return a.Synced() // the proposal's number and list come from the disk, which must not be out of date

@@ -8,7 +8,8 @@ import (
 )
 
 // This file has the state that a member stores. Changes are made to a draft, BeginWrite hands the draft to the disk, and only Written
-// puts it into effect. A member that acted on an unstored list could return to the old one after a crash.
+// puts it into effect. A member that acted on an unstored list could return to the old one after a crash. Each version of the list has a
+// number, its epoch. The mesh is the network over which the members exchange reports.
 
 // State is what a member keeps on its disk about who belongs to the cluster.
 type State struct {
@@ -18,8 +19,8 @@ type State struct {
 	File     arbiter.Members `json:"file"`     // what its configuration said last
 	// Founding: in mode quorum, the member started with the list in its file, and has not heard all members on it yet.
 	Founding bool `json:"founding,omitzero"`
-	// Outlast is how long another node may go on after its last renewal at the witness, if that is longer than
-	// this node's own Wait; else 0.
+	// Outlast is how long the slowest other node may keep holding after its last renewal at the witness. It is stored so that this node
+	// waits long enough even if it restarts and the witness loses its data. It is 0 if this node's own wait is long enough.
 	Outlast time.Duration `json:"outlast_ns,omitzero"`
 	// Next is the highest proposal for the next epoch that this member has given its Paxos promise to, and Accepted the
 	// last one that it has accepted a list with.
@@ -32,7 +33,8 @@ type State struct {
 	Apart []string `json:"apart,omitempty"`
 	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet.
 	Unmoved []string `json:"unmoved,omitempty"`
-	// Bucket names the object and the list of members with which both nodes of a pair were seen to use the same; empty means none.
+	// Bucket is set once both nodes of a pair were seen to use the same object in an object store as their third voter. It names that
+	// object and the list of members.
 	Bucket string `json:"bucket,omitempty"`
 }
 

@@ -12,7 +12,8 @@ import (
 // added node is not on that list, and so is not asked.
 //
 // So a new list comes into force only when a node of the previous list has adopted it, and that node's earlier votes have expired. That
-// node then refuses its vote to anyone with the old list. Until then, a new node takes nothing, and no further change is made.
+// node then refuses its vote to anyone with the old list. Until then, a new node takes nothing, and no further change is made. Each list
+// has a number, its epoch, and names the nodes of its predecessor in Former.
 
 // Transition is what is known about the nodes of the previous list.
 type Transition struct {
@@ -26,7 +27,8 @@ func (a *Agreement) InTransition() bool { return !a.disk.Settled && len(a.disk.M
 
 // TransitionOver reports whether nobody can hold by the previous list any more, in mode lease.
 func (a *Agreement) TransitionOver(now time.Time, t Transition) bool {
-	// A holder by the previous list needs this node's vote. A vote that was left at a stop counts without being asked for.
+	// A holder by the previous list needs this node's vote, which this node now refuses. But a vote that it left behind at a shutdown
+	// counts without being asked for, so that one must have ended too.
 	refusedHere := slices.Contains(a.disk.Members.Former, a.self) && a.PreviousExpired(now) && !t.OwnVoteOut
 	// The other node's last vote under the previous list lasts for a whole wait.
 	refusedElsewhere := t.Acknowledged && now.Sub(t.Since) >= a.wait
@@ -79,9 +81,9 @@ func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (S
 	return Proceed, list
 }
 
-// NoteOutlast updates State.Outlast in the draft, and returns a value that is certain to be on disk. mayShrink says that no permission
-// from an earlier, slower timing is left. Until then the value only grows, because a lower one would make the node wait too briefly
-// after a restart.
+// NoteOutlast updates State.Outlast in the draft, which is how long the slowest other node may keep holding after its last renewal. It
+// returns a value that is certain to be on disk. mayShrink says that no permission from an earlier, slower timing is left. Until then the
+// value only grows, because a lower one would make the node wait too briefly after a restart.
 func (a *Agreement) NoteOutlast(outlast time.Duration, mayShrink bool) time.Duration {
 	grows := outlast > a.draft.Outlast
 	shrinks := outlast < a.draft.Outlast && mayShrink

@@ -2,13 +2,16 @@ package pacing
 
 import "time"
 
+// A node moves only a limited number of claims (groups of VIPs and services) at a time, so that it still has time to renew its permission
+// for those that it holds. Each moving claim occupies a slot, and the window is the number of slots. This file adapts that number.
+
 // The sizes of a window, in claims that may move at the same time.
 const (
 	Smallest = 8
 	First    = 16 // the initial size, while nothing is known about the host's speed
 	Largest  = 256
 
-	mostVoluntary = 64
+	mostVoluntary = 64 // the most slots for releases and failbacks
 )
 
 // size adapts the number of slots to how late the event loop runs while claims move. A late loop delays renewals, so the window shrinks

@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// This file limits how many claims (groups of VIPs and services that move together) a node moves at a time. One event loop both moves
+// claims and renews the permission for those that are held, so too many moves at once would let permissions expire. A claim therefore needs
+// a slot in the Window before it moves, and queues if none is free.
+
 // Move is the kind of move for which a claim needs a slot. Each kind has its own queue.
 type Move uint8
 
@@ -63,7 +67,7 @@ func (w *Window) Enter(now time.Time, claim string, p *Slot, m Move) bool {
 	if w.isIdle(now) { // after a long pause the learnt size is out of date: the host may have become slower
 		w.size = size{slots: First}
 	}
-	if len(w.queues[m]) == 0 && w.free(now, m) > 0 {
+	if len(w.queues[m]) == 0 && w.free(now, m) > 0 { // a new claim must not overtake those that are queued
 		w.prune(now)
 		w.admit(now, p)
 		return true
@@ -147,7 +151,7 @@ func (w *Window) limit(m Move) int {
 // free returns how many more moves of kind m may begin. Failbacks are the least urgent, so all other moves count against their limit,
 // while a failback never uses up a slot of another kind.
 func (w *Window) free(now time.Time, m Move) int {
-	if m == Failback && len(w.queues[Take]) > 0 {
+	if m == Failback && len(w.queues[Take]) > 0 { // claims without a holder are offline, so they go first
 		return 0
 	}
 	free := w.limit(m)

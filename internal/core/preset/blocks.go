@@ -40,8 +40,8 @@ func (p Preset) Blocks(instances []Instance, vipCheck VIPCheck) string {
 	return text.String() + p.Guard("", vipCheck)
 }
 
-// Guard returns the guard block with the preset's health check, or "" if there is no check. protects names the resource group that the
-// check applies to. If it is empty, the check applies to all groups.
+// Guard returns the guard block, which is where a configuration has its health checks, with the preset's check. It returns "" if there is
+// no check. protects names the group of VIPs that the check applies to. If it is empty, the check applies to all groups.
 func (p Preset) Guard(protects string, vipCheck VIPCheck) string {
 	if p.Check == "" {
 		return ""

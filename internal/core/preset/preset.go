@@ -21,7 +21,8 @@ const (
 	urlLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:/?&=%+,[]"
 )
 
-// Preset describes the first resource group of a cluster. A Preset without VIPs means that none was given.
+// Preset describes the first resource group of a cluster, which is a set of VIPs that move together. A Preset without VIPs means that none
+// was given.
 type Preset struct {
 	VIPs     []VIP  `json:"vips"`
 	RouterID uint8  `json:"router_id"`       // the VRRP router ID; 0 if it has not been picked yet

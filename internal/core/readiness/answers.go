@@ -8,7 +8,12 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// This file answers "what if the holder failed now?" from a ranking, for the status and for checks before a stop or a reload.
+// This file answers "what if the holder failed now?" from a ranking, for the status and for checks before a stop or a reload. The ranking
+// lists the nodes for one claim (a group of VIPs and services that move together), the best first.
+//
+// A node is "barred" if it would not take the claim at all, as in standby mode. It is "blocked" if it would accept a handover, but could
+// not take over from a dead holder, for example because it would get no permission. A barred node is a "last resort" if its bar ends once
+// no other node would take the claim.
 
 // Failover predicts the result of losing the holder.
 type Failover struct {
@@ -32,7 +37,7 @@ func (r Ranking) Failover() Failover {
 		return Failover{Taker: taker}
 	case taker.Name != "":
 		return Failover{Taker: taker, Why: quote.Reason(taker.Name, taker.Worst().String())}
-	case slices.ContainsFunc(r.Nodes, Node.Follows):
+	case slices.ContainsFunc(r.Nodes, Node.Follows): // another program, such as Patroni, chooses the leader
 		return Failover{Led: true}
 	case next.Name == "":
 		return Failover{Why: "there is no other node"}

@@ -10,7 +10,8 @@ import (
 )
 
 // Finding is one problem that would keep a node from serving properly. Subjects fill the placeholders in the text that [Table] has for
-// the code, such as the name of a check. Nodes send their findings to each other with [Encode] and [Decode].
+// the code, such as the name of a check. Nodes send their findings to each other with [Encode] and [Decode]. A tracker is a script or
+// another check whose failure lowers the VRRP priority.
 type Finding struct {
 	Code     Code
 	Subjects [3]string

@@ -10,7 +10,8 @@ import (
 )
 
 // During a rolling upgrade, some peers run a release that reports no findings. This file derives findings from the fields that those
-// releases do send, so that such peers can be ranked too.
+// releases do send, so that such peers can be ranked too. A finding is one problem that would keep a node from serving a claim (a group of
+// VIPs and services). A "bonus" is a check with a positive weight, which may be meant to pass on one node only.
 
 // olderFindings reads the fields by which releases without a ranking report their trouble. What they do not report is no finding.
 func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Finding) {
@@ -29,10 +30,11 @@ func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Findi
 	return all
 }
 
-// olderCheck finds the check that lowers the priority among the problems. One with a positive weight is there at the level OK.
+// olderCheck looks through an older peer's problems for the check that lowers its priority. Such a peer reports a failing bonus as a mere
+// warning, with the level OK.
 func olderCheck(problems []health.Problem, claim string) Finding {
 	for _, p := range problems {
-		ofClaim := p.Claim == claim || p.More > 0
+		ofClaim := p.Claim == claim || p.More > 0                 // a merged problem names only one of its claims
 		if ofClaim && p.Level != health.OK && WatchesService(p) { // those releases have no advisory checks
 			return Found(CheckFails, p.About, strings.TrimPrefix(p.Text, p.About+" "))
 		}
@@ -67,4 +69,5 @@ func (n Node) OutageBy(check string, upNowhere bool) bool {
 	return n.Older && upNowhere
 }
 
+// saysWhatItLacks reports whether the sender's release reports missing addresses and routes. Those from before numbered formats do not.
 func saysWhatItLacks(r *arbiter.Report) bool { return r.Format > format.Unnumbered }

@@ -7,6 +7,11 @@ import (
 
 // This file orders the nodes for one claim (a group of VIPs and services that move together), and derives from that order whether the
 // claim should move. Handing over and taking back use the same comparison, so that two nodes cannot pass a claim back and forth.
+//
+// Each node has a level, which comes from its worst problem (finding). From worst to best, the levels are Broken (it would serve nobody),
+// Impaired (it might serve only some clients), Unproven (it failed when it last held the claim), Weak, Doubtful and Ready. A node is
+// "barred" if it would not take the claim, "blocked" if it could not take over from a dead holder, and "lowered" while a failing tracker
+// reduces its priority. Node.Beside ignores the health checks that are down on both of two nodes.
 
 // Ranking lists the nodes for one claim, the best first. Nodes that would not take the claim come last.
 type Ranking struct {
@@ -45,7 +50,7 @@ func (r Ranking) byClass(a, b Node) int {
 	return cmp.Or(cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage()))
 }
 
-// byPriority breaks a tie as the voters do.
+// byPriority puts the higher priority first, and among equals the greater name, which is how the voters break a tie too.
 func byPriority(a, b Node) int {
 	return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(b.Name, a.Name))
 }
@@ -114,7 +119,7 @@ func (r Ranking) Ahead(name string) (count int) {
 // MayPreempt reports whether the taker is healthy enough to get the claim from the holder on account of its higher priority. Both sides
 // apply it: the taker before it asks, and the holder before it agrees.
 func (r Ranking) MayPreempt(taker, holder Node) bool {
-	if holder.Lowered() && !taker.Lowered() {
+	if holder.Lowered() && !taker.Lowered() { // the holder has a fault of its own, so a check that fails on both must not protect it
 		taker = taker.Beside(holder.Checks)
 	}
 	if taker.Level == Broken { // the move would interrupt the service, and could not improve it

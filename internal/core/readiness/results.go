@@ -10,6 +10,9 @@ import (
 // This file compares nodes check by check. Suppose that a shared database is down, so that the check "api" fails on every node, and
 // "web" also fails on the holder. Both nodes are broken, but a move still helps the clients of "web". So a check that is down on both
 // nodes is left out when they are compared.
+//
+// A claim is a group of VIPs and services that move together, and a guard is the configuration block of a health check. A finding is one
+// problem of a node, and the worst one gives the node its Level, from Broken up to Ready.
 
 // Results holds the states of health checks as text, such as "+web -api". Each name is preceded by its [Mark]. It is a string so that
 // reports can be compared with ==.
@@ -112,7 +115,7 @@ func (n Node) damage() int {
 // one is, a silent VIP is only a symptom, and need not be tested or reported separately.
 func (n Node) ShouldAnswer(guard string) bool {
 	n = n.without(VIPFails)
-	if n.Checks.Of(guard) == Passes {
+	if n.Checks.Of(guard) == Passes { // this guard's service is healthy, so failures of other checks do not explain a silent VIP
 		n = n.apartFromChecks()
 	}
 	return n.Outage().Code == "" && !n.Has(HealthDoubted)
@@ -135,7 +138,7 @@ func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(
 func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
 	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
 	deservesTry := func(n Node) bool {
-		markIsLost := n.VIPs == "" && n.Has(VIPFailed) // an older relay drops it
+		markIsLost := n.VIPs == "" && n.Has(VIPFailed) // a member of an older release drops the field VIPs when it relays a report
 		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs) || markIsLost
 		sound := n.Beside(holder.Checks).Level > Impaired && !n.Has(HealthDoubted)
 		scriptFails := n.Has(CheckFails) && !holder.Has(CheckFails)

@@ -8,6 +8,11 @@ import (
 // A guard's own timeouts are generous, because a slow start is better than none. This file has shorter deadlines, which apply only while
 // a healthy backup could take over. For example, nginx crashes, is restarted, and then fails its health check. With a backup waiting,
 // the holder gives up after about 5 s instead of keeping the clients waiting for the whole start timeout.
+//
+// A guard is the configuration block of a service that solovip starts and stops. The "symptom" is the current sign of trouble: Doubt means
+// that the services are up but fail their health check, Promoting that a database is being made the primary, and Mute that the status
+// command hangs. rules.Roles marks such a database, which runs on every node and is promoted on the holder. rules.Tries is how many
+// failures in a row make the node give up its VIPs.
 
 // The time limits.
 const (
@@ -39,8 +44,8 @@ func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Obs
 
 // overdueStart is Overdue for services that are up, and fail their health check.
 func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation, at time.Time) {
-	configuredToWait := rules.Tries == 0 || rules.Timed
-	coldStart := !m.recovering && !rules.Roles // its limit depends on the other nodes: see CutShort
+	configuredToWait := rules.Tries == 0 || rules.Timed // the operator has ruled out giving up, or has set a start_timeout
+	coldStart := !m.recovering && !rules.Roles          // a first start gets its limit from the caller, which then uses CutShort
 	if configuredToWait || coldStart {
 		return nil, time.Time{}
 	}
@@ -106,7 +111,8 @@ func (m *Machine) abandon(now time.Time, rules Rules, to Goal) (step Step, at ti
 	statusHangs := m.state == Unknown && m.symptom.Sign == Mute
 	// They may still serve, so a stop without a failover would only make an outage.
 	couldFailOver := to.Run && to.Backup && rules.Tries != 0
-	// A guard that comes before the address must not stop while the address is there (S24).
+	// Some services (rules.Early) have to run for as long as the VIP is there, so that no client reaches a host that is not ready. They
+	// must not be stopped here, because the VIP stays during this stop. That is rule S24 in docs/internals/safety.md.
 	mayAbandon := statusHangs && couldFailOver && !rules.Early
 	if !mayAbandon {
 		return Step{}, time.Time{}

@@ -2,14 +2,16 @@ package service
 
 import "time"
 
-// Group holds the state of all guarded services of one claim (a group of VIPs and services that move together), in two machines.
+// Group holds the state of all guarded services of one claim (a group of VIPs and services that move together), in two machines. A guarded
+// service is one that solovip starts and stops. A node is "fenced" when it has been forced to give the claim up, and must then run none of
+// them.
 //
 // For a service with roles, such as a database, both machines act on the same server: Always runs it, and Held promotes it to primary.
 // They then have to take turns. The server must be up before it is promoted, and is restarted only after it has been demoted.
 type Group struct {
 	Held   Machine // run only where the claim is held
 	Always Machine // run on every node, unless it is fenced
-	Rejoin Rejoin
+	Rejoin Rejoin  // the command that turns a former primary into a replica
 
 	PausedUntil time.Time // an operator's pause; zero if there is none
 }
@@ -62,7 +64,7 @@ func (m *Machine) ObserveInPause(now time.Time, o Observation) {
 		m.state = Running
 		m.startedAt = now
 	}
-	m.observeSymptom(now, Observation{Sign: Clear}) // a new watch begins, which knows of no symptom
+	m.observeSymptom(now, Observation{Sign: Clear}) // the driver monitors them afresh, so an earlier sign of trouble no longer applies
 }
 
 // Observe passes an observation to one of the machines.
@@ -99,6 +101,7 @@ func (g *Group) StepHeld(now time.Time, rules Rules, to Goal) (step Step, again 
 	if g.Paused(now) || serverBusy {
 		return Step{}, time.Time{}
 	}
+	// Services whose status command has hung for too long are stopped, so that another node can take over.
 	step, again = m.abandon(now, rules, to)
 	abandoning := step.Do != Nothing || !again.IsZero()
 	if abandoning {

@@ -25,10 +25,10 @@ type Machine struct {
 	failedSteps int    // the starts and stops that have failed in a row, which sets the pause
 	failures    int    // how many times in a row they failed to start, or ended by themselves
 	why         string // the reason of the last failure
-	strays      int    // how often they were found running although this node had not started them
+	strays      int    // how often somebody else had started them, such as systemd at boot
 	unseen      string // the guards that were started, but cannot see their services
 
-	recheck       bool // some may not run that should: a start is due, which leaves alone what runs
+	recheck       bool // a start is due that leaves running services alone, and only brings up missing ones
 	recovering    bool // they have failed after they were healthy, and have not been healthy since
 	failedInPause bool // they have failed during an operator's pause
 }

@@ -9,6 +9,11 @@ import (
 // This file updates a Machine from what the driver of its services reports. The guiding rule is that services count as stopped only
 // after a verified stop. If they were wrongly taken for stopped, the node would release its VIPs, and the next holder would start a
 // second copy.
+//
+// The signs of an Observation are Up or Broken for a start or a running service, Down or NotDown for a stop, and Stray for services that
+// somebody else has started. The others are symptoms, which do not count as failures yet: a failed health check (Doubt), a driver that
+// cannot tell whether the services run (Blind, Mute), and a promotion under way. A "partial" step leaves only the services running that
+// have to start before the VIP is added. The claim is the group of VIPs and services that move together.
 
 // Observe updates the state from what the driver reports, and returns what has changed, so that the caller can log it or give the claim
 // up. Results can arrive late, so one that does not fit the current state is ignored.
@@ -66,7 +71,7 @@ func (m *Machine) observeFailure(now time.Time, o Observation) Outcome {
 		m.failures = 0
 		m.failedSteps = 0
 	}
-	m.failures = max(m.failures+1, o.countsAs)
+	m.failures = max(m.failures+1, o.countsAs) // a missed deadline may count as several failures, to use up the restarts
 	m.backOff(now)
 	// The state is Failed and not Stopped. One service has failed, but the others may still be running, and need a stop before a
 	// release.
@@ -94,7 +99,7 @@ func (m *Machine) observeStop(now time.Time, o Observation) Outcome {
 	default:
 		m.state = Stopped
 	}
-	if m.lastStep.abandons {
+	if m.lastStep.abandons { // the stop was ordered because the status command hangs, so another node should take over
 		return Abandoned
 	}
 	return Unchanged

@@ -5,6 +5,10 @@ import "time"
 // This file chooses a Machine's next step by comparing its state with the goal. Stops take precedence, and a stop that the goal demands
 // never waits for a retry pause, because the services must be off before another node starts them. Starts and restarts do wait, with a
 // pause that grows after each failure.
+//
+// The services belong to a claim, a group of VIPs and services that a node may hold only while it has permission. A guard is the
+// configuration block of one service. Some guards come "before the address" (Goal.Before, Goal.KeepEarly): they start before the VIP is
+// added, and the state is Prepared while only they run.
 
 // reconcile compares the state with the goal, and returns the next step. If it is too early for that, it returns when to ask again.
 func (m *Machine) reconcile(now time.Time, to Goal) (step Step, again time.Time) {
@@ -45,7 +49,7 @@ func (m *Machine) inLongBackOff(now time.Time) bool { return m.retryAt.After(now
 func (m *Machine) startWhenDue(now time.Time, to Goal) (step Step, again time.Time) {
 	// Without permission, or during the wait for the former holder's services, a start could run them on two nodes.
 	mayStart := to.Run && !to.Wait
-	recheckDue := m.state == Running && m.recheck
+	recheckDue := m.state == Running && m.recheck // a start is wanted for services that may be missing, as after a reload
 	laterGuardsDue := m.state == Prepared && !to.Before
 	needsStart := m.state == Stopped || laterGuardsDue
 	switch {
@@ -59,7 +63,7 @@ func (m *Machine) startWhenDue(now time.Time, to Goal) (step Step, again time.Ti
 		return Step{}, m.retryAt
 	}
 	step = m.start(to)
-	if !m.recovering {
+	if !m.recovering { // only a start that does not follow a failure shows the normal start time
 		m.lastStep.coldSince = now
 	}
 	return step, time.Time{}
@@ -91,7 +95,7 @@ func (m *Machine) stopWhenDue(now time.Time, to Goal, mode stopMode) (step Step,
 func (m *Machine) stop(to Goal, mode stopMode) Step {
 	// Only a restart spares the guards that come before the address. After a release they would run beside the next holder's.
 	sparesEarly := to.Run && to.KeepEarly
-	stillAbandons := m.lastStep.abandons && m.state == Unstopped
+	stillAbandons := m.lastStep.abandons && m.state == Unstopped // a repeated kill keeps the purpose of the first stop
 	mayTakeItsTime := mode == gracefully && to.Permitted
 	m.lastStep = stepEffect{partial: sparesEarly, abandons: stillAbandons}
 	m.state = Stopping

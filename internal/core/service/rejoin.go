@@ -7,7 +7,8 @@ import (
 )
 
 // Rejoin is the state of the rejoin command, which turns a database's former primary into a replica of the current holder. The command
-// may stop and start the server, so no other start or restart happens while it runs.
+// may stop and start the server, so no other start or restart happens while it runs. In a Group, the machine Always runs the server on
+// every node, and the machine Held promotes it to primary on the holder.
 type Rejoin struct {
 	runs    bool
 	pause   time.Duration // after the last failure; it doubles with each

@@ -8,7 +8,8 @@ import (
 
 // This file has the inputs and outputs of a Machine. The driver of the services reports an Observation, the node sets a Goal, and the
 // machine answers with a Step. Some services have to start "before the address": they run before the VIP is added, and stop after it is
-// removed.
+// removed. A claim is a group of VIPs and services that move together, and a guard is the configuration block of one service. A database is
+// "promoted" to primary instead of started, and "demoted" instead of stopped.
 
 // State is the stage of a set of guarded services between stopped and running.
 type State uint8
@@ -65,7 +66,8 @@ const (
 	Stop
 )
 
-// Step is an order for the driver. The fields are those of node.StartGuards and node.StopGuards.
+// Step is an order for the driver. Before starts only the services that come before the address, and After stops only the others. Kill ends
+// them without an orderly stop, and Permitted lets an orderly stop take its time.
 type Step struct {
 	Do                             Verb
 	Before, After, Kill, Permitted bool
@@ -83,7 +85,7 @@ const (
 	Stray                 // they run, and this node has not started them
 	Doubt                 // a health check has failed, which does not count yet. During a start: they are up, but not ready
 	Blind                 // the driver cannot tell whether they run
-	Mute                  // the same, because the service's status command hangs. That may end with the service
+	Mute                  // the same, because the service's status command hangs, which stopping the service may cure
 	Promoting             // a promotion has begun that the driver does not limit
 	Clear                 // the end of Doubt, Blind, Mute and Promoting
 	overdue               // they have been up but not ready for too long

@@ -6,7 +6,8 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// Claim is the state of one claim (a group of VIPs and services that move together) on this node, as far as it matters for a reload.
+// Claim is the state of one claim (a group of VIPs and services that move together) on this node, as far as it matters for a reload. Its
+// guarded services are those that solovip starts and stops, and a guard is the configuration block of such a service or of a health check.
 type Claim struct {
 	Name        string
 	Held        bool

@@ -10,6 +10,10 @@ import (
 // A node that shuts down while the witness is unreachable leaves a lasting vote, by which the other nodes can keep holding. When the
 // node comes back, they may not know that yet. If it took a claim then, there would be two holders. So it keeps a debt to each node
 // until that node is known to have stopped counting the vote, and then waits out a quiet time.
+//
+// A lasting vote has no time limit, and is valid until the witness answers again. A claim is a group of VIPs and services that move
+// together. A run is one start of a daemon, and is identified by a number, its incarnation. A "wait" is the time after which an unrenewed
+// permission has certainly expired.
 
 // Debt is a node that may count a vote which this node has left.
 type Debt struct {

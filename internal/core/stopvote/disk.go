@@ -2,7 +2,8 @@ package stopvote
 
 // A node that has left a lasting vote records that on its disk, and waits after its next start. If the disk is wiped or restored from a
 // backup, the node would not know that it has to wait. This file detects that, by comparing the disk with the node's record at the
-// witness. A run is one start of the daemon.
+// witness. A run is one start of the daemon. A lasting vote is one that a node leaves at a shutdown while the witness is unreachable, and
+// by which the other nodes keep their VIPs. If the node took a VIP on its return without waiting, there could be two holders.
 
 // CheckpointEvery is the number of renewals after which their count is stored, about every six minutes.
 const CheckpointEvery = 500
@@ -44,7 +45,7 @@ const (
 )
 
 // Observe compares the disk with the run and the count of renewals in this node's record at the witness. It returns each loss once.
-// With voteOut the node waits for all others already, so a loss changes nothing.
+// voteOut says that the disk already records a lasting vote. The node then waits for all others anyway, so a loss changes nothing.
 func (d *Disk) Observe(run, renewals uint64, voteOut bool) Loss {
 	if run == d.run {
 		d.renewals = renewals

@@ -6,8 +6,12 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// This file has the questions of a node that leaves a parting vote at a clean shutdown (see the package comment): is such a vote
-// possible, would it help the peer, and, after the node's return, has the vote ended?
+// A node of a pair leaves a "parting vote" at a clean shutdown, with which its peer can keep its VIPs for a few minutes even if the witness
+// is rebooted too. The vote normally counts only once the witness has confirmed it in its last report before its own shutdown, the
+// "notice". A run is one start of a daemon. A permission that the peer gets by the vote lasts for at most the vote's Bind.
+//
+// This file answers the questions of the node that leaves the vote: is such a vote possible, would it help the peer, and, after the node's
+// return, has the vote ended?
 
 // Allows reports whether a parting vote of this member could ever count. Unless vote.Always is set, the vote takes effect only when the
 // witness confirms it at its own shutdown, which requires exactly one witness.

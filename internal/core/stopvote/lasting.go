@@ -13,8 +13,8 @@ type LastingVote struct {
 	witnessBack time.Time // the witness's first answer after that; zero if there was none
 }
 
-// LastingVoteIn returns the vote in a report that arrives now. Only the last report of a run has one: a node that goes on running
-// could take a claim.
+// LastingVoteIn returns the vote in a report that arrives now, if the report says that its sender is shutting down (Leaving) and has left a
+// vote (Left). A vote in any earlier report would be unsafe, because a node that goes on running could still take the VIPs itself.
 func LastingVoteIn(now time.Time, r arbiter.Report) LastingVote {
 	if r.Leaving && r.Left {
 		return LastingVote{arrived: now}
@@ -23,7 +23,8 @@ func LastingVoteIn(now time.Time, r arbiter.Report) LastingVote {
 }
 
 // WitnessAnswered records an answer from the witness. Only the first answer after the vote's arrival counts. If later ones did, the vote
-// would outlast the time for which its node keeps quiet after a restart.
+// would outlast the time for which its node keeps quiet after a restart. During that time the returned node takes no VIP, so the two nodes
+// cannot both hold one.
 func (v *LastingVote) WitnessAnswered(at time.Time) {
 	if v.witnessBack.IsZero() && !at.Before(v.arrived) {
 		v.witnessBack = at

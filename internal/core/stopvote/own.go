@@ -9,7 +9,7 @@ import (
 
 // This file is the side of a parting vote that leaves it. A node that shuts down cleanly gives its peer a vote that needs no renewal for a
 // limited time, so that the peer keeps its VIPs even if the witness is rebooted too. A run is one start of the daemon, and a vote is "out"
-// while the peer's permission may still depend on it.
+// while the peer's permission may still depend on it. A claim is a group of VIPs and services that move together.
 
 // MaxDelay is how late a message can arrive: the mesh accepts no older packet.
 const MaxDelay = 2 * time.Second
@@ -57,6 +57,7 @@ func (o *OwnVote) Blocks(now time.Time) bool {
 
 // Start begins the wait for the vote of an earlier run. The disk does not say how long the node was off, so in the worst case the vote
 // reaches the peer only after this start. It then counts for the time For, and the last permission based on it lasts for Bind.
+// witness.WaitFor adds the delay of the message, and a margin for clocks that run at different rates.
 func (o *OwnVote) Start(started time.Time) {
 	o.freeAt = started.Add(witness.WaitFor(o.earlier.For+o.earlier.Bind, MaxDelay))
 }

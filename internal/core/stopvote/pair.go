@@ -11,6 +11,9 @@ import (
 // This file tracks the runs of a two-node cluster and its witness, for parting votes. A run is one start of a daemon. A parting vote is
 // left by a node at a clean shutdown, and counts once the witness's last report before its own shutdown (the notice) names that node's
 // run. Runs are compared everywhere, because a vote must stop counting before the node that left it can take a claim again.
+//
+// Each node "accepts" one run of the witness, and counts only that run's notice. This keeps one run of the witness from confirming a vote
+// that a later run has declared ended. A claim is a group of VIPs and services that move together.
 
 // Self describes this member.
 type Self struct {
@@ -119,7 +122,7 @@ func (p *Pair) runOf(node string, in arbiter.Parting) uint64 {
 	return in.Nodes[place]
 }
 
-// requestsOfARun is how many request IDs a run has. They count up from its incarnation.
+// requestsOfARun is how many request IDs a run has. They count up from its incarnation, the number that identifies the run.
 const requestsOfARun = 1 << 32
 
 // FromReportedRun reports whether a request is from the same run as its sender's newest report.
@@ -131,7 +134,8 @@ func (p *Pair) FromReportedRun(r arbiter.Request) bool {
 // current run tells that node that the votes of its earlier runs have ended, so a run is named only once nothing relies on them.
 func (p *Pair) Announce(now time.Time, own arbiter.PartingVote) arbiter.Parting {
 	relies := p.vote.run != 0 || now.Before(p.reliedUntil)
-	// The zero value says that this member counts no vote. So it has to wait while one is relied on, even if the pair is no more.
+	// The zero value would tell the peer that this member counts no vote. So it must not be sent while a vote is relied on, even if the
+	// members are no longer a pair.
 	if p.nodes == nil && !relies {
 		return arbiter.Parting{}
 	}

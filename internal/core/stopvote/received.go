@@ -9,6 +9,10 @@ import (
 
 // This file is the receiving side of a parting vote. For example, n2 shuts down and leaves its vote, and then the witness shuts down and
 // confirms that vote in its last report (the notice). n1 now keeps its VIPs alone, until the vote expires or one of the two is back.
+//
+// A run is one start of a daemon, and a claim is a group of VIPs and services that move together. A vote "binds" its voter for a time, in
+// which the voter takes nothing itself. This node counts the notice of only one run of the witness, the one that it has "accepted". A vote
+// with Always is configured to need no notice.
 
 // receivedVote is a parting vote of the other node. The zero value is none.
 type receivedVote struct {
@@ -106,7 +110,8 @@ func (p *Pair) AcceptWitness(now time.Time, wait time.Duration, holds bool) {
 	if run == p.accepted {
 		return
 	}
-	// A holder would lose its claims if it gave up the notice before the witness permits them all. That takes a wait from the first grant.
+	// A holder would lose its claims if it gave up the notice before the restarted witness permits them all. That can take as long as wait,
+	// counted from the witness's first grant.
 	needsNotice := p.notice != 0 && holds
 	witnessPermitsAll := !p.witnessBack.IsZero() && now.Sub(p.witnessBack) >= wait
 	if needsNotice && !witnessPermitsAll {

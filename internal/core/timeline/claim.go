@@ -16,6 +16,10 @@ import (
 // For example, n1 records that nginx has failed and that it has released the claim, n2 records its take, and the witness records that it
 // saw n2 take over. The result is one failure and one move, with the time from the failure until n2 served. An entry that a member writes
 // about itself ("first-hand") is trusted over another member's observation, because the observer may just have been cut off.
+//
+// In an entry, By is the author, and Member is the node that it is about. GapMS is how long nobody held the claim before a take, or -1 if
+// that is not known. The constant together (3 s) is how far apart two entries may be and still describe the same incident. A run is one
+// start of a member's daemon.
 
 // claimStory is the state of one claim while its entries are replayed in the order of time.
 type claimStory struct {
@@ -41,6 +45,8 @@ func tellOfClaim(entries []*Entry, runs spans) []status.Event {
 	entries = oneEntryPerTake(entries)
 	takesAfterReleases(entries)
 	s := claimStory{runs: runs}
+	// A release or a lost holder that is soon followed by a take is not shown by itself, because the event for the take describes the whole
+	// move.
 	for i, e := range entries {
 		switch e.What { //nolint:exhaustive // the others are told as they are
 		case status.Holds:
@@ -98,6 +104,8 @@ func (s *claimStory) end(e status.Event) status.Event {
 // IP address that may be that holder's.
 func (s *claimStory) isNews(e *Entry) bool {
 	if s.heldBy(e.Member) {
+		// The same node may have lost the claim and taken it again. That is believed only if its daemon did not run on, because it would
+		// otherwise have recorded the take itself.
 		tookAgain := e.Former == e.Member && e.GapMS > 0 && e.Time.Sub(s.holding.Time) > together
 		return tookAgain && !s.runs.outlived(e.Member, e.Time)
 	}
@@ -128,7 +136,7 @@ func (s *claimStory) take(e *Entry) {
 		since := e.Time.Add(-time.Duration(e.GapMS) * time.Millisecond)
 		s.begin(outage{since: since, cause: e.Why, atLeast: e.AtLeast, unsure: e.Unsure})
 	}
-	move.InOrder = move.InOrder && s.failure == nil
+	move.InOrder = move.InOrder && s.failure == nil // a move is not orderly if the holder had failed before it
 	s.holding = e
 	s.vacancy = nil
 	s.failure = nil
@@ -177,7 +185,7 @@ func (s *claimStory) vanish(e *Entry, taken bool) {
 	switch {
 	case s.vacancy != nil: // the vacancy is already known
 		return
-	case s.holding == nil, s.heldBy(e.By):
+	case s.holding == nil, s.heldBy(e.By): // no holder was known, or the holder itself says so
 	case s.runs.outlived(s.holding.Member, e.Time): // the holder ran on and recorded no release, so the observer was cut off
 		return
 	}
@@ -249,8 +257,10 @@ func (s *claimStory) service(e *Entry, serves bool) {
 	}
 }
 
-// problem handles the beginning or end of a problem. It is left out if the holder's entries about its service already say the same. near
-// has the entries from about the same time.
+// problem handles the beginning or end of a problem in the status. near has the entries from about the same time. There are three cases. A
+// member's own problem with its service is left out if it only repeats that member's Fails or Serves entry, which is always assumed if the
+// service is down. Another problem that takes the holder's service down, or whose end brings it back, is shown as the beginning or the end
+// of an outage. Any other problem is shown as it is.
 func (s *claimStory) problem(e *Entry, near []*Entry) {
 	ofService := slices.Contains([]health.Kind{health.Service, health.CheckFails, health.Check, health.Fault}, e.Kind) && e.firstHand()
 	counterpart := status.Fails

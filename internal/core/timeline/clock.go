@@ -40,8 +40,8 @@ func Replay(entries []Entry) {
 		e := &entries[i]
 		e.Time = e.Time.Add(steps)
 		switch {
-		case !e.Own:
-		case e.Seq == 1:
+		case !e.Own: // another member's entry says nothing about this host's clock
+		case e.Seq == 1: // this is the first entry of a run, so the steps do not apply to older entries
 			steps = 0
 		case e.What == status.ClockSet:
 			steps += time.Duration(e.StepMS) * time.Millisecond

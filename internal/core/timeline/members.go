@@ -7,7 +7,8 @@ import (
 )
 
 // This file merges the history's entries about the members themselves, such as starts, stops and lost contact. Several members usually
-// record the same incident, and the history should show it once.
+// record the same incident, and the history should show it once. Entries that are less than the constant together (3 s) apart count as one
+// incident. By is the author of an entry, and Member is whom it is about.
 
 // tellOfMembers returns the events that concern no claim (resource group), without duplicates. The entries must be sorted by time.
 func tellOfMembers(entries []*Entry) (story []status.Event) {

@@ -57,7 +57,7 @@ func (w *Problems) Look(now time.Time, self string, found []health.Problem) (due
 			due = append(due, e.entry(status.ProblemBegan, self, e.began))
 		case present:
 			e.ended = time.Time{}
-		case !e.told:
+		case !e.told: // it was too brief to be recorded, so it is forgotten
 			continue
 		case e.ended.IsZero():
 			e.ended = now

@@ -11,8 +11,11 @@ import (
 // A "take" is a node becoming the holder of a claim. A claim is a resource group: VIPs and services that move together. The new holder
 // records its take, and so does each member that observes it. Before the history is put together, this file removes those duplicates, and
 // repairs the order of a release and a take whose hosts' clocks differ slightly. All functions expect one claim's entries, sorted by time.
+//
+// In an entry, By is the author, and Member is the node that it is about. If they are the same, the entry is "first-hand". GapMS is how
+// long nobody held the claim before the take, or -1 if that is not known, and AtLeast says that it may have been longer.
 
-// clockError is by how much the times of two members may still be off after Skew.
+// clockError is by how much the times of two members may still be off after they have been converted to this host's clock.
 const clockError = time.Second
 
 // takenWithin reports whether a take follows entries[0] within the time soon.
@@ -72,7 +75,7 @@ func isAddress(holder string) bool {
 func takesAfterReleases(entries []*Entry) {
 	later := map[*Entry]time.Time{}
 	for i, take := range entries {
-		if take.What != status.Holds || take.Failover {
+		if take.What != status.Holds || take.Failover { // in a failover no release came first
 			continue
 		}
 		for _, e := range around(entries, i, clockError) {

@@ -3,20 +3,20 @@
 // over with token 8. When n1 wakes up, its clock has stood still and its permission looks valid, but the higher token shows that it has
 // been replaced.
 //
-// Its rule is S10 of docs/internals/safety.md: each new holding has a token above all that its node has heard of, and the token is on disk
-// before anything takes effect. Storage can then refuse a former holder, and of two holders the one with the lower token releases.
+// The rule is that each new holding gets a token above all that its node has heard of, and that the token is on disk before anything takes
+// effect (S10 in docs/internals/safety.md). Storage can then refuse a former holder, and of two holders the one with the lower token
+// releases.
 //
-// A token goes through these states. A [Record] has the highest one in each:
+// For each claim, a [Record] keeps the highest token of each of these kinds:
 //
-//	reserved --------------> held ----------------> spent
-//	a node has asked for     a node holds with it   this node's holding has ended
-//	votes with it
+//   - Reserved: a node has asked for votes with it, and so may be using it unseen.
+//   - Known: it belongs to a holding that this member has heard of, or comes from the disk.
+//   - Held: a node was seen to hold with it since this daemon started.
+//   - Spent: this node has held with it, and that holding has ended.
+//   - Writing and stored: it is on its way to the disk, or has arrived there. A failed write makes it due again.
 //
-//	known --BeginWrite--> writing --Written--> stored
-//	  ^                      |
-//	  +-----WriteFailed------+
-//
-// The stop times of a claim's guarded services (S8) travel with its token, so they are kept here, too.
+// A new holder may have to wait until the previous one has stopped its services. The time that this takes is reported together with the
+// claim's token, so it is kept here too.
 //
 // The package is pure. Start reading at [Record].
 package tokens

@@ -7,7 +7,8 @@ import (
 )
 
 // Record is what this member knows about the fencing tokens of one claim. A token is a number that grows with each new holder, so that
-// storage can reject writes from an earlier one. Each field has the highest token of its kind.
+// storage can reject writes from an earlier one. Each field has the highest token of its kind. A claim is a group of VIPs and services that
+// move together, a holding is one period in which one node has it, and a run is one start of the daemon.
 type Record struct {
 	known    arbiter.Token // of any holding that was heard of, or from the disk
 	reserved arbiter.Token // may be in use without this member knowing: it was in a request for votes, or was skipped
@@ -17,7 +18,7 @@ type Record struct {
 	stored   arbiter.Token // on disk
 
 	configured bool                     // this member has the claim at present
-	stopTimes  map[string]time.Duration // by who has reported them
+	stopTimes  map[string]time.Duration // how long the claim's services take to stop, by who has reported it
 }
 
 // Known returns the highest token of any holding that was heard of.

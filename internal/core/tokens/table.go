@@ -7,6 +7,10 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
+// A claim is a group of VIPs and services that move together. Its fencing token is a number that grows with each new holder, so that
+// storage can reject an earlier one. This file keeps the highest tokens of all claims. A token is "known" if some node has held with it,
+// and "reserved" if a node has asked for votes with it, and may be holding unseen.
+
 // MaxNames limits the records, so that names from the network cannot fill the memory. A configured claim gets a record all the same.
 const MaxNames = 4096
 
@@ -78,7 +82,7 @@ func (t *Table) SawHolder(claim string, token arbiter.Token) {
 		return
 	}
 	r := t.Of(claim)
-	r.Hold(min(token, r.known)) // only as far as Learn has believed it: a corrupt token would supersede every holder
+	r.Hold(min(token, r.known)) // Learn has capped an implausibly high token, which would otherwise outrank every real holder
 }
 
 // HighestUnconfigured returns the highest token of the claims that are not configured here. A new holding has to exceed it: one of

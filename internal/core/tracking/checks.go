@@ -13,8 +13,8 @@ import (
 // A check with a positive weight, a bonus, may pass on one node by design, as on the primary of a database. Once it has passed on two
 // nodes at the same time it is common: it should pass everywhere, and its failure means that the service is down.
 //
-//	          passes here and on a peer            for commonAfter
-//	unknown <---------------------------> together ---------------> common, for good
+// A bonus has to pass here and on a peer without a break for commonAfter. If it fails on either before that, the count starts again. Once
+// it is common, it stays so, even across restarts.
 type Checks struct {
 	changed  map[ID]time.Time // when a result last differed from the one before
 	together map[ID]time.Time // since when a bonus has passed here and on another node
@@ -35,7 +35,7 @@ func (c *Checks) Configure(rules []Rule) {
 	c.bonuses = nil
 	clear(c.together) // a name may stand for another script now
 	for _, r := range rules {
-		mayBeCommon := r.IsCheck() && r.IsBonus() && !r.Leader // there is one leader
+		mayBeCommon := r.IsCheck() && r.IsBonus() && !r.Leader // a Leader tracker is up on one node only, by definition
 		if !mayBeCommon || len(c.bonuses) == maxBonuses {
 			continue
 		}
@@ -88,7 +88,7 @@ func (c *Checks) DownByDesign(r Rule) bool {
 	if r.Weight <= 0 {
 		return false // only a positive weight can be meant to pick out one node
 	}
-	return r.Leader || r.Advisory || !c.isCommon(r)
+	return r.Leader || r.Advisory || !c.isCommon(r) // an Advisory tracker is not meant to move the VIP at all
 }
 
 // Changed notes that the result of a tracker differs from the one before.

@@ -1,16 +1,12 @@
 // Package tracking turns the results of tracked scripts, processes, files and interfaces into the priority and the fault of a VRRP
 // instance. The arithmetic is keepalived's.
 //
-// No rule of docs/internals/safety.md rests on it: a priority says who should hold a VIP, and gives no permission. Its own rule is that
-// a tracker without a result is neither healthy nor failed.
+// A mistake here cannot cause a split brain, because a priority only says who should hold a VIP, and gives no permission to hold it.
 //
-//	              result                 result
-//	no result -------------->  up  <--------------->  down
-//	    ^                      |                       |
-//	    +--- a reload drops it, or its interface is deleted
+// Each of those tracked things is a "tracker". A tracker is up, is down, or has no result yet, and one without a result is neither healthy
+// nor failed. That is its state after a start, and again after a reload has dropped it or its interface was deleted. A tracked interface is
+// the exception: the kernel reports all interfaces that exist, so one without a result is missing, and counts as down.
 //
-// An interface is the exception. The kernel names all that exist, so one without a result is missing, and counts as down.
-//
-// A [Rule] says what one value means to one instance. [Values] sums the rules of an instance up. [Checks] remembers how the scripts and
-// processes have done over time.
+// A [Rule] says what the value of one tracker means to one instance. [Values] adds up the rules of an instance. [Checks] remembers how the
+// scripts and processes have done over time.
 package tracking

@@ -12,7 +12,8 @@ import (
 // Kind is what a tracker watches.
 type Kind uint8
 
-// The kinds. They have the numbers of the released node.TrackerKind.
+// The kinds. Their numbers must not change, because they are also those of node.TrackerKind, which is part of the public API. Static stands
+// for keepalived's track_group.
 const (
 	Script Kind = iota
 	Interface

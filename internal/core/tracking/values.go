@@ -5,6 +5,10 @@ import "maps"
 // This file adds up the trackers of a VRRP instance into its priority and its fault. The special cases concern trackers that have no
 // result yet, as after a start or a reload. Counting those as failed would move a VIP away from a healthy node, and counting them as
 // passed could bring it to a broken one.
+//
+// A tracker is a script, process, file, interface or BFD session that the instance watches, and a Rule says what it does to the instance. A
+// tracker with a weight changes the priority, and one with weight 0 causes a fault, which keeps the instance from being master. A "bonus"
+// is a positive weight, which is added only while its tracker is up.
 
 // Instance is what the trackers need to know of a VRRP instance.
 type Instance struct {
@@ -57,7 +61,8 @@ func (v Values) Effective(in Instance) (priority uint8, fault Fault) {
 		if _, exists := v[r.ID]; !exists {
 			cause = Missing
 		}
-		// NotLeader is normal on a backup, and raises no alarm. So it must not hide a real fault.
+		// NotLeader only means that another program has chosen a different node. That is normal on a backup, and raises no alarm, so it
+		// must not hide a real fault.
 		if fault.Cause == NoFault || fault.Cause == NotLeader {
 			fault = Fault{Cause: cause, Tracker: r.ID, Value: reading.Value}
 		}
@@ -85,7 +90,7 @@ func (v Values) Next(in Instance, was State) (priority uint8, fault Fault) {
 		priority = min(was.Priority, best)
 	}
 	if was.AtFault && fault.Cause == NoFault {
-		// A reload may only have renamed the script that fails.
+		// The fault lasts until the awaited tracker has a result, because a reload may only have renamed the script that fails.
 		if id, awaited := v.AwaitedForTake(in); awaited {
 			fault = Fault{Cause: NoResult, Tracker: id}
 		}

@@ -4,7 +4,8 @@ import "slices"
 
 // Nodes get their leases from the witness, an etcd cluster. If it is reinstalled, a different etcd cluster answers at the same address. A
 // node that switched to it at once could get a lease there while its peer still holds one from the old cluster, and both would have the
-// VIP. This file decides when the switch is safe. A node is "unmoved" until it has a record at the new cluster.
+// VIP. This file decides when the switch is safe. A node is "unmoved" until it has a record at the new cluster. The cluster that this node
+// currently uses is the "trusted" one, and the different one is the "candidate".
 
 // Peer is what this node knows about which etcd cluster another node uses as its witness.
 type Peer struct {

@@ -2,7 +2,9 @@ package trust
 
 import "github.com/solovip/solovip/arbiter"
 
-// Witness remembers what a node last stored and logged about its etcd witness, so that each change is stored and logged only once.
+// Witness remembers what a node last stored and logged about its etcd witness, so that each change is stored and logged only once. An etcd
+// cluster is identified by its ID. The "trusted" one is the only one whose leases the node accepts, because leases from two clusters would
+// not exclude each other.
 type Witness struct {
 	cluster   uint64      // the trusted etcd cluster, as it was last given to the disk; 0 means none
 	reachable arbiter.Tri // as it was last logged

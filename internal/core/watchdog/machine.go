@@ -2,6 +2,10 @@ package watchdog
 
 import "time"
 
+// The hardware watchdog resets the host unless it is "petted" before its timeout runs out. That is the only way to stop the services of a
+// holder that hangs, before the next holder starts its own. This file decides when to pet it. The caller passes in two limits: Timeouts has
+// the timeout to ask for (Want) and the longest safe one (Most), and Machine.Limit sets the latest time for the reset.
+
 const (
 	// retryEvery is how often a missing device is looked for.
 	retryEvery = 10 * time.Second

@@ -8,10 +8,14 @@ import (
 
 // The hardware watchdog resets a host that hangs, unless it is "petted" in time. This file computes its timeout, and the latest time for
 // that reset. If a holder hangs, its permission expires and the kernel's packet filter (the gate) blocks its VIPs, but only a reset stops
-// its services. That has to happen before the next holder starts its own.
+// its services. That has to happen before the next holder starts its own. A claim is a group of VIPs and services that move together, and
+// its holder is the node that has it.
 
-// Cluster holds the cluster's timing, from which this file derives the watchdog's timeout and the latest safe reset. The package comment
-// explains the formula.
+// Cluster holds the cluster's timing, from which this file derives the watchdog's timeout and the latest safe reset.
+//
+// The holder renews its permission every Timing.Renew. Each renewal is valid for Timing.Hold, and the holder may overrun that by up to
+// Timing.Late. The next holder waits for at least Hold + Late after the last renewal, and then for the time that the services take to stop,
+// before it starts its own. So a reset within the sum of those three times is safe.
 type Cluster struct {
 	Permits bool // the mode has permissions that expire. Otherwise nobody relies on a deadline
 	Timing  witness.Timing
@@ -38,15 +42,18 @@ func (c Cluster) Timeouts(claims []Guards) Timeouts {
 	if !c.Permits {
 		return t
 	}
-	silentAfter := c.Timing.Hold + c.Timing.Late
+	silentAfter := c.Timing.Hold + c.Timing.Late // how long after the last renewal the VIPs are certain to be silent
 	for _, guards := range claims {
 		if !guards.Exist {
-			// The gate silences everything. The reset only brings the machine back, so it waits until the VIP is lost anyway.
-			// One second makes up for the rounding, and one for the time since the last pet.
+			// This claim has no services to stop, and the gate silences its VIPs. The reset only brings the machine back, so it waits until
+			// the VIPs are lost anyway. One second makes up for the rounding, and one for the time since the last pet.
 			t.Want = min(t.Want, silentAfter.Truncate(time.Second)+2*time.Second)
 			continue
 		}
-		safe := silentAfter + guards.Limit - c.Timing.Renew // R + X + G - P. It is positive, because R is longer than P
+		// The reset has to come within silentAfter + guards.Limit of the last renewal. A healthy holder goes on petting until its next
+		// renewal, which is Renew later, so the timeout has to be shorter by that much. The result is positive, because Hold is longer than
+		// Renew.
+		safe := silentAfter + guards.Limit - c.Timing.Renew
 		if t.Most == 0 || safe < t.Most {
 			t.Most = safe
 		}
@@ -75,7 +82,8 @@ func (c Cluster) ResetBy(claim Claim, timeout time.Duration) time.Time {
 		// The next holder starts its services soon after this. With a later reset they would run on two nodes.
 		return later(claim.Permitted, claim.Grace).Add(claim.GuardLimit + c.Timing.Late)
 	case claim.MayRun && !claim.Held:
-		// No other node waits for these services. But if they cannot be stopped, the reset stops them.
+		// This mode has no permissions, so no other node waits for these services. But the claim has been released, and if they cannot be
+		// stopped, the reset stops them.
 		return later(claim.Released, claim.Grace).Add(claim.GuardLimit + timeout/2)
 	case claim.Held && c.Permits:
 		// The gate silences the addresses, so there is no hurry. A node that holds without permission is stuck, and gets no more pets.

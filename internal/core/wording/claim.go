@@ -14,6 +14,9 @@ import (
 // This file words two answers that the status gives for each claim: why this node holds it or does not (Why), and what would have to happen
 // for that to change (Needs). A claim is a resource group: VIPs and services that move together. The decision itself, the verdict, comes
 // from package arbiter. Nothing here affects it.
+//
+// A node is "barred" if it may not hold the claim for a reason of its own, such as standby mode. It is "fenced" if it was forced to give
+// the claim up, and has to stay out until that is cleared. A failback is the claim's return to the node with the higher priority.
 
 // Stage says how far this node has got in taking or releasing a claim.
 type Stage uint8
@@ -128,10 +131,10 @@ func (c Claim) endOfStage() string {
 		return "the addresses have to be removed here"
 	case c.Stage == Releasing:
 		return "the witness has to confirm that this node has released the VIP"
-	case c.Mode.Permits():
+	case c.Mode.Permits(): // modes lease and quorum
 		return "this node releases the VIP if its permission expires, if another holder has a higher fencing token, " +
 			"or on an operator's command"
-	case c.Mode.ByEvidence():
+	case c.Mode.ByEvidence(): // mode veto, in which only the answers of the peers and of the link prevent two holders
 		return "this node releases the VIP if another holder has a higher fencing token or priority, or on an operator's command"
 	}
 	return "this node releases the VIP if an advert of a higher priority arrives, or on an operator's command"

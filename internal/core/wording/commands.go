@@ -9,7 +9,8 @@ import (
 
 // This file has the answers that operators get to their commands. It has only text: package node decides which sentence applies. Each is
 // registered under a stable code (see catalog.go). plain is a fixed sentence, and with1 to with4 return a function that takes that many
-// values to fill in.
+// values to fill in. In the names, a "station" is a host that answers ARP for a VIP, and a "stranger" is a member that sends with a
+// different mesh key.
 
 // The answers to commands that move or fence a VIP, or change the members. The names that end in NotOff refuse a command for which the
 // operator has confirmed that a host is powered off, because packets show that it is not.

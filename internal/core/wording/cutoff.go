@@ -16,7 +16,7 @@ import (
 type CutOff struct {
 	Silent     []string // the members that are unreachable
 	AllSilent  bool     // Silent has all other members
-	Station    string   // a description of the host that answers ARP for a VIP, if any does
+	Station    string   // describes the host on the link that answers ARP for a VIP, if any does
 	Advertiser string   // the sender of the VRRP adverts that arrive, if any do
 
 	Stranger          string // a member that is running with a different mesh key, if there is one
