@@ -186,14 +186,14 @@ func once(met []health.Problem) []health.Problem {
 }
 
 // Join is what to do on a balancer that does not take part in the cluster.
-const Join = "solovip join TOKEN, with the token that `solovip invite` prints on the witness"
+const Join = "solovip join TOKEN, with a token of `solovip invite` on the witness"
 
 // AnotherAuthority is what to do when the certificate of the authority ends.
-const AnotherAuthority = "add the certificate of a new CA to this file on all hosts, and then replace their certificates"
+const AnotherAuthority = "add that of another authority to this file on all hosts, and then replace their certificates"
 
 // Rejoin is what to do on a balancer whose configuration has lost the cluster or witness block. After the file was put back, a reload or
 // restart has to follow.
-const Rejoin = Join + "; or restore the previous file, then: systemctl "
+const Rejoin = Join + "; or put the former file back, then: systemctl "
 
 // IfBlocksLost stands before Rejoin: a join does not bring back the rest of a file.
 const IfBlocksLost = "if only the cluster and witness blocks are lost: "

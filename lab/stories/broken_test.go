@@ -58,7 +58,7 @@ func TestTypingErrorInAnAddress(t *testing.T) {
 	n2.stop()
 	n1.stop()
 	if log, err := os.ReadFile(filepath.Join(n1.dir, "log")); err != nil || !strings.Contains(string(log),
-		"is running without the broken parts") {
+		"goes on without the broken parts") {
 		t.Errorf("the log does not tell it: %v", err)
 	}
 }

@@ -157,7 +157,7 @@ func (l *Loader) Read(ctx context.Context) (*config.Config, error) {
 var ErrStopped = errors.New("stopped before a configuration was loaded")
 
 // Partly is logged at a start with a configuration that has errors.
-const Partly = "the configuration has errors: this node is running without the broken parts"
+const Partly = "the configuration has errors: this node goes on without the broken parts"
 
 // First returns the configuration to start with. While one of its files does not answer, First cleans
 // up what the previous run left in place as soon as that can no longer be adopted. If the previous run died, its

@@ -45,7 +45,7 @@ func TestAuthorityEndsSoon(t *testing.T) {
 		t.Error(err)
 	}
 	if err := Expires(long, ca.File, NodeRefused, now.AddDate(0, 11, 10)); err == nil || !strings.Contains(err.Error(),
-		ca.File+" expires on ") || !strings.Contains(err.Error(), "a new CA") {
+		ca.File+" expires on ") || !strings.Contains(err.Error(), "another authority") {
 		t.Errorf("the authority ends in 20 days: %v", err)
 	}
 	other := authority.New(t, t.TempDir())
