@@ -103,6 +103,7 @@ func (s claimView) futileChecks() *diagnose.FutileChecks {
 	}
 	names := map[string]bool{}
 	for rule := range s.trackRules() {
+		// IsCheck leaves out interfaces, files and advisory scripts, which do not tell whether the service works.
 		if rule.IsCheck() {
 			names[rule.String()] = true
 		}
@@ -118,6 +119,7 @@ func (s claimView) futileChecks() *diagnose.FutileChecks {
 		}
 		lowest = min(lowest, priority)
 	}
+	// The obstacle is why no backup would take over at that priority: either none would have a higher one, or none preempts.
 	obstacle, backup := s.peerRanking().IfChecksFail(lowest)
 	if obstacle == readiness.NoObstacle {
 		return nil

@@ -90,6 +90,7 @@ func (v view) localFacts() *diagnose.Node {
 func (v view) clusterFacts() *diagnose.Node {
 	f := v.localFacts()
 	k := v.n.keeper
+	// The nodes compare their configured waits. With `timing auto` the current wait varies, and StartWait has the configured one.
 	f.Wait = cmp.Or(k.StartWait(), k.Wait(v.now))
 	f.AgreedBefore = k.AgreedBefore()
 	f.Excluded = k.Exclusion()
@@ -117,6 +118,7 @@ func (v view) hears(p *peer) bool { return !p.seen.IsZero() && v.now.Sub(p.seen)
 
 // renews reports whether a peer that is unreachable in the mesh still renews its lease at the witness, which shows that it is alive.
 func (v view) renews(p *peer) bool {
+	// beat is when this node last saw the peer's record at the witness change.
 	beat, known := v.n.keeper.Beat(p.name)
 	sinceLastReport := beat.After(p.seen.Add(2 * reportEvery)) // a node that has died may have renewed just after its last report
 	leaseLasts := known && v.now.Sub(beat) < v.n.cfg.Timing.Wait
@@ -127,6 +129,7 @@ func (v view) renews(p *peer) bool {
 // claimFacts returns what is wrong with the claim on this node.
 func (s claimView) claimFacts() diagnose.Claim {
 	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts(), Health: s.healthFacts()}
+	// unproven means that this node failed when it last held the claim. Without guarded services, that can only have been a VIP.
 	if !s.hasGuards() && s.unproven() { // a VIP did not answer when this node last held it
 		c.Services = diagnose.Services{Problem: diagnose.VIPFailedBefore, Detail: s.damping.Trial().Failed}
 	}
@@ -156,6 +159,7 @@ func (s claimView) discardedAdvert() *vrrp.Discarded {
 		return nil
 	}
 	holder, _ := s.holder()
+	// hearing returns nil if no instance of the claim currently accepts the adverts of a master.
 	missesHolder := holder != "" && !s.is(Held) && hearing(s.now, s.instances) == nil
 	if !missesHolder {
 		return nil // the rejected adverts come from some other host
@@ -191,9 +195,11 @@ func (s claimView) holdingFacts() diagnose.Holding {
 		MissingChecks: s.missingChecks(),
 	}
 	h.Holder, _ = s.holder()
+	// A holder is named by an address if nothing but its adverts is known of it.
 	if m := hearing(s.now, s.instances); m != nil && h.Holder == m.MasterAddr().String() {
 		h.Advertiser, _ = nodeWithAddress(s, m.MasterAddr())
 	}
+	// A tenure is what the history knows of the last holder: from is when this node noticed it, and gone is zero while it still holds.
 	last := s.n.history.tenures[h.Name]
 	// Missing adverts are no fault just after a move, or while the holder is still starting the services that come before its VIP.
 	heldForLong := last != nil && last.gone.IsZero() && s.now.Sub(last.from) > pathLostAfter
@@ -225,12 +231,14 @@ func (s claimView) rescuable() bool {
 	if holder, _ := s.holder(); holder != "" || !s.is(Idle) {
 		return false
 	}
+	// ByEvidence is true in mode veto, which has no permissions. A verdict of Refuse names the holder in Peer, if one is known.
 	holdsBack := s.n.cfg.Mode.ByEvidence() && s.n.cfg.Isolation == arbiter.IsolationHold
 	refusedWithoutHolder := s.verdict.Do == arbiter.Refuse && s.verdict.Peer == ""
 	isolated := holdsBack && refusedWithoutHolder && len(s.unheardMembers()) > 0
 	if !s.orphaned() && !isolated { // orphaned: no holder is known, and none can follow unless an operator acts
 		return false
 	}
+	// The command replaces only the permission. It does not help a node that has an obstacle of its own, such as a fault.
 	why := s.unable().Code
 	onlyFenced := why == arbiter.ReasonFenced && s.n.fencings.open[s.cfg.Name].record.Result == fencing.Done // the command clears that
 	if why != "" && !onlyFenced {
@@ -249,6 +257,7 @@ func (s claimView) noSpare(holder string) arbiter.Reason {
 	next := s.ranking().Without(holder)
 	for _, n := range next.Nodes {
 		renews := n.Unreachable && view{s.n, s.now}.renews(s.n.peers.by[n.Name]) // a lease needs no mesh
+		// A node that is a LastResort is barred only for as long as another node has the claim or would take it.
 		if n.Barred.Code == "" || n.LastResort || renews {
 			return arbiter.Reason{}
 		}

@@ -23,6 +23,7 @@ import (
 // rehearsalOf returns the result of a node's periodic takeover tests (see rehearsal.go), and its age in milliseconds. The age is -1 if
 // the node runs no such tests.
 func (f forecast) rehearsalOf(name string) (r arbiter.Rehearsal, ageMS int64) {
+	// A name that is not among the peers is this node's own. A peer's times are on its own clock, so only their difference is used.
 	if p := f.n.peers.by[name]; p == nil {
 		r, _ = f.n.rehearsed(f.now)
 		ageMS = f.now.UnixMilli() - r.At
@@ -46,6 +47,7 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 		return is
 	}
 	outlook := next.Failover()
+	// Led says that another program chooses the leader. Otherwise Why is empty if the taker would serve the clients.
 	if outlook.Led {
 		return nil
 	}
@@ -68,6 +70,7 @@ func (f forecast) failover(next readiness.Ranking) *status.Failover {
 // fine. Even a backup may be needed, if the holder is unhealthy and no other node could serve.
 func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 	if f.is(Idle) && f.holder.name != "" {
+		// OnlyHope says that the holder has a problem, and that this backup is the only fully healthy node.
 		if all := f.ranking(); all.OnlyHope(f.n.cfg.Name) {
 			holder := all.Holder()
 			return wording.OnlyThisNodeServes(f.cfg.Name, quote.Reason(holder.Name, holder.Worst().String()))
@@ -82,6 +85,7 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 		return wording.NobodyServes(f.cfg.Name)
 	case len(f.n.peers.nodes) == 0:
 		return wording.NoBackupKnown(f.cfg.Name)
+	// Another program, such as Patroni, chooses the leader, and the other nodes take nothing until that program has moved it.
 	case failover.Led:
 		return wording.MoveLeaderFirst(f.cfg.Name)
 	case to.Name == "":
@@ -92,6 +96,7 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 		return unserved(quote.Reason(to.Name, to.Worst().String()))
 	case f.n.keeper.WarmsUp(f.now, to.Name): // a voter that has just started gives no permission for a few seconds
 		return wording.HandoverWouldBeSlow(to.Name)
+	// The successor has a problem that may be harmless. That is good enough for a failover, but not for a planned stop.
 	case to.Level == readiness.Doubtful:
 		return wording.BackupDoubtful(quote.Reason(to.Name, to.Worst().String()), shellword.Quote(f.cfg.Name))
 	}
@@ -102,6 +107,7 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 // claims have the same voters.
 func (n *Node) needed(now time.Time) (members []string) {
 	i := slices.IndexFunc(n.inOrder(), func(c *claim) bool { return c.is(Held) })
+	// Only the modes lease and quorum need permission (Needed). In the others, a holder depends on no other member.
 	if i < 0 || !n.keeper.Needed() {
 		return nil
 	}

@@ -91,6 +91,7 @@ func (s claimView) localFindings() []readiness.Finding {
 	if _, dead := s.deadLink(); dead.Code != "" {
 		all = append(all, dead)
 	}
+	// An address, route or rule of the claim is missing on this host, or would be after a takeover.
 	if s.lacks() {
 		all = append(all, readiness.Found(readiness.MissingPart, s.lack))
 	}
@@ -107,6 +108,7 @@ func (s claimView) localFindings() []readiness.Finding {
 // serviceFindings returns the findings about the claim's guarded services.
 func (s claimView) serviceFindings() (all []readiness.Finding) {
 	always := &s.services.Always
+	// Why is the reason of the last failure, and is empty if there was none. condition is Failing only on a holder whose services fail.
 	downHere := always.Why() != "" && !always.Up() && always.State() != service.Starting
 	if downHere || s.condition() == arbiter.Failing {
 		all = append(all, readiness.Found(readiness.ServiceFails))
@@ -128,7 +130,7 @@ func (s claimView) serviceFindings() (all []readiness.Finding) {
 }
 
 // isBlind reports whether this node is a backup whose driver cannot tell if the guarded services are running. A start after a failover
-// would then fail.
+// would then fail. cfg.Guarded limits this to services that run only on the holder, and Blind is the driver's error.
 func (c *claim) isBlind() bool { return c.cfg.Guarded && c.is(Idle) && c.services.Held.Blind() != "" }
 
 func (c *claim) blindFinding() readiness.Finding {
@@ -138,6 +140,8 @@ func (c *claim) blindFinding() readiness.Finding {
 // unproven reports whether the guarded services or the VIPs failed when this node last held the claim, and have not worked here since.
 // Services that run on every node can prove themselves on a backup. All others need the claim for that.
 func (s claimView) unproven() bool {
+	// cfg.Guarded says that some services run only on the holder, and hasGuards that there are services of either kind. Steady means that
+	// they have run for a while without a failure.
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
 	if !s.hasGuards() {
 		proven = !s.triesVIPs() // without try_vip, as after a reload has removed it, there is nothing left to prove

@@ -24,6 +24,7 @@ func (s claimView) staysOut() arbiter.Reason {
 	if !s.early(s.damping.StaysOut(readiness.Serving)) || !s.early(s.damping.StaysOut(s.others())) {
 		return arbiter.Reason{}
 	}
+	// Any other cause is a failure of the take itself, such as an address that could not be added.
 	if last := s.damping.LastFailure(); last.Cause != damping.Service {
 		return arbiter.Because(arbiter.ReasonOther, last.Why)
 	}
@@ -60,6 +61,7 @@ func (s claimView) unfit() arbiter.Reason {
 // failsAlways reports whether the `run_on always` services, which run on every node, have used up their restarts here.
 func (s claimView) failsAlways() bool {
 	failures, _ := s.services.Always.Failures()
+	// GuardTries is how many failures in a row use up the restarts. It is 0 if the node should never give up.
 	return s.cfg.GuardTries > 0 && failures >= s.cfg.GuardTries
 }
 
@@ -67,7 +69,8 @@ func (s claimView) failsAlways() bool {
 // they have nothing to prove.
 func (s claimView) alwaysSteadyAt() time.Time {
 	// If all services run on every node, then a node on which they failed during its last holding ("unproven") can show as a backup that
-	// they are repaired, by running them steadily.
+	// they are repaired, by running them steadily. cfg.Guarded says that some services run only on the holder, and cfg.GuardedAlways that
+	// some run on every node.
 	beingProven := !s.cfg.Guarded && s.cfg.GuardedAlways && s.unproven()
 	if beingProven || s.failsAlways() {
 		return s.services.Always.SteadyAt()

@@ -42,9 +42,11 @@ func (s claimView) forecast() forecast {
 
 // lettingGo returns the node that keeps the claim only until its guarded services have stopped; empty if there is none.
 func (s claimView) lettingGo() string {
+	// cfg.Guarded says that the claim has services that run only on the holder, and so have to stop before the release.
 	if s.is(Leaving) && s.cfg.Guarded {
 		return s.n.cfg.Name
 	}
+	// Such a peer reports that its services may still run (Guards), that its addresses are off (not Holds), and that it is still MASTER.
 	return s.peerThat(func(r arbiter.ClaimReport) bool { return r.Guards && !r.Holds && r.State == vrrp.StateMaster.String() })
 }
 
@@ -67,7 +69,8 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	if p := n.peers.by[node]; p != nil {
 		o.Lag = time.Duration(p.report.Rehearsal.LagMS) * time.Millisecond
 		// This node may be cut off while its peer is not. The peer has simulated the loss of the holder itself, so its own result is
-		// used.
+		// used. FailoverMS is the time that the peer would need, or 0 if it could not take over. ByNothing means that, as far as this node
+		// can see, no source would give the peer permission.
 		itCould := p.report.FailoverMS > 0 && !holds && slices.Equal(lost, []string{f.holder.name})
 		seemsCutOff := o.By == arbiter.ByNothing && n.cfg.Mode.Permits()
 		if itCould && seemsCutOff {
@@ -82,12 +85,14 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	in := f.evidenceAfter(node, o.By, lost)
 	in.Holding = holds
 	v := arbiter.Explain(in)
+	// If the arbiter first wants the lost node powered off, the forecast assumes that the fence agent succeeds, and asks again.
 	o.shoots = v.Do == arbiter.Shoot
 	if o.shoots {
 		in.Off = arbiter.Yes
 		v = arbiter.Explain(in)
 	}
 	switch {
+	// The arbiter knows only that there is no permission. The sources' own text says what is missing.
 	case v.Code == arbiter.ReasonPermission:
 		o.blocked = arbiter.Because(v.Code, o.Text)
 	case v.Do != arbiter.Hold:
@@ -138,6 +143,7 @@ func (f forecast) evidenceAfter(node string, by arbiter.By, lost []string) arbit
 		in.Barred = ""
 		in.BarredCode = ""
 	}
+	// The node is assumed to want the claim because it has no holder.
 	in.Want = arbiter.WantVacant
 	in.By = by
 	in.Until = time.Time{}
@@ -166,6 +172,7 @@ func (f forecast) evidenceAfter(node string, by arbiter.By, lost []string) arbit
 // ifHolderLost returns what this node would decide if a holder were lost now. Permission works alike for all claims, so it simulates
 // only the first claim that this node could take.
 func (n *Node) ifHolderLost(now time.Time) outcome {
+	// c.said is what this node has last reported about the claim.
 	couldTake := func(c *claim) bool { return c.is(Idle) && (c.said.BarredCode == "" || c.said.LastResort) }
 	if i := slices.IndexFunc(n.inOrder(), couldTake); i >= 0 {
 		if f := n.inOrder()[i].at(now).forecast(); f.holder.name != "" {
@@ -182,6 +189,7 @@ func (n *Node) ifHolderLost(now time.Time) outcome {
 // longestGuardsWait returns how long the slowest claim would wait after a takeover before it starts its services.
 func (n *Node) longestGuardsWait(now time.Time) (longest time.Duration) {
 	for _, c := range n.inOrder() {
+		// Only a claim with services that run only on the holder (Guarded) has to wait, and only on a backup (Idle).
 		if c.cfg.Guarded && c.is(Idle) {
 			longest = max(longest, c.at(now).guardsWait())
 		}

@@ -45,6 +45,7 @@ const slowAfter = time.Second
 // watchGrace keeps the permission alive during an orderly stop, and has the services killed when the grace period ends.
 func (s *services) watchGrace(now time.Time) {
 	g, c := &s.grace, s.c
+	// s.Held is the set of services that run only on the holder.
 	if s.Held.State() != service.Stopping || g.began.IsZero() {
 		return
 	}
@@ -70,6 +71,8 @@ func (s *services) watchGrace(now time.Time) {
 		why = wording.KillTimeoutOver
 	}
 	c.n.tell(Warning, c.cfg.Name, wording.KillingServices, why)
+	// HurryGuards kills only the services that are configured for a slow stop. After a change of the stop times that choice may be out of
+	// date, so All kills every one.
 	c.n.emit(HurryGuards{Claim: c.cfg.Name, All: retimed && c.n.keeper.Needed()})
 }
 
@@ -98,6 +101,8 @@ func (s *services) extendGrace(now time.Time) {
 // undisputed reports whether this node could still hold the claim if it wanted to: it is not fenced, and no other node has a better
 // right.
 func (s claimView) undisputed() bool {
+	// The arbiter is asked what it would decide if this node were still the holder. keeper.Bar has only the cluster's reasons against that,
+	// such as this node's removal from the members.
 	in := s.evidence()
 	in.Holding = true
 	in.Barred = s.n.keeper.Bar(s.now, true).Text // its own reasons, such as standby mode, are no dispute

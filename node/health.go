@@ -85,8 +85,10 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 	var tried *claim
 	if m != nil {
 		m.Redirect = ev.Redirect
+		// m.Claim is set only for a try, so tried stays nil for a check of this node's own service.
 		tried = n.claims[m.Claim]
 	}
+	// m.Of.Own says that this node holds the VIP that was tried.
 	if tried != nil && !m.Of.Own { // a backup's failed try does not count if it has lost contact with the holder
 		ev.Failure = tried.at(now).judgeTry(m, ev.Failure)
 	}
@@ -146,6 +148,7 @@ func (s claimView) reportedChecks() readiness.Results {
 	if len(s.ownChecks()) > 0 {
 		return s.checkResults()
 	}
+	// NoChecks is a single character, and any real list of checks is longer.
 	hasChecks := func(r arbiter.ClaimReport) bool { return len(r.Checks) > len(readiness.NoChecks) }
 	if s.peerThat(hasChecks) != "" {
 		return readiness.NoChecks
@@ -179,5 +182,6 @@ func (c *claim) healthIs(state healthcheck.State) bool {
 // yieldsByPriority reports whether the claim should advertise the lowest priority because a health check fails. This is for plain VRRP,
 // which has no ranking. The lowest priority lets a healthy node take over, but unlike FAULT it keeps the VIP up if all nodes fail.
 func (c *claim) yieldsByPriority() bool {
+	// Consults is false only in plain VRRP, where the nodes exchange no reports.
 	return !c.n.cfg.Mode.Consults() && (c.healthIs(healthcheck.Down) || c.healthIs(healthcheck.Recovering))
 }

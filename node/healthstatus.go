@@ -41,8 +41,10 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 		return arbiter.Unsteady, m.Failure.Detail
 	case m.State.Failed():
 		return arbiter.Fails, m.Failure.Detail
+	// At is the time of the last result.
 	case m.At.IsZero():
 		return arbiter.NotChecked, wording.FirstRunUnderWay.String()
+	// Something on this host has prevented the request, so the failure says nothing about its target.
 	case m.Failure.Cause == healthcheck.NotAsked:
 		return arbiter.NotChecked, m.Failure.Detail
 	}
@@ -52,6 +54,7 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 // triedVIPs returns this node's results for the VIPs that other nodes hold, for its report.
 func (n *Node) triedVIPs(now time.Time) (all []arbiter.TriedVIP) {
 	for _, m := range n.health.Monitors() {
+		// m.Claim is set only for a try, so the checks of this node's own service are skipped.
 		if c := n.claims[m.Claim]; c != nil && !m.Of.Own && c.at(now).currentTry(m.Check) != nil {
 			result, why := resultOf(m)
 			all = append(all, arbiter.TriedVIP{
@@ -150,6 +153,7 @@ func (s claimView) failsItsHolder(m *healthcheck.Monitor) bool {
 func (s claimView) missingChecks() (all []diagnose.MissingCheck) {
 	for _, m := range s.ownChecks() {
 		for _, peer := range s.judgePeers() {
+			// An empty list means that the peer does not say which checks it has. A peer that has none reports readiness.NoChecks instead.
 			if peer.Checks != "" && peer.Checks.Of(m.Name) == readiness.Absent {
 				all = append(all, diagnose.MissingCheck{Guard: m.Name, Node: peer.Name})
 			}

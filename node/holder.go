@@ -55,6 +55,8 @@ func (s claimView) knownHolder() (seen holderSign) {
 	if p := underOtherName(s); p != nil {
 		return holderSign{p.name, s.permission.Known(), p.seen, byItself}
 	}
+	// Record names another node that holds according to the witness or the bucket, and denies is true if that node itself reports that it
+	// does not hold.
 	if holder := s.permission.Record(s.now).Holder; holder != "" && !s.denies(holder) {
 		if at := permission.Renewed(s.n.keeper, holder); s.now.Sub(at) < s.n.cfg.Timing.Wait { // an older record has expired
 			return holderSign{holder, s.permission.Known(), at, byRecord}
@@ -85,11 +87,13 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 		return true
 	case seen.by == byItself:
 		return t.gone.IsZero() || !c.stillPrepares(seen.name) // after a gap, a holder counts only once it has added the VIPs
+	// t.sign is the latest evidence of the last holder. A record or an advert from before that, or from before its release, is outdated.
 	case seen.sign.Before(t.sign), releasedSince:
 		return false
 	case seen.by == byAdvert:
 		return true
 	}
+	// t.record is the first sight of this record. Only a later sign shows that its holder is renewing it.
 	sameRecord := t.record.name == seen.name && t.record.token == seen.token
 	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait // after such a gap, a renewal has to be seen afresh
 	if !sameRecord || interrupted {
@@ -101,6 +105,7 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 // underOtherName returns the peer that holds all addresses of this claim as part of differently named claims, or nil. That happens when
 // a group is renamed, and only one of the nodes has been reloaded so far.
 func underOtherName(s claimView) *peer {
+	// That is possible only if another node's configuration has different claims than this node's.
 	if !s.n.reports.differs() {
 		return nil
 	}
@@ -108,6 +113,7 @@ func underOtherName(s claimView) *peer {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]
 		lacks := func(a string) bool {
+			// has looks for the address in the peer's claims, except for the one with this name.
 			_, has := p.has(a, s.cfg.Name)
 			return !has
 		}

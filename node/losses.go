@@ -24,6 +24,7 @@ import (
 func candidateOf(n readiness.Node) status.Candidate {
 	c := status.Candidate{Name: n.Name, Priority: n.Priority, Barred: n.Barred.Text, Follower: n.Follows(), Finding: n.Worst().String()}
 	blocked := n.Blocked
+	// Such a node could take the claim, but has a problem that would keep it from serving clients.
 	if !n.Serves() {
 		blocked = cmp.Or(blocked, arbiter.Because(arbiter.ReasonRehearsal, c.Finding))
 	}
@@ -40,6 +41,7 @@ func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	// third lists the voters that are not nodes: the witnesses in the mesh, and external stores such as etcd or a bucket.
 	third := slices.Clone(f.n.peers.witnesses)
 	for _, source := range n.keeper.States(f.now) {
+		// A store that runs on a member of the mesh is already in the list under that member's name.
 		if !source.Member {
 			third = append(third, source.Name)
 		}
@@ -47,6 +49,7 @@ func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	switch {
 	case len(third) == 0:
 		c.WitnessLost = wording.NoWitnessToLose.String()
+	// present is the evidence before any loss, and Holding says that this node has the claim.
 	case f.present.Holding:
 		c.WitnessLost = f.ofThisNode(third).String()
 	default:
@@ -81,6 +84,7 @@ func (f forecast) ofThisNode(lost []string) wording.Phrase {
 	switch {
 	case !f.present.Holding && o.blocked.Code != "":
 		return wording.WouldNotTake(self, o.blocked.Text)
+	// Without permissions or a fence agent, nothing ensures that an unreachable holder has really let go.
 	case !f.present.Holding && !o.shoots && !mode.Permits():
 		return wording.EvenFromLiveHolder(f.takes(self, o))
 	case !f.present.Holding && mode.Permits():
@@ -111,6 +115,7 @@ func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder stri
 				return taker, wording.ButWouldNotServe(f.takes(taker, o), quote.Reason(taker, n.Worst().String()))
 			}
 			return taker, f.takes(taker, o)
+		// If there is no taker and nothing blocks one, then no node was willing to take the claim in the first place.
 		case o.blocked.Code == "" && f.n.reports.differs(): // the nodes group their VIPs differently
 			return "", wording.ReadyOnlyInOtherGroup
 		case o.blocked.Code == "":
@@ -144,6 +149,7 @@ func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder stri
 // says what blocks the first.
 func (f forecast) taker(next readiness.Ranking, lost []string) (name string, first outcome) {
 	for _, c := range next.Nodes {
+		// A LastResort node keeps away from the claim at present, but would take it if no other node did.
 		willing := c.Takes() || c.LastResort
 		if !willing || slices.Contains(lost, c.Name) {
 			continue
@@ -163,6 +169,7 @@ func (f forecast) takes(who string, o outcome) wording.Phrase {
 		return wording.WouldFenceHolder(who)
 	}
 	after := Window(o.After).String()
+	// The new holder delays its services by guardsWait, because the old one may still be killing its own.
 	if wait := f.guardsWait(); wait != 0 {
 		return wording.WouldTakeThenStart(who, after, wait.Round(100*time.Millisecond))
 	}
@@ -174,6 +181,7 @@ func (f forecast) keeps(who string, o outcome) wording.Phrase {
 	switch {
 	case o.blocked.Code != "":
 		return wording.WouldRelease(who, f.n.cfg.Timing.Hold, o.blocked.Text)
+	// Text says by which permission the holder would go on, such as the votes of the other nodes.
 	case o.Text != "":
 		return wording.WouldKeepBy(who, o.Text)
 	}

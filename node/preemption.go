@@ -28,6 +28,7 @@ type preemption struct {
 // watch updates the state from the peers' reports. The wait starts again when the holder changes or its priority recovers.
 func (p *preemption) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	i := slices.IndexFunc(peers, func(peer arbiter.Peer) bool { return peer.Holds == arbiter.Yes })
+	// Idle means that nothing of the claim is on this host, and agreed that all its VRRP instances are in that state.
 	isBackup := c.is(Idle) && c.agreed(vrrp.StateBackup)
 	if i < 0 || !isBackup {
 		*p = preemption{}
@@ -45,6 +46,7 @@ func (p *preemption) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 // mayPreempt reports whether the instance's settings let it take over from a live master.
 func (in *instance) mayPreempt() bool {
 	v := in.cfg.VRRP
+	// As in keepalived, an instance with `state MASTER` (InitialMaster) and the owner of the addresses preempt even with nopreempt.
 	return v.Preempt || v.InitialMaster || v.Priority == vrrp.PriorityOwner
 }
 
@@ -117,8 +119,11 @@ func (s claimView) failbackWait() damping.Wait {
 // the holder.
 func (s claimView) testable(holder readiness.Node) bool {
 	if s.hasGuards() {
+		// cfg.Guarded says that some services run only on the holder. Those that run on every node need no failback to show that they work.
+		// usualLimit is 0 if nothing would cut a failing start short.
 		return s.cfg.Guarded && s.usualLimit() > 0
 	}
+	// The trial and holder.VIPs say how each VIP answered when this node, or the holder, last had the claim.
 	silentHere := s.damping.Trial().VIPs.NotPassing()
 	unprovenThere := func(vip string) bool { return holder.VIPs.Of(vip) != readiness.Passes }
 	return len(silentHere) > 0 && !slices.ContainsFunc(silentHere, unprovenThere)

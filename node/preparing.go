@@ -35,11 +35,14 @@ func (c *claim) prepare(now time.Time) {
 	c.phase.settle(now, c)
 }
 
+// settle is called whenever the claim is evaluated in this phase. It releases the claim if this node may no longer hold it. Otherwise it
+// renews the permission, and goes on to add the VIPs once the early guards are running.
 func (*preparing) settle(now time.Time, c *claim) {
 	switch {
 	case c.verdict.Do != arbiter.Hold:
 		c.resign(now)
 		return
+	// Consults is false only in plain VRRP, and WantNone means that VRRP no longer wants this node to be the master.
 	case !c.n.cfg.Mode.Consults() && c.want == arbiter.WantNone:
 		// This node sends no adverts yet, so in plain VRRP another one may have taken over. Going on would give two holders.
 		c.letGo(now, releaseReason{why: wording.OtherBecameMaster}, "")
@@ -49,6 +52,7 @@ func (*preparing) settle(now time.Time, c *claim) {
 		c.permission.Renew(now, c.token, c.priority())
 		c.again(renewBy(now, c))
 	}
+	// The state Prepared means that all guards with before_address have started, and the others have not.
 	if c.services.Held.State() != service.Prepared {
 		return // clients would reach a database that is not promoted yet
 	}
@@ -88,6 +92,7 @@ func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early && Lagging(c.n) 
 
 // serves reports whether this node has the claim, and its guarded services should run.
 func (c *claim) serves() bool {
+	// In the short time in which the VIPs are being added, the early guards already run (MayRun), and must not be stopped.
 	startedEarly := c.is(Adding) && c.services.Held.MayRun()
 	return c.is(Held) || c.prepares() || startedEarly
 }

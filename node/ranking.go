@@ -54,6 +54,7 @@ func (s claimView) successor() string { return s.nextHolder().Name }
 func (s claimView) nextHolder() readiness.Node {
 	peers := s.peerRanking()
 	for _, n := range peers.Nodes {
+		// A Broken node would take the claim, but already knows that it would serve nobody.
 		if n.Takes() && n.Level != readiness.Broken && !s.damping.FailedInOutage(n) {
 			return n
 		}
@@ -63,6 +64,7 @@ func (s claimView) nextHolder() readiness.Node {
 
 // watchFindings passes the current state of this node and of the holder to the claim's damping.Record.
 func (c *claim) watchFindings(s claimView) {
+	// GuardedAlways says that some services run on every node. Until they are up, this node does not count as healthy.
 	starting := c.cfg.GuardedAlways && !c.services.Always.Serves()
 	findings := s.findings()
 	c.damping.WatchSelf(s.now, findings, starting)
@@ -70,6 +72,7 @@ func (c *claim) watchFindings(s claimView) {
 		s.watchServices()
 	}
 	var holder readiness.Node
+	// preemption.holder is set only while this node is a backup, and another node reports that it holds the claim.
 	if c.preemption.holder != "" {
 		holder = s.judgePeer(c.preemption.holder)
 	}
@@ -157,6 +160,7 @@ func (c *claim) failsAlone(other readiness.Node) *healthcheck.Monitor {
 // mayHandOver reports whether a voluntary handover is allowed and could finish. It is not allowed while an operator has paused the
 // guards.
 func (s claimView) mayHandOver() bool {
+	// unstoppable gives a reason if the stop of the services could not be verified, in which case the claim could not be released.
 	servicesCanMove := s.services.PausedUntil.IsZero() && s.unstoppable().IsZero()
 	// If the witness may hold a lease of this node that the node does not know of, or has not recorded this holding yet, the successor
 	// would get no permission, and the VIP would be down.

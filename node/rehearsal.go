@@ -66,6 +66,7 @@ func (n *Node) rehearse(now time.Time, checks []arbiter.Check) {
 		}
 	}
 	n.rehearsal.checks = checks
+	// late names a voter that did not answer the previous test question in time.
 	late := n.keeper.Rehearse(now)
 	if late != "" {
 		voters.Err = wording.VoterLate(late, n.cfg.Timing.Hold/2).Err()
@@ -147,6 +148,7 @@ func (r result) finding(now time.Time) readiness.Finding {
 // rehearsalFindings returns the failed tests as findings, which count against this node for all claims. A problem with a systemd unit is
 // left out if it is already reported for the claims that use the unit.
 func (n *Node) rehearsalFindings(now time.Time) (all []readiness.Finding) {
+	// n.found has the problems that the daemon has reported for single claims, by their kind.
 	unitsAreNamed := n.found[readiness.UnitMasked] != nil || n.found[readiness.UnitNotLoaded] != nil
 	for _, check := range n.rehearsal.checks {
 		toldByClaim := check == arbiter.CheckUnits && unitsAreNamed // one masked unit must not stop the failback of every claim

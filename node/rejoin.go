@@ -42,15 +42,18 @@ func (ExcludeOthers) event() {}
 func (l *successionState) rejoin(now time.Time) {
 	c := l.c
 	last := l.last()
+	// Stateful.Rejoin says that the guard has a rejoin command, and Rejoin.Runs that this command is running now.
 	needed := c.cfg.Stateful.Rejoin && l.keepsOut()
 	if !needed || c.services.Rejoin.Runs() {
 		return
 	}
-	// A new record means a new primary to follow, so the pause after earlier failures no longer applies.
+	// A new record means a new primary to follow, so the pause after earlier failures no longer applies. last.At identifies the newest
+	// record, and rejoinsUpTo the one that the last attempt was for.
 	if l.rejoinsUpTo != last.At {
 		l.rejoinsUpTo = last.At
 		c.services.Rejoin.Forget()
 	}
+	// Guards says that the peer has started or promoted the service. Before that, there is no primary to follow.
 	holder := c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.Guards })
 	if holder != last.Node {
 		return // the command would copy the data of a node that does not have the newest
@@ -90,6 +93,7 @@ func (o order) successionOf(name string) (*successionState, error) {
 	switch c := o.n.guardedBy(name); {
 	case c == nil:
 		return nil, o.noClaim(name)
+	// Stateful.Guard is set only for a guard with roles or stay_out. No record is kept for any other.
 	case c.cfg.Stateful.Guard == "":
 		return nil, wording.NoGuardStaysOut(c.cfg.Name).Err()
 	default:
@@ -131,6 +135,7 @@ func (o order) excludeOthers(ev ExcludeOthers) error {
 	switch {
 	case err != nil:
 		return err
+	// The command is only for a guard with stay_out in its configuration.
 	case !l.c.cfg.Stateful.StayOut:
 		return wording.LacksStayOut(l.guard()).Err()
 	// Only a holder whose own record is safely stored (counted) may do this. Otherwise a node with older data could put the one with the

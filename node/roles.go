@@ -54,6 +54,8 @@ func (r *roles) reconcile(now time.Time) {
 		r.warns = ""
 		r.served = true
 	}
+	// A peer reports Guards while it has started or promoted the service as the holder. The record's Node is empty until solovip has
+	// promoted the service somewhere.
 	runElsewhere := r.c.at(now).peerThat(func(c arbiter.ClaimReport) bool { return c.Guards }) != ""
 	if runElsewhere && r.c.services.succession.last().Node != "" {
 		r.served = true
@@ -76,6 +78,7 @@ func (r *roles) spares(s claimView) bool {
 	case record.keepsOut():
 		return false // another node has been promoted since, so this would be a second primary
 	}
+	// serves says that this node has the claim, so its primary is the one that solovip would promote anyway.
 	return s.serves() || r.inHeadStart(s, r.first)
 }
 
@@ -95,6 +98,8 @@ func (r *roles) bars(s claimView) arbiter.Reason {
 	if !s.cfg.Stateful.Roles || s.services.Held.MayRun() {
 		return arbiter.Reason{}
 	}
+	// A peer reports its Role only while it has not promoted the server itself, so this finds a primary that the peer has found running. In
+	// the cases below, Idle means that this node has not begun to take the claim.
 	other := s.peerThat(func(c arbiter.ClaimReport) bool { return c.Role == arbiter.RolePrimary })
 	primary := r.seen == arbiter.RolePrimary
 	twoPrimaries := other != "" && primary

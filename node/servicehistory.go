@@ -37,8 +37,10 @@ func (s claimView) condition() arbiter.Condition {
 	switch {
 	case !s.is(Held) || !s.hasGuards():
 		return arbiter.NotServing
+	// Why is the reason of the last failure, and is empty if there was none.
 	case always.Why() != "" && !always.Up(), s.services.Missed(), only.Why() != "" && !only.Serves(), s.trialHasFailed():
 		return arbiter.Failing
+	// The claim has services that run only on the holder (Guarded), and they have not failed, but are not up yet.
 	case s.cfg.Guarded && !only.Serves():
 		return arbiter.NotServing
 	}
@@ -75,6 +77,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	}
 	switch p := h.n.peers.by[t.holder]; {
 	case t.holder == h.n.cfg.Name:
+	// The holder is no member, or has reported (Incarnation) with a release from before the formats were numbered.
 	case p == nil, p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // that holder does not report on its services
 		*v = serviceRun{}
 		return

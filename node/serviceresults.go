@@ -27,6 +27,10 @@ func (ev GuardsDone) observation() service.Observation {
 	if ev.Err != nil {
 		o.Why = ev.Err.Error()
 	}
+	// The event is one of three kinds. Stray reports services that somebody else has started. Doubt reports a symptom that does not count
+	// as a failure yet, or its end if there is no error: a promotion under way (Promotes), a status command that hangs (Hangs), a state
+	// that the driver cannot tell (Unknown), or else a failed health check. Any other event is about a start or a running service if On is
+	// set, and about a stop if it is not.
 	switch good := ev.Err == nil; {
 	case ev.Stray:
 		o.Sign = service.Stray
@@ -63,12 +67,14 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 	switch {
 	case s.Excuses(now, m, o): // an operator has paused the supervision, so a failure does not count
 		m.ObserveInPause(now, o)
+	// Rechecks says that a start is due which leaves running services alone.
 	case ev.Stray && m.Rechecks() && s.c.is(Held): // not a stray: the service ran here before a reload gave it a guard
 	case ev.Stray && s.roles.spares(s.c.at(now)): // not a stray: a primary that solovip has found running is left alone
 	case o.Sign == service.Down || o.Sign == service.NotDown:
 		s.observe(now, ev.Always, o, false)
 		s.stopped(now, ev)
 	default:
+		// ev.Before says that the failed guard is one that starts before the VIP is added. The server of a promoted database counts as one.
 		ofPromotedServer := ev.Always && s.c.cfg.Stateful.Roles && s.Held.MayRun() // its role comes before the address
 		s.observe(now, ev.Always, o, ev.Before || ofPromotedServer)
 	}
@@ -85,6 +91,7 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 		if took, cold := m.ColdStart(); cold && m == s.onTrial() { // a normal start sets the time limit of later ones
 			c.damping.Started(took)
 		}
+		// Unseen names the guards that have been started, but cannot see whether their services run.
 		if o.Unseen != "" {
 			c.n.tell(Warning, c.cfg.Name, wording.StartedUnseen, wording.ServiceUnseen(o.Unseen))
 		} else if !always {
@@ -92,11 +99,13 @@ func (s *services) observe(now time.Time, always bool, o service.Observation, ea
 		}
 	case service.Ended, service.NotStarted:
 		s.tellBroken(m, outcome)
+		// Only a node that has the claim, and whose services should be running, has anything to give up.
 		if c.serves() {
 			s.failed(now, m, early && c.is(Held) && c.comesEarly())
 		}
 	case service.NotStopped:
 		tellFailure(c.n, c.cfg.Name, wording.ServicesNotStopped, errors.New(o.Why))
+	// The driver can no longer tell whether the services run. They may well be fine, so the claim stays for now.
 	case service.Lost:
 		tellFailure(c.n, c.cfg.Name, wording.ServicesUnknown, errors.New(o.Why))
 	case service.Abandoned: // they were stopped because their status command hangs
@@ -129,7 +138,8 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 	switch {
 	case ev.Always:
 		s.c.n.fencings.step(now, s.c, wording.StepAlwaysStopped, ev.Err)
-	case !s.Held.Partial(): // else some still run
+	// A partial stop is part of a restart, and leaves the services running that come before the address.
+	case !s.Held.Partial():
 		s.c.n.fencings.step(now, s.c, wording.StepServicesStopped, ev.Err)
 		if !s.Held.MayRun() && s.c.cfg.Stateful.Roles {
 			s.roles.see(now, arbiter.RoleStandby)
@@ -158,6 +168,7 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 	}
 	failures, _ := m.Failures()
 	usedUp := early || failures >= tries
+	// others returns the best that the other nodes offer, and Serving means that one of them is healthy and would take the claim.
 	return usedUp && s.c.at(now).others() == readiness.Serving
 }
 

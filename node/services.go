@@ -49,7 +49,8 @@ func (s *services) hasBackup(now time.Time) bool {
 func (s *services) reconcile(now time.Time) {
 	c := s.c
 	s.endPause(now)
-	// Earlier failures are forgotten once the services have run steadily on this holder.
+	// Earlier failures are forgotten once the services have run steadily on this holder. onTrial returns the services by which a holding is
+	// judged. StaysOut is the end of this node's longest wait after a failure, which must not be cut short.
 	proven := s.onTrial().Steady(now) && c.is(Held)
 	if proven && c.damping.StaysOut(readiness.Serving).Before(now) {
 		c.damping.Proven(now)
@@ -57,6 +58,7 @@ func (s *services) reconcile(now time.Time) {
 	// A permission covers one claim name. If two nodes have the same service in differently named claims, and could not reach each
 	// other, both may have started it. One of them then has to stop.
 	runHere := c.is(Held) && s.Held.MayRun()
+	// servedElsewhere gives a reason only on the node that has to give way.
 	if _, why := c.at(now).servedElsewhere(); runHere && !why.IsZero() {
 		c.letGo(now, releaseReason{to: c.at(now).successor(), why: why}, "")
 	}
@@ -65,6 +67,7 @@ func (s *services) reconcile(now time.Time) {
 		c.again(now)
 	}
 	s.endTrial(now) // abandons a first start that has used up its time limit
+	// cfg.Guarded says that some services run only on the holder, and cfg.GuardedAlways that some run on every node.
 	if c.cfg.Guarded {
 		s.endWait(now, false)
 		s.reconcileHeld(now)
@@ -87,6 +90,8 @@ func (s *services) quiet(now time.Time) bool {
 		return m.State() == service.Running && (failures == 0 || m.Steady(now))
 	}
 	switch {
+	// These are: a service with a record of who last ran it, an operator's pause, a failure during such a pause (Missed), and the wait for
+	// the previous holder's services.
 	case c.cfg.Stateful.Guard != "", !s.PausedUntil.IsZero(), s.Missed(), now.Before(s.from):
 		return false
 	case c.cfg.GuardedAlways && !well(&s.Always):
@@ -95,6 +100,7 @@ func (s *services) quiet(now time.Time) bool {
 		beingProven := !c.cfg.Guarded && c.at(now).unproven() // they failed in this node's last holding, and have yet to run steadily
 		return !s.Held.MayRun() && !beingProven && !now.Before(c.damping.StaysOut(readiness.Serving))
 	}
+	// A failure on record has to be cleared once the services have run steadily, and no event would announce that.
 	return !c.damping.HasFailed() && (!c.cfg.Guarded || well(&s.Held))
 }
 
@@ -103,6 +109,7 @@ func (s *services) awaitsRestart(now time.Time) bool {
 	failures, _ := s.Held.Failures()
 	failed := s.Held.State() == service.Failed && failures > 0
 	monitored := s.c.serves() && s.PausedUntil.IsZero()
+	// unfit gives a reason once this node has decided to leave the claim to others.
 	return failed && monitored && s.c.at(now).unfit().Code == ""
 }
 
@@ -128,6 +135,7 @@ func (s *services) endWait(now time.Time, always bool) {
 func (s *services) reconcileHeld(now time.Time) {
 	c := s.c
 	run := false
+	// serves is true from the start of the early guards until this node begins to release the claim.
 	if c.serves() {
 		run = s.clearToRun(now)
 	}
@@ -150,7 +158,9 @@ func (s *services) reconcileHeld(now time.Time) {
 	}
 	// Once the permission has ended, the next holder waits only for as long as a kill takes.
 	l, leaves := c.phase.(*leaving)
+	// A release is forced if the permission had already ended when it began. The permission may also end during an orderly release.
 	to.Kill = leaves && (l.forced || !c.permission.Permitted(now))
+	// Unstopped means that an earlier stop could not be verified.
 	repeats := s.Held.State() == service.Unstopped
 	step, again := s.StepHeld(now, s.rules(), to)
 	c.again(again)
@@ -159,6 +169,7 @@ func (s *services) reconcileHeld(now time.Time) {
 	}
 	s.order(step, false)
 	s.watchGrace(now)
+	// Stateful.Guard is set if the members keep a record of who last ran the service, which they do with roles or stay_out.
 	if c.cfg.Stateful.Guard != "" {
 		s.roles.reconcile(now)
 		s.succession.reconcile(now)
@@ -167,6 +178,7 @@ func (s *services) reconcileHeld(now time.Time) {
 
 // clearToRun reports whether the holder's services may run here now, because no other node can still be running them.
 func (s *services) clearToRun(now time.Time) (run bool) {
+	// MayRun is true from the beginning of a start until a verified stop.
 	started := s.Held.MayRun()
 	overlap := s.c.cfg.Overlap // the configuration says that running on two nodes for a moment does no harm
 	formerMayRun := false

@@ -24,10 +24,12 @@ import (
 // servicesOf returns the state of the claim's guarded services for the status.
 func (s claimView) servicesOf() status.Services {
 	is := status.Services{Condition: s.condition()}
+	// cfg.Guarded says that the claim has services that run only on the holder.
 	if only := &s.services.Held; s.cfg.Guarded {
 		is.Guards = only.State().String()
 		is.Strays = only.Strays()
 		switch {
+		// Unseen names the guards that have been started, but cannot see whether their services run.
 		case only.State() == service.Running && only.Unseen() != "":
 			why := wording.ServiceUnseen(only.Unseen())
 			is.Guards = wording.Detailed(status.GuardsUnseen, why.String()).String()
@@ -40,17 +42,20 @@ func (s claimView) servicesOf() status.Services {
 			is.Guards = wording.AwaitsFormerServices(is.Guards, left.Round(100*time.Millisecond)).String()
 		}
 	}
+	// record.guard is set if the members keep a record of who last ran the service.
 	if record := &s.services.succession; record.guard() != "" {
 		is.LastRan = record.last().Node
 		is.StaysOut = record.keepsOut()
 		is.Undecided = s.successionFacts().Problem == diagnose.ServiceUnsure
 	}
 	is.Role = string(s.services.roles.seen)
+	// roles.seen is the role that was observed before any promotion by this node. If the holder's part is up, the node has promoted it.
 	if s.cfg.Stateful.Roles && s.services.Held.Up() {
 		is.Role = string(arbiter.RolePrimary)
 	}
 	if s.early(s.services.PausedUntil) {
 		is.PausedMS = s.services.PausedUntil.Sub(s.now).Milliseconds()
+		// Missed says that a service has failed during the pause, and has not been started again.
 		if s.services.Missed() {
 			is.Guards = wording.EndedWhilePaused.String()
 			is.Unseen = false
@@ -62,6 +67,8 @@ func (s claimView) servicesOf() status.Services {
 // guardsWait returns how long after the VIP the services would start here if their holder lost power. That is the time which the old
 // holder would need to kill them, since this node cannot know that it is really off.
 func (s claimView) guardsWait() time.Duration {
+	// There is no wait if no service is bound to the holder, if the services may run on two nodes for a moment (Overlap), or if the mode
+	// has no permissions whose end the wait could be counted from.
 	if !s.cfg.Guarded || s.cfg.Overlap || !s.n.keeper.Needed() {
 		return 0
 	}
@@ -84,11 +91,13 @@ func (s claimView) serviceFacts() diagnose.Services {
 	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
 		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
+	// serves says that this node has the claim, so that the services which run only on the holder (Guarded) should be up.
 	down := s.cfg.Guarded && s.serves() && !only.Up()
 	paused := s.early(s.services.PausedUntil)
 	if f := s.successionFacts(); f.Problem != (diagnose.Row{}) && !paused {
 		return f
 	}
+	// GuardedAlways says that some services run on every node. Unstopped means that their stop could not be verified.
 	fails := s.cfg.GuardedAlways && (always.State() == service.Failed || always.State() == service.Unstopped)
 	endedInPause := s.is(Held) && s.services.Missed()
 	runsElsewhere := !s.services.told.IsZero()
@@ -128,6 +137,7 @@ func (s claimView) serviceFacts() diagnose.Services {
 		return is(diagnose.ServiceUnknownOnBackup, "", always.Blind())
 	case fails:
 		return is(diagnose.ServiceDownOnBackup, "", always.Why())
+	// The services that run on every node are back after a failure, but have not run for long enough to be trusted.
 	case !s.is(Held) && s.unfit().Code == arbiter.ReasonRecovering:
 		return is(diagnose.ServiceRecovering, "", wording.AgainWhenSteady.String())
 	case s.unproven(): // they failed when this node last held the claim, and have not worked here since
@@ -145,6 +155,7 @@ func (s claimView) comesUp() bool {
 	always := &s.services.Always
 	firstStartOfServer := s.cfg.Stateful.Roles && always.State() == service.Starting && always.Why() == ""
 	awaitsServer := firstStartOfServer && only == service.Stopped && !s.servicesWait()
+	// Prepared is the middle of a start: the services that come before the VIP are running, and the others will follow.
 	return only == service.Starting || only == service.Prepared || awaitsServer
 }
 
@@ -166,9 +177,11 @@ func (s claimView) successionFacts() diagnose.Services {
 	record := &s.services.succession
 	f := diagnose.Services{Names: record.guard(), IDs: s.cfg.Services}
 	switch why, unread := record.waits(s); {
+	// No other node has the claim or would take it, so the service stays down until an operator decides.
 	case record.keepsOut() && !s.peerRanking().AnyWilling():
 		f.Problem = diagnose.ServiceOrphaned
 		f.Detail = record.whyOut().String()
+	// The rejoin command brings this node's data up to date. Stateful.Rejoin says that there is one, and Why is its last error.
 	case record.keepsOut() && s.services.Rejoin.Why() != "":
 		f.Problem = diagnose.ServiceRejoinFails
 		f.Detail = s.services.Rejoin.Why()
@@ -178,6 +191,7 @@ func (s claimView) successionFacts() diagnose.Services {
 	case record.keepsOut():
 		f.Problem = diagnose.ServiceStaysOut
 		f.Detail = record.whyOut().String()
+	// why is what keeps a holder from starting the service. It is no problem on a backup, or while the start has to wait anyway.
 	case why.IsZero() || !s.serves() || s.servicesWait():
 	case unread && !s.early(s.since.Add(slowAfter)): // a normal read takes a moment, so only a slow one is reported as such
 		f.Problem = diagnose.ServiceUnsure

@@ -45,6 +45,7 @@ func (s claimView) situation() wording.Claim {
 	if stores := s.n.keeper.States(s.now); len(stores) > 0 { // the witness's etcd or a bucket, if the mode has one
 		c.ThirdVoter = stores[0].Name
 	}
+	// This node has put off its request for a failback, for example because it could not keep the claim without the holder's vote.
 	if s.now.Before(s.request.postponed) {
 		c.Postponed = &wording.Postponed{Why: s.whyPostponed()}
 	}
@@ -71,6 +72,7 @@ func (s claimView) heardMaster() *wording.Master {
 func (s claimView) cutOff() *wording.CutOff {
 	faulty := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.fault.Code != "" })
 	permissionWouldHelp := s.is(Idle) && !faulty && s.n.keeper.Exclusion().Code == "" // Exclusion: the list of members rules this node out
+	// outOfReach says why nobody could give this node permission, and is empty if somebody could.
 	if !permissionWouldHelp || s.n.outOfReach(s.now) == "" {
 		return nil
 	}
@@ -91,6 +93,7 @@ func (s claimView) whyFailbackWaits() wording.Phrase {
 		return wording.Phrase{}
 	}
 	wait := s.failbackWait()
+	// Ordered means that an operator has chosen the holder with `solovip handover`, which is worth saying in any case.
 	if wait.Reason != damping.Ordered && !s.mayPreempt() {
 		return wording.Phrase{} // with nopreempt the node would not take the claim after the wait either
 	}
@@ -100,6 +103,7 @@ func (s claimView) whyFailbackWaits() wording.Phrase {
 	switch wait.Reason {
 	case damping.Ordered:
 		return wording.KeptByOperator(holder, claim)
+	// This node is not healthy enough. If it has no finding to show for that, its services are still starting.
 	case damping.Worse:
 		if finding := s.judgeSelf().Worst(); finding.Code != "" {
 			return wording.KeptForFinding(holder, finding)
@@ -113,6 +117,7 @@ func (s claimView) whyFailbackWaits() wording.Phrase {
 		return wording.KeptForNow(holder, left, wording.TakeHasFailed(s.damping.LastFailure().Why), moveHere)
 	case damping.Overloaded:
 		return wording.KeptForNow(holder, left, wording.ProbablyOverloaded, moveHere)
+	// This node failed when it last held the claim. Without an end time, only `solovip guard resume` gives it another try.
 	case damping.Unproven:
 		if wait.Until.IsZero() {
 			return wording.KeptUntilResume(holder, claim)

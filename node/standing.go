@@ -60,10 +60,13 @@ func (s claimView) checkTroubles() (all standing.Troubles) {
 func (s claimView) trackerTroubles() (all standing.Troubles) {
 	explained := false
 	for rule := range s.trackRules() {
+		// counts is false while the tracker has no result yet.
 		reading, counts := s.n.tracked.Read(rule)
 		_, fault := reading.Effect()
 		explained = explained || !counts || fault != tracking.NoFault
 		switch {
+		// A Leader tracker is up only on the node that another program has chosen, and an Advisory one is not meant to move the VIP.
+		// DownByDesign covers a positive weight that may be meant for one node only.
 		case rule.Leader, rule.Advisory, s.n.checks.DownByDesign(rule): // these may be down while all is well
 		case !counts:
 			all = append(all, standing.Trouble{About: rule.String(), Text: wording.NoResultOf(rule.String()).String(), Pending: true})
@@ -91,6 +94,8 @@ func (s claimView) serviceTroubles() (all standing.Troubles) {
 		}
 	}
 	starts := s.is(Held) && s.hasGuards() && s.condition() == arbiter.NotServing && !s.services.Paused(s.now)
+	// replaced says that the reload has removed or changed the claim, which is still running with its old settings. Any phase other than
+	// Idle and Held is part of a move.
 	changes := s.replaced || !s.is(Idle, Held) || starts || s.services.Always.State() == service.Starting
 	if changes {
 		all = append(all, standing.Trouble{About: "/" + s.cfg.Name, Text: wording.StillChanges(s.cfg.Name).String(), Pending: true})

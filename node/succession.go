@@ -53,6 +53,7 @@ type perHolding struct {
 	excluding []uint64        // the ExcludeOthers that wait until the last record counts
 }
 
+// guard returns the name under which the record is kept, or "" if the claim has no service that needs a record.
 func (l *successionState) guard() string { return l.c.cfg.Stateful.Guard }
 
 // last returns the newest record that is known here.
@@ -60,6 +61,7 @@ func (l *successionState) last() succession.Run { return l.c.n.keeper.Runs.Last(
 
 // keepsOut reports whether the record forbids this node to run the service, because its data may be outdated.
 func (l *successionState) keepsOut() bool {
+	// Stateful.keepsOut says whether the configuration lets a record keep any node out. Runs.Keeps applies the record to this node.
 	return l.c.cfg.Stateful.keepsOut() && l.c.n.keeper.Runs.Keeps(l.guard())
 }
 
@@ -80,6 +82,7 @@ func (l *successionState) bars(s claimView) arbiter.Reason {
 	switch {
 	case l.guard() == "":
 		return arbiter.Reason{}
+	// Stateful.Rejoin says that the guard has a command that brings this node's data up to date. Without one, an operator has to.
 	case l.keepsOut() && s.cfg.Stateful.Rejoin: // it would serve data that lacks the later writes
 		return wording.OutUntilRejoined(l.whyOut()).Reason(arbiter.ReasonSucceeded)
 	case l.keepsOut():
@@ -172,6 +175,7 @@ func (l *successionState) spread(now time.Time) {
 func (l *successionState) reconcile(now time.Time) {
 	c := l.c
 	l.answerExclusions(now)
+	// Adding and Held are the two phases of a holding: before and after its VIPs are up.
 	if !c.is(Adding, Held) {
 		l.perHolding = perHolding{} // another node may run the service now, so the next holding reads the record again
 	}

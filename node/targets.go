@@ -84,6 +84,7 @@ func (n *Node) linkFinding(now time.Time, t Target) readiness.Finding {
 		case !n.answersBeyond(t, name):
 		case p.heard(now, n.keeper.Fresh()):
 			return readiness.Found(readiness.DeadLink, t.Interface, target, name)
+		// The peer's last report arrived at about the time of the target's last answer, and did not announce a shutdown (Leaving).
 		case p.seen.Sub(t.Answered).Abs() < n.keeper.Fresh() && !p.report.Leaving:
 			return readiness.Found(readiness.DeafLink, t.Interface, target, name)
 		}

@@ -70,6 +70,7 @@ func (c *claim) failureOf(outage readiness.Finding) serviceFailure {
 
 func (s claimView) ownService() ownService {
 	outage := s.outage()
+	// A claim without guarded services, which are those that solovip starts and stops, has nothing to wait for once its VIPs are up.
 	started := !s.hasGuards() || s.condition() == arbiter.Serving
 	is := ownService{held: s.is(Held), serves: started && outage.Code == ""}
 	switch {
@@ -92,6 +93,7 @@ func (h *history) enter(e timeline.Entry) {
 // enterEvent adds an event of the node as an entry. If this node has just taken a claim but does not serve it yet, the entry is marked
 // as pending, because the outage goes on for the clients.
 func (h *history) enterEvent(e status.Event) {
+	// Lost says that the previous holder has failed instead of releasing the claim.
 	entry := timeline.Entry{Event: e, Failover: e.Lost}
 	c := h.n.claims[e.Claim]
 	if e.What == status.Holds && e.Member == h.n.cfg.Name && c != nil {
@@ -130,6 +132,7 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 		e := entry(status.Released, why.String())
 		e.Token = c.token
 		if l, isLeaving := c.phase.(*leaving); isLeaving {
+			// A release is forced if the permission has ended, and planned if an operator or a reload has asked for it.
 			e.Failover = l.forced
 			e.AtLeast = !l.planned // after a failure, the outage may have begun before the release
 		}

@@ -20,13 +20,15 @@ import (
 // times and the failures. Mode.Consults is false only in plain VRRP, where a node knows nothing about the others, and so has no trials.
 
 // onTrial returns the services whose start is judged: those that run only on the holder if there are any, and otherwise those that run
-// on every node.
+// on every node. cfg.Guarded says that the claim has services that run only on the holder, and Of(true) returns those that run on every
+// node.
 func (s *services) onTrial() *service.Machine { return s.Of(!s.c.cfg.Guarded) }
 
 // usualLimit returns how long the services may be running but unhealthy after a start. It returns 0 if there is no trial, and only the
 // guard's own timeout applies.
 func (c *claim) usualLimit() time.Duration {
 	data := c.cfg.Stateful
+	// These settings mark a database: it is promoted on the holder (Roles), starts before the VIP (Early), or has stay_out.
 	mayRecover := data.Roles || data.Early || data.StayOut        // a database may be recovering, and must not be interrupted
 	configuredToWait := c.cfg.GuardTimed || c.cfg.GuardTries == 0 // the operator has set a start_timeout, or has ruled out giving up
 	if mayRecover || configuredToWait || !c.n.cfg.Mode.Consults() {
@@ -35,6 +37,7 @@ func (c *claim) usualLimit() time.Duration {
 	var elsewhere time.Duration
 	for _, name := range c.n.peers.nodes {
 		said, _ := c.n.peers.by[name].report.Claim(c.cfg.Name)
+		// GoodStart is how long the services take to become healthy on that peer, or 0 if they have not started there yet.
 		elsewhere = max(elsewhere, said.GoodStart)
 	}
 	return c.damping.UsualLimit(elsewhere)
@@ -42,7 +45,8 @@ func (c *claim) usualLimit() time.Duration {
 
 // startLimit returns the time limit for the current start. It is longer than usualLimit once the services have failed on every node.
 func (s claimView) startLimit() time.Duration {
-	if !s.cfg.Guarded { // services that run on every node show on a backup whether they work
+	// If no service runs only on the holder, a backup shows beforehand whether its services work, so the limit never grows.
+	if !s.cfg.Guarded {
 		return s.usualLimit()
 	}
 	return s.damping.StartLimit(s.usualLimit(), s.comparedPeers())
@@ -50,6 +54,7 @@ func (s claimView) startLimit() time.Duration {
 
 // trialEnds returns when the current start will have used up its limit, or the zero time if no limit applies.
 func (s claimView) trialEnds() time.Time {
+	// The time counts only while a service is up but fails its health check. A unit that is still starting has its own timeout.
 	since := s.services.onTrial().UnhealthySince()
 	if since.IsZero() || !s.is(Held) || s.usualLimit() == 0 {
 		return time.Time{}
@@ -72,6 +77,7 @@ func (s claimView) watchServices() {
 // if the services have already failed on every node that could take over, because a quick move would probably not help.
 func (s claimView) restartIsTrial() bool {
 	hasNotFailed := func(n readiness.Node) bool {
+		// The node would take the claim, knows of nothing that would keep it from serving anybody, and did not fail when it last held.
 		return n.Willing && n.Level != readiness.Broken && !n.Has(readiness.ServiceFailed)
 	}
 	return s.usualLimit() > 0 && !slices.ContainsFunc(s.comparedPeers().Nodes, hasNotFailed)
@@ -87,6 +93,7 @@ func (s claimView) tooLateToRestart() bool {
 		return false
 	}
 	waited := s.now.Sub(s.services.onTrial().UnhealthySince())
+	// Services that run only on the holder have been down for clients during all earlier attempts on this holder, too.
 	if s.cfg.Guarded {
 		waited = max(waited, s.damping.DownOnHolderFor(s.now))
 	}
@@ -101,10 +108,12 @@ func (s claimView) trialHasFailed() bool { return passed(s.now, s.trialEnds()) }
 func (s *services) endTrial(now time.Time) {
 	c := s.c
 	c.wakeAt(now, c.at(now).trialEnds())
+	// Nothing is cut short while an operator has paused the supervision, or if no healthy node would take the claim (hasBackup).
 	if !c.at(now).trialHasFailed() || s.Paused(now) || !s.hasBackup(now) {
 		return
 	}
 	failure := s.onTrial().CutShort(s.rules(), c.at(now).startLimit())
+	// The second argument selects the services that run on every node, as in onTrial.
 	s.observe(now, !c.cfg.Guarded, failure, false)
 	c.again(now)
 }

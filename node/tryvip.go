@@ -46,12 +46,14 @@ func (s claimView) holdingToTry(check healthcheck.Check) healthcheck.Holding {
 	guard := check.Name
 	if s.is(Held) {
 		self := readiness.Node{Findings: s.localFindings(), Checks: s.checkResults()}
+		// ShouldAnswer is false if the holder has a known or suspected outage, of which a silent VIP would only be a symptom.
 		if !s.hasStartedOn(s.n.cfg.Name) || !self.ShouldAnswer(guard) {
 			return healthcheck.Holding{}
 		}
 		return healthcheck.Holding{Node: s.n.cfg.Name, Since: s.since.UnixMilli(), Own: true}
 	}
 	holder := s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds && r.Since != 0 }) // during a move no node has a Since
+	// ownPort is set if a third party, such as the router, answers a peer but not this node, which shows that this node's port is dead.
 	_, ownPort := s.deadLink()
 	couldReach := s.is(Idle) && !s.linkIsDown() && ownPort.Code == ""
 	if holder == "" || !couldReach {
@@ -104,6 +106,7 @@ func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 		return time.Time{}
 	case s.isAdjacent(m):
 		return holder.direct // the mesh reaches the holder on this very link
+	// m.Adjacent is what isAdjacent said when the VIP last answered.
 	case m.Adjacent:
 		return time.Time{} // the mesh used to reach it there; adverts can still arrive if the link is cut in one direction
 	case onLink < 0: // nothing but the requests uses that link
@@ -129,6 +132,7 @@ func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthchec
 	trial := c.damping.Trial()
 	switch {
 	case m.Of.Own:
+		// Compare lets the backups' results overrule this holder's own. agenda.all has all claims evaluated again.
 		m.Compare(c.at(now).backupsOn(m.Check))
 		c.watchVIPs(now)
 		c.n.agenda.all = c.n.agenda.all || before.Failed() || m.State.Failed()
@@ -146,6 +150,7 @@ func (c *claim) noteAnswerElsewhere(answered *healthcheck.Monitor) {
 	c.damping.VIPAnswers(nameOfTry(answered.Check))
 	mayBeSilent := func(check healthcheck.Check) bool {
 		m := c.n.health.Of(check)
+		// A request that this host could not send (NotAsked) says nothing about the VIP.
 		return check.TriesVIP() && m.State != healthcheck.Passing && m.Failure.Cause != healthcheck.NotAsked
 	}
 	if !slices.ContainsFunc(c.cfg.Checks, mayBeSilent) {
@@ -218,6 +223,7 @@ func (c *claim) watchVIPs(now time.Time) {
 	}
 	c.damping.WatchVIPs(results)
 	allAnswer := len(results.NotPassing()) == 0
+	// With guarded services, the failure on record may be theirs, and only a steady run of them clears it.
 	if allAnswer && !c.hasGuards() && c.damping.Trial().Failed != "" {
 		c.damping.Proven(now)
 	}
@@ -233,6 +239,7 @@ func (s claimView) markOfVIP(check healthcheck.Check) readiness.Mark {
 		return readiness.Absent
 	case !backups.Answered.IsZero():
 		return readiness.Passes
+	// SilentSince is set while the VIP fails this holder's own requests, and no backup contradicts that.
 	case backups.Failed, !m.SilentSince().IsZero():
 		return readiness.Down
 	case m.State == healthcheck.Passing:
@@ -256,6 +263,8 @@ func (s claimView) vipRelief() (to string, why readiness.Finding) {
 	for _, m := range s.silentVIPs() {
 		ranking := s.ranking()
 		vip := nameOfTry(m.Check)
+		// NextToTry picks a healthy node on which this VIP has not been silent. It picks none if the VIP has never been seen to answer
+		// anywhere, because the check is then probably wrong.
 		better := ranking.NextToTry(ranking.Of(s.n.cfg.Name), vip, s.damping.HasAnswered(vip))
 		if better.Name != "" && s.mayHandOver() {
 			return better.Name, vipFinding(m)

@@ -53,10 +53,12 @@ const duePerStep = 64
 // every backup would ask about every claim, which would add to the load.
 func (a *agenda) keepUp(now time.Time, n *Node) {
 	due := slices.DeleteFunc(slices.Clone(n.inOrder()), func(c *claim) bool {
+		// c.due is the claim's next timer, and turn.renewal is when the claim has to be evaluated unless its lease is renewed first.
 		isDue := passed(now, c.due()) || passed(now, c.turn.renewal)
 		return !isDue || !c.is(Held)
 	})
 	if len(due) > duePerStep {
+		// extend is when the lifetimes of a claim's addresses have to be extended next.
 		slices.SortStableFunc(due, func(a, b *claim) int { return a.extend.Compare(b.extend) })
 		due = due[:duePerStep]
 		a.behindSince = now.Add(-n.cfg.Timing.Renew) // the next event goes on with the rest
@@ -66,6 +68,7 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 		c.tick(now, true)
 		switch {
 		case a.all, slices.Contains(a.turn, c): // this Step evaluates the claim anyway
+		// differs says that another node groups its VIPs differently, so that it may hold the same address under another claim's name.
 		case !rests(now, c) || n.reports.differs(): // it needs the full evaluation
 			a.note(c)
 		default: // it only needs its gate and its addresses extended
@@ -82,6 +85,7 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	if done, is := ev.(WitnessDone); is {
 		a.failedSwaps++
+		// Outcome.Done says that the witness has written the records. An answer without it has renewed nothing.
 		if done.Err == nil && done.Outcome.Done {
 			a.failedSwaps = 0
 			a.swappedAt = now
@@ -89,11 +93,13 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	}
 	// A stall of this process can make one request fail, so only a second failure points to the witness.
 	ownDelay := n.isOverloaded(now) && a.failedSwaps <= 1
+	// a.renewal is the earliest time at which any claim's lease needs attention.
 	if !ownDelay || !passed(now, a.renewal.at) {
 		return
 	}
 	for _, c := range n.inOrder() {
 		if c.is(Held) && c.turn.by == arbiter.ByLease && passed(now, c.turn.renewal) {
+			// verdict.Until is the end of the permission, beyond which the evaluation must not be put off.
 			again := earliest{c.verdict.Until}
 			again.add(now.Add(n.cfg.Timing.Renew / 4))
 			c.turn.renewal = again.at

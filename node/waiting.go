@@ -69,6 +69,7 @@ func (s *services) awaitFormer(now time.Time) {
 	limit := s.c.permission.GuardLimit()
 	// A release in favour of this node proves nothing if another node has tried to get the claim since.
 	offered := s.c.offered(now) && s.c.offer.token >= s.c.permission.Highest() && !s.c.offer.unsettled
+	// cfg.Guarded says that some services run only on the holder. Those that run on every node need no wait.
 	if !s.c.cfg.Guarded || !s.c.permission.FormerMayRun(now, limit, offered) {
 		return
 	}
@@ -103,6 +104,8 @@ func (c *claim) inDoubt() []string {
 		p, a := c.n.peers.by[name], c.asking.answers[name]
 		last, _ := p.report.Claim(c.cfg.Name)
 		answered := !a.asked.Before(since) && !a.yes && !a.guards // asked since then, it neither holds nor runs the services
+		// A report with Leaving is the last one before a clean shutdown. It was made after p.said, and says whether the addresses (Holds)
+		// or the services (Guards) may still be there.
 		left := p.report.Leaving && !p.said.Before(since) && !last.Holds && !last.Guards
 		switchedOff := !p.power.off.Before(since) || slices.Contains(c.services.off, name)
 		return answered || left || switchedOff
@@ -124,6 +127,7 @@ func (s *services) pollFormer(now time.Time) (mayRun bool) {
 	c.askHolders(now)
 	for _, name := range c.inDoubt() {
 		p := n.peers.by[name]
+		// cfg.Agents says that fence agents are configured.
 		agentIsDue := n.cfg.Agents && !p.power.runs && now.Sub(p.power.asked) >= retryEvery
 		if agentIsDue && !p.heard(now, n.keeper.Fresh()) {
 			p.power.asked = now
@@ -131,6 +135,7 @@ func (s *services) pollFormer(now time.Time) (mayRun bool) {
 			n.emit(AskPower{Peer: name})
 		}
 	}
+	// With cfg.Overlap the services may run on two nodes for a moment, so they have started without waiting.
 	delaysStart := !c.cfg.Overlap && now.Sub(s.waiting) >= slowAfter
 	if delaysStart && !s.logged {
 		s.logged = true
@@ -143,6 +148,7 @@ func (s *services) pollFormer(now time.Time) (mayRun bool) {
 
 // servicesWait reports whether the claim is held here, and its services wait for those of an earlier holder.
 func (s claimView) servicesWait() bool {
+	// serves says that the services should be running here, and MayRun that their start has begun.
 	return s.cfg.Guarded && s.serves() && !s.services.Held.MayRun() && !s.guardsMayStart()
 }
 

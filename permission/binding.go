@@ -29,6 +29,7 @@ type binding struct {
 // inheritVotes makes this run honour the votes of the previous one, although it has forgotten who has them. It returns until when
 // this member may give no vote.
 func (k *Keeper) inheritVotes(now time.Time) time.Time {
+	// set.Witness says that this member is itself a witness, which votes but never holds a claim.
 	if k.Voting() || k.set.Witness {
 		return now.Add(max(k.bind, k.set.Timing.Wait)) // a second vote could complete a second majority
 	}
@@ -42,6 +43,7 @@ func (k *Keeper) inheritVotes(now time.Time) time.Time {
 // keepQuiet keeps this node from taking anything while a vote of its previous run may last. Normally the wait before a take covers that,
 // but a reload may shorten that wait right after the start.
 func (k *Keeper) keepQuiet() {
+	// k.lease is set only on a node in mode lease. The node takes no claim before k.quietUntil.
 	if k.lease != nil && k.inherited > k.set.Timing.Wait {
 		k.quietUntil = later(k.quietUntil, k.started.Add(k.inherited))
 	}
@@ -56,6 +58,8 @@ const LostBind = time.Minute
 // LostBind applies. A node that joins after all others have reported cannot have such a vote.
 func (k *Keeper) findLost(now time.Time) {
 	p := k.promises
+	// p.lost is the start of this run if the disk has lost its votes, and is zero otherwise. The member counts as bound for p.lostFor from
+	// then. That length is only a cautious guess until p.found is set, so it is worked out again at each call.
 	if p == nil || p.lost.IsZero() {
 		return
 	}
@@ -126,6 +130,7 @@ func (k *Keeper) storeAhead(now time.Time) {
 	k.ahead = ahead{bind, now.Add(aheadEvery)}
 	var due []*Claim // mostly none, so they are sorted afterwards
 	for _, c := range k.claims {
+		// Known is the claim's highest token, or 0 if nobody has held it yet. Unwritten says that this run has not stored that token.
 		carriesBind := longer && c.Known() > 0 // the bind is written with a token
 		if !c.tokens.Unwritten() && !carriesBind {
 			continue

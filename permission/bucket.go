@@ -57,12 +57,15 @@ const theBucket = "bucket"
 // bucketSource is the bucket as a source of permission.
 type bucketSource struct{ *Bucket }
 
+// Begin returns the object through which one claim gets and renews its permission from the bucket.
 func (b bucketSource) Begin(claim string) grant.Permit {
 	c := b.k.claims[claim]
 	c.bucket = &bucketPermit{b: b.Bucket, c: c}
 	return c.bucket
 }
 
+// Could forecasts for the status whether a node would get the bucket's vote if everything in o.Lost failed, and how soon. A result without
+// By means that it would not.
 func (b bucketSource) Could(_ time.Time, o grant.Outlook) grant.Chance {
 	if slices.Contains(o.Lost, theBucket) || b.Trouble() != nil {
 		return grant.Chance{Text: "the bucket cannot vote"}
@@ -72,6 +75,8 @@ func (b bucketSource) Could(_ time.Time, o grant.Outlook) grant.Chance {
 	return grant.Chance{By: arbiter.ByBucket, Text: "by the vote of the bucket", After: after, Lag: trips * b.took}
 }
 
+// State returns whether the bucket has lost its vote (Out), the stamp by which the nodes compare their objects, and the event that the
+// history records when Out changes.
 func (b bucketSource) State(time.Time) grant.State {
 	s := grant.State{Name: theBucket, Store: b.stamp(), Out: b.troubled, Event: status.Event{What: status.BucketBack}}
 	if s.Out && b.Trouble() != nil {
@@ -80,6 +85,7 @@ func (b bucketSource) State(time.Time) grant.State {
 	return s
 }
 
+// Show fills in the bucket's part of the status.
 func (b bucketSource) Show(now time.Time, s *status.Snapshot) {
 	s.Bucket = &status.Bucket{AnsweredMS: status.Age(now, b.answered), Votes: true, Slow: b.Slow()}
 	err := b.Trouble()
@@ -145,6 +151,7 @@ func (b *Bucket) peerInSync(now time.Time) bool {
 	if o == nil {
 		return false
 	}
+	// The peer is reachable if its last report is recent (k.fresh), and did not announce a shutdown (leaving).
 	reachable := !o.leaving && !o.seen.IsZero() && now.Sub(o.seen) <= b.k.fresh
 	return reachable && b.k.agreement.SharesList(b.k.nodes[0])
 }
@@ -170,6 +177,7 @@ func (b *Bucket) stamp() uint64 {
 // pair notes on the disk that both nodes have seen the same record with the present list of members, and forgets any other pairing.
 func (b *Bucket) pair(now time.Time) {
 	agreement := b.k.agreement
+	// The draft is the state that this node is about to store, so it also shows a pairing that has not reached the disk yet.
 	drafted := agreement.Draft().Bucket
 	if drafted == b.pairing() {
 		return
@@ -314,11 +322,13 @@ func (b *Bucket) object() bucket.Object {
 
 // restored reports whether the record is older than one that this node has seen before, as after a restore from a backup.
 func (b *Bucket) restored(r bucket.Record) bool {
+	// The writes are numbered by Serial. Runs.known.Serial is the highest number that this node has seen, and is kept on its disk.
 	return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial
 }
 
 // Update stores the pairing, and tells the operator when the bucket loses its vote or has it again.
 func (b bucketSource) Update(now time.Time) {
+	// The start time is zero until the Keeper has been started, and nothing is known about the bucket before that.
 	if b.k.started.IsZero() {
 		return
 	}
@@ -335,9 +345,11 @@ func (b bucketSource) Update(now time.Time) {
 	}
 }
 
+// Send emits the next read or write of the object, if one is due.
 func (b bucketSource) Send(now time.Time) {
 	need := b.need(now)
 	step, at := b.pacer.Next(now, need)
+	// The pacer answers Rest while an earlier request is still under way, because there is only one at a time.
 	if step == bucket.Rest || now.Before(at) {
 		return
 	}
@@ -349,6 +361,7 @@ func (b bucketSource) Send(now time.Time) {
 	b.k.emit(AskBucket{b.pacer.Send(now, id, write)})
 }
 
+// Due returns when Send has to be called again, or the zero time if no timer is needed.
 func (b bucketSource) Due(now time.Time) time.Time {
 	_, at := b.pacer.Next(now, b.need(now))
 	if now.Before(at) && !b.k.started.IsZero() {
@@ -424,6 +437,7 @@ var errRefused = bucket.Trouble{
 func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	k := b.k
 	r := o.Record
+	// The store gives each write a version, so an object without one does not exist.
 	if o.Version == "" {
 		k.tell(true, "", "the object in the bucket was deleted: it is written again", "")
 		return
@@ -437,6 +451,7 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	}
 	for name, c := range r.Claims {
 		k.Learn(name, c.Token)
+		// GuardMS is how long the claim's services take to stop. After a takeover this node has to wait that long before it starts its own.
 		if c.GuardMS != 0 {
 			k.learnLimit(name, fromBucket, time.Duration(min(c.GuardMS, LongestPromise.Milliseconds()))*time.Millisecond)
 		}
@@ -446,7 +461,8 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	}
 	k.Runs.learn(r.Runs)
 	b.seen.renewed = time.Time{}
-	// The first record that is read may be of any age. Only a change shows that its writer is alive.
+	// The first record that is read may be of any age. Only a change shows that its writer is alive. The purpose Holds marks a write that
+	// has renewed or taken a claim, as opposed to a bid or a mere test of the store.
 	seenRenewing := before.Version != "" && r.Purpose == bucket.Holds
 	if seenRenewing {
 		_, since := b.pacer.Object()

@@ -80,7 +80,8 @@ func (p *bucketPermit) Retry(now time.Time) time.Time {
 	return now.Add(demandEvery)
 }
 
-// Obtain asks the bucket for a claim that this node does not hold, unless the other node votes for it at once.
+// Obtain asks the bucket for a claim that this node does not hold, unless the other node votes for it at once. It always returns false,
+// which tells the caller to go on and ask for the other node's vote as well.
 func (p *bucketPermit) Obtain(now time.Time, _ grant.Wish) (enough bool) {
 	b := p.b
 	if p.since.IsZero() {
@@ -123,7 +124,8 @@ func (p *bucketPermit) renewable(now time.Time) bool {
 	return p.c.busy && p.c.ordinary(now).Until.After(now) && !p.c.tokens.Superseded(p.token)
 }
 
-// Take returns the token with which a write has permitted this node to take the claim, if that is still the highest.
+// Take returns the token with which a write has permitted this node to take the claim, if that is still the highest. If the second result
+// is false, the bucket has given no permission, and the caller asks the next source.
 func (p *bucketPermit) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
 	if p.until.After(now) && p.token <= p.c.Highest() {
 		p.until = time.Time{} // another holding may have had that token, and the next write has a higher one
@@ -131,16 +133,19 @@ func (p *bucketPermit) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbit
 	return p.token, p.until.After(now)
 }
 
+// Grant returns until when the last successful write permits this node to hold the claim. That time may be in the past.
 func (p *bucketPermit) Grant(time.Time) grant.Grant {
 	return grant.Grant{Until: p.until, By: arbiter.ByBucket}
 }
 
+// Drop stops asking for the claim, and gives up the permission from the bucket. A write that is still under way then permits nothing.
 func (p *bucketPermit) Drop() {
 	p.since = time.Time{}
 	p.until = time.Time{}
 	p.token = 0
 }
 
+// GiveBack ends the permission when this node releases the claim. to names the successor, or is empty if there is none.
 func (p *bucketPermit) GiveBack(now time.Time, to string) {
 	p.Drop()
 	if to != "" {
@@ -150,6 +155,7 @@ func (p *bucketPermit) GiveBack(now time.Time, to string) {
 
 // Record names the other node if the object says that it holds the claim, and it was seen to renew.
 func (p *bucketPermit) Record(time.Time) grant.Record {
+	// Lingers warns the caller that the object goes on naming a holder after its holding has ended.
 	r := grant.Record{Source: theBucket, Lingers: true}
 	o := p.b.object().Record
 	heldByPeer := o.Claims[p.c.name].Held && o.Node != p.c.k.set.Name
@@ -160,6 +166,8 @@ func (p *bucketPermit) Record(time.Time) grant.Record {
 	return r
 }
 
+// Evidence says in words what the bucket does for the claim, for the status and the fencing history. by is the kind of permission that this
+// node currently goes by.
 func (p *bucketPermit) Evidence(now time.Time, by arbiter.By) []fencing.Evidence {
 	e := fencing.Evidence{Source: theBucket, AgeMS: status.Age(now, p.b.answered)}
 	e.Says = "the bucket would vote if the other node became unreachable"
@@ -181,7 +189,9 @@ func (b *Bucket) prepareWrite(now time.Time, stamp uint64, need bucket.Need) *bu
 	before := b.object().Record
 	theirs, _ := before.Runs.Book() // it was checked when it was decoded
 	runs, _ := theirs.With(k.Runs.stored.Book)
-	// A deleted object has lost who last ran the services. It is whole again only with the stored records of both nodes.
+	// A deleted object has lost who last ran the services. It is whole again only with the stored records of both nodes. A reachable peer's
+	// records arrive with its reports. dirty and storing mean that some of what this node knows is not on its disk yet, and so is missing
+	// from runs.
 	hasAllRuns := b.peerInSync(now) && !k.Runs.dirty && !k.Runs.storing
 	r := &bucket.Record{
 		Node: k.set.Name, Incarnation: k.incarnation, Stamp: stamp, Purpose: bucket.Probe, Epoch: b.epoch(),
@@ -195,6 +205,7 @@ func (b *Bucket) prepareWrite(now time.Time, stamp uint64, need bucket.Need) *bu
 	r.Purpose = bucket.Bid
 	b.requests = map[string]request{}
 	for name, c := range k.claims {
+		// Ripe says that this node's bid is at least bucket.Wait old, and that no write of the other node has been seen since.
 		o, asks := c.bucket.request(now, need.Take && b.pacer.Ripe(now))
 		if asks {
 			r.Purpose = bucket.Holds
@@ -284,5 +295,6 @@ const lingerFor = time.Second
 
 // Unfinished delays the shutdown of a node that has just handed the claim over, so that it can still vote for its successor.
 func (p *bucketPermit) Unfinished(now time.Time) grant.Unfinished {
+	// Stop asks the daemon not to exit yet. A token above this node's last one (HasSuccessor) shows that the successor has taken over.
 	return grant.Unfinished{Stop: now.Before(p.linger) && !p.c.tokens.HasSuccessor()}
 }

@@ -26,6 +26,8 @@ func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) b
 	case !c.leased(now): // all other nodes have voted, so only a removed one can run the services
 		return !offered && k.agreement.RemovedMayHold(now, limit)
 	}
+	// TakenFrom reports whether the previous holder's lease has expired instead of being released, or was released while still older
+	// services could be running. Owing reports whether a node that got this node's vote has not announced its release yet.
 	_, leaseUnreleased := k.lease.TakenFrom(c.name)
 	voteUnreleased := k.promises.Owing(c.name) // the witness does not know of a holding by votes
 	// Two things can hide an earlier holder: a restart makes this node forget whom it has voted for, and a witness that was restored
@@ -45,6 +47,7 @@ func (c *Claim) FormerStopped(now time.Time, limit time.Duration) bool {
 // FormerReleased reports whether the wait can end, given that the last holder has sent word that no services were left at its release.
 // recent says that this message arrived shortly before the wait began, or later.
 func (c *Claim) FormerReleased(now time.Time, limit time.Duration, recent bool) bool {
+	// Forgotten reports whether the witness may have lost its record of a holding whose services could still be running.
 	witnessForgot := c.k.lease != nil && witness.Forgotten(c.k.lease.Lease, now, limit)
 	if witnessForgot && !recent {
 		return false // another node may have held since that message, and its services may still run

@@ -31,14 +31,17 @@ type leases struct {
 // theWitness is the witness's name as a source of permission.
 const theWitness = "witness"
 
+// Begin returns the object through which one claim gets and renews its lease.
 func (l *leases) Begin(claim string) grant.Permit {
 	c := l.k.claims[claim]
 	c.lease = &lease{source: l, c: c}
 	return c.lease
 }
 
+// Due returns when Send has to be called again.
 func (l *leases) Due(now time.Time) time.Time { return l.Deadline(now) }
 
+// Send emits the next request to the witness, if one is due. A single request renews, takes and releases for many claims.
 func (l *leases) Send(now time.Time) {
 	op, due := l.Poll(now)
 	if due {
@@ -60,6 +63,8 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	left := slices.DeleteFunc(slices.Clone(k.witnesses), func(name string) bool { return slices.Contains(o.Lost, name) })
 	etcdLosesQuorum := len(k.witnesses) > 0 && 2*len(left) <= len(k.witnesses)
 	aboutPeer := o.Node != k.set.Name
+	// o.Holds says that o.Node has the claim already, and only needs to renew. Beat is when that node was last seen to renew at the
+	// witness. A node that works does so more often than the longest wait before a takeover.
 	hasToTake := o.Lost != nil && !o.Holds
 	beat, _ := l.Beat(o.Node)
 	switch {
@@ -77,6 +82,8 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	return grant.Chance{By: arbiter.ByLease, Text: "by its lease", After: after, Lag: trips * l.Took()}
 }
 
+// State returns whether the witness is out of service (Out), which etcd cluster answers (Store), and the event that the history records
+// when Out changes. Member says that the etcd runs on a member of the cluster, and would be lost together with it.
 func (l *leases) State(now time.Time) grant.State {
 	// If a different etcd cluster (a stranger) answers in place of the trusted one, its ID is reported, so that the other nodes learn that
 	// this one sees it.
@@ -95,6 +102,7 @@ func (l *leases) State(now time.Time) grant.State {
 	return s
 }
 
+// Show fills in the witness's part of the status.
 func (l *leases) Show(now time.Time, s *status.Snapshot) {
 	at, err := l.Answered()
 	t := l.Timing()
@@ -115,6 +123,8 @@ type lease struct {
 	told   string // the node that was last reported to use another etcd cluster
 }
 
+// Grant returns this node's lease, which may have expired, or the zero Grant if it has none. Lasting tells the caller that the lease is
+// renewed without further calls until it is given back.
 func (l *lease) Grant(time.Time) grant.Grant {
 	token, until, ok := l.source.Permission(l.c.name)
 	if !ok {
@@ -128,6 +138,8 @@ func (c *Claim) leased(now time.Time) bool {
 	return c.lease != nil && c.lease.Grant(now).Until.After(now)
 }
 
+// Record returns what the witness shows of the claim: whether it is this node's, free, or not free before a certain time (Waiting), and
+// which other node holds it. The arbiter decides by that whether this node may take the claim.
 func (l *lease) Record(now time.Time) grant.Record {
 	s := l.source.Standing(now, l.c.name)
 	r := grant.Record{Lease: arbiter.Lease{Free: s.At, Holder: s.Holder, Token: s.Token}, Source: theWitness}
@@ -187,14 +199,17 @@ func (l *lease) Obtain(now time.Time, w grant.Wish) (enough bool) {
 }
 
 // Take returns the token of the lease that the witness has granted. If that token has been used before, as after the witness has lost its
-// data, Take gives the lease back and asks for a higher one. Storage could not otherwise tell this holder from the earlier one.
+// data, Take gives the lease back and asks for a higher one. Storage could not otherwise tell this holder from the earlier one. The second
+// result is false if there is no lease, and the caller then asks the next source. A token of 0 with true means that the caller has to try
+// again later.
 func (l *lease) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
 	c := l.c
 	g := l.Grant(now)
 	if !g.Until.After(now) {
 		return 0, false
 	}
-	// An equal token heard in the mesh belongs to another node: the witness has granted this one only now.
+	// An equal token heard in the mesh belongs to another node: the witness has granted this one only now. Reserved is the highest token
+	// with which a node may be holding unseen, for example because it has asked for votes with it.
 	tokenUsed := c.Outdated(now, g.Token) || g.Token <= c.tokens.Reserved()
 	if tokenUsed {
 		c.GiveBack(now, c.k.set.Name)
@@ -205,6 +220,7 @@ func (l *lease) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Toke
 	return g.Token, true
 }
 
+// Drop cancels a take that has not been sent to the witness yet.
 func (l *lease) Drop() { l.source.Drop(l.c.name) }
 
 // Renew reports whether the lease is enough to keep the claim, so that no votes are needed. witness.Lease does the renewing itself. If the
@@ -229,11 +245,15 @@ func (l *lease) RenewAt(now, until time.Time) time.Time {
 	return later(now.Add(renew), until.Add(-2*renew))
 }
 
+// GiveBack releases the lease in favour of the node to, or of any node if to is empty. The release is sent at once instead of with the next
+// renewal, because the successor is waiting for it.
 func (l *lease) GiveBack(now time.Time, to string) {
 	l.source.Release(l.c.name, to)
 	l.source.Hasten(now)
 }
 
+// Doubtful reports whether this node has sent a take whose outcome it does not know. The node may then have the lease without knowing it,
+// and so must not vote for another node.
 func (l *lease) Doubtful() bool { return l.source.Unsettled(l.c.name) }
 
 // Unfinished reports what the witness has not confirmed yet. A release is worth waiting for only while the witness answers and the lease is
@@ -244,6 +264,8 @@ func (l *lease) Unfinished(now time.Time) grant.Unfinished {
 	releasing := l.source.Releasing(l.c.name)
 	leased := ok && until.After(now)
 	unconfirmed := releasing || l.Doubtful()
+	// Holding means that the witness has no valid lease for this node although it answers. Release keeps the claim in its last phase until
+	// the witness confirms, and Stop keeps a daemon that is shutting down from exiting, until k.stopBy at the latest.
 	return grant.Unfinished{
 		Holding: answers && !leased,
 		Release: answers && releasing && now.Before(until),
@@ -251,6 +273,7 @@ func (l *lease) Unfinished(now time.Time) grant.Unfinished {
 	}
 }
 
+// Evidence says in words what the witness shows of the claim, for the status and the fencing history.
 func (l *lease) Evidence(now time.Time, _ arbiter.By) []fencing.Evidence {
 	at, err := l.source.Answered()
 	says := ""

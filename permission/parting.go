@@ -52,6 +52,7 @@ func (k *Keeper) Requested(now time.Time, r arbiter.Request) {
 	if sentBeforeStop {
 		return
 	}
+	// Back ends the other kind of vote that a node can leave, which is the one for a shutdown while the witness is unreachable.
 	k.Back(r.From)
 	k.pair.PeerIsBack(now, k.terms(), k.holdsBesideVote())
 }
@@ -63,6 +64,7 @@ func (k *Keeper) PartingEnds(now time.Time) (node string, left time.Duration) {
 	if !peerAway || !k.holdsAny() {
 		return "", 0
 	}
+	// While the witness or the bucket still works, this node does not depend on the parting vote. Out marks a store that has failed.
 	thirdVoterAway := k.pair.WitnessAway() || slices.ContainsFunc(k.States(now), func(s grant.State) bool { return s.Out })
 	if !thirdVoterAway {
 		return "", 0
@@ -70,6 +72,8 @@ func (k *Keeper) PartingEnds(now time.Time) (node string, left time.Duration) {
 	return k.pair.Peer().From.Name, secondsUntil(now, until)
 }
 
+// terms returns the conditions that a parting vote has to meet: it must have been left under this list of members, and has to bind its
+// voter for at least this node's Wait.
 func (k *Keeper) terms() stopvote.Terms {
 	members, digest := k.agreement.Members()
 	return stopvote.Terms{Epoch: members.Epoch, Digest: digest, Changing: k.agreement.Changing(), Wait: k.set.Timing.Wait}
@@ -97,6 +101,7 @@ func (k *Keeper) holdsBesideVote() bool {
 // updatePair ends the other node's vote when that node is back, and the notice when the witness is.
 func (k *Keeper) updatePair(now time.Time) {
 	holds := k.holdsBesideVote()
+	// k.starts has each node's latest run according to the witness. It can show the peer's return before any of its reports arrive.
 	k.pair.ExpireVote(now, k.terms(), holds, k.starts[k.pair.Peer().From.Name])
 	if !k.Silent(now) { // a witness that answers gives leases
 		k.pair.NoteGrant(now, k.pair.Witness().From.Name)
@@ -107,6 +112,7 @@ func (k *Keeper) updatePair(now time.Time) {
 // partingVote returns the vote that this node would leave if it shut down now, or the zero value if it cannot leave one.
 func (k *Keeper) partingVote() arbiter.PartingVote {
 	vote := k.set.Parting
+	// Only a node of a pair can leave a vote. Unless the vote has Always, there also has to be exactly one witness to give the notice.
 	if !k.pair.Allows(vote) {
 		return arbiter.PartingVote{}
 	}
@@ -130,9 +136,11 @@ func (k *Keeper) leavePartingVote(now time.Time) {
 	peer := k.pair.Peer()
 	peerReachable := k.agreement.Reachable(now, peer.From.Name)
 	witnessReachable := k.agreement.Reachable(now, k.pair.Witness().From.Name)
+	// If the peer cannot get the vote, or the witness cannot give its notice, the vote would only delay this node after its return.
 	if !k.pair.Helps(vote, peerReachable, witnessReachable) {
 		return
 	}
+	// Leave fails if an earlier vote is still out with a different machine, because the disk has room for only one vote.
 	given, ok := k.ownVote.Leave(now, vote, peer)
 	if ok {
 		k.storePartingVote(given)
@@ -150,6 +158,7 @@ func (k *Keeper) storePartingVote(g stopvote.Given) {
 // The peer needs a real vote for that, since a parting vote can only renew a holding.
 func (k *Keeper) awaitsSuccessor() bool {
 	thirdVoterMayBeAway := k.ownVote.Leaving().Always || k.pair.Witness().Stopping
+	// Barred is the reason why the peer would not take a claim, so there is no point in waiting for such a claim.
 	untaken := func(c arbiter.ClaimReport) bool { return !c.Holds && c.Barred == "" }
 	peer := k.others[k.pair.Peer().From.Name]
 	return thirdVoterMayBeAway && peer != nil && slices.ContainsFunc(peer.claims, untaken)
@@ -166,6 +175,7 @@ func (k *Keeper) awaitOwnVote() {
 // updateOwnVote advances the wait for the vote of an earlier run, and erases the vote from the disk when the wait is over. If the disk is
 // new, it may have lost such a vote, so the node assumes that one is out.
 func (k *Keeper) updateOwnVote(now time.Time) {
+	// During a shutdown the disk may already have the new vote, which the code below would erase.
 	if !k.running() {
 		return
 	}
@@ -179,10 +189,13 @@ func (k *Keeper) updateOwnVote(now time.Time) {
 	if !k.ownVote.Out() {
 		return
 	}
+	// The wait can end early once the peer or the witness confirms that the vote no longer counts. A permission that the peer has already
+	// got from the vote may last for the time remaining.
 	remaining, ended := k.pair.Ended(k.ownVote.Earlier())
 	if ended {
 		k.ownVote.EndBy(now.Add(remaining))
 	}
+	// The vote stops blocking when the wait is over, because no permission of the peer can rest on it any more.
 	if !k.ownVote.Blocks(now) {
 		k.forgetOwnVote()
 		k.storeVote(StoreLeft{})
@@ -218,6 +231,7 @@ func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 	peer := vote.To.Name
 	left := secondsUntil(now, k.ownVote.FreeAt())
 	endsSoon := k.ownVote.FreeAt().IsZero() || left <= vote.Bind+time.Second || k.agreement.Reachable(now, peer)
+	// The code of the reason tells the status whether the wait is nearly over (ReasonWaiting) or may need an operator (ReasonManual).
 	if endsSoon {
 		return arbiter.Because(arbiter.ReasonWaiting,
 			"this node has just started, and waits a few seconds until "+peer+" can no longer use the vote from its last stop")

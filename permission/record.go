@@ -23,9 +23,11 @@ func (l *leases) noteOutlasting(now time.Time) {
 	if longest <= own {
 		longest = 0
 	}
-	// Right after a start the records may lack a slow node that still holds.
+	// Right after a start the records may lack a slow node that still holds. Watched says that this node has followed the witness for so
+	// long that no such holder can be left, and k.quietUntil is the end of its wait for its own earlier votes.
 	mayShrink := l.Watched(now) && !now.Before(k.quietUntil)
 	stored := k.agreement.NoteOutlast(longest, mayShrink)
+	// The other nodes are told only the value that is safely on disk, because they may rely on it to hold for longer.
 	l.Outlasts(max(stored, own))
 }
 
@@ -33,6 +35,7 @@ func (l *leases) noteOutlasting(now time.Time) {
 // membership.Agreement.CompareWithWitness directs.
 func (l *leases) reconcileMembers(now time.Time) {
 	k := l.k
+	// known is false until the witness has answered. A version of 0 means that the witness has no list.
 	recorded, version, known := l.Members()
 	if !known {
 		return
@@ -41,6 +44,8 @@ func (l *leases) reconcileMembers(now time.Time) {
 	switch sync {
 	case membership.Abstain: // this node runs in a different mode than the agreed one
 	case membership.Found: // the witness has no list, and no cluster has been founded yet
+		// A node first listens for a moment. It founds nothing while a member sends with a different mesh key, because that member may hold
+		// the VIPs in another cluster.
 		if k.mayFound(now) {
 			l.Agree(now, list)
 		}

@@ -100,11 +100,15 @@ func (r *Roll) Trouble() string {
 	a := r.agreement
 	mine, _ := r.Members()
 	switch {
+	// An edit of the file is rejected if it changes the mode or several members at once, or does not fit the agreed list.
 	case a.Rejection().Code != membership.Followed:
 		return "the change of members in the cluster block is not applied (" + rejectionText(a.Rejection()) + ")"
+	// The file is stale if the members have changed and nobody has edited it since.
 	case a.FileStale():
 		return fmt.Sprintf("the cluster block here is not what the members have agreed on, and is ignored (%v); "+
 			"correct it in the configuration, or run `solovip join`, and reload", mine)
+	// Conflicting names a member that has a different list of the same epoch. Epoch 0 means that no list has been agreed on yet, so in that
+	// case the two files merely differ.
 	case a.Conflicting() != "" && mine.Epoch > 0:
 		return r.missedResetText()
 	case a.Conflicting() != "":

@@ -55,6 +55,7 @@ func (r *Runs) Last(guard string) succession.Run { return r.known.Book[guard] }
 
 // Keeps reports whether the newest record of the guard forbids this node to run the service, because its data may be outdated.
 func (r *Runs) Keeps(guard string) bool {
+	// Cleared is the last run that this node has caught up with. Only a later run can keep the node out.
 	return r.Last(guard).Keeps(r.k.set.Name, r.known.Cleared[guard])
 }
 
@@ -135,6 +136,8 @@ func (r *Runs) Stored(now time.Time, kept succession.Kept, err error) {
 	}
 	r.stored = kept
 	r.list = kept.Book.List()
+	// In mode lease, the stored records also go into this node's record at the witness. Hasten sends that at once, because a new holder may
+	// be waiting for its record to count.
 	l := r.k.lease
 	if l != nil {
 		witness.TellRuns(l.Lease, r.list)
@@ -198,10 +201,13 @@ func (r *Runs) Unread(q Inquiry) []string {
 	// Only members with complete records count towards a majority. A member with a new disk may be the only one that this majority
 	// shares with the majority that stored the last record.
 	answeredWhole := func(name string) bool { return answered(name) && r.answers[name].Whole }
+	// seen.read is when this node sent its last successful write to the bucket. Such a write has merged the object's complete records with
+	// this node's own, so it counts as a read.
 	readBucket := r.k.Bucket != nil && r.stored.Whole && r.k.Bucket.seen.read.After(q.began)
 	l := r.k.lease
 	switch {
 	case q.first == 0: // nobody has been asked yet
+	// The witness has been read since the inquiry began, and Met says whether it has a record of a node.
 	case l != nil && witness.ReadSince(l.Lease, q.began):
 		return slices.DeleteFunc(missing, l.Met)
 	case readBucket, r.majority(r.stored.Whole, answeredWhole):
@@ -221,6 +227,8 @@ func (r *Runs) Counts(guard string, at succession.Mark, forced bool) bool {
 	if r.stored.Book[guard].At != at {
 		return false // each of the sets below includes this node's disk
 	}
+	// ToldRuns and seen.runs are the records that the witness and the bucket have confirmed to this node. Every later holder has to read
+	// from there, or else ask this node.
 	atWitness := r.k.lease != nil && has(witness.ToldRuns(r.k.lease.Lease))
 	inBucket := r.k.Bucket != nil && has(r.k.Bucket.seen.runs)
 	if forced || atWitness || inBucket {

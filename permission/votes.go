@@ -39,6 +39,7 @@ type voting struct {
 	k *Keeper
 }
 
+// Begin sets up the voting for one claim, and returns the object through which the claim asks for votes.
 func (v *voting) Begin(claim string) grant.Permit {
 	c := v.k.claims[claim]
 	names, needed := v.k.voters()
@@ -49,12 +50,15 @@ func (v *voting) Begin(claim string) grant.Permit {
 // Could forecasts for the status whether o.Node would get enough votes if everything in o.Lost failed, and how soon.
 func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	k := v.k
+	// names lists the other members that may vote, and needed says how many of their votes a node has to get.
 	names, needed := k.voters()
 	var missing []string
 	for _, name := range names {
 		if name == o.Node {
 			name = k.set.Name // the forecast is for another node, so this node is a voter in its place
 		}
+		// Lacks names the member if it could not vote after the loss, and returns "" if it could. A member that has shut down may have left
+		// its vote behind (see ask), but the forecast counts such a vote only for a node that already holds.
 		why := o.Lacks(name)
 		voteLeft := o.Holds && k.leftVote(now, name)
 		// A voter that has just started abstains for a while, and a holder's permission would expire during that time.
@@ -68,6 +72,7 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 	c := grant.Chance{By: arbiter.ByPromises, Text: "by the votes of a majority"}
 	c.After = grant.TakeOver(k.set.Mode, k.set.Timing, o.Advert, o.Down)
 	const trips = 3 // round trips: the holder's last request, a round that comes too early, and the successful one
+	// rehearsal.took is the round trip to the slowest voter, as measured by the node's periodic test question.
 	c.Lag = trips * k.rehearsal.took
 	tooFew := len(names)-len(missing) < needed
 	switch {
@@ -75,6 +80,7 @@ func (v *voting) Could(now time.Time, o grant.Outlook) grant.Chance {
 		return grant.Chance{Text: "the vote of " + strings.Join(missing, " and ") + " would be missing"}
 	case tooFew:
 		return grant.Chance{Text: strings.Join(missing, ", ") + " cannot vote"}
+	// absent names a node that has shut down, and whose vote still counts.
 	case o.Holds && k.absent(now) != "":
 		c.Text = "by the votes of all other nodes: " + k.absent(now) + " has shut down, and left its vote"
 	case needed == len(names):
@@ -95,10 +101,13 @@ type votes struct {
 	timeout  timeout
 }
 
+// Grant returns until when the rounds that this node has won permit it to hold the claim. That time may be in the past.
 func (v *votes) Grant(time.Time) grant.Grant {
 	return grant.Grant{Until: v.ballot.Until(), By: arbiter.ByPromises}
 }
 
+// Obtain opens a round if it is this node's turn and no round is open. The result tells the caller not to ask any further source of
+// permission, and does not mean that permission was given. It is always true, because the votes are the last source.
 func (v *votes) Obtain(now time.Time, w grant.Wish) (enough bool) {
 	v.c.scheduleTurn(now, w)
 	if !now.Before(v.c.turn) && !v.ballot.Running() {
@@ -107,8 +116,11 @@ func (v *votes) Obtain(now time.Time, w grant.Wish) (enough bool) {
 	return true
 }
 
+// GiveBack closes the ballot when this node releases the claim, so that a late vote cannot permit it again.
 func (v *votes) GiveBack(time.Time, string) { v.ballot.End() }
 
+// Evidence says in words whether enough members vote for this node, for the status and the fencing history. by is the kind of permission
+// that the node currently goes by.
 func (v *votes) Evidence(now time.Time, by arbiter.By) []fencing.Evidence {
 	all := []fencing.Evidence{{Source: "promise", AgeMS: status.Age(now, v.ballot.Asked()), Says: "not enough members vote for this node"}}
 	if by == arbiter.ByPromises && v.ballot.Until().After(now) {
@@ -116,6 +128,7 @@ func (v *votes) Evidence(now time.Time, by arbiter.By) []fencing.Evidence {
 	} else if missing := v.ballot.Missing(); missing != "" {
 		all[0].Says += ": " + missing
 	}
+	// A bond is this node's own vote for another node. While that vote lasts, this node may not take the claim.
 	bond := v.c.Bound(now)
 	if bond != (arbiter.Bond{}) {
 		all = append(all, fencing.Evidence{Source: "promise", Who: v.c.k.set.Name, Says: bond.String()})
@@ -143,6 +156,7 @@ func (c *Claim) scheduleTurn(now time.Time, w grant.Wish) {
 
 // nodesAhead returns how many other nodes go first.
 func nodesAhead(w grant.Wish) int {
+	// If the last holder has released the claim in favour of this node (Offered), the others stand back, whatever their rank.
 	if w.Offered {
 		return 0
 	}
@@ -168,6 +182,7 @@ func (v *votes) bidAbove(now time.Time, priority uint8) {
 // Renew asks for new votes once in each renewal period, unless a lease makes them unnecessary. It asks at once if a reload has changed the
 // claim's addresses, because the existing votes do not cover the new ones.
 func (v *votes) Renew(now time.Time, h grant.Holding) grant.Holding {
+	// h.Enough is set if the witness has been renewing the lease in time. The lease is asked first, and passes h on to this method.
 	due := now.Sub(v.ballot.Asked()) >= v.c.k.set.Timing.Renew || v.c.has != v.asking
 	if due && !h.Enough {
 		v.ask(now, h.Token, h.Priority)
@@ -205,13 +220,20 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 	v.boundTo = time.Time{}
 	v.asking = v.c.has
 	for _, name := range v.ballot.Voters() {
-		if k.PromiseLeft(now, name) { // that node has shut down, and left a vote that lasts until the witness is back
+		// A node that has shut down cannot answer, but may have left one of two kinds of vote. The first is the "lasting vote", which a
+		// node leaves if the witness is unreachable, and which counts until the witness is back. It may even begin a holding, although the
+		// absent node cannot store the new token. After its return that node takes nothing until it has heard from every other node,
+		// directly or through the witness, and so it learns the token in time.
+		if k.PromiseLeft(now, name) {
 			v.ballot.Grant(name)
 			continue
 		}
-		// A node that has shut down may have left a "parting vote". That can renew a holding but not begin one, because the absent node
-		// cannot store the new token, and the token could then be used twice.
+		// The second kind is the "parting vote", which a node of a pair can leave at any other clean shutdown. It may only renew a holding
+		// (busy). The node that left it waits only for a limited time after its return, and may then take the claim without having heard
+		// from this one. If a holding had begun in the meantime, that node could use the same token again. Covers reports whether such a
+		// vote is valid now, given this node's list of members and its timing (terms).
 		if v.c.busy && k.pair.Covers(now, name, k.terms()) {
+			// Rely keeps this node from telling the voter that its vote has ended for as long as this round's permission may last.
 			k.pair.Rely(now)
 			v.ballot.Grant(name) // the request is still sent, because the node may be back
 		}
@@ -237,6 +259,7 @@ type timeout struct {
 
 // answered notes an answer to any request of this node.
 func (p *timeout) answered(a arbiter.Answer) {
+	// Only a vote has a Bind. A yes without one answers a different kind of request.
 	lateVote := a.Yes && a.Bind > 0 && a.ID <= p.gaveUp
 	if lateVote {
 		p.far = true
@@ -265,6 +288,8 @@ func (c *Claim) Review(now time.Time, want arbiter.Want, do arbiter.Do, w Wish, 
 }
 
 func (v *votes) review(now time.Time, want arbiter.Want, do arbiter.Do, w grant.Wish, gone func(name string) bool) {
+	// want says why this node would take the claim, and is WantNone if it has no reason to. do is the arbiter's decision: Hold if the node
+	// has permission, and Obtain if it should go on asking. With any other decision the votes have to be given back.
 	if want == arbiter.WantNone {
 		v.c.turn = time.Time{}
 		v.failures = 0
@@ -274,6 +299,7 @@ func (v *votes) review(now time.Time, want arbiter.Want, do arbiter.Do, w grant.
 		return
 	}
 	voterFreed := !v.boundTo.IsZero() && !now.Before(v.boundTo) // a member that has refused could vote in a new round
+	// Failed means that so many voters have refused or shut down that the rest cannot win the round.
 	refused := voterFreed || v.ballot.Failed(gone)
 	permitted := v.ballot.Until().After(now)
 	timedOut := !refused && !permitted && v.overdue(now)
@@ -315,7 +341,9 @@ func (v *votes) withdraw() {
 }
 
 // Take returns the proposed token if this node has won the round, and the token is higher than any that the voters knew. If it is too low,
-// Take asks again at once with a higher one and returns 0. There is no need to wait for a turn, as the members have already voted.
+// Take asks again at once with a higher one and returns 0. There is no need to wait for a turn, as the members have already voted. The
+// second result only tells the caller not to ask any further source of permission, and is always true because the votes are the last one.
+// It is the token that shows success: with 0, the caller has to try again later.
 func (v *votes) Take(now time.Time, w grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
 	above := v.c.Highest() < v.bid // otherwise an earlier holding may have had the same token
 	if above && v.ballot.Won() {

@@ -70,12 +70,16 @@ type Bid struct {
 // holder that is failing. If both apply, the earlier one counts, so that the long waits of a failback do not prolong an outage.
 func (r *Record) Preempt(now time.Time, b Bid) Wait {
 	switch {
+	// An operator has moved the claim away from this node, and a failback would undo that.
 	case r.handover.active:
 		return Wait{Reason: Ordered}
+	// This node is broken, or so much less healthy than the holder that it would hand the claim straight back.
 	case !b.Ranking.MayPreempt(b.Self, b.Holder):
 		return Wait{Reason: Worse}
 	}
 	wait := r.failback(now, b)
+	// rescue is the time from which this node may relieve a failing holder. It is zero if the holder works, or if a healthier node will do
+	// the rescue.
 	rescue := r.rescueAt(b)
 	if wait.Reason == None || rescue.IsZero() {
 		return wait
@@ -98,19 +102,23 @@ func (r *Record) failback(now time.Time, b Bid) Wait {
 		return Wait{Reason: Recovering, Until: latest(b.SteadyAt, r.fitness.provenAt(b.Delay))}
 	case unproven && (r.trial.Spent || !b.Testable): // the one further try is used up, or a failure would not be undone quickly
 		return Wait{Reason: Unproven}
+	// An unproven node gets one more try by itself, but not before trial.Due.
 	case unproven && now.Before(r.trial.Due):
 		return Wait{Reason: Unproven, Until: r.trial.Due}
 	case now.Before(r.failures.nextFailback):
 		return Wait{Reason: TakeFailed, Until: r.failures.nextFailback}
 	case b.Holder.Lowered() && !r.fitness.gaveWay:
 		return Wait{} // a weight moves the claim at once, as in keepalived, unless this node has recently had to hand it over
+	// This node would not serve properly now, or one of its health checks has just begun to fail.
 	case r.fitness.unhealthy, b.Self.Has(readiness.HealthDoubted):
 		return Wait{Reason: Worse}
 	case !b.LinkShown && !holderFails: // the VIP could move to a dead port, which is worth the risk only if the holder fails
 		return Wait{Reason: NoLink}
+	// Recent moves have not helped, because a health check has failed on each node as soon as the clients arrived there.
 	case r.Overload(now).Reason != None:
 		return r.Overload(now)
 	}
+	// provenAt is when this node will have been healthy for b.Delay, plus a penalty if it has repeatedly had to hand the claim over.
 	return waitUntil(now, r.fitness.provenAt(b.Delay), Recovering)
 }
 
@@ -131,12 +139,14 @@ type Holding struct {
 
 // Relieve decides whether an unfit holder should hand the claim to a better node now. It returns the zero Wait if it should.
 func (r *Record) Relieve(now time.Time, h Holding) Wait {
+	// stays is a real wait only if the service seems to be overloaded and still serves some clients, whom a move would cut off.
 	stays := r.protectClients(now, h.Served)
 	switch {
 	case r.fitness.healthFails && !h.Shared && stays.Reason == None:
 		return Wait{} // the check has already failed health_fall times, so no further grace period is needed
 	case !h.LinkDue.IsZero():
 		return waitUntil(now, h.LinkDue, Grace)
+	// unfitSince is set for a problem other than a health check, such as a missing route.
 	case !r.fitness.unfitSince.IsZero():
 		return waitUntil(now, latest(r.fitness.unfitSince, h.Since).Add(unfitGrace), Grace)
 	}

@@ -76,7 +76,8 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 	if failure.Cause == Service {
 		r.WatchServices(now, r.outage.holder, false)
 	}
-	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait.
+	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait. trial.Failed is the
+	// reason of their last failure, and is cleared only when they have worked on this node again.
 	proven := r.trial.Failed == ""
 	longAgo := now.Sub(latest(f.nextFailback, f.retry)) > forgetAfter
 	if proven && longAgo {
@@ -97,7 +98,8 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		if !proven {
 			f.delayRescue(now)
 		}
-		// A failure of the next node before this outage counts only if this node keeps failing, too.
+		// A failure of the next node before this outage counts only if this node keeps failing, too. A node has the finding ServiceFailed
+		// if the services failed when it last held the claim.
 		bothKeepFailing := !proven && failure.Next.Has(readiness.ServiceFailed)
 		f.delayTurn(now, bothKeepFailing || r.FailedInOutage(failure.Next))
 		r.outage.giveUp(failure.Next.Name)
@@ -145,6 +147,8 @@ func (r *Record) LastFailure() Failure { return r.failures.last }
 // node would take the claim, only the short pause between retries applies, because the clients have nothing in the meantime.
 func (r *Record) StaysOut(others readiness.Offer) time.Time {
 	until := r.failures.retry
+	// The offers are ordered: Nobody, then Failing (another node holds the claim but does not serve), then Serving (another node serves, or
+	// would). limitTurn shortens the turn if this node has not had a try in the current outage.
 	if others >= readiness.Failing {
 		until = latest(until, r.outage.limitTurn(r.failures.turn))
 	}

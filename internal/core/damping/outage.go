@@ -94,7 +94,8 @@ func (r *Record) endOutage() {
 	o.longCuts = 0
 	o.offeredTo = nil
 	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before. owedTry
-	// lets this node ask for the claim then without its usual wait.
+	// lets this node ask for the claim then without its usual wait. holderFailure.since is zero unless the holder is failing in a way for
+	// which another node would have to ask for the claim.
 	if r.holderFailure.since.IsZero() && r.failures.last.Cause == Service {
 		r.failures.owedTry = true
 	}
@@ -128,6 +129,7 @@ func (r *Record) WatchPeers(peers func() readiness.Ranking) {
 // FailedInOutage reports whether the guarded services have failed on another node during the present outage. That is no longer so
 // once an operator has run `guard resume` there.
 func (r *Record) FailedInOutage(n readiness.Node) bool {
+	// The finding only says that the services failed when that node last held the claim, which may have been in an earlier outage.
 	return n.Has(readiness.ServiceFailed) && slices.Contains(r.outage.holders, n.Name)
 }
 
@@ -136,6 +138,7 @@ func (r *Record) failedEverywhere(peers readiness.Ranking) bool {
 	deservesTry := func(n readiness.Node) bool {
 		available := n.Willing || n.LastResort // LastResort: it would take the claim if no other node did
 		hadItsTurn := r.FailedInOutage(n) || slices.Contains(r.outage.offeredTo, n.Name)
+		// A Broken node already knows that it would serve nobody, so a try there would not help.
 		return available && n.Level != readiness.Broken && !hadItsTurn
 	}
 	return r.outage.failedHere && !slices.ContainsFunc(peers.Nodes, deservesTry)

@@ -65,6 +65,7 @@ func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime t
 	// Look at the old holder first, because one report may bring both its failure and the move.
 	o.countFutileMove(now, ranking, checkTime)
 	next := ranking.Holder()
+	// During a move both nodes may report for a moment that they hold. The move counts once the old holder no longer says so.
 	if next.Name != "" && !ranking.Of(o.holder).Holds {
 		o.moveTo(now, next.Name)
 		o.countFutileMove(now, ranking, checkTime)
@@ -86,6 +87,8 @@ func (o *overload) isStable(now time.Time) bool {
 // a stay once enough moves were futile.
 func (o *overload) countFutileMove(now time.Time, ranking readiness.Ranking, checkTime time.Duration) {
 	holder, former := o.pair(ranking)
+	// A check that has only just begun to pass again (HealthRecovers) still counts as down. One that has only just begun to fail
+	// (HealthDoubted) does not yet, but it keeps the holder from counting as stable.
 	down := holder.Has(readiness.HealthFails) || holder.Has(readiness.HealthRecovers)
 	switch {
 	case down, holder.Has(readiness.HealthDoubted):
@@ -103,6 +106,7 @@ func (o *overload) countFutileMove(now time.Time, ranking readiness.Ranking, che
 	}
 	o.leftOnFailure = false
 	o.futile++
+	// Relief returns a healthier node that is not in o.tried. While there is one, a move may still help, so no stay begins.
 	untried := ranking.Relief(ranking.Of(o.holder), o.tried...)
 	if o.futile >= futileMoves && untried.Name == "" {
 		o.stay = backoff.Double(o.stay, stayAtLeast, stayAtMost)

@@ -98,6 +98,7 @@ func (c Contacts) Explain(j status.Judgement) status.Judgement {
 	if c.AwaitsJoin {
 		c.blameUnfinishedJoin(all)
 	}
+	// Judge works out the verdict and the summary again from the reworded problems.
 	j.Judge(nil, j.Why)
 	return j
 }
@@ -125,6 +126,7 @@ func (c Contacts) blameOwnKey(all problems) {
 
 // blameOwnAddress explains the problems of a node that the others no longer talk to, because they know it by another address.
 func (c Contacts) blameOwnAddress(all problems) {
+	// This finds the problem which says that the list of members excludes this node. Only that problem and its effects are reworded.
 	i := slices.IndexFunc(all, func(p health.Problem) bool { return p.Kind == health.Members && p.Member == "" })
 	if i < 0 {
 		return
@@ -171,6 +173,7 @@ func blameCertificate(all problems) {
 
 // absenceOf returns a function that matches the plain problem "member is unreachable".
 func absenceOf(member string) func(health.Problem) bool {
+	// A problem of this kind with About is a narrower one, such as the loss of one of several network paths.
 	return func(p health.Problem) bool { return p.Kind == health.Unheard && p.Member == member && p.About == "" }
 }
 
@@ -181,6 +184,7 @@ func reword(all problems, matches func(health.Problem) bool, cause health.Proble
 			all[i].Text = cause.Text
 			all[i].Next = cause.Next
 			all[i].Cause = health.Cause{}
+			// The cause is known now, so the status must no longer suggest that the member is switched off.
 			all[i].MayBeOff = false
 		}
 	}

@@ -23,6 +23,8 @@ const ServicePrefix = "service:"
 // differentClaims returns the first difference that it finds between this node's claims and those of another node.
 func (n *Node) differentClaims() problems {
 	for _, h := range n.Holdings {
+		// OtherName is a sentence, which is set if another node holds all of this claim's addresses in a claim of a different name. That
+		// happens when a group has been renamed on only one node.
 		if h.OtherName != "" {
 			return problems{otherName.of(subject{claim: h.Name, about: status.OtherName}, h.OtherName)}
 		}
@@ -30,7 +32,9 @@ func (n *Node) differentClaims() problems {
 	for _, p := range n.nodes() {
 		for _, h := range n.Holdings {
 			theirs, _ := p.Report.Claim(h.Name)
-			if theirs.Always && !h.Guarded { // the peer has a service that runs on every node, and this node has none
+			// The peer's claim has a service that runs on every node (Always), but this node's claim has no guard of any kind (Guarded).
+			// The layouts would not show that, because they cover only the services that run on the holder alone.
+			if theirs.Always && !h.Guarded {
 				return problems{guardMissing.of(subject{claim: h.Name, about: p.Name})}
 			}
 		}
@@ -62,6 +66,7 @@ func (n *Node) differentLayout(p Peer) problems {
 			return found
 		}
 		sameClaims = sameClaims && there
+		// A guard with a start command is listed by its name and also by a digest of that command, as in mysqld-30087d48.
 		hasCommandGuard = hasCommandGuard || slices.ContainsFunc(h.Services, isDigest)
 	}
 	// A start command may legitimately differ between nodes, so the different layouts alone prove nothing then. A real difference is
@@ -72,11 +77,18 @@ func (n *Node) differentLayout(p Peer) problems {
 	return problems{layoutDiffers.of(subject{about: p.Name})}
 }
 
-// differentClaim names an address or service that only one of the two nodes has in the claim. Only a holder reports what it has.
+// differentClaim names an address or service that only one of the two nodes has in the claim. h is the claim as it is configured here, and
+// theirs is the peer's report on the claim of the same name. That report does not list the peer's configuration, but only what the peer has
+// at this moment: the addresses while it holds the claim (Holds), and the services while they may be running (Guards). So whatever the
+// report lists is configured there, whether or not the peer holds. But something that the report lacks is a difference only if the peer
+// should have it now.
 func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) problems {
 	about := subject{claim: h.Name, about: p.Name}
 	has := strings.Fields(theirs.Addresses)
 	for _, a := range h.Addresses {
+		// ClaimOf finds the claim in which the peer lists an address. If the peer holds this claim, but has one of its addresses in
+		// another, the two nodes group the addresses differently. If it does not hold this claim, it may merely call the group by another
+		// name.
 		i, there := p.ClaimOf[a]
 		inOtherClaim := there && theirs.Holds && p.Report.Claims[i].Claim != h.Name
 		if inOtherClaim {
@@ -93,11 +105,13 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 		}
 	}
 	var lacks []string
+	// A peer that does not hold the claim has none of its addresses, so their absence would prove nothing.
 	if theirs.Holds {
 		lacks = except(h.Addresses, has)
 	}
 	replaced := len(extra) > 0 && len(lacks) > 0
 	onHolder := subject{member: p.Name, claim: h.Name, about: n.Name}
+	// p.Edited says that the two layouts used to match, and that it is the peer's which has changed.
 	switch {
 	case replaced && p.Edited && h.Holder == p.Name: // the holder has loaded the change, so the old address is now served by nobody
 		return problems{vipReplaced.of(onHolder, listed(lacks), listed(extra))}
@@ -113,6 +127,7 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 	}
 	master := theirs.Holds && theirs.State == vrrp.StateMaster.String()
 	runsAllItHas := master && !slices.ContainsFunc(p.Report.Problems, off)
+	// If the peer's services are running (Guards), its report lists all of them.
 	if theirs.Guards || runsAllItHas {
 		lacks = append(lacks, MissingServices(h.Services, has)...)
 	}
@@ -134,6 +149,9 @@ func listed(resources []string) string {
 // differentTimings returns a problem for the first reachable node whose configured failover wait differs from this node's.
 func (n *Node) differentTimings() problems {
 	for _, p := range n.nodes() {
+		// Wait is how long the others currently have to wait before they take over from the peer. With `timing auto` it follows the
+		// witness's speed, and may differ between nodes that are configured alike. Such a peer also reports its configured value as
+		// StartWait. A peer in a mode without permissions reports neither.
 		theirs := cmp.Or(p.Report.StartWait, p.Report.Wait)
 		differs := theirs != 0 && theirs != n.Wait
 		if p.active() && differs {

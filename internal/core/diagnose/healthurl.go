@@ -58,8 +58,10 @@ func (f FailedHealth) rowOfService() Row {
 		row = healthFailsOnHolder
 	}
 	switch {
+	// The check is a command, so the operator can run it by hand.
 	case f.Check.Endpoint.Protocol == healthcheck.Exec:
 		return row.remedy(runCheck)
+	// The server refuses TLS unless the request names a site.
 	case f.Failure.Cause == healthcheck.WantsName:
 		return row.remedy(nameTheSite)
 	case f.Failure.Cause == healthcheck.WrongAnswer: // the service is running, and the URL may have a mistyped path
@@ -87,6 +89,7 @@ func (f FailedHealth) rowOfVIP(strict bool) Row {
 			row = vipDropped
 		}
 	}
+	// This host's own service listens on that port only on the loopback interface, and the holder's is probably set up alike.
 	if f.Failure.OnlyOnLoopback {
 		row = vipPortOnLoopback
 	}
@@ -99,6 +102,7 @@ func (f FailedHealth) rowOfVIP(strict bool) Row {
 // isStrict reports whether the peer says that vrrp_strict drops the packets to the VIPs of the claim.
 func (p Peer) isStrict(claim string) bool {
 	return slices.ContainsFunc(p.Report.Problems, func(said health.Problem) bool {
+		// If several claims have the same problem, a report names only the first, and counts the others in More.
 		return said.Kind == health.Network && said.About == aboutStrict && (said.Claim == claim || said.More > 0)
 	})
 }

@@ -48,6 +48,8 @@ func (n *Node) unreachable() (names []string) {
 // vacancies returns a problem for each claim without a holder. If onlyHere is true it covers the claims that only this node has configured,
 // and otherwise all the rest. found has the problems known so far, one of which may be the cause.
 func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
+	// Mode.Permits is true in the modes lease and quorum, which have an agreed list. otherModes reports the members that are configured for
+	// a different mode than the agreed one. In that case the cause of a vacancy is known, and vacancy names it.
 	outsideCluster := n.isExcluded() && n.Mode.Permits() && n.otherModes() == nil
 	if outsideCluster && onlyHere {
 		return nil // the others do not tell this node what they have
@@ -68,6 +70,7 @@ func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 		}
 		all = append(all, n.vacancy(h, name, found))
 	}
+	// Rank merges equal problems, so more than one is left only if the claims are vacant for different reasons.
 	if len(health.Rank(all)) > 1 { // a thousand claims with a reason each would be a thousand lines
 		for i := range all {
 			all[i].Text = nobody
@@ -96,6 +99,7 @@ func (n *Node) vacanciesSeenFromOutside() (all problems) {
 
 // inIsolation rewords a vacancy for a node that reaches no other member. Such a node cannot know whether the VIP is really down.
 func (n *Node) inIsolation(p health.Problem) health.Problem {
+	// Cause is set if the text already ends with another problem as its reason, so the addition needs a sentence of its own.
 	if p.Cause.Kind != "" {
 		p.Text += ". This node cannot reach any other member"
 	} else {
@@ -107,6 +111,7 @@ func (n *Node) inIsolation(p health.Problem) health.Problem {
 
 // regainContact says what to try first on a node that reaches no other member. It is safe, so it comes before a forced takeover.
 func (n *Node) regainContact() string {
+	// A witness whose last report says Leaving was stopped on purpose, so the network is probably fine.
 	i := slices.IndexFunc(n.Peers, func(p Peer) bool { return p.Witness && p.Report.Leaving })
 	if i >= 0 {
 		return "on " + n.Peers[i].Name + ": systemctl start solovip-witness"
@@ -129,6 +134,8 @@ func (n *Node) onlyHere(claim string) bool {
 func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
 	v := h.Vacancy
 	claim := subject{claim: h.Name}
+	// mixed says that a member runs an incompatible release. hindered says that this node has a problem which keeps it from the claim, such
+	// as standby mode or a fault. refusing lists the members that give no vote because they are configured for another mode.
 	release, mixed := status.OtherRelease(found)
 	hindrance, hindered := status.Hinders(found, n.Name, h.Name)
 	refusing := slices.DeleteFunc(n.otherModes(), func(p health.Problem) bool { return p.Member == n.Name })
@@ -140,6 +147,7 @@ func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
 		return vacantBecause(claim, found[stops])
 	case n.Uptime < startupGrace:
 		return justStarted.of(claim)
+	// Rescuable means that nothing but `solovip take` would give the claim a holder.
 	case v.Rescuable && !mixed: // a node of another release is unreachable but runs, so a forced takeover could make two holders
 		return noHolder.of(claim, IfOff(n.unreachable())+": solovip take "+name)
 	case hindered && !v.Able: // a problem of this node keeps it from the claim, and no other node would take it
@@ -150,8 +158,10 @@ func (n *Node) vacancy(h Holding, name string, found problems) health.Problem {
 		return vacantBecause(claim, refusing[0])
 	case v.Needs.Manual(): // only an operator can help, and the text names the command
 		return noHolder.of(claim, withoutMarks(v.Needs.Text, h.Name))
+	// This node is only waiting for an earlier vote to expire, which needs no operator.
 	case v.Barred.Code == arbiter.ReasonWaiting:
 		return noHolderYet.of(claim, v.Barred.Text)
+	// Some node would take the claim (Able), so the vacancy is probably about to end.
 	case v.Able && !n.alone():
 		return noHolder.of(claim, watch)
 	}
@@ -177,6 +187,7 @@ func (n *Node) withSpares(all problems) problems {
 		nodes = append(nodes, p.Name)
 	}
 	for _, h := range n.Holdings {
+		// NoSpare is the reason why no node would take over, and is zero if one would.
 		lacksBackup := h.NoSpare.Code != "" && h.NoSpare.Code != arbiter.ReasonFollower // a follower only awaits another program's choice
 		if !lacksBackup {
 			continue

@@ -124,8 +124,10 @@ func (h Host) Problems() []health.Problem {
 func (h Host) outages() (all problems) {
 	for _, o := range h.Outages {
 		switch {
+		// An outage that names no virtual server means that the kernel still balances, but not as configured.
 		case len(o.Servers) == 0:
 			all.add(misbalanced, subject{}, o.Why)
+		// Clients still reach a server: either the sorry server, or fewer real servers than the quorum.
 		case o.Partly:
 			all.add(belowQuorum, subject{about: o.Servers[0]}, firstFew(o.Servers), o.Why)
 		case h.Holds: // clients are sent to this node, so they are affected now

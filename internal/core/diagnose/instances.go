@@ -93,6 +93,7 @@ func (t instanceTally) problem(claim string, cause instanceCause) health.Problem
 	// The remedy searches the journal with this pattern. The log line that says why a check fails does not name the instance, so the
 	// pattern has to match the check as well.
 	pattern := shellword.Pattern(cmp.Or(cause.instance, "FAULT"), "track", "BFD")
+	// Subject is the name of the tracker or the interface that causes the fault, which makes a more precise pattern.
 	if f.Subject != "" {
 		pattern = shellword.Pattern(f.Subject)
 	}

@@ -24,6 +24,7 @@ func Local(n *Node) []health.Problem {
 		all.add(standby, subject{})
 	}
 	f := n.Rehearsal
+	// Link says that the test has found a dead network port, which also hurts the clients of the claims that are held here.
 	if f.Link {
 		all.add(linkDead, subject{}, f.Why, f.Next)
 	} else if f.Why != "" {
@@ -49,6 +50,7 @@ func Local(n *Node) []health.Problem {
 // fencingEnds says what has to happen before the claim's current fencing ends.
 func (c Claim) fencingEnds() string {
 	switch {
+	// A fencing is Done once the addresses are verified to be off and the services to be stopped.
 	case c.Fencing.Result != fencing.Done:
 		return "has not finished releasing the VIP and its services"
 	case c.Manual:
@@ -61,6 +63,8 @@ func (c Claim) fencingEnds() string {
 
 func (all *problems) addClaim(n *Node, c *Claim) {
 	for _, conflict := range c.Conflicts {
+		// Another host uses a VIP that is held here. Rival names a member that sends VRRP adverts with a higher priority, and so is
+		// probably that host.
 		if c.Rival != "" {
 			all.add(rivalMember, subject{member: c.Rival, claim: c.Name, about: conflict.Address}, n.Name)
 		} else {
@@ -71,6 +75,7 @@ func (all *problems) addClaim(n *Node, c *Claim) {
 	if s.Problem != (Row{}) {
 		all.add(s.Problem, subject{claim: c.Name, about: strings.Join(s.IDs, " ")}, s.Names, s.Detail, s.command(c.Name))
 	}
+	// Discarded is set if this node rejects the holder's adverts, for example because of a wrong password.
 	d := c.Discarded
 	if d != nil {
 		all.add(advertsDiscarded, subject{claim: c.Name}, d.Source.String(), d.Why)
@@ -86,6 +91,7 @@ func (all *problems) addClaim(n *Node, c *Claim) {
 // fencingRow returns the row for a fenced claim. It suggests `solovip fence clear` only if the node has finished releasing and could get
 // permission again, because clearing would otherwise change nothing.
 func (c Claim) fencingRow() Row {
+	// CutOff means that nobody who could give this node permission is reachable. Manual means that the fencing has no end time.
 	clearingHelps := c.Fencing.Result == fencing.Done && !c.CutOff
 	switch {
 	case c.Rescuable: // the members that could give permission are unreachable

@@ -19,6 +19,7 @@ func (n *Node) unsafeModes() (all problems) {
 		all.add(unsafeMode, subject{}, n.ModeInWords)
 	}
 	for _, p := range n.nodes() {
+		// Fresh says that the peer's report is recent. An old one may come from a node that has been switched off since.
 		takesUnasked := p.Fresh && !p.Report.Mode.Permits() && p.abstention() == nil
 		if takesUnasked && n.Mode.Permits() {
 			all.add(unsafePeer, subject{member: p.Name}, p.Report.Mode.String())
@@ -77,6 +78,8 @@ func (n *Node) otherModes() (all problems) {
 // lostQuorum reports a cluster that has left mode quorum by accident. Three nodes are in that mode by default, so deleting one member's
 // line from the configuration also changes the mode.
 func (n *Node) lostQuorum() (all problems) {
+	// AgreedBefore is the list on this node's disk, if the file now sets a mode that needs no list. ByEvidence is true in mode veto, which
+	// only asks the peers and the link, and cannot rule out a split brain.
 	agreed := n.AgreedBefore
 	if agreed.Mode == arbiter.ModeQuorum && n.Mode.ByEvidence() {
 		all.add(quorumLost, subject{member: n.Name}, n.Mode.String(), agreed.Mode.String(), agreed.String())
@@ -94,6 +97,7 @@ func (n *Node) ignoredBlock() (all problems) {
 
 // membership returns the most important problem with the list of members, if there is one.
 func (n *Node) membership() (all problems) {
+	// The list may name a member as a node, although that member reports that it runs as a witness.
 	witnessAsNode := slices.IndexFunc(n.nodes(), func(p Peer) bool { return p.Report.Witness })
 	onlyTwoVoters := n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2 && n.Bucket == nil
 	why := n.Excluded
@@ -103,8 +107,10 @@ func (n *Node) membership() (all problems) {
 		return n.lostQuorum()
 	case n.isExcluded() && !n.Mode.Permits():
 		all.add(blockLost, subject{}, why.Text)
+	// The list lacks this node, and Subject is the address with which it would have to be added.
 	case why.Code == arbiter.ReasonNotMember:
 		all.add(notMember, subject{}, why.Text, n.Name, why.Subject)
+	// The list has this node's address under a different name, which is in Subject.
 	case why.Code == arbiter.ReasonRenamed:
 		m, _ := n.Agreed.Member(why.Subject)
 		all.add(renamed, subject{}, why.Subject, n.Name, m.Address.String())

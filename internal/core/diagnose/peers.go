@@ -49,6 +49,7 @@ func (n *Node) outsideHolders() (all problems) {
 		next = status.UpgradeAll
 	}
 	for _, h := range n.Holdings {
+		// Advertiser is the name of a member if the adverts come from a member's address, and otherwise the address of an unknown host.
 		if n.peer(h.Advertiser).Name != "" {
 			all.add(outsideHolder, subject{member: h.Advertiser, claim: h.Name}, next)
 		} else if h.Advertiser != "" {
@@ -70,6 +71,7 @@ func (n *Node) lostPaths() (all problems) {
 	}
 	var reported []string
 	for _, h := range n.Holdings {
+		// AdvertsLost is the name of the holder if its adverts have been missing for a while, and is empty otherwise.
 		holder := h.AdvertsLost
 		if !n.peer(holder).active() || slices.Contains(reported, holder) {
 			continue
@@ -86,13 +88,17 @@ func (n *Node) lostPaths() (all problems) {
 
 // absentees reports the members that are unreachable, unless a problem in found already explains that.
 func (n *Node) absentees(found problems) (all problems) {
+	// AdvertsOnly marks a claim whose holder is known only from its VRRP adverts. If a node has never been heard in the mesh, that node is
+	// probably the sender, and still runs keepalived.
 	advertised := slices.IndexFunc(n.Holdings, func(h Holding) bool { return h.AdvertsOnly })
 	for _, p := range n.Peers {
+		// Apart reports whether a problem in found already says why the member takes no part in the cluster.
 		explained := p.Stranger || status.Apart(found, p.Name)
 		onlyWitness := p.Witness && len(n.Peers) == len(n.nodes())+1
 		mayRunKeepalived := !p.Witness && p.neverHeard() && advertised >= 0
 		switch {
 		case p.active() || explained:
+		// Alive says that the witness's etcd still answers, so its host is up, and only the mesh does not get through.
 		case onlyWitness && n.Witness.Alive: // with several witnesses, the answer could be from a different one
 			all.add(witnessUnheard, subject{member: p.Name}, meshPort(n.MeshPort))
 		case p.Renews: // it renews its lease at the witness, so it is running

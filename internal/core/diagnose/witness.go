@@ -25,12 +25,15 @@ import (
 // explicit refusal. The problem goes into this node's reports, because the other members would otherwise take it for a working backup.
 func (n *Node) blockedWitness() problems {
 	silent := n.Mode == arbiter.ModeLease && n.Witness.Silent
+	// FormerHolder names a node whose leases are still in an old format. The store answers then, but cannot be used until they have been
+	// converted.
 	migrating := n.Witness.FormerHolder != "" // witnessFailures names that cause
 	if !silent || migrating {
 		return nil
 	}
 	witnesses := n.Peers[len(n.nodes()):]
 	heard := slices.IndexFunc(witnesses, Peer.active)
+	// storeRefusals has the errors which prove that a server has answered, such as a certificate that is refused.
 	_, answers := storeRefusals[n.Witness.Cause]
 	switch {
 	case heard >= 0:
@@ -67,6 +70,7 @@ func (n *Node) witnessFailures() (all problems) {
 		}
 	case w.Silent:
 		all.add(witnessSilent, subject{})
+	// Another node uses a different etcd cluster. Leases from the two would not exclude each other, so this node takes none.
 	case w.OtherUser != "":
 		all.add(otherWitness, subject{}, w.OtherUser)
 	}
@@ -80,6 +84,7 @@ func (n *Node) mixedReleases() bool {
 
 // mergeWitness combines "the store does not answer" and "the witness is unreachable" into one problem, since both have the same cause.
 func (n *Node) mergeWitness(all problems) problems {
+	// silent is the problem about the store, and gone is the one about a witness that is not heard in the mesh.
 	silent := slices.IndexFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness && p.Member == "" })
 	gone := slices.IndexFunc(all, func(p health.Problem) bool {
 		return p.Kind == health.Unheard && p.About == "" && n.peer(p.Member).Witness
@@ -147,5 +152,6 @@ func (n *Node) storeOutlivesMesh(now, answered time.Time) bool {
 	}
 	const margin = time.Second // a host that dies does not send its last report and its last answer at one instant
 	member := n.Peers[i]
+	// AgeMS is the age of the witness's last report.
 	return member.neverHeard() || member.AgeMS > (now.Sub(answered)+margin).Milliseconds()
 }

@@ -67,6 +67,7 @@ func (m *Monitor) Follow(h Holding) {
 // observe takes the result of a run.
 func (m *Monitor) observe(now time.Time, failure Failure) {
 	m.At = now
+	// Only a backup's request crosses the network, so only a backup keeps track of lost packets.
 	if !m.Of.Own {
 		m.losses.observe(now, failure)
 	}

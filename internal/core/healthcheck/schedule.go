@@ -63,6 +63,7 @@ type Run struct {
 func (s *Schedule) Start(now time.Time) (runs []Run) {
 	s.deadline = time.Time{}
 	for _, m := range s.monitors {
+		// m.run is the number of the run that is under way, or 0 if there is none. m.Of says which holder a check of a VIP is testing.
 		if m.run == 0 && !now.Before(m.due) {
 			m.due = now.Add(m.Interval)
 			nobodyToAsk := m.TriesVIP() && m.Of == Holding{} // the check is for a VIP, and no holder is ready to answer it

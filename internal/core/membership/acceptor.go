@@ -73,8 +73,10 @@ func (a *Agreement) checkProposal(now time.Time, q arbiter.Request) Refusal {
 		return NotInForce
 	case now.Before(a.frozenUntil): // a node may hold by a vote that the next list does not know of
 		return Frozen
+	// Next is the highest proposal that this member has promised to honour.
 	case q.Proposal.Before(a.draft.Next): // two proposers could each get a majority for their own list
 		return Outbid
+	// Only a proposal of the second phase has a list.
 	case q.Proposal.Members != nil && !isSuccessor(a.disk.Members, *q.Proposal.Members):
 		return InvalidList
 	}

@@ -52,7 +52,7 @@ type Agreement struct {
 func New(self string, file arbiter.Members, disk State) *Agreement {
 	a := &Agreement{self: self, mode: file.Mode, disk: disk, draft: disk, contacts: map[string]contact{}}
 	// A file that has lost a member while the daemon was off may be an old copy from a backup. Treating that as an edit would remove a
-	// healthy node.
+	// healthy node. disk.File is the list that the file had in the last run, and disk.Members is the agreed one.
 	mayBeOldCopy := len(file.List) < len(disk.File.List) && !file.Same(disk.Members)
 	if mayBeOldCopy {
 		a.draft.File = file
@@ -74,6 +74,7 @@ func New(self string, file arbiter.Members, disk State) *Agreement {
 func (a *Agreement) Start(now time.Time, wait time.Duration) {
 	a.usedSince = now
 	a.wait = wait
+	// Former names the nodes of the previous list. One of them may have been removed, and may still hold.
 	if len(a.disk.Members.Former) > 0 {
 		a.removedAt = now // the list has a predecessor, and the disk does not say how long ago it changed
 	}
@@ -98,6 +99,7 @@ func (a *Agreement) ExpiryOfPrevious() time.Time { return a.usedSince.Add(a.wait
 
 // PreviousExpired reports whether all votes that this member gave under the previous list have expired.
 func (a *Agreement) PreviousExpired(now time.Time) bool {
+	// Settled is stored once that wait has passed, so that a restart does not begin it again.
 	return a.disk.Settled || !now.Before(a.ExpiryOfPrevious())
 }
 

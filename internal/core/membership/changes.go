@@ -72,6 +72,7 @@ func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
 		change := a.wanted[i]
 		// The operator may have repeated the change, or taken it back. The last request about a member is the goal.
 		goal := lastAbout(change.About(), a.wanted)
+		// With fails if the change does not fit the list, and Done reports whether a list already has the result of a change.
 		next, err := list.With(change.Change)
 		if err == nil && !goal.Done(list) {
 			missing, lost := a.LosesMajority(now, list, next)
@@ -138,6 +139,7 @@ func (a *Agreement) LosesMajority(now time.Time, from, to arbiter.Members) (miss
 	cannotVote := func(m arbiter.Member) bool { return !a.canVote(now, m) }
 	for _, m := range to.List {
 		c := a.contacts[m.Name]
+		// A member whose reports have lately arrived only through another member (the relay) is cut off if the change removes that one.
 		onlyRelayed := m.Name != a.self && c.relay != "" && now.Sub(c.direct) > FreshFor
 		switch {
 		case cannotVote(m):

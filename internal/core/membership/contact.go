@@ -45,6 +45,7 @@ func (a *Agreement) NoteReport(now time.Time, r arbiter.Report, relay string) {
 		c = contact{incarnation: r.Incarnation, since: now}
 	}
 	c.last = now
+	// r.Disk is the error that keeps the member from storing its state.
 	c.diskWorks = r.Disk == ""
 	c.wait = r.Wait
 	if relay == "" {
@@ -83,7 +84,8 @@ func (a *Agreement) NoteList(now time.Time, p PeerList) (fetch bool) {
 		return false
 	}
 	c := a.contacts[p.Member]
-	// Until now that member may have used the old list, and voted for the removed node. So the wait for that node begins again.
+	// Until now that member may have used the old list, and voted for the removed node. So the wait for that node begins again. removedAt
+	// is the last time at which a removed node may have got permission, and is zero if no node was removed.
 	mayHaveVotedForRemoved := a.mode == arbiter.ModeQuorum && !c.sameList && !a.removedAt.IsZero()
 	if mayHaveVotedForRemoved {
 		a.removedAt = now

@@ -25,10 +25,12 @@ func (a *Agreement) Exclusion() Exclusion {
 	list := a.disk.Members
 	listed, member := list.Member(a.self)
 	configured, _ := a.file.Member(a.self)
+	// A conflict is another member that uses a different list of the same epoch. Epoch 0 is a list that comes straight from a file.
 	conflicting := a.conflict.member != ""
 	agreed := list.Epoch > 0
 	// A newly installed member takes nothing until all others have confirmed its list. So a mistake in its file is harmless, and must not
-	// stop a cluster that is running.
+	// stop a cluster that is running. Such a member is "founding". If this member is still founding too, nothing shows which of the two
+	// files is right.
 	harmlessNewcomer := a.conflict.founding && !a.disk.Founding
 	switch {
 	case a.mode != list.Mode:

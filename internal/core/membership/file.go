@@ -51,6 +51,7 @@ func (a *Agreement) FileChanged(file arbiter.Members) {
 	switch {
 	case len(previous.List) == 0: // the first file is no edit
 	case file.Same(agreed):
+		// a.wanted is the queue of changes that have not been agreed on yet. The zero time queues a change without a time limit.
 		if len(a.wanted) > 0 { // the operator may have taken back an edit that is still waiting
 			a.Want(time.Time{}, steps...)
 		}

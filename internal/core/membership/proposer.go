@@ -75,6 +75,8 @@ func (a *Agreement) Answered(now time.Time, answer arbiter.Answer) (list arbiter
 	if !answer.Yes {
 		return list, false
 	}
+	// A yes carries the last proposal with which its sender has accepted a list, if there is one. Paxos has to go on with the list of the
+	// highest such proposal.
 	acceptedLater := answer.Proposal.Members != nil && a.attempt.accepted.Before(*answer.Proposal)
 	if acceptedLater {
 		a.attempt.accepted = *answer.Proposal
@@ -90,6 +92,7 @@ func (a *Agreement) Answered(now time.Time, answer arbiter.Answer) (list arbiter
 	case a.attempt.accepted.Members != nil: // that list may be chosen already, and another one would give the epoch two lists
 		return *a.attempt.accepted.Members, true
 	}
+	// No member of this majority has accepted a list, so this one is free to propose the operator's next change, if that is still wanted.
 	list, wanted := a.PlanNext(now)
 	if !wanted {
 		a.attempt = attempt{}
@@ -107,6 +110,7 @@ func (a *Agreement) belongsToPhase(answer arbiter.Answer) bool {
 // Due returns when a write or an attempt can begin next; zero if no timer is needed. wanted is the result of PlanNext.
 func (a *Agreement) Due(now time.Time, wanted bool) time.Time {
 	switch {
+	// A write to the disk has failed, and is repeated then.
 	case now.Before(a.retryAt):
 		return a.retryAt
 	case !wanted:

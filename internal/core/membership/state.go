@@ -92,6 +92,7 @@ const retryWrite = time.Second
 
 // BeginWrite returns the draft if it has to be written now. Written or WriteFailed has to follow.
 func (a *Agreement) BeginWrite(now time.Time) (draft State, due bool) {
+	// a.writing is the revision that was last handed to the disk, and a.retryAt is the end of the pause after a failed write.
 	if a.writing == a.draft.Revision || now.Before(a.retryAt) {
 		return State{}, false
 	}
@@ -113,6 +114,7 @@ func (a *Agreement) Written(now time.Time, s State) (answers []arbiter.Answer, c
 		a.switchTo(now, s.Members)
 	}
 	a.disk = s
+	// The configuration file is ignored while it lags behind the agreed list (fileStale), or while an edit of it has been rejected.
 	fileWasWrong := a.fileStale || a.rejection.Code != Followed
 	if fileWasWrong && a.file.Same(s.Members) {
 		a.FileChanged(a.file) // the members have now agreed on what the file says

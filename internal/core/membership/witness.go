@@ -75,6 +75,7 @@ func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (S
 	case !recorded.Same(list):
 		list.Epoch++
 		return Repair, list
+	// The list has a different address under this node's name, so another machine has taken its place.
 	case a.Replaced():
 		return Mute, list
 	}
@@ -91,6 +92,7 @@ func (a *Agreement) NoteOutlast(outlast time.Duration, mayShrink bool) time.Dura
 		a.draft.Outlast = outlast
 		a.draft.Revision++
 	}
+	// Synced says that the whole draft is on disk.
 	if a.Synced() {
 		a.outlast = a.disk.Outlast
 	} else { // the disk may have any value that was drafted since the last confirmed write

@@ -142,6 +142,7 @@ func (w *Window) hasRoom(now time.Time, m Move) bool {
 }
 
 func (w *Window) limit(m Move) int {
+	// A claim without a holder is offline, so takes may use all slots. The other kinds of move can wait, and have their own limit.
 	if m == Take {
 		return w.size.slots
 	}

@@ -48,6 +48,7 @@ const nameSeparator = ","
 // about a tracker, the names of the other failing trackers go into its last subject, so that peers can still compare trackers by name.
 // No message shows that subject, and older releases ignore it.
 func withFurtherNames(first Finding, all []Finding) Finding {
+	// Lowers marks the codes that are about a tracker.
 	if !first.Code.row().Lowers {
 		return first
 	}

@@ -82,6 +82,7 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 		Checks: Results(reported.Checks),
 		VIPs:   Results(reported.VIPs),
 	}
+	// A release that does not set Ranks sends no findings, so they have to be derived from the other fields of its report.
 	if n.Older {
 		n.Findings = olderFindings(m.Report, reported)
 		n.Untold = !saysWhatItLacks(m.Report)

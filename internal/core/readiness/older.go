@@ -18,12 +18,15 @@ func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Findi
 	if reported.Services == arbiter.Failing {
 		all = append(all, Found(ServiceFails))
 	}
+	// The rehearsal is the node's periodic test of whether it could take over.
 	if r.Rehearsal.Failed != "" {
 		all = append(all, Found(RehearsalFails, r.Rehearsal.Failed))
 	}
+	// Lacks says that an address, route or rule of the claim is missing on that node, or would be after a takeover.
 	if reported.Lacks {
 		all = append(all, Found(MissingPart, "an address, route or rule"))
 	}
+	// Lowered says that a failing tracker reduces that node's priority, but not which one.
 	if reported.Lowered {
 		all = append(all, olderCheck(r.Problems, reported.Claim))
 	}
@@ -66,6 +69,7 @@ func (n Node) OutageBy(check string, upNowhere bool) bool {
 			return true
 		}
 	}
+	// A node whose release sends no findings (Older) may not name the check at all, so the results on all nodes have to decide.
 	return n.Older && upNowhere
 }
 

@@ -47,6 +47,7 @@ func Rank(nodes []Node) Ranking {
 }
 
 func (r Ranking) byClass(a, b Node) int {
+	// damage is 0 unless a node is Broken. Among broken nodes, the one with fewer failing health checks goes first.
 	return cmp.Or(cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage()))
 }
 
@@ -142,12 +143,15 @@ func (r Ranking) Relief(holder Node, except ...string) Node {
 		n = n.Beside(holder.Checks)
 		own := holder.Beside(n.Checks)
 		// A node with an older release is skipped if it would hand the claim back for a problem of its own, or may have the same problem
-		// as the holder without reporting it.
+		// as the holder without reporting it. Older marks a release that reports no findings, and Untold one that does not even report
+		// missing addresses.
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
 		// A node whose check has just begun to fail is skipped too. It may have the holder's fault, which merely showed there first.
 		unsure = unsure || n.Has(HealthDoubted)
 		pair := Ranking{anyHealthy: r.anyHealthy || n.healthy()}
 		better := pair.class(n) > pair.class(own) && !unsure
+		// Unfit returns a finding for which a holder hands over. If none is left once the shared failures are ignored, a move would not
+		// help. Takes says that the other node would accept the claim.
 		return own.Unfit().Code != "" && n.Takes() && better && !slices.Contains(except, n.Name)
 	})
 }
@@ -165,6 +169,7 @@ const (
 // Offer returns the best service that the ranked nodes can give. A node that has failed calls it on a ranking of its peers, to decide
 // how long to keep away. holds says that the calling node has the claim.
 func (r Ranking) Offer(holds bool) Offer {
+	// CheckFails means that a tracked script or process fails, for which a holder does not hand over by itself.
 	if r.Holder().Has(CheckFails) {
 		return Failing // only a higher priority relieves it, which a willing backup may lack
 	}
@@ -172,6 +177,7 @@ func (r Ranking) Offer(holds bool) Offer {
 	for _, n := range r.Nodes {
 		// Two backups that have both failed must not stay out for each other.
 		failedToo := n.Level == Unproven && !holds
+		// A holder needs relief if it serves nobody (Outage), or has a problem for which it would hand over (Unfit).
 		needsRelief := n.Holds && (n.Outage().Code != "" || n.Unfit().Code != "")
 		wouldServe := n.Willing && n.Level != Broken && !failedToo && !needsRelief
 		switch {

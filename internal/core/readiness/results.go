@@ -79,6 +79,7 @@ func (r Results) failsAlone(other Results) bool {
 // Beside returns the node as it should be compared with a node that has the other results. If every health check that is down here is
 // also down there, a move would not help, so the finding HealthFails is removed.
 func (n Node) Beside(other Results) Node {
+	// Checks is empty if the node's report does not list its checks. Nothing then shows that the failure is shared.
 	if !n.Has(HealthFails) || n.Checks == "" || n.Checks.failsAlone(other) {
 		return n
 	}
@@ -114,6 +115,7 @@ func (n Node) damage() int {
 // ShouldAnswer reports whether the holder's VIP is expected to answer the guard's request, because no outage is known or suspected. If
 // one is, a silent VIP is only a symptom, and need not be tested or reported separately.
 func (n Node) ShouldAnswer(guard string) bool {
+	// VIPFails is the result of these very requests. If it counted here, a silent VIP would never be tested again.
 	n = n.without(VIPFails)
 	if n.Checks.Of(guard) == Passes { // this guard's service is healthy, so failures of other checks do not explain a silent VIP
 		n = n.apartFromChecks()
@@ -138,8 +140,10 @@ func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(
 func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
 	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
 	deservesTry := func(n Node) bool {
+		// n.VIPs says how each VIP answered when that node last held the claim, and VIPFailed that one of them was silent then.
 		markIsLost := n.VIPs == "" && n.Has(VIPFailed) // a member of an older release drops the field VIPs when it relays a report
 		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs) || markIsLost
+		// A node at the level Impaired or below may not serve all clients, and HealthDoubted means that a check has just begun to fail.
 		sound := n.Beside(holder.Checks).Level > Impaired && !n.Has(HealthDoubted)
 		scriptFails := n.Has(CheckFails) && !holder.Has(CheckFails)
 		return n.Takes() && !wasSilent && sound && !scriptFails

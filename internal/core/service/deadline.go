@@ -45,7 +45,8 @@ func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Obs
 // overdueStart is Overdue for services that are up, and fail their health check.
 func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation, at time.Time) {
 	configuredToWait := rules.Tries == 0 || rules.Timed // the operator has ruled out giving up, or has set a start_timeout
-	coldStart := !m.recovering && !rules.Roles          // a first start gets its limit from the caller, which then uses CutShort
+	// recovering says that the services were healthy before they failed, so that this start is a restart.
+	coldStart := !m.recovering && !rules.Roles // a first start gets its limit from the caller, which then uses CutShort
 	if configuredToWait || coldStart {
 		return nil, time.Time{}
 	}
@@ -73,6 +74,8 @@ func (m *Machine) ColdStart() (took time.Duration, cold bool) {
 // UnhealthySince returns since when a start or a restart has been up, but unhealthy; zero if none is. A unit that is still starting is
 // not up.
 func (m *Machine) UnhealthySince() time.Time {
+	// coldSince is set for a first start, and recovering for a restart after a failure. With neither, the start has only adopted services
+	// that were running, or has added a guard to them.
 	startsAnew := !m.lastStep.coldSince.IsZero() || m.recovering
 	if m.state != Starting || !startsAnew || m.symptom.Sign != Doubt {
 		return time.Time{}
@@ -109,7 +112,8 @@ func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observa
 // running, because they are probably fine, and their stop could not be verified.
 func (m *Machine) abandon(now time.Time, rules Rules, to Goal) (step Step, at time.Time) {
 	statusHangs := m.state == Unknown && m.symptom.Sign == Mute
-	// They may still serve, so a stop without a failover would only make an outage.
+	// They may still serve, so a stop without a failover would only make an outage. to.Run says that the services should run on this node,
+	// and to.Backup that a healthy node would take over.
 	couldFailOver := to.Run && to.Backup && rules.Tries != 0
 	// Some services (rules.Early) have to run for as long as the VIP is there, so that no client reaches a host that is not ready. They
 	// must not be stopped here, because the VIP stays during this stop. That is rule S24 in docs/internals/safety.md.

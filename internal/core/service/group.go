@@ -34,6 +34,7 @@ func (g *Group) Missed() bool { return g.Held.failedInPause || g.Always.failedIn
 // running are not touched.
 func (g *Group) EndPause(restart bool) {
 	for _, m := range []*Machine{&g.Held, &g.Always} {
+		// A failure during a pause does not change the state, so the machine still takes such services to be up.
 		endedInPause := m.failedInPause && m.Up()
 		if endedInPause && restart {
 			m.state = Stopped
@@ -70,10 +71,12 @@ func (m *Machine) ObserveInPause(now time.Time, o Observation) {
 // Observe passes an observation to one of the machines.
 func (g *Group) Observe(now time.Time, rules Rules, m *Machine, o Observation) Outcome {
 	outcome := m.Observe(now, o)
+	// Without a service that has roles, the two machines are independent of each other.
 	if !rules.Roles {
 		return outcome
 	}
 	role := &g.Held
+	// The sign Down reports a verified stop, which for the role is a demotion. MayRun is false once nothing of it is left.
 	demoted := m == role && o.Sign == Down && !role.MayRun()
 	if demoted {
 		g.Always.recheck = true // the demotion may have stopped the server
@@ -97,6 +100,7 @@ func (g *Group) StepHeld(now time.Time, rules Rules, to Goal) (step Step, again 
 		m.endHolding()
 		return m.reconcile(now, to)
 	}
+	// rules.Roles marks a service with roles. Its server must not be promoted while it is being started or stopped.
 	serverBusy := rules.Roles && g.Always.busy()
 	if g.Paused(now) || serverBusy {
 		return Step{}, time.Time{}
@@ -107,6 +111,7 @@ func (g *Group) StepHeld(now time.Time, rules Rules, to Goal) (step Step, again 
 	if abandoning {
 		return step, again
 	}
+	// recheck means that the server may have stopped, and that a start is due to make sure that it runs.
 	serverUp := g.Always.Up() && !g.Always.recheck
 	if rules.Roles && !serverUp { // the promotion would fail, and use up a try
 		to.Wait = true

@@ -67,6 +67,7 @@ func (m *Machine) observeFailure(now time.Time, o Observation) Outcome {
 		outcome = Ended
 		m.recovering = true
 	}
+	// Services that have been up for SteadyAfter start with a clean record.
 	if m.Steady(now) {
 		m.failures = 0
 		m.failedSteps = 0
@@ -114,6 +115,8 @@ func (m *Machine) observeSymptom(now time.Time, o Observation) Outcome {
 	default:
 		m.symptom = symptom{Observation: o, since: now}
 	}
+	// The signs Blind and Mute hide the state. The outcome Lost means that the state has become unknown, and not that the services have
+	// ended.
 	hidden := m.symptom.hidesState()
 	switch {
 	case hidden && m.state == Running:

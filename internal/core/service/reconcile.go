@@ -15,6 +15,7 @@ func (m *Machine) reconcile(now time.Time, to Goal) (step Step, again time.Time)
 	if m.Steady(now) {
 		m.failedSteps = 0
 	}
+	// MayRun is true until a stop has been verified, and to.Run says whether the services are allowed to run on this node.
 	unwanted := m.MayRun() && !to.Run
 	switch {
 	case m.state == Stopping:
@@ -70,6 +71,7 @@ func (m *Machine) startWhenDue(now time.Time, to Goal) (step Step, again time.Ti
 }
 
 func (m *Machine) start(to Goal) Step {
+	// If the services are up already, this start only adds the missing ones, and the others go on serving (keepsRunning).
 	m.lastStep = stepEffect{partial: to.Before, keepsRunning: m.Up()}
 	m.state = Starting
 	m.recheck = false
@@ -96,6 +98,7 @@ func (m *Machine) stop(to Goal, mode stopMode) Step {
 	// Only a restart spares the guards that come before the address. After a release they would run beside the next holder's.
 	sparesEarly := to.Run && to.KeepEarly
 	stillAbandons := m.lastStep.abandons && m.state == Unstopped // a repeated kill keeps the purpose of the first stop
+	// to.Permitted says that the node may still hold the claim, so that the next holder keeps waiting during a slow stop.
 	mayTakeItsTime := mode == gracefully && to.Permitted
 	m.lastStep = stepEffect{partial: sparesEarly, abandons: stillAbandons}
 	m.state = Stopping

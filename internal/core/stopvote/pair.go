@@ -95,12 +95,14 @@ func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 		Parting: r.Parting, From: from, Stopping: r.Leaving, incarnation: r.Incarnation, seq: r.Seq,
 		acceptsSelf: last.acceptsSelf || r.Parting.Witness == p.self.Run,
 	}
-	// A witness holds nothing, so it needs no vote. And a sender that goes on running could still take a claim, or grant one.
+	// A witness holds nothing, so it needs no vote. And a sender that goes on running could still take a claim, or grant one. Leaving marks
+	// the last report before a clean shutdown.
 	if p.self.IsWitness || !r.Leaving {
 		return
 	}
 	// Another witness, or another run of this one, may have told the other node that its vote has ended.
 	isNotice := from.Witness && len(p.witnesses) == 1 && r.Parting.Run == p.accepted
+	// For is how long the vote counts, and is 0 if the sender has left none.
 	isVote := slices.Contains(p.nodes, r.Node) && r.Parting.Vote.For > 0
 	switch {
 	case isNotice:

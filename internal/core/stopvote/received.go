@@ -84,6 +84,7 @@ func (p *Pair) ExpireVote(now time.Time, t Terms, holds bool, recorded uint64) {
 	if p.vote.run == 0 {
 		return
 	}
+	// Peer returns the other node's newest report, and Run identifies the start of the daemon that has sent it.
 	reportsNewRun := p.Peer().Run != p.vote.run
 	// The witness's records may lag behind. Only a run that is neither the previously recorded one nor the vote's own shows a restart.
 	recordsNewRun := recorded != p.vote.recorded && recorded != p.vote.run

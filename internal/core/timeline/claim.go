@@ -107,6 +107,7 @@ func (s *claimStory) isNews(e *Entry) bool {
 		// The same node may have lost the claim and taken it again. That is believed only if its daemon did not run on, because it would
 		// otherwise have recorded the take itself.
 		tookAgain := e.Former == e.Member && e.GapMS > 0 && e.Time.Sub(s.holding.Time) > together
+		// outlived reports whether the member's daemon was running at that time, and went on writing entries afterwards.
 		return tookAgain && !s.runs.outlived(e.Member, e.Time)
 	}
 	mayBeHolder := isAddress(e.Member) && s.holderTells() && !s.heldBy(e.By)
@@ -123,7 +124,8 @@ func (s *claimStory) take(e *Entry) {
 	unwatched := !e.firstHand() && s.vacancy != nil && s.runs[e.Run].first.After(s.vacancy.Time)
 	released := s.vacancy != nil && s.vacancy.What == status.Released
 	// A holder that is cut off releases only when its permission expires, but its clients probably lost it when the new holder did. The
-	// outage then counts from that earlier time, and not from the release.
+	// outage then counts from that earlier time, and not from the release. On a take, Failover says that the new holder saw no release. On
+	// a release, it says that the holder had lost its permission.
 	lostEarlier := released && e.Failover && s.vacancy.Failover
 	move := e.Event
 	switch {
@@ -140,6 +142,7 @@ func (s *claimStory) take(e *Entry) {
 	s.holding = e
 	s.vacancy = nil
 	s.failure = nil
+	// Pending says that the new holder's services are still starting. A later entry ends the outage then.
 	if !e.Pending {
 		move = s.end(move)
 	}
@@ -154,6 +157,7 @@ func (s *claimStory) afterRelease(take *Entry) status.Event {
 	move.GapMS = take.Time.Sub(release.Time).Milliseconds()
 	move.Why = release.Why
 	move.AtLeast = false
+	// Unsure says that an unreachable holder may have served during the gap. That doubt is gone if both nodes have told their part.
 	bothTell := take.firstHand() && take.By != release.By
 	move.Unsure = take.Unsure && !bothTell
 	// If neither an operator nor a lost permission caused the move, the holder's failure is the real reason.
@@ -222,6 +226,7 @@ func (s *claimStory) remove(e *Entry) {
 // ownService handles what a holder says of its service.
 func (s *claimStory) ownService(e *Entry) {
 	if s.holding == nil || s.heldBy(e.Member) { // a holder has no entry for its take if it inherited the claim in an upgrade
+		// EarlierMS is how long before this entry the check first failed. The outage is dated back by that much.
 		if s.holding != nil { // the check may have failed before the take, or during the last outage
 			e.EarlierMS = min(e.EarlierMS, e.Time.Sub(s.holding.Time).Milliseconds())
 		}

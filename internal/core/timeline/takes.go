@@ -79,6 +79,7 @@ func takesAfterReleases(entries []*Entry) {
 			continue
 		}
 		for _, e := range around(entries, i, clockError) {
+			// Former is the holder from which the claim was taken.
 			precedes := e.What == status.Released && e.Member == take.Former && e.Token < take.Token
 			if precedes && !e.Time.Before(take.Time) {
 				later[take] = e.Time.Add(time.Duration(max(1, take.GapMS)) * time.Millisecond)

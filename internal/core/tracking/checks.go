@@ -35,6 +35,7 @@ func (c *Checks) Configure(rules []Rule) {
 	c.bonuses = nil
 	clear(c.together) // a name may stand for another script now
 	for _, r := range rules {
+		// IsCheck is true for a script or process that tells whether the service works, and IsBonus for a tracker with a positive weight.
 		mayBeCommon := r.IsCheck() && r.IsBonus() && !r.Leader // a Leader tracker is up on one node only, by definition
 		if !mayBeCommon || len(c.bonuses) == maxBonuses {
 			continue
@@ -78,7 +79,8 @@ func (c *Checks) Learn(now time.Time, here Values, onPeers []string) (store []st
 }
 
 // commonAfter returns how long a check has to pass on two nodes before it counts as common. After a switch of the primary, a check for
-// the primary passes on both nodes until the old one has counted enough failures, and that must not be enough.
+// the primary passes on both nodes until the old one has counted enough failures, and that must not be enough. FallTakes is how long that
+// counting takes.
 func (r Rule) commonAfter() time.Duration { return max(15*time.Second, 4*r.FallTakes) }
 
 func (c *Checks) isCommon(r Rule) bool { return slices.Contains(c.common, r.String()) }

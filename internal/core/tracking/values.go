@@ -115,6 +115,7 @@ func (v Values) AwaitedForPreemption(in Instance) (id ID, awaited bool) {
 		return ID{}, false
 	}
 	for _, r := range in.Rules {
+		// maySubtract is false for a bonus, whose first result can only raise the priority.
 		if _, counts := v.Read(r); !counts && r.maySubtract() {
 			return r.ID, true
 		}
@@ -143,6 +144,7 @@ func (v Values) assumingPasses(in Instance) Values {
 func (v Values) IfChecksFail(in Instance) (priority uint8, fault Fault) {
 	assumed := v.assumingPasses(in)
 	for _, r := range in.Rules {
+		// A check is a script or process that tells whether the service works, unless it is marked as advisory.
 		if r.IsCheck() {
 			assumed[r.ID] = r.failing()
 		}

@@ -91,6 +91,7 @@ func (m *Machine) Observe(d Device) {
 
 // excess returns by how much the timeout is longer than is safe.
 func (m *Machine) excess() time.Duration {
+	// Most is 0 if no other node relies on the reset, so that any timeout is safe.
 	if m.asked.Most == 0 {
 		return 0
 	}

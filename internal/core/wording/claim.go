@@ -69,7 +69,8 @@ type Fenced struct{ WaitsFor string }
 
 // Why says why this node holds the claim, or does not.
 func (c Claim) Why() string {
-	// If this node does not want the claim, the arbiter's verdict says only that. The operator needs to know why it does not.
+	// If this node does not want the claim, the arbiter's verdict says only that. The operator needs to know why it does not. The verdict
+	// Refuse means that the node should not hold the claim, and Handover that it should ask the holder for it.
 	abstains := c.Verdict.Do == arbiter.Refuse && c.Barred.Code == ""
 	switch {
 	case abstains && !c.Restraint.IsZero():
@@ -125,6 +126,7 @@ func (c Claim) endOfStage() string {
 	switch {
 	case c.Stage == Storing:
 		return "this node has to store its fencing token, and then takes the VIP"
+	// Guarded says that the claim has services that run only on its holder. A release does not stop those that run on every node.
 	case c.Stage == Leaving && c.Guarded:
 		return "the addresses have to be removed here, and the guarded services have to stop"
 	case c.Stage == Leaving:
@@ -142,6 +144,8 @@ func (c Claim) endOfStage() string {
 
 // nextStepOfTake says what a node waits for that wants the claim, and is not refused.
 func (c Claim) nextStepOfTake() string {
+	// The verdict names the next step: get a lease or votes (Obtain), ask the holder v.Peer for the claim (Handover), ask the peers whether
+	// they hold it (Consult), or have the unreachable v.Peer powered off (Shoot).
 	switch v := c.Verdict; {
 	case v.Do == arbiter.Obtain:
 		return "the " + cmp.Or(c.ThirdVoter, "witness") + " or enough nodes have to give permission"
@@ -167,6 +171,7 @@ func (c Claim) endOfRefusal() arbiter.Reason {
 		text = "this node has to wait: " + c.Restraint.String()
 	case !c.Restraint.IsZero() && !c.HandedOver: // after an operator's handover nothing is broken
 		text = "this node has to be repaired: " + c.Restraint.String()
+	// In a refusal, Peer is the current holder, if one is known.
 	case c.Verdict.Peer != "":
 		text = c.Verdict.Peer + " has to hand the VIP over, or stay unreachable until its permission expires"
 	case c.Verdict.Manual: // the verdict names the command

@@ -58,6 +58,7 @@ func TrackerFault(f tracking.Fault, own string) arbiter.Reason {
 
 // TrackerState says what a tracker's value does to the priority, as in "is down (-2)". It returns "" if the value has no effect.
 func TrackerState(r tracking.Reading) string {
+	// add is what the tracker currently adds to the priority, and is negative for a penalty.
 	add, _ := r.Effect()
 	switch {
 	case add == 0 && r.IsBonus():
@@ -77,10 +78,12 @@ func TrackerEffect(r tracking.Reading) string { return r.String() + " " + Tracke
 
 // Weights explains an instance's priority, with one line for each tracker that changes it, and for each bonus that is missing.
 func Weights(values tracking.Values, in tracking.Instance) (lines []string) {
+	// The owner of the addresses keeps its priority of 255, whatever its trackers say.
 	if !in.HasWeights() {
 		return nil
 	}
 	for _, rule := range in.Rules {
+		// counts is false while the tracker has no result yet.
 		reading, counts := values.Read(rule)
 		add, _ := reading.Effect()
 		explains := add != 0 || rule.IsBonus() // a missing bonus adds 0, but explains a low priority
