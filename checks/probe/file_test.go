@@ -112,7 +112,7 @@ func TestFileWithoutNumber(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "health")
 	put(t, path, "timed out\n")
 	out := reports(t, virtual.FileCheck{File: reading.TrackFile{Path: path}}, Options{})
-	if got := <-out; got.OK || !got.Unknown || !strings.Contains(got.Why, `"timed out" is no number`) {
+	if got := <-out; got.OK || !got.Unknown || !strings.Contains(got.Why, `"timed out" is not a number`) {
 		t.Errorf("%+v", got)
 	}
 	put(t, path, "0\n")

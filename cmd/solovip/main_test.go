@@ -209,11 +209,11 @@ func TestConfigTimingShowsTheInequality(t *testing.T) {
 		want string
 	}{
 		{plainConfig, 0, "no cluster block, so solovip runs plain VRRP"},
-		{plainConfig + dog, 0, "VI_1 is taken over 2.609s to 3.609s after its holder loses power\n"},
+		{plainConfig + dog, 0, "VI_1 is taken over 2.6 s to 3.6 s after its holder loses power\n"},
 		{plainConfig + cluster, 0, "P  150ms   renew"},
-		{plainConfig + cluster, 0, "VI_1 is taken over 565ms to 715ms after its holder loses power (by VRRP alone: 2.609s to 3.609s)\n"},
+		{plainConfig + cluster, 0, "VI_1 is taken over 565 ms to 715 ms after its holder loses power (by VRRP alone: 2.6 s to 3.6 s)\n"},
 		{voters, 0, "this file has no vrrp_instance; run this command on a node"},
-		{plainConfig + voters, 0, "2.29s to 3s after its holder loses power (by VRRP alone: 2.609s to 3.609s)\n"},
+		{plainConfig + voters, 0, "2.3 s to 3.0 s after its holder loses power (by VRRP alone: 2.6 s to 3.6 s)\n"},
 		{plainConfig + cluster, 0, "L >= (R + X)(1 + 2 rho): 715ms >= 714ms\n"},
 		{plainConfig + strings.Replace(cluster, "fast", "0.1 1 1.05", 1), 2, "is not safe"},
 		{plainConfig + strings.Replace(cluster, "fast", "auto", 1) + byLifetime, 0, "X  1.3s    late"},
