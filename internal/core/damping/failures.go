@@ -13,6 +13,10 @@ import (
 // A claim is a group of VIPs and services that move together. A backup can ask the holder for it in two ways: a "failback" takes it from a
 // holder that works, and a "rescue" takes it from one that is failing. The "trial" is this node's record of whether the services worked
 // when it last held the claim.
+//
+// For example, nginx fails on n1, which gives the claim to n2. n1 stays out for 30 s as long as n2 serves. If nginx fails on n2 too, n1 may
+// take over sooner, but first leaves n2 a "turn": some undisturbed time in which to get the service running. The nodes' failures belong to
+// one "outage" until the service has run properly somewhere.
 
 // Cause says which step of taking or serving a claim has failed.
 type Cause uint8
@@ -52,6 +56,7 @@ const (
 type failures struct {
 	last Failure
 
+	// These four grow with repeated failures. They set the deadlines retry, nextFailback, turn and nextRescue, in that order.
 	retries       int
 	failbackDelay time.Duration
 	turnLength    time.Duration
@@ -71,13 +76,14 @@ type failures struct {
 // Fail records a failure of this node, and starts the waits that follow from its cause. Repeated failures lengthen the waits.
 func (r *Record) Fail(now time.Time, failure Failure) {
 	f := &r.failures
-	// With `restart 0` the services have run until this very moment. That run has to be recorded as ended first, or it could later end the
-	// outage that this failure begins.
+	// If the configuration allows no restarts, the services were still recorded as running until this failure. Record their stop first.
+	// Otherwise the next WatchServices would take that run for the end of the outage, and forget that this node has failed in it.
 	if failure.Cause == Service {
 		r.WatchServices(now, r.outage.holder, false)
 	}
-	// Time alone does not show that services are repaired. Otherwise a broken node would be back at its shortest wait. trial.Failed is the
-	// reason of their last failure, and is cleared only when they have worked on this node again.
+	// Earlier failures are forgotten after a long quiet time, but only if the services are not known to be broken here. Time alone does not
+	// repair them, and a broken node would be back at its shortest wait. trial.Failed is the reason for their last failure, and stays set
+	// until they have worked on this node again.
 	proven := r.trial.Failed == ""
 	longAgo := now.Sub(latest(f.nextFailback, f.retry)) > forgetAfter
 	if proven && longAgo {
@@ -98,8 +104,8 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		if !proven {
 			f.delayRescue(now)
 		}
-		// A failure of the next node before this outage counts only if this node keeps failing, too. A node has the finding ServiceFailed
-		// if the services failed when it last held the claim.
+		// The next node gets a long turn if the services seem to fail everywhere: either they have failed there in this outage, or they
+		// failed when it last held the claim (ServiceFailed) and have now failed here twice in a row.
 		bothKeepFailing := !proven && failure.Next.Has(readiness.ServiceFailed)
 		f.delayTurn(now, bothKeepFailing || r.FailedInOutage(failure.Next))
 		r.outage.giveUp(failure.Next.Name)

@@ -7,11 +7,12 @@ import (
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
-// This file tracks which nodes have already tried to run a claim's guarded services during the current outage. Every node should get one
-// quick try, because the fault may be local. Once all have failed, further moves are unlikely to help, so a start gets much more time.
+// This file tracks which nodes have already tried to run a claim's guarded services during the current outage. A claim is a group of VIPs
+// and services that move together, and its guarded services are those that solovip starts and stops.
 //
-// A claim is a group of VIPs and services that move together, and its guarded services are those that solovip starts and stops. A start is
-// "cut" when the holder abandons it at its time limit. Each long start that is cut doubles the limit of the next one.
+// Every node should get one quick try, because the fault may be local. But suppose that an update has made a service need 35 s to start,
+// while a try lasts 10 s. n1 gives up, then n2, and with quick tries alone the service would never come up. So once it has failed on every
+// node, the next holder gets a "long start" of 90 s. If that holder gives up at the limit too, the start was "cut", and the limit doubles.
 
 const (
 	// outageEndsAfter is how long guarded services have to run before their next failure begins a new outage. Without it, a service that
@@ -54,6 +55,8 @@ func (r *Record) WatchServices(now time.Time, holder string, running bool) {
 		r.endOutageIfStable(now.Sub(o.upSince), running)
 	}
 	if holder != "" && holder != o.holder {
+		// The claim has moved, and o still describes the previous holder. If the services were down from before its arrival until now, and
+		// that was at least the limit of a long start, then such a start was cut there.
 		neverRan := !o.began.IsZero() && o.began.Before(o.arrived)
 		if neverRan && now.Sub(o.arrived) >= o.longLimit() {
 			o.longCuts++
@@ -73,7 +76,8 @@ func (r *Record) WatchServices(now time.Time, holder string, running bool) {
 	}
 }
 
-// endOutageIfStable ends the outage if the services have run for long enough.
+// endOutageIfStable ends the outage if the services have run for long enough. length is how long their latest run has lasted, and continues
+// says that they are still running.
 func (r *Record) endOutageIfStable(length time.Duration, continues bool) {
 	o := &r.outage
 	switch {
@@ -93,9 +97,9 @@ func (r *Record) endOutage() {
 	o.failedHere = false
 	o.longCuts = 0
 	o.offeredTo = nil
-	// The holder has served in full, so its next failure is worth a try of this node, however often this node has failed before. owedTry
-	// lets this node ask for the claim then without its usual wait. holderFailure.since is zero unless the holder is failing in a way for
-	// which another node would have to ask for the claim.
+	// The services work on the holder, so their next failure there is a new outage. This node then deserves a try, however often it has
+	// failed before, and owedTry lets it ask for the claim without its usual wait. That is not so if the holder is still failing in another
+	// way, such as a weighted check, in which case holderFailure.since is set.
 	if r.holderFailure.since.IsZero() && r.failures.last.Cause == Service {
 		r.failures.owedTry = true
 	}
@@ -154,7 +158,9 @@ func (o *outage) giveUp(next string) {
 	}
 }
 
-// limitTurn shortens the time for which this node leaves the claim to others, if it has not failed in the present outage.
+// limitTurn returns until when this node leaves the claim to a failing holder. end is the deadline that was set at this node's last
+// failure, and may be minutes away. If that failure belongs to an earlier outage, this node may have been repaired since, so it waits only
+// until the services have been down for restartGrace.
 func (o *outage) limitTurn(end time.Time) time.Time {
 	if o.failedHere || o.began.IsZero() {
 		return end

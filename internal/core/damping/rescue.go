@@ -57,8 +57,9 @@ func (r *Record) rescueAt(b Bid) time.Time {
 	// VRRP's own timer expired long ago, so its wait is counted again from the holder's failure. Otherwise a single failed run of a
 	// script would move the claim.
 	due := r.holderFailure.since.Add(b.Delay)
-	// The wait for nextRescue is skipped only if a service check fails on the holder. A holder that has merely lost some priority still
-	// serves, and a rescue by a node with a broken service would cause an outage at each such dip.
+	// A node that has itself failed with this claim normally waits until nextRescue. It skips that wait if the services have run properly
+	// on a holder since (owedTry), and a service check now fails on the holder: that is a new outage, and this node may have been repaired.
+	// A holder that has merely lost some priority still serves, and a rescue by a broken node would cause an outage at each such dip.
 	if r.failures.owedTry && b.Holder.Has(readiness.CheckFails) {
 		return due
 	}

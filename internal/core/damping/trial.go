@@ -18,8 +18,8 @@ const (
 	// A start may be unhealthy for so many times the longest good start, but at least for shortestLimit.
 	startMargin   = 3
 	shortestLimit = 10 * time.Second
-	// These two bounds only keep the limit from overflowing: longestStart caps the recorded start time, and mostCuts how often the limit of
-	// a long start is doubled. The service's own start timeout has ended the start long before either matters.
+	// These two bounds only keep the limits of [Record.StartLimit] from overflowing: longestStart caps the recorded start time, and
+	// mostCuts the number of doublings. The service's own start timeout has ended the start long before either matters.
 	longestStart = 24 * time.Hour
 	mostCuts     = 10
 )
@@ -86,8 +86,9 @@ func (r *Record) UsualLimit(elsewhere time.Duration) time.Duration {
 	return max(startMargin*good, shortestLimit)
 }
 
-// StartLimit returns the limit of the start that is under way, given the usual one. Once the services have failed on every node, no
-// node is likely to do better, and the start may only be slow. Cutting it again would throw its progress away.
+// StartLimit returns how long the start that is under way may take before the holder gives up. That is normally usual, the result of
+// [Record.UsualLimit]. But once the services have failed on every node, they may only have become slow, and another move would throw the
+// progress of this start away. The limit is then at least 90 s (longLimit), and doubles each time that a holder uses it up.
 func (r *Record) StartLimit(usual time.Duration, peers readiness.Ranking) time.Duration {
 	if usual == 0 || !r.failedEverywhere(peers) {
 		return usual

@@ -33,6 +33,9 @@ func (r *Record) VIPAnswers(vip string) {
 func (r *Record) HasAnswered(vip string) bool { return r.trial.Answered.Of(vip) == readiness.Passes }
 
 // AllowVIPTry lets VIPs that were silent on this node be tried here once more. Call it when the outage is over.
+//
+// This node reports its marks to the others, and a holder does not hand a silent VIP to a node that has it marked as Down. That is what
+// limits each node to one try. The mark Unsettled lifts that ban, without claiming that the VIP has ever answered here.
 func (r *Record) AllowVIPTry() {
 	var results readiness.Results
 	for vip, mark := range r.trial.VIPs.All() {

@@ -117,6 +117,8 @@ func (c Contacts) blameOwnKey(all problems) {
 			cause.Text = noHolderBecause + cause.Text
 			reword(all, isVacancy, cause)
 		}
+		// One wrong key should lead the status only once. If there is a vacancy, it names the key now, and all unreachable peers are
+		// consequences. Otherwise the problem about the first peer stays, and those about the other peers are demoted.
 		if told || slices.ContainsFunc(all, isVacancy) {
 			demote(all, absenceOf(peer.Name))
 		}

@@ -78,10 +78,12 @@ func (n *Node) differentLayout(p Peer) problems {
 }
 
 // differentClaim names an address or service that only one of the two nodes has in the claim. h is the claim as it is configured here, and
-// theirs is the peer's report on the claim of the same name. That report does not list the peer's configuration, but only what the peer has
-// at this moment: the addresses while it holds the claim (Holds), and the services while they may be running (Guards). So whatever the
-// report lists is configured there, whether or not the peer holds. But something that the report lacks is a difference only if the peer
-// should have it now.
+// theirs is the peer's report on the claim of the same name. For example, if this node has the VIPs A and B, and the peer holds the claim
+// with A and C, then C is "extra", the peer "lacks" B, and B has probably been replaced by C.
+//
+// The report does not list the peer's configuration, but only what the peer has at this moment: the addresses while it holds the claim
+// (Holds), and the services while they may be running (Guards). So an extra item is always a difference, while a lacking one is a
+// difference only if the peer should have it now.
 func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) problems {
 	about := subject{claim: h.Name, about: p.Name}
 	has := strings.Fields(theirs.Addresses)
@@ -96,8 +98,9 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 		}
 	}
 	services := slices.DeleteFunc(slices.Clone(has), func(name string) bool { return !strings.HasPrefix(name, ServicePrefix) })
-	// A report lists "-" if the holder has nothing, which must not be taken for an address.
+	// extra has what the peer lists, but this node does not have in the claim. The "-" with which a report marks an empty list is left out.
 	extra := slices.Concat(except(has, slices.Concat(h.Addresses, services, []string{"-"})), MissingServices(services, h.Services))
+	// An extra address may be configured here after all, but in another claim. Then only the grouping differs.
 	for _, a := range extra {
 		i := slices.IndexFunc(n.Holdings, func(o Holding) bool { return slices.Contains(o.Addresses, a) })
 		if i >= 0 {
@@ -120,8 +123,8 @@ func (n *Node) differentClaim(h Holding, p Peer, theirs arbiter.ClaimReport) pro
 	case len(extra) > 0:
 		return problems{missingHere.of(about, listed(extra))}
 	}
-	// A holder whose guarded services are down or paused reports that as a problem. If it reports none, then a service that is missing from
-	// its report is missing from its configuration.
+	// The peer has nothing extra, so what remains is whether it lacks a service. A holder whose guarded services are down or paused reports
+	// that as a problem. If it reports none, then a service that is missing from its report is missing from its configuration.
 	off := func(reported health.Problem) bool {
 		return reported.Claim == h.Name && (reported.Kind == health.Service || reported.Kind == health.Paused)
 	}

@@ -45,8 +45,11 @@ func (n *Node) unreachable() (names []string) {
 	return names
 }
 
-// vacancies returns a problem for each claim without a holder. If onlyHere is true it covers the claims that only this node has configured,
-// and otherwise all the rest. found has the problems known so far, one of which may be the cause.
+// vacancies returns a problem for each claim without a holder. found has the problems known so far, one of which may be the cause.
+//
+// It is called for two separate sets of claims. With onlyHere, it covers those that no other active node has configured. These problems go
+// into this node's reports, because the other nodes would not notice them. Without onlyHere, it covers the rest, which each node judges for
+// itself.
 func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	// Mode.Permits is true in the modes lease and quorum, which have an agreed list. otherModes reports the members that are configured for
 	// a different mode than the agreed one. In that case the cause of a vacancy is known, and vacancy names it.

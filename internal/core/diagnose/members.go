@@ -49,8 +49,11 @@ func (n *Node) otherModes() (all problems) {
 		return nil
 	}
 	agreed := n.Agreed.Mode
-	// A peer that uses a newer list than this node (a higher epoch) may be right about the mode, so it is not judged.
+	// known says that this node can judge the peer's mode. It cannot if the peer uses a newer list (a higher epoch), and so may be right. A
+	// peer in a mode without permission is not judged either: the loop below passes on what that peer reports about itself.
 	known := func(p Peer) bool { return p.active() && p.Report.Mode.Permits() && p.Report.Epoch <= n.Agreed.Epoch }
+	// served says that some node still runs in the agreed mode. If the operator has switched every node from lease to quorum, none does,
+	// and the advice is to reset the members instead of editing all files back.
 	served := n.Mode == agreed || slices.ContainsFunc(n.nodes(), func(p Peer) bool { return known(p) && p.Report.Mode == agreed })
 	check := func(name string, mode arbiter.Mode, witness bool) {
 		r := otherMode

@@ -18,8 +18,8 @@ type Outlook struct {
 	Claim, Node string
 	Holds       bool     // the node has the claim, and is to keep it
 	Lost        []string // members, and sources by their names
-	// Lacks returns an empty string if the member could still vote. Otherwise it returns the member's name, with the reason if the
-	// member is reachable.
+	// Lacks tells whether a member's vote would be lacking. It returns "" if the member could still vote. Otherwise it returns words for
+	// the list of missing voters, such as "n2" or "n2 (it cannot store its state)".
 	Lacks func(member string) string
 	// Advert is the advertisement interval, and Down the master-down interval.
 	Advert, Down time.Duration
@@ -30,7 +30,8 @@ type Chance struct {
 	By    arbiter.By // the kind of permission that the node would get; ByNothing if it would get none
 	Text  string     // how it would hold, as in "by its lease", or else why it could not
 	After Window     // how long after the loss of the holder it would have the claim
-	// Lag is what slow answers would add to that on this node: the last round trip, times those that a takeover may wait for.
+	// Lag is how much a slow source would add to After. For example, taking over a lease needs two round trips to the witness, so Lag is
+	// 200 ms if the last one took 100 ms.
 	Lag time.Duration
 }
 

@@ -9,8 +9,9 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// Passive implements the optional methods of [Source] and [Permit] as no-ops. A source embeds it, and overrides the methods that it
-// needs.
+// Passive implements the optional methods of [Source] and [Permit] as no-ops. A source is one way for a node to get permission to hold
+// VIPs, such as the witness's lease or the members' votes, and few sources need every method. The votes, for example, have no external
+// store whose State they could report. So a source embeds Passive, and overrides only the methods that it needs.
 type Passive struct{}
 
 func (Passive) Update(time.Time)                                  {}

@@ -9,9 +9,14 @@ import (
 )
 
 // This file defines what a source of permission, such as the witness's lease or the members' votes, has to implement. A claim is a resource
-// group: VIPs and services that move together. To "take" a claim is to become its holder. Each new holding gets a higher number, its
-// fencing token, by which storage can reject a previous holder. The mesh is the network over which the members exchange reports, and a step
-// is the handling of one event by the node.
+// group: VIPs and services that move together. To "take" a claim is to become its holder, and a "holding" lasts from then until the
+// release. Each new holding gets a higher number, its fencing token, by which storage can reject a previous holder. The mesh is the network
+// over which the members exchange reports, and a step is the handling of one event by the node.
+//
+// For example, n2 wants a claim whose holder has died. It calls Obtain until Grant shows a permission, and then Take to get the token.
+// While it holds the claim, it calls Renew before the permission expires. After it has removed the VIPs and stopped the services, it calls
+// GiveBack, so that the next node need not wait for the expiry. A node may have several sources, and asks them in a fixed order, with the
+// votes last.
 
 // Source is one way for a node to get permission to hold a claim. While a [Grant] from it lasts, the source must ensure that no other
 // node gets permission for the same claim. That is what prevents a split brain.
@@ -19,7 +24,7 @@ type Source interface {
 	Runner
 	// Begin returns the Permit through which this source handles one claim.
 	Begin(claim string) Permit
-	// Could says whether the source would give permission after a loss. It changes nothing.
+	// Could forecasts whether the source would give permission if everything in o.Lost failed. It changes nothing.
 	Could(now time.Time, o Outlook) Chance
 	// State returns the condition of the source's external store.
 	State(now time.Time) State
@@ -55,9 +60,11 @@ type Permit interface {
 
 // Taker gets the permission for a claim that is not held.
 type Taker interface {
-	// Foresee prepares a take while another node still holds. It returns when to call it again; zero if there is no hurry.
+	// Foresee is called on a backup while another node still holds, so that a source can begin a wait early and shorten a failover. It
+	// returns when to call it again, or the zero time if there is no hurry.
 	Foresee(now time.Time) time.Time
-	// Retry finds out soon when a source that has failed works again. It takes nothing, and returns when to call it again.
+	// Retry is called while nobody holds the claim and this node is waiting for a failed source. It probes the source, so that a recovery
+	// is noticed soon, but takes nothing. It returns when to call it again.
 	Retry(now time.Time) time.Time
 	// Obtain asks for permission. It returns true if no further source should be asked for now.
 	Obtain(now time.Time, w Wish) (enough bool)
@@ -70,7 +77,8 @@ type Taker interface {
 
 // Holder keeps the permission for a claim that is held.
 type Holder interface {
-	// Renew extends the permission. Each source gets the result of the one before.
+	// Renew extends the permission. The caller passes h through all sources in turn, and each returns it, perhaps with Granted and Enough
+	// filled in. That is how the lease tells the votes that they need not be asked for.
 	Renew(now time.Time, h Holding) Holding
 	// RenewAt returns when Renew is due for a permission that lasts until then; zero if this source does not care.
 	RenewAt(now, until time.Time) time.Time
@@ -100,12 +108,12 @@ type Wish struct {
 	Stopping bool // another node is still stopping the claim's guarded services
 }
 
-// Holding is a claim whose permission is being renewed.
+// Holding describes the current holding to [Holder.Renew]. The caller sets Token and Priority, and the sources set the rest.
 type Holding struct {
-	Token    arbiter.Token // with which it is held
+	Token    arbiter.Token // the fencing token with which the claim is held
 	Priority uint8
-	Granted  arbiter.Token // a source has granted it with this token, which may be higher
-	Enough   bool          // a source renews it, so no votes are needed
+	Granted  arbiter.Token // the token of the witness's lease; if it is higher than Token, it replaces Token
+	Enough   bool          // the lease is being renewed in time, so the members need not be asked for votes
 }
 
 // Grant is a permission. The zero Grant is none.
@@ -117,19 +125,19 @@ type Grant struct {
 	Lasting bool
 }
 
-// Record is what a source shows of a claim's holder. The zero Record is nothing.
+// Record is what a source's store says about who holds a claim. The zero Record means that the source keeps no such record.
 type Record struct {
-	Lease   arbiter.Lease // for the decision
+	Lease   arbiter.Lease // the state of the lease, from which package arbiter decides whether this node may take the claim
 	Free    time.Time     // when the claim becomes free if nothing changes; zero if nothing has to expire first
 	Holder  string        // another node that holds the claim
 	Renewed time.Time     // when it last renewed
 	Source  string        // as State.Name
-	Lingers bool          // the record stays when the holding has ended
+	Lingers bool          // the store goes on naming a holder after its holding has ended, so Holder may be out of date
 }
 
 // Unfinished says which of this node's changes a source has not recorded yet.
 type Unfinished struct {
-	Holding bool // the source answers, but does not show this node as the holder
+	Holding bool // the source answers, but does not show this node as the holder, as after it has lost its data
 	Release bool // it has not confirmed the release, and that is worth waiting for
-	Stop    bool // a node that is shutting down has to wait before it exits
+	Stop    bool // a node that is shutting down has to wait for the source, or its successor would be delayed
 }

@@ -66,16 +66,18 @@ func (e Endpoint) String() string { return e.Shown }
 
 // Check is an endpoint, and how often it is asked.
 type Check struct {
-	Name              string // of its guard
+	Name              string // the name of the guard block that configures the check
 	Endpoint          Endpoint
 	Interval, Timeout time.Duration
 	Fall              int // how many results in a row change the state
 	// Claim names the claim (the group of VIPs and services) if the endpoint is one of its VIPs. It is empty for a check of this node's
 	// own service.
 	Claim string
-	// Balanced says that this host's own IPVS table may answer for that VIP.
+	// Balanced says that this host's own IPVS table may intercept a request to that VIP. The result would then say nothing about the
+	// holder, so the request is not sent.
 	Balanced bool
-	// Link is the interface of that VIP, or the one below its virtual MAC. NoAccept says that its holder drops the packets to it.
+	// Link is the interface of that VIP, or the one below its virtual MAC. A backup uses it to tell a broken link from a silent VIP.
+	// NoAccept says that the holder is configured to drop packets to the VIP, so it does not send this check to itself.
 	Link     string `json:"-"`
 	NoAccept bool   `json:"-"`
 }

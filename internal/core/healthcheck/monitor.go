@@ -38,7 +38,9 @@ type Monitor struct {
 
 	Redirect     string    // the last run's warning about a redirect; see Result
 	FailingSince time.Time // the first of the failures in a row; zero if the last run was none
-	Adjacent     bool      // when the VIP last answered this backup, the mesh reached the holder on that link
+	// Adjacent says that, when the VIP last answered this backup, the members' own traffic reached the holder over the VIP's link. If that
+	// traffic stops too, the fault may be in the link between the two nodes, and not in the VIP.
+	Adjacent bool
 
 	Dead      bool      // the current series of failures includes one that load cannot explain
 	Served    time.Time // when a run last passed, or found that the service serves clients all the same
@@ -57,7 +59,8 @@ type Monitor struct {
 }
 
 // Follow resets the monitor if the VIP has moved to a different holding, so that a request which the move cut off is not counted as a
-// failure of the new holder.
+// failure of the new holder. It keeps misleads and losses, because their causes, such as a local firewall rule or a lossy port, stay with
+// this host.
 func (m *Monitor) Follow(h Holding) {
 	if h != m.Of {
 		*m = Monitor{Check: m.Check, Of: h, due: m.due, misleads: m.misleads, losses: m.losses}

@@ -53,9 +53,9 @@ type Run struct {
 	Number   uint64
 	Check    Check
 	OnHolder bool // with TriesVIP: this node has the VIP
-	// Held is set if this node's own service seems to be overloaded. It has the VIPs that the check protects and that this node holds.
-	// If the run fails, it then looks for signs that the service still serves clients. A VIP is "protected" by the check if it moves when
-	// the check fails.
+	// Held lists the VIPs on this node that would move if the check failed. Start leaves it empty, and the caller fills it in if the last
+	// failure suggests an overload. The code that runs the check then also looks for client traffic at those VIPs, because an overloaded
+	// holder may keep them only while it still serves somebody.
 	Held VIPs
 }
 

@@ -29,7 +29,9 @@ type Preset struct {
 	Check    string `json:"check,omitempty"` // a health URL; empty if there is no check
 }
 
-// Offer is what a joining host receives: the preset, and how it compares with a node that is already running.
+// Offer is what a joining host receives: the preset, and how it compares with a node that is already running. The preset may be out of
+// date. If an operator has added a VIP on n1 since `solovip init`, and n2 then wrote its configuration from the preset, that VIP would be
+// lost at the first failover. So the joining host writes no blocks from a preset unless Change is Unchanged.
 type Offer struct {
 	Preset
 

@@ -33,18 +33,19 @@ func olderFindings(r *arbiter.Report, reported arbiter.ClaimReport) (all []Findi
 	return all
 }
 
-// olderCheck looks through an older peer's problems for the check that lowers its priority. Such a peer reports a failing bonus as a mere
-// warning, with the level OK.
+// olderCheck guesses which tracker lowers an older peer's priority, from the problems that the peer lists for its status. A failing script
+// or process of this claim means that its service is down (CheckFails), unless the peer lists it as a mere warning, with the level OK. That
+// is how it reports a bonus (BonusMissing). Any other tracker, such as an interface, only lowers the priority (TrackerLowers).
 func olderCheck(problems []health.Problem, claim string) Finding {
 	for _, p := range problems {
 		ofClaim := p.Claim == claim || p.More > 0                 // a merged problem names only one of its claims
-		if ofClaim && p.Level != health.OK && WatchesService(p) { // those releases have no advisory checks
+		if ofClaim && p.Level != health.OK && WatchesService(p) { // those releases cannot mark a check as merely advisory
 			return Found(CheckFails, p.About, strings.TrimPrefix(p.Text, p.About+" "))
 		}
 	}
 	i := slices.IndexFunc(problems, func(p health.Problem) bool { return p.Kind == health.Check })
 	switch {
-	case i < 0: // a report has only the worst problems
+	case i < 0: // a report has room only for the worst problems, so the one that was left out is probably mild
 		return Found(BonusMissing, "a check fails")
 	case problems[i].Level == health.OK:
 		return Found(BonusMissing, problems[i].Text)

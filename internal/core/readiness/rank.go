@@ -148,6 +148,8 @@ func (r Ranking) Relief(holder Node, except ...string) Node {
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
 		// A node whose check has just begun to fail is skipped too. It may have the holder's fault, which merely showed there first.
 		unsure = unsure || n.Has(HealthDoubted)
+		// class demotes an impaired node only if some node is healthy, and n may count as healthy now that the shared failures are ignored.
+		// For example, one check is down on all nodes, and the holder also lacks a route. The claim should then move to n.
 		pair := Ranking{anyHealthy: r.anyHealthy || n.healthy()}
 		better := pair.class(n) > pair.class(own) && !unsure
 		// Unfit returns a finding for which a holder hands over. If none is left once the shared failures are ignored, a move would not
@@ -169,9 +171,10 @@ const (
 // Offer returns the best service that the ranked nodes can give. A node that has failed calls it on a ranking of its peers, to decide
 // how long to keep away. holds says that the calling node has the claim.
 func (r Ranking) Offer(holds bool) Offer {
-	// CheckFails means that a tracked script or process fails, for which a holder does not hand over by itself.
+	// CheckFails means that a tracked script or process fails. Such a holder does not hand over by itself, and yields only to a higher
+	// priority. A healthy backup may not have one, so the caller must not keep away in the hope that this backup takes over.
 	if r.Holder().Has(CheckFails) {
-		return Failing // only a higher priority relieves it, which a willing backup may lack
+		return Failing
 	}
 	best := Nobody
 	for _, n := range r.Nodes {

@@ -13,15 +13,19 @@ import (
 //
 // A claim is a group of VIPs and services that move together, and a guard is the configuration block of a health check. A finding is one
 // problem of a node, and the worst one gives the node its Level, from Broken up to Ready.
+//
+// With the option try_vip, a check is also sent to the VIP, as a client would send it. A VIP that does not answer is "silent". The last
+// part of this file says when a VIP is expected to answer, and where a silent one should move.
 
-// Results holds the states of health checks as text, such as "+web -api". Each name is preceded by its [Mark]. It is a string so that
-// reports can be compared with ==.
+// Results holds the states of checks as text, such as "+web -api". Each name is preceded by its [Mark]. It is a string so that reports can
+// be compared with ==. A node has two such lists: Checks for its own services, and VIPs for the requests to the VIPs when it last held the
+// claim.
 type Results string
 
 // NoChecks says that there are none.
 const NoChecks Results = "."
 
-// Mark is the state of one check. Treat one that is not listed as Unsettled.
+// Mark is the state of one check. A report may contain a mark other than the constants below. Treat that as Unsettled.
 type Mark byte
 
 // The marks.
@@ -132,15 +136,18 @@ func (n Node) ServiceIsDown() bool {
 // NotPassing returns the names that are marked, but not as passing.
 func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(Unsettled)...) }
 
-// NextToTry returns the node to which the holder should hand a claim whose VIP named silent answers nobody. The Name of the result is
-// empty if the holder should keep it. The node must have no known fault, and one on which the VIP has answered before goes first.
+// NextToTry returns the node to which the holder should hand a claim whose VIP named silent answers nobody. The Name of the result is empty
+// if the holder should keep it. For example, the server on n1 does not listen on the VIP, although its own check passes. Only a move can
+// show whether n2 does better. The node must have no known fault, and one on which the VIP has answered before goes first.
 //
 // usedToAnswer says that the holder has seen the VIP answer. If no node ever has, the check is probably wrong and clients may be served,
 // so the claim stays.
 func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
 	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
 	deservesTry := func(n Node) bool {
-		// n.VIPs says how each VIP answered when that node last held the claim, and VIPFailed that one of them was silent then.
+		// A node is skipped if this VIP was silent when it last held the claim, so that the claim does not circle. It is also skipped if
+		// another VIP was silent there which is not silent here, because a move would only trade one outage for another. VIPFailed says
+		// that some VIP was silent there, without saying which.
 		markIsLost := n.VIPs == "" && n.Has(VIPFailed) // a member of an older release drops the field VIPs when it relays a report
 		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs) || markIsLost
 		// A node at the level Impaired or below may not serve all clients, and HealthDoubted means that a check has just begun to fail.

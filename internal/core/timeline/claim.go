@@ -123,17 +123,19 @@ func (s *claimStory) take(e *Entry) {
 	// reported.
 	unwatched := !e.firstHand() && s.vacancy != nil && s.runs[e.Run].first.After(s.vacancy.Time)
 	released := s.vacancy != nil && s.vacancy.What == status.Released
-	// A holder that is cut off releases only when its permission expires, but its clients probably lost it when the new holder did. The
-	// outage then counts from that earlier time, and not from the release. On a take, Failover says that the new holder saw no release. On
-	// a release, it says that the holder had lost its permission.
+	// Suppose that n1 is cut off at 0 s, and releases at 2 s when its permission expires, and that n2 takes over at 3 s. The clients
+	// probably lost n1 when n2 did, so the outage lasted 3 s, and not 1 s. Both entries have Failover set in that case: n2's because it saw
+	// no release, and n1's because it had lost its permission.
 	lostEarlier := released && e.Failover && s.vacancy.Failover
 	move := e.Event
 	switch {
 	case unwatched:
 		s.outage = nil
+	// The previous holder has recorded its release, so the outage is already being counted, from then or from an earlier failure.
 	case released && !lostEarlier:
 		move = s.afterRelease(e)
 		s.outage.unsure = s.outage.unsure || move.Unsure
+	// No release tells when the clients lost the service, so the outage is dated back by the gap that the author has measured.
 	case e.GapMS >= 0:
 		since := e.Time.Add(-time.Duration(e.GapMS) * time.Millisecond)
 		s.begin(outage{since: since, cause: e.Why, atLeast: e.AtLeast, unsure: e.Unsure})
@@ -262,10 +264,12 @@ func (s *claimStory) service(e *Entry, serves bool) {
 	}
 }
 
-// problem handles the beginning or end of a problem in the status. near has the entries from about the same time. There are three cases. A
-// member's own problem with its service is left out if it only repeats that member's Fails or Serves entry, which is always assumed if the
-// service is down. Another problem that takes the holder's service down, or whose end brings it back, is shown as the beginning or the end
-// of an outage. Any other problem is shown as it is.
+// problem handles an entry which says that a problem in the status has begun or ended. near has the entries from about the same time. Most
+// problems are shown as they are, with two exceptions.
+//
+// If nginx fails on the holder n1, n1 writes both a Fails entry and an entry for the problem. The second would only repeat the first, and
+// is dropped. If a backup finds that the VIP does not answer, the problem is the only sign that n1 does not serve. It is then shown as the
+// beginning of an outage, and its end as the end of that outage.
 func (s *claimStory) problem(e *Entry, near []*Entry) {
 	ofService := slices.Contains([]health.Kind{health.Service, health.CheckFails, health.Check, health.Fault}, e.Kind) && e.firstHand()
 	counterpart := status.Fails
@@ -273,13 +277,14 @@ func (s *claimStory) problem(e *Entry, near []*Entry) {
 		counterpart = status.Serves
 	}
 	toldByHolder := slices.ContainsFunc(near, func(o *Entry) bool { return o.What == counterpart && o.By == e.By })
+	// A member's own problem with the level Down is assumed to have a Fails or Serves entry, even if none is near.
 	repeats := toldByHolder || e.Level == health.Down
 	beginsOutage := e.What == status.ProblemBegan && e.Level == health.Down && s.outage == nil
 	endsOutage := e.What == status.ProblemEnded && s.failure != nil && s.failure.By == e.By && s.failure.Kind == e.Kind
 	changesService := s.heldBy(e.Member) && (beginsOutage || endsOutage)
 	switch {
 	case ofService && repeats:
-	case changesService: // a backup finds that the VIP does not answer, for example
+	case changesService:
 		s.service(e, endsOutage)
 	default:
 		s.tell(e.Event)

@@ -19,7 +19,9 @@ type Entry struct {
 	Run Run    `json:"run"`
 	Seq uint64 `json:"seq"` // counts the entries of the run, from 1
 
-	Failover  bool           `json:"failover,omitempty"`   // for status.Holds: the author saw no release by the previous holder
+	// Failover says that the previous holding ended by force. With status.Holds, the author saw no release by the previous holder. With
+	// status.Released, the holder had lost its permission.
+	Failover  bool           `json:"failover,omitempty"`
 	Pending   bool           `json:"pending,omitempty"`    // for status.Holds: the services are still starting
 	Level     health.Verdict `json:"level,omitzero"`       // of a problem
 	About     string         `json:"about,omitempty"`      // what has failed, such as "script web"

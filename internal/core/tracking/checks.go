@@ -96,5 +96,6 @@ func (c *Checks) DownByDesign(r Rule) bool {
 // Changed notes that the result of a tracker differs from the one before.
 func (c *Checks) Changed(id ID, now time.Time) { c.changed[id] = now }
 
-// ChangedSince reports whether the tracker's result has changed at or after the given time.
+// ChangedSince reports whether the tracker's result has changed at or after the given time. A holder asks that about a bonus that is down.
+// If the bonus has changed since this node took the VIP, it is taken for a real failure, even if it is not known to be common.
 func (c *Checks) ChangedSince(id ID, at time.Time) bool { return !c.changed[id].Before(at) }

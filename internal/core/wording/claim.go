@@ -45,11 +45,11 @@ type Claim struct {
 	ThirdVoter string         // the name of the store that votes beside the nodes; empty: there is none
 
 	Master    *Master    // nil if no adverts arrive
-	Postponed *Postponed // nil unless a move back to this node is being delayed
+	Postponed *Postponed // nil unless this node wants a failback, but puts off asking for it
 	Fenced    *Fenced    // nil unless this node is fenced
 	CutOff    *CutOff    // set if this node lacks only permission, and reaches nobody who could give it
 
-	Restraint  Phrase // why this node leaves the claim to a holder of lower priority, if it does
+	Restraint  Phrase // why this node does not want a failback despite its higher priority, such as a recent failure
 	Timed      bool   // the restraint ends by itself
 	HandedOver bool   // an operator has chosen that holder
 }
@@ -61,7 +61,8 @@ type Master struct {
 	NoPreempt bool // only nopreempt keeps this node from taking over
 }
 
-// Postponed is a failback that has to wait.
+// Postponed is a failback that this node is fit for, but does not ask for yet. For example, it cannot reach the witness, and so would lose
+// the VIP as soon as the present holder failed.
 type Postponed struct{ Why Phrase }
 
 // Fenced describes a node that has had to give the claim up, and may not take it again until WaitsFor has happened.
