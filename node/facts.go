@@ -28,8 +28,8 @@ const pathLostAfter = 10 * time.Second
 // Seen returns the host's problems, as given by host, together with the problems between this node and others that perhaps only this
 // node can see. The daemon adds them to each report that it sends, so that every member can show them.
 //
-// They are kept apart from the report's own problems, because a change in those makes a new report due. The result is cached: with a
-// thousand claims it may be three seconds old.
+// Any change in the node's own problems makes it send a new report. The problems here are kept apart from those, so that they only travel
+// with reports that are sent anyway. The result is cached: with a thousand claims it may be three seconds old.
 func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	find := func() []health.Problem { return slices.Concat(host(), diagnose.Observed(view{n, now}.clusterFacts())) }
 	return n.reports.seen.problems(now, n, find)
@@ -183,8 +183,8 @@ func (s claimView) failingChecks(in *instance) (checks []diagnose.Check) {
 
 // holdingFacts returns who holds the claim and what is wrong with that, or else why no node holds it.
 func (s claimView) holdingFacts() diagnose.Holding {
-	// Forced means held by `solovip take`. AdvertsOnly means that adverts keep coming while some node was never heard in the mesh, and that
-	// no other sign of a holder has come for a whole master-down interval.
+	// Forced means held by `solovip take`. AdvertsOnly means that the holder is probably a node that still runs keepalived: some node has
+	// never been heard in the mesh, and for a whole master-down interval (hollowFrom) adverts have been the only sign of a holder.
 	h := diagnose.Holding{
 		Name:          s.cfg.Name,
 		Guarded:       s.hasGuards(),
@@ -210,7 +210,9 @@ func (s claimView) holdingFacts() diagnose.Holding {
 	}
 	if h.Holder == "" {
 		h.Vacancy = &diagnose.Vacancy{Barred: s.barred(), Needs: s.situation().Needs(), Rescuable: s.rescuable()}
-		// If this node's file sets a mode without permissions although the members have agreed on one, it does not count on the others.
+		// Able says that this node or another one would take the claim. AgreedBefore is set if this node's file has been switched to a mode
+		// without permissions while the members have agreed on one with them. The node is then no part of their cluster, and does not count
+		// on them.
 		anotherWould := s.peerRanking().AnyWilling() && len(s.n.keeper.AgreedBefore().List) == 0
 		h.Vacancy.Able = h.Vacancy.Barred.Code == "" || anotherWould
 	}

@@ -65,8 +65,8 @@ func (s claimView) failsAlways() bool {
 	return s.cfg.GuardTries > 0 && failures >= s.cfg.GuardTries
 }
 
-// alwaysSteadyAt returns when the `run_on always` services will have run long enough to count as repaired. It returns the zero time if
-// they have nothing to prove.
+// alwaysSteadyAt returns the earliest time at which the claim may move back to this node after its `run_on always` services have failed. By
+// then they will have run for long enough to count as repaired. It returns the zero time if they have nothing to prove.
 func (s claimView) alwaysSteadyAt() time.Time {
 	// If all services run on every node, then a node on which they failed during its last holding ("unproven") can show as a backup that
 	// they are repaired, by running them steadily. cfg.Guarded says that some services run only on the holder, and cfg.GuardedAlways that
@@ -83,9 +83,10 @@ func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
 		return readiness.Serving
 	}
-	// The argument says whether this node has the claim, which it does not while it is a backup (Idle) or is only storing its token for a
-	// take. A holder gives way even to a peer that has failed before. Two backups that have both failed must not keep away for each other,
-	// or nobody would take the claim.
+	// The argument says whether this node has the claim: it has not while it is a backup (Idle), or has only just begun a take (Storing).
+	// That decides how a peer counts that failed when it last held the claim. For a failing holder it counts as one that would serve,
+	// because it may have been repaired. For a backup it does not, or two backups that have both failed would each leave the claim to the
+	// other.
 	return s.comparedPeers().Offer(!s.is(Idle, Storing))
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // This file presents the results of health checks: for the status, for the reports to other members, and for package diagnose. A check
-// either tests this node's own service, or "tries" a VIP as a client would. A claim is a group of VIPs and services that move together.
+// either tests this node's own service, or "tries" a VIP as a client would. A claim is a group of VIPs and services that move together, and
+// a guard is the configuration block of one service. A check has the name of its guard.
 //
 // A monitor holds the state of one check. For a try, m.Of names the holder that it tests, and m.Of.Own says that this is the node itself.
 // The holder's own request never crosses the network, so a backup that gets an answer "contradicts" its failure. LosesRequests means that a
@@ -35,7 +36,9 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 		return arbiter.Answers, ""
 	case m.Of.Own && m.Contradicted():
 		return arbiter.NotChecked, wording.OwnRequestMisleads.String()
-	case m.LosesRequests() && m.State == healthcheck.Recovering: // the holder must learn of each answer, or it could move the VIP
+	// The latest request was answered, although more answers are needed before the check passes. It is reported as answering all the same,
+	// because a holder whose own requests fail moves the VIP unless some backup gets an answer.
+	case m.LosesRequests() && m.State == healthcheck.Recovering:
 		return arbiter.Answers, ""
 	case m.LosesRequests():
 		return arbiter.Unsteady, m.Failure.Detail
@@ -106,7 +109,8 @@ func (s claimView) shownChecks() (all []status.Check) {
 	return slices.Concat(all, byPeers, ofOwnVIPs)
 }
 
-// shownCheck returns one monitor for the status. A warning about a redirect is shown only once for each guard.
+// shownCheck returns one monitor for the status. A check that has passed only with an HTTP redirect gets a warning (m.Redirect). A try
+// leaves it out if the same guard's check of this node's own service already shows one.
 func (s claimView) shownCheck(m *healthcheck.Monitor) status.Check {
 	shown := status.Check{Guard: m.Name, VIP: m.TriesVIP(), Target: targetOf(m.Check), From: s.n.cfg.Name, AgeMS: status.Age(s.now, m.At)}
 	shown.Result, shown.Why = resultOf(m)

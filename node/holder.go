@@ -75,9 +75,9 @@ func (s claimView) knownHolder() (seen holderSign) {
 	return holderSign{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
 }
 
-// confirm reports whether the evidence is strong enough to enter a holder in the history. Evidence of a new holding has to be newer than
-// the last holding. A record at the witness or in the bucket counts only once it has been seen to be renewed, because it may be left
-// over from a holder that has died since.
+// confirm reports whether the evidence is strong enough to enter a holder in the history. A node's own word is the most reliable. Adverts
+// and records can outlive a holding: after n1 has died, the witness still names it, and the history must not show that as n1's return. So
+// they count only if they are not older than what is known of the last holder, and a record only once it has been seen to be renewed.
 func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 	releasedSince := seen.name == t.holder && t.let && !seen.sign.After(t.noted)
 	switch {
@@ -86,16 +86,17 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 	case seen.name == t.holder && t.gone.IsZero():
 		return true
 	case seen.by == byItself:
-		return t.gone.IsZero() || !c.stillPrepares(seen.name) // after a gap, a holder counts only once it has added the VIPs
+		return t.gone.IsZero() || !c.stillPrepares(seen.name) // an outage ends only once the new holder has added the VIPs
 	// t.sign is the latest evidence of the last holder. A record or an advert from before that, or from before its release, is outdated.
 	case seen.sign.Before(t.sign), releasedSince:
 		return false
 	case seen.by == byAdvert:
 		return true
 	}
-	// t.record is the first sight of this record. Only a later sign shows that its holder is renewing it.
+	// What remains is a record at the witness or in the bucket. t.record is that record as this node first saw it, and a later renewal time
+	// (sign) shows that its holder is alive.
 	sameRecord := t.record.name == seen.name && t.record.token == seen.token
-	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait // after such a gap, a renewal has to be seen afresh
+	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait // t.record is too old to compare with
 	if !sameRecord || interrupted {
 		t.record = seen
 	}

@@ -28,15 +28,18 @@ func (s claimView) codeOfTracker(rule tracking.Rule) readiness.Code {
 	return readiness.TrackerLowers
 }
 
-// mayLackBonus reports whether a tracker with a positive weight may be down here by design. On a backup that is plausible. On the
-// holder, a service check counts as failed if it changed during this holding, or if it passes on no other node either.
+// mayLackBonus reports whether a tracker with a positive weight may be down here by design. On a backup that is plausible. On the holder, a
+// service check is a real failure in two cases. If it has stopped passing during this holding, the service has broken here. If it passes on
+// no other node either, there is no primary anywhere.
 func (s claimView) mayLackBonus(rule tracking.Rule) bool {
 	switch {
 	case !s.n.checks.DownByDesign(rule): // it is no bonus, or it has been seen to pass on two nodes at once
 		return false
 	case !s.is(Held):
 		return true
-	case rule.Advisory: // reported as a missing bonus that no node has, peers would mistake it for an outage
+	// A missing bonus on the holder that no other node has either counts as an outage in the peers' status. An advisory tracker must never
+	// look like one, so it is not reported as a bonus.
+	case rule.Advisory:
 		return false
 	case !rule.IsCheck():
 		return true

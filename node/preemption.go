@@ -96,13 +96,17 @@ func (c *claim) preemptAfter() (shortest time.Duration) {
 	return shortest
 }
 
-// failbackWait returns why this node does not yet ask a holder of lower priority for the claim, or the zero Wait if it may ask.
+// failbackWait returns why this node does not yet ask a holder of lower priority for the claim, or the zero Wait if it may ask. A failback
+// cuts the clients' connections, so package damping wants evidence that this node would serve them. This function gathers that evidence.
 func (s claimView) failbackWait() damping.Wait {
 	if !s.n.cfg.Mode.Consults() && !s.damping.HandedOver() { // plain VRRP has no ranking, so only an operator's handover delays it
 		return damping.Wait{}
 	}
 	ranking := s.ranking()
 	holder := s.preemption.holder
+	// LinkShown says that this node's network ports are known to work: unverifiedLink returns an interface for which nothing shows that,
+	// and the VIP must not move to a dead port. SteadyAt matters if services that run on every node have failed here. It is when they will
+	// have run for long enough since then to be trusted again.
 	return s.damping.Preempt(s.now, damping.Bid{
 		Ranking:   ranking,
 		Self:      ranking.Of(s.n.cfg.Name),
@@ -114,16 +118,20 @@ func (s claimView) failbackWait() damping.Wait {
 	})
 }
 
-// testable reports whether a failback to this node is cheap to try after an earlier failure, because the claim would soon return to the
-// holder if it failed again. Guarded services need a known start time for that. A VIP that was silent here must be known to answer on
-// the holder.
+// testable reports whether it is safe to give this node a second chance without asking an operator. Suppose that nginx failed on n1, the
+// preferred node, and the claim moved to n2. nginx runs only on the holder, so only a failback can show whether n1 has been repaired.
+// Package damping risks one after an hour, but only if a new failure would soon send the claim back to n2.
 func (s claimView) testable(holder readiness.Node) bool {
+	// The claim has guarded services, which are those that solovip starts and stops.
 	if s.hasGuards() {
-		// cfg.Guarded says that some services run only on the holder. Those that run on every node need no failback to show that they work.
-		// usualLimit is 0 if nothing would cut a failing start short.
+		// usualLimit is the time after which an unhealthy start is abandoned and the claim moves on. It is 0 if there is no such limit, as
+		// for a database. If no service runs only on the holder (Guarded), a failback would test nothing, because the services already run
+		// here.
 		return s.cfg.Guarded && s.usualLimit() > 0
 	}
-	// The trial and holder.VIPs say how each VIP answered when this node, or the holder, last had the claim.
+	// Without such services, the failure was a VIP that did not answer its health check while this node held it. Trial().VIPs has this
+	// node's results from that time, and holder.VIPs has the holder's. If each of those VIPs answers on the holder, the claim has a working
+	// node to return to.
 	silentHere := s.damping.Trial().VIPs.NotPassing()
 	unprovenThere := func(vip string) bool { return holder.VIPs.Of(vip) != readiness.Passes }
 	return len(silentHere) > 0 && !slices.ContainsFunc(silentHere, unprovenThere)

@@ -14,6 +14,9 @@ import (
 // package damping, which remembers recent moves. Together they answer two questions: which node should get the claim next, and should an
 // unhealthy holder hand it over now? Such a voluntary handover is called relief.
 //
+// A failing health check may only mean that the clients overload the service. A move would then take the load along, and the claim would go
+// back and forth. So if a check keeps failing on whichever node holds the claim, package damping makes the holder keep it for a while.
+//
 // A finding is one problem of a node, and a holder is "unfit" if it has one for which it should hand over. A claimView is a claim at one
 // instant. Mode.Consults is false only in plain VRRP, where the nodes exchange no reports, and so cannot be ranked.
 
@@ -62,7 +65,9 @@ func (s claimView) nextHolder() readiness.Node {
 	return peers.Successor()
 }
 
-// watchFindings passes the current state of this node and of the holder to the claim's damping.Record.
+// watchFindings keeps the claim's damping.Record up to date, so that its waits count from the right moment. The record learns since when
+// this node has been healthy or unfit, since when another holder has been failing, and whether a failing check follows the claim from node
+// to node, which suggests overload.
 func (c *claim) watchFindings(s claimView) {
 	// GuardedAlways says that some services run on every node. Until they are up, this node does not count as healthy.
 	starting := c.cfg.GuardedAlways && !c.services.Always.Serves()
@@ -77,6 +82,7 @@ func (c *claim) watchFindings(s claimView) {
 		holder = s.judgePeer(c.preemption.holder)
 	}
 	c.damping.WatchHolder(s.now, readiness.Node{Findings: findings}, holder)
+	// checkTime is how long the health checks need to notice that the load has come or gone.
 	var checkTime time.Duration
 	dead := false
 	for _, m := range c.ownChecks() {
@@ -88,7 +94,9 @@ func (c *claim) watchFindings(s claimView) {
 	}
 }
 
-// isDeadHere reports whether a check fails in a way that load cannot explain, while some other available node does not have it down.
+// isDeadHere reports whether a check shows that this node's service is broken, and not just overloaded, so that a move would help. That
+// takes a failure which load cannot explain (m.Dead), such as a refused connection, and another available node on which the check is not
+// down.
 func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 	if m.State != healthcheck.Down || !m.Dead {
 		return false
@@ -100,8 +108,12 @@ func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 
 // reliefWait returns why this unfit holder should keep the claim for now instead of handing it to better, or the zero Wait.
 func (s claimView) reliefWait(better readiness.Node) damping.Wait {
+	// Shared says that every check which is down here is down on better too, so that a move would cure none. Served matters under overload,
+	// where the holder may keep the claim only for as long as it still serves some clients.
 	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil, Served: s.lastServed(better)}
-	if target, dead := s.deadLink(); dead.Code != "" { // a dead link gets as long as a backup waits for adverts
+	// If this node's network port is dead, the handover is due one master-down interval (patience) after the link last worked. That is as
+	// long as a backup waits for adverts.
+	if target, dead := s.deadLink(); dead.Code != "" {
 		holding.LinkDue = later(target.Answered, s.since).Add(s.patience())
 	}
 	return s.damping.Relieve(s.now, holding)

@@ -74,8 +74,9 @@ func (s *services) done(now time.Time, ev GuardsDone) {
 		s.observe(now, ev.Always, o, false)
 		s.stopped(now, ev)
 	default:
-		// ev.Before says that the failed guard is one that starts before the VIP is added. The server of a promoted database counts as one.
-		ofPromotedServer := ev.Always && s.c.cfg.Stateful.Roles && s.Held.MayRun() // its role comes before the address
+		// ev.Before says that the failed guard is one that starts before the VIP is added. A failure of a promoted database's server counts
+		// the same, because the server restarts as a replica, and has to be promoted again before clients may reach it.
+		ofPromotedServer := ev.Always && s.c.cfg.Stateful.Roles && s.Held.MayRun()
 		s.observe(now, ev.Always, o, ev.Before || ofPromotedServer)
 	}
 }
@@ -147,8 +148,9 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 	}
 }
 
-// failed gives the claim up if its services have failed too often. early says that the failed guard comes before the address. Such a
-// guard is never restarted while clients can reach this host, so its failure always ends the holding.
+// failed draws the consequences of a failure on the holder. early says that the failed guard starts before the VIP is added. Such a guard
+// is never restarted while clients can reach this host, so the first step records a failure that always ends the holding, although this
+// node may take the claim again. The second step leaves the claim to another node, if the restarts are used up and one would serve.
 func (s *services) failed(now time.Time, m *service.Machine, early bool) {
 	if early {
 		_, why := m.Failures()

@@ -182,8 +182,9 @@ func (s *services) clearToRun(now time.Time) (run bool) {
 	started := s.Held.MayRun()
 	overlap := s.c.cfg.Overlap // the configuration says that running on two nodes for a moment does no harm
 	formerMayRun := false
-	// Once started they keep running, even if the answers that allowed an early start are no longer fresh. With overlap a start
-	// proves nothing, so the wait goes on beside them.
+	// Services that have started keep running, even if the peers' answers that ended the wait have become stale since. With overlap they
+	// start without any wait, so their start does not show that the previous holder's have stopped. The polling then goes on until that is
+	// known.
 	if !started || overlap {
 		formerMayRun = s.pollFormer(now)
 	}
@@ -240,6 +241,8 @@ func (s *services) order(step service.Step, always bool) {
 func (s *services) tune(now time.Time, next ClaimConfig) {
 	cfg := s.c.cfg
 	otherTimes := cfg.GuardLimit != next.GuardLimit || cfg.GuardKill != next.GuardKill
+	// The other nodes derive their wait from the stop times, and learn the new ones only a little later. watchGrace therefore supervises a
+	// stop that begins soon after the change, and kills the services if the permission ends.
 	if s.Held.MayRun() && otherTimes {
 		s.retimed = now
 	}

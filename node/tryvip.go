@@ -20,11 +20,13 @@ import (
 // together, and a holding is one period in which one node has it.
 //
 // A failed try on a backup only shows in the status, because the fault may be the backup's own. The VIP moves only if it answers neither
-// its holder nor any backup. Each other node then gets it once per outage.
+// its holder nor any backup. It then goes to one healthy node after the other until it answers, but to each only once per outage, so that
+// it does not circle forever.
 //
 // A monitor holds the state of one check, and m.Of.Own says that it tests this node's own VIP. Such a request never crosses the network, so
 // a backup that gets an answer "contradicts" its failure. c.damping keeps the "trial", which is the record of how the VIPs answered when
-// this node last held them. The mesh is the network over which the members exchange reports.
+// this node last held them. A finding is a problem by which the nodes are ranked, and a guard is the configuration block that a check
+// belongs to. The mesh is the network over which the members exchange reports.
 
 // triesVIPs reports whether any check of the claim is sent to a VIP.
 func (c *claim) triesVIPs() bool {
@@ -143,9 +145,9 @@ func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthchec
 	c.n.agenda.all = c.n.agenda.all || trial != c.damping.Trial()
 }
 
-// noteAnswerElsewhere records that a VIP on another holder has answered this backup. Once all VIPs of the claim answer, the outage is
-// over, and this node may be tried again in the next one. If one VIP were enough, two nodes on each of which a different VIP is silent
-// would swap the claim forever.
+// noteAnswerElsewhere records that a VIP on another holder has answered this backup. Once all VIPs of the claim answer, the outage is over,
+// and this node may get the claim in the next one even if a VIP was silent here before. If one VIP were enough, two nodes on each of which
+// a different VIP is silent would swap the claim forever.
 func (c *claim) noteAnswerElsewhere(answered *healthcheck.Monitor) {
 	c.damping.VIPAnswers(nameOfTry(answered.Check))
 	mayBeSilent := func(check healthcheck.Check) bool {

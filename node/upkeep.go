@@ -67,7 +67,7 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 		h, _ := c.phase.(*held)
 		c.tick(now, true)
 		switch {
-		case a.all, slices.Contains(a.turn, c): // this Step evaluates the claim anyway
+		case a.all, slices.Contains(a.turn, c): // this Step evaluates all claims, or has this one on its list already
 		// differs says that another node groups its VIPs differently, so that it may hold the same address under another claim's name.
 		case !rests(now, c) || n.reports.differs(): // it needs the full evaluation
 			a.note(c)
@@ -80,9 +80,11 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 	}
 }
 
-// awaitLeases postpones the fallback to votes for leases that are late only because this loop is late. A round of votes for each claim
-// would overload it further. Each claim is still evaluated when its permission ends, so this cannot make the node hold for too long.
+// awaitLeases gives a late lease more time if it is late only because this loop is. Normally a claim whose lease is running out is
+// evaluated, and asks the other nodes for their votes instead. Hundreds of claims doing that would overload the loop further. Each claim is
+// still evaluated when its permission ends, so this cannot make the node hold for too long.
 func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
+	// failedSwaps counts the requests to the witness that have failed in a row. Each result adds one, and a success then resets the count.
 	if done, is := ev.(WitnessDone); is {
 		a.failedSwaps++
 		// Outcome.Done says that the witness has written the records. An answer without it has renewed nothing.
@@ -107,9 +109,10 @@ func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
 	}
 }
 
-// skipsVotes reports whether a held claim should rely on its lease without asking for votes, although little of the lease is left. A
-// change of the timing evaluates all claims at once, just when the loop is busiest. That may be a claim's last chance to get votes, so
-// they are skipped only if the witness has answered within the last renewal period.
+// skipsVotes reports whether a held claim on an overloaded node should rely on its lease without asking for votes, although little of the
+// lease is left. awaitLeases only puts the evaluation off, and an event such as a change of the timing can have all claims evaluated
+// anyway. If the witness has really failed, a claim that skips the votes may be lost. So they are skipped only if the witness has answered
+// within the last renewal period.
 func (c *claim) skipsVotes(now time.Time) bool {
 	a := &c.n.agenda
 	witnessAnswers := a.failedSwaps == 0 && now.Sub(a.swappedAt) < c.n.cfg.Timing.Renew

@@ -30,11 +30,14 @@ func (n *Node) renewPeriod() time.Duration { return cmp.Or(n.cfg.Timing.Renew, e
 
 // paceTake reports whether this node may ask for permission to take the claim now. Some takes need no slot.
 func (c *claim) paceTake(now time.Time, wish permission.Wish) bool {
-	// While the holder is still stopping its services, the take would occupy a slot for long. The holder's releases set the pace anyway.
+	// Another node is still stopping the claim's services (Stopping), and has not released the claim to this one yet (Offered). The take
+	// would occupy a slot for all that time, and that node's releases set the pace anyway.
 	awaitsStop := wish.Stopping && !wish.Offered
-	// One write to the bucket serves all claims that ask, so batches would only add slow writes.
+	// The bucket is an object store that a pair of nodes can use as its third voter. One write to it gets permission for all claims that
+	// ask, so letting them ask in batches would only add slow writes.
 	sharesWrite := c.n.keeper.Bucket != nil
-	// A claim that inherits an instance from another claim after a reload skips the queue too, because that move has to finish in time.
+	// A reload may move a VRRP instance, with its VIPs, from a claim that this node holds into this one (inherits). The VIPs stay up only
+	// if this claim is taken promptly, so it skips the queue too.
 	if awaitsStop || sharesWrite || inherits(c) {
 		c.leaveWindow(now)
 		return true
@@ -55,21 +58,25 @@ func (c *claim) waitsToRelease() bool { return c.slot.Waits() && c.is(Held) }
 // waitsToGet reports whether only the window keeps this node from asking for the claim.
 func (c *claim) waitsToGet() bool { return c.slot.Waits() && c.is(Idle) }
 
-// stillWaits reports whether an action of the VRRP machine can be ignored, because the claim is already queued for a slot. That is so if
-// it repeats the earlier request. In modes with permissions it is also so for late adverts, because there the expiry of the holder's
-// permission shows that it is lost.
+// stillWaits reports whether an action of the VRRP machine is no news for a claim that is queued for a slot, so that the claim need not be
+// evaluated again. Otherwise hundreds of queued claims would each be evaluated once per advert interval.
 func (in *instance) stillWaits(a vrrp.Action) bool {
 	want, wants := a.(vrrp.Want)
 	_, overdue := a.(vrrp.Overdue)
+	// A backup repeats Want for as long as it wishes to be the master. Alive says that it would replace a master that it still hears, and
+	// in.preempts is what the previous Want said.
 	repeats := wants && want.Alive == in.preempts
+	// Overdue says that an advert is missing. In a mode with permissions, neither action can make the claim more urgent: missing adverts do
+	// not let this node take it before the holder's permission has expired.
 	late := (wants || overdue) && in.claim.n.keeper.Needed()
 	return in.claim.waitsToGet() && (repeats || late)
 }
 
-// paceRefusal frees the claim's slot after the arbiter has refused a take. A failback that was refused only for lack of a recent report
-// from the holder keeps its position in the queue.
+// paceRefusal frees the claim's slot after the arbiter, which decides whether this node may take the claim, has said no.
 func (c *claim) paceRefusal(now time.Time) {
 	c.slot.EndBy(pacing.Take, now)
+	// This node wants a failback, and the refusal names a holder (verdict.Peer), but no recent report of that holder has arrived
+	// (preemption.holder). The next report will probably cure that, so the claim keeps its position in the queue.
 	if c.want == arbiter.WantPreempt && c.verdict.Peer != "" && c.preemption.holder == "" {
 		c.enterWindow(now, pacing.Failback)
 		return

@@ -87,7 +87,8 @@ func (k *Keeper) longestLostVote() (longest time.Duration, certain bool) {
 	return longest, certain
 }
 
-// binds returns the value to store on disk: how long this member's votes may still bind its next run.
+// binds returns the length that the next write puts on disk: how long this member has to stay out after a restart, because of the votes
+// that it has given.
 func (k *Keeper) binds() time.Duration {
 	bind := max(k.bound, expired, k.ahead.bind) // expired is a tiny value, because 0 would mean that no vote was ever given
 	p := k.promises
@@ -96,9 +97,13 @@ func (k *Keeper) binds() time.Duration {
 	case p.lost.IsZero():
 		// The disk has lost no votes, or they have expired. In the other cases, p.found says that their length is known.
 		bind = max(bind, p.Longest())
-	case p.found: // the write clears Bound.Lost, so it has to cover the lost votes
+	// The disk also has a mark that votes were lost (Bound.Lost), and a write of any length but 0 removes it. So that length has to cover
+	// the lost votes.
+	case p.found:
 		bind = max(bind, p.Longest(), p.lostFor)
-	default: // the node holds by a forced takeover, and the next run also has to find out what was lost
+	// The length of the lost votes is still unknown, which happens when an operator forces a takeover. k.bound is 0 unless this run has
+	// stored a vote, so the mark stays, and the next run waits for the lost votes too.
+	default:
 		return k.bound
 	}
 	return bind

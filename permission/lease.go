@@ -208,12 +208,13 @@ func (l *lease) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Toke
 	if !g.Until.After(now) {
 		return 0, false
 	}
-	// An equal token heard in the mesh belongs to another node: the witness has granted this one only now. Reserved is the highest token
-	// with which a node may be holding unseen, for example because it has asked for votes with it.
+	// Reserved is the highest token with which a node may be holding unseen, for example because it has asked for votes with it. An equal
+	// token counts as used too: the witness has granted this one only now, so whoever was heard with it before is another node.
 	tokenUsed := c.Outdated(now, g.Token) || g.Token <= c.tokens.Reserved()
 	if tokenUsed {
 		c.GiveBack(now, c.k.set.Name)
-		// Take again at once: the others have seen the first take, which has used up any offer to this node.
+		// Ask again at once, without waiting for a turn. Even if the last holder has released the claim in favour of this node, the other
+		// nodes no longer stand back, because they have seen the first take.
 		l.source.Take(c.name, c.floor())
 		return 0, true
 	}

@@ -103,7 +103,9 @@ func (k *Keeper) updatePair(now time.Time) {
 	holds := k.holdsBesideVote()
 	// k.starts has each node's latest run according to the witness. It can show the peer's return before any of its reports arrive.
 	k.pair.ExpireVote(now, k.terms(), holds, k.starts[k.pair.Peer().From.Name])
-	if !k.Silent(now) { // a witness that answers gives leases
+	// A holder keeps relying on the notice until the restarted witness has had time to permit all its claims. That time counts from the
+	// witness's first grant, and any answer from its etcd counts as one, because leases can be had from then on.
+	if !k.Silent(now) {
 		k.pair.NoteGrant(now, k.pair.Witness().From.Name)
 	}
 	k.pair.AcceptWitness(now, k.set.Timing.Wait, holds)
@@ -164,11 +166,12 @@ func (k *Keeper) awaitsSuccessor() bool {
 	return thirdVoterMayBeAway && peer != nil && slices.ContainsFunc(peer.claims, untaken)
 }
 
-// awaitOwnVote begins the wait for a vote that a previous run has left.
+// awaitOwnVote begins the wait for a vote that a previous run has left. It also "freezes" the list of members: this node agrees to no
+// change until the wait is over, because a majority of a new list would not know that the peer holds by the vote.
 func (k *Keeper) awaitOwnVote() {
 	if k.ownVote.Out() {
 		k.ownVote.Start(k.started)
-		k.agreement.FreezeUntil(k.ownVote.FreeAt()) // the other node holds by the present list of members
+		k.agreement.FreezeUntil(k.ownVote.FreeAt())
 	}
 }
 
@@ -204,7 +207,9 @@ func (k *Keeper) updateOwnVote(now time.Time) {
 
 // forgetOwnVote ends the wait without a write.
 func (k *Keeper) forgetOwnVote() {
-	if k.ownVote.Out() { // without a vote out, any freeze of the members was set by the bucket, and has to stay
+	// The bucket, an object store that can be the third voter, freezes the list too while this node holds by it. If no vote is out, any
+	// freeze is the bucket's, and has to stay.
+	if k.ownVote.Out() {
 		k.agreement.FreezeUntil(time.Time{})
 	}
 	k.ownVote.Forget()
@@ -221,8 +226,9 @@ func (k *Keeper) waiveOwnVote(now time.Time) string {
 	return peer
 }
 
-// ownVoteBar returns the reason why the vote of an earlier run keeps this node from taking any claim, or the zero Reason if it does not. In
-// a mode without permissions it returns none, because Keeper.Exclusion then protects the previous cluster.
+// ownVoteBar returns the reason why the vote of an earlier run keeps this node from taking any claim, or the zero Reason if it does not. If
+// the configuration has been switched to a mode without permissions since, it returns none: Keeper.Exclusion already forbids a node to hold
+// in a different mode than the agreed one.
 func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 	if !k.ownVote.Blocks(now) || !k.Needed() {
 		return arbiter.Reason{}

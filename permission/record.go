@@ -27,7 +27,8 @@ func (l *leases) noteOutlasting(now time.Time) {
 	// long that no such holder can be left, and k.quietUntil is the end of its wait for its own earlier votes.
 	mayShrink := l.Watched(now) && !now.Before(k.quietUntil)
 	stored := k.agreement.NoteOutlast(longest, mayShrink)
-	// The other nodes are told only the value that is safely on disk, because they may rely on it to hold for longer.
+	// A node lengthens its hold only after all others have announced at the witness that they would wait that long. That promise has to
+	// survive a restart, so only the value that is safely on disk is announced.
 	l.Outlasts(max(stored, own))
 }
 
@@ -88,7 +89,8 @@ func (l *leases) proposeNext(now time.Time) {
 	}
 }
 
-// use notes that this node has the claim, or is taking it.
+// use notes that this node has the claim, or is taking it. Until the release, its records at the witness no longer show the claim as free,
+// even if it holds by votes and has no lease.
 func (c *Claim) use() {
 	c.busy = true
 	if c.k.lease != nil {
@@ -96,7 +98,8 @@ func (c *Claim) use() {
 	}
 }
 
-// Seen reports whether version is the latest version of the claim's record at the witness that this node has seen.
+// Seen reports whether version is the latest version of the claim's record at the witness that this node has seen. If so, an answer with
+// that version has no news, and the caller need not evaluate the claim again.
 func (c *Claim) Seen(version int64) bool {
 	return c.k.lease != nil && c.k.lease.Version(c.name) == version
 }

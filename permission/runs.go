@@ -94,8 +94,9 @@ func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succ
 	}
 }
 
-// count records the serial number of the object in the bucket, by which a restored older object can be recognised. The number is stored
-// only if there are records that such an object could lose, and nothing waits for that write.
+// count remembers the highest serial number of the bucket's object, which grows with each write. It is unrelated to whether a record
+// counts. A lower number later shows that the object was restored from a backup, and may lack records. The number is stored only if there
+// are records to lose, and nothing waits for that write.
 func (r *Runs) count(serial uint64) {
 	if serial > r.known.Serial {
 		r.known.Serial = serial
@@ -191,9 +192,9 @@ func (r *Runs) Inquire(now time.Time, q *Inquiry) time.Time {
 	return q.asked.Add(every)
 }
 
-// Unread returns the nodes that may have written a newer record than this node knows. The result is empty once enough members have
-// answered the Inquiry. A read from the witness clears only the nodes that have a record there, because the witness may have lost its
-// data.
+// Unread returns the nodes that may have written a newer record than this node knows. The result is empty once enough members have answered
+// the Inquiry. A read from the witness stands in for the answers of only those nodes that have a record there, because the witness may have
+// lost its data.
 func (r *Runs) Unread(q Inquiry) []string {
 	// An answer from before the inquiry may lack what the previous holder wrote last.
 	answered := func(name string) bool { return q.first != 0 && r.answers[name].ID > q.first }

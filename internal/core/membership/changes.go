@@ -87,7 +87,9 @@ func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
 			i++
 			continue
 		}
-		// The change does not apply now. It may after one that waits before it, or after a proposal that the others may still accept.
+		// The change does not apply now, but it stays queued in two cases. First, an earlier change may still be waiting: in a replacement,
+		// the new n3 can be added only after the old one has been removed. Second, the last proposal may still be accepted. If that adds n4
+		// and the operator has since taken n4 back, the removal looks done now, but will be needed then.
 		behindAnother := i > 0
 		mayHaveToUndo := a.proposed.Epoch > list.Epoch && !goal.Done(a.proposed)
 		if behindAnother || mayHaveToUndo {

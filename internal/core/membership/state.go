@@ -29,9 +29,12 @@ type State struct {
 	// Dropped has the members that were removed, until they are heard to know it. They remain in the mesh: when one
 	// of them returns, it has to learn that the list is another one, or it would hold by the old one.
 	Dropped []arbiter.Member `json:"dropped,omitempty"`
-	// Apart has the nodes that took part in another cluster when they were last heard, and have not been heard in this one since.
+	// Apart has the nodes that took part in another cluster when they were last heard, and have not been heard in this one since. Such a
+	// node may hold the same VIPs there, so in mode lease this node takes none until that node has come to this cluster, or an operator
+	// confirms that it is off.
 	Apart []string `json:"apart,omitempty"`
-	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet.
+	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet. A lease here would not
+	// exclude theirs, so this node takes nothing by a lease while any is listed.
 	Unmoved []string `json:"unmoved,omitempty"`
 	// Bucket is set once both nodes of a pair were seen to use the same object in an object store as their third voter. It names that
 	// object and the list of members.

@@ -16,8 +16,9 @@ import (
 
 // The time limits.
 const (
-	// repairBudget is how long a service that was healthy may be up but not healthy, in the two restarts that it gets by default. Each
-	// further restart gets half of that. The time until the service is up does not count, as it may be a database's recovery.
+	// repairBudget is how long a service that was healthy may be up but unhealthy after it has been restarted. If only one restart is
+	// allowed, that one gets all of it. Otherwise each gets half, so that the two restarts of the default use it up together. The time
+	// until the service is up does not count, as it may be a database's recovery.
 	repairBudget = 5 * time.Second
 	// roleBudget is how long a service may be up without saying which role it has.
 	roleBudget = 90 * time.Second
@@ -96,7 +97,8 @@ func (m *Machine) CutShort(rules Rules, limit time.Duration) Observation {
 	return Observation{Sign: overdue, Why: why, countsAs: rules.Tries}
 }
 
-// overduePromotion is Overdue for a promotion. A start_timeout of another guard does not limit it, so Rules.Timed does not count.
+// overduePromotion is Overdue for a promotion. It ignores Rules.Timed, which says that some guard has a start_timeout. The driver reports
+// Promoting only for a promotion that it does not limit itself, so that timeout belongs to a different guard.
 func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observation, at time.Time) {
 	deadline := m.symptom.since.Add(promotionBudget)
 	if now.Before(deadline) {

@@ -5,7 +5,8 @@ package stopvote
 // witness. A run is one start of the daemon. A lasting vote is one that a node leaves at a shutdown while the witness is unreachable, and
 // by which the other nodes keep their VIPs. If the node took a VIP on its return without waiting, there could be two holders.
 
-// CheckpointEvery is the number of renewals after which their count is stored, about every six minutes.
+// CheckpointEvery is how many renewals pass before the node copies their count to its disk, about every six minutes. A node in mode lease
+// renews its record at the witness all the time, and the record counts those renewals. So the copy shows how old the disk's contents are.
 const CheckpointEvery = 500
 
 // Disk detects that this node's disk is new or was restored from an older copy. The sign is that the witness knows of a later run, or of
@@ -44,8 +45,9 @@ const (
 	Restored      // it is an older copy
 )
 
-// Observe compares the disk with the run and the count of renewals in this node's record at the witness. It returns each loss once.
-// voteOut says that the disk already records a lasting vote. The node then waits for all others anyway, so a loss changes nothing.
+// Observe compares the disk with the run and the count of renewals in this node's record at the witness. It returns each loss once, and the
+// caller then has to wait for all other nodes as if it had left a lasting vote. voteOut says that the disk already records a lasting vote.
+// The node then waits for all others anyway, so a loss changes nothing.
 func (d *Disk) Observe(run, renewals uint64, voteOut bool) Loss {
 	if run == d.run {
 		d.renewals = renewals

@@ -8,12 +8,19 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// This file tracks the runs of a two-node cluster and its witness, for parting votes. A run is one start of a daemon. A parting vote is
-// left by a node at a clean shutdown, and counts once the witness's last report before its own shutdown (the notice) names that node's
-// run. Runs are compared everywhere, because a vote must stop counting before the node that left it can take a claim again.
+// A parting vote lets one node of a pair keep its claims (groups of VIPs and services) for a few minutes while the other node and the
+// witness are both rebooted. Without it, that node would have no voter left, and would drop its VIPs. The node that leaves the vote at its
+// clean shutdown takes no claim after its return until the vote has ended. This file handles the reports by which the members learn whether
+// such a vote counts.
 //
-// Each node "accepts" one run of the witness, and counts only that run's notice. This keeps one run of the witness from confirming a vote
-// that a later run has declared ended. A claim is a group of VIPs and services that move together.
+// A run is one start of a daemon, and has a number. A report lists the newest run of each node that its sender has heard of. Suppose that
+// n1 holds, and that run 7 of n2 shuts down and leaves a vote. If the witness shuts down next, its last report, the "notice", lists run 7.
+// That confirms the vote, and n1 may use it. If n2 comes back first, the witness lists run 8 instead. That tells n2 that the vote will
+// never be confirmed, so that it need not wait until the vote expires.
+//
+// One run of the witness never does both, but two runs could: the old one confirms the vote to n1, and the new one tells n2 to stop
+// waiting. Both nodes would then hold. So n1 "accepts" one run of the witness at a time, and counts only that run's notice, and a new run
+// of the witness lists no run of n2 until n1 has accepted it.
 
 // Self describes this member.
 type Self struct {
@@ -45,7 +52,7 @@ type Pair struct {
 	reliedUntil time.Time // the permissions that rest on a vote have ended by then
 
 	accepted    uint64    // the run of the witness whose notice counts
-	notice      uint64    // the run of the other node that this notice names; 0 if there is none
+	notice      uint64    // the run of the other node whose vote that notice confirms; 0 if there is none
 	witnessBack time.Time // when a later run of the witness first granted something; zero if it has not
 }
 
@@ -82,7 +89,9 @@ func (p *Pair) Witness() Report {
 	return p.reports[p.witnesses[0]]
 }
 
-// NoteReport handles a report of any member. recorded is the sender's run in the witness's records; 0 if there is none.
+// NoteReport keeps the newest report of each member, and picks up the vote or the notice in a final one. recorded is the run with which the
+// sender is registered in the etcd of the witness, or 0 if there is none. It is kept with a vote, because a later change shows that the
+// sender is back.
 func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 	from, member := p.members.Member(r.Node)
 	last := p.reports[r.Node]
@@ -115,7 +124,7 @@ func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 	}
 }
 
-// runOf returns the run that a report names for a node; 0 means none.
+// runOf returns the run that a report lists for a node, or 0 if it lists none.
 func (p *Pair) runOf(node string, in arbiter.Parting) uint64 {
 	place := slices.Index(p.nodes, node)
 	if place < 0 {
@@ -132,8 +141,9 @@ func (p *Pair) FromReportedRun(r arbiter.Request) bool {
 	return r.ID-p.reports[r.From].incarnation < requestsOfARun
 }
 
-// Announce returns what this member's next report says about parting votes. own is the vote that it is leaving, if any. Naming a node's
-// current run tells that node that the votes of its earlier runs have ended, so a run is named only once nothing relies on them.
+// Announce returns what this member's next report says about parting votes. own is the vote that it is leaving, if any. A node that finds
+// its current run in the report concludes that the votes of its earlier runs have ended, and may soon take claims again. So a run is left
+// out for as long as the other node may be holding by such a vote.
 func (p *Pair) Announce(now time.Time, own arbiter.PartingVote) arbiter.Parting {
 	relies := p.vote.run != 0 || now.Before(p.reliedUntil)
 	// The zero value would tell the peer that this member counts no vote. So it must not be sent while a vote is relied on, even if the
@@ -145,7 +155,8 @@ func (p *Pair) Announce(now time.Time, own arbiter.PartingVote) arbiter.Parting 
 	for place, name := range p.nodes {
 		mayName := !relies
 		if p.self.IsWitness {
-			// Until the opposite node has accepted this run, it may hold by the notice of an earlier one.
+			// The witness lists n2's run only once n1 has accepted the witness's current run, and the other way round. Until then, n1 may
+			// be holding by the notice of an earlier run of the witness.
 			mayName = p.reports[p.nodes[1-place]].acceptsSelf
 		}
 		if mayName {

@@ -18,7 +18,7 @@ import (
 type receivedVote struct {
 	arbiter.PartingVote
 	run      uint64 // the run (start of the daemon) that left the vote
-	recorded uint64 // the run of that node in the witness's records when the vote arrived
+	recorded uint64 // the run with which that node was registered in the witness's etcd when the vote arrived
 	epoch    uint64 // with digest: the list of members for which it counts
 	digest   string
 	until    time.Time
@@ -28,7 +28,7 @@ type receivedVote struct {
 type Terms struct {
 	Epoch    uint64
 	Digest   string
-	Changing bool          // another list may be agreed on already
+	Changing bool          // a change of the members is under way, so that list may be outdated already
 	Wait     time.Duration // how long a vote has to bind
 }
 
@@ -38,8 +38,8 @@ func (p *Pair) Idle() bool { return p.vote.run == 0 && p.notice == 0 }
 // inForce reports whether the other node's vote counts now.
 func (p *Pair) inForce(now time.Time, t Terms) bool {
 	v := p.vote
-	// The vote needs the witness's notice, unless it has Always. Without the notice, the witness might have told the returning node that
-	// its vote has ended, and that node could take a claim while this one still holds it.
+	// The vote needs the witness's notice, unless it has Always. A witness that is still running tells a returning node that its vote has
+	// ended, which spares that node the wait. If this node used the vote without a notice, both could then hold.
 	confirmed := v.Always || p.notice == v.run
 	// The vote counts only for the list of members under which it was left, because a majority of a different list might include neither
 	// node.
@@ -47,8 +47,9 @@ func (p *Pair) inForce(now time.Time, t Terms) bool {
 	return now.Before(v.until) && confirmed && sameMembers
 }
 
-// Covers reports whether a parting vote can replace this voter's answer now. The caller may use it only to renew a holding, never to
-// take a claim, because the absent voter has not stored the new token.
+// Covers reports whether a parting vote can replace this voter's answer now. The caller may use it only to renew a holding, never to take a
+// claim, because each new holding gets a higher number, its fencing token. The absent voter would not learn that number, and could use it
+// again after its return.
 func (p *Pair) Covers(now time.Time, voter string, t Terms) bool {
 	// The voter waits only for Bind when it is back. A permission by a slower timing would outlast that.
 	bindsLongEnough := t.Wait <= p.vote.Bind
@@ -78,8 +79,8 @@ func (p *Pair) PeerIsBack(now time.Time, t Terms, holds bool) {
 	}
 }
 
-// ExpireVote ends the vote at any sign of another run of its node, and forgets it when its time is over. recorded is that node's run
-// in the witness's records.
+// ExpireVote ends the vote at any sign of another run of its node, and forgets it when its time is over. recorded is the run with which
+// that node is now registered in the witness's etcd.
 func (p *Pair) ExpireVote(now time.Time, t Terms, holds bool, recorded uint64) {
 	if p.vote.run == 0 {
 		return
