@@ -35,7 +35,11 @@ func (c *course) note(now time.Time, s status.Snapshot) string {
 		claim.Holder = memberAt(s, claim.Holder)
 		if all := c.tenures[claim.Name]; len(all) == 0 || all[len(all)-1].holder != claim.Holder {
 			c.tenures[claim.Name] = append(all, tenure{claim.Holder, now})
-			fmt.Fprintf(&moved, "%s: held by %s\n", claim.Name, cmp.Or(claim.Holder, "NOBODY that this node knows of"))
+			holder := "held by " + claim.Holder
+			if claim.Holder == "" {
+				holder = "NO KNOWN HOLDER"
+			}
+			fmt.Fprintf(&moved, "%s: %s\n", claim.Name, holder)
 		}
 	}
 	return moved.String()

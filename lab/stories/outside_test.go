@@ -84,7 +84,7 @@ func TestConfigurationDoesNotAnswer(t *testing.T) {
 	}
 	begun := time.Now()
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "refused") || !strings.Contains(out,
-		"the new solovip process could not run") {
+		"the new program would not be able to start") {
 		t.Errorf("a new program, with errors in the file: %d after %v, %s", code, time.Since(begun), out)
 	}
 

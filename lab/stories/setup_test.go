@@ -144,7 +144,7 @@ func TestPairWithAMistypedPeer(t *testing.T) {
 	const flags = "--no-witness --yes --vip " + siteVIP
 	mistyped := s.initWith(flags)
 	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".21"
-	s.refuses("n2", "run that again with the right one", "join", "--yes", tokenIn(s.must("n1", mistyped...)))
+	s.refuses("n2", "again with the right address", "join", "--yes", tokenIn(s.must("n1", mistyped...)))
 	s.refuses("n1", "To correct a value", s.initWith(flags+" --check http://127.0.0.1/")...)
 	mistyped[len(mistyped)-1] = "n2=" + siteNet + ".22"
 	s.must("n1", mistyped...)

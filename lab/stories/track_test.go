@@ -399,7 +399,7 @@ func TestWhatOutlastsATakeOver(t *testing.T) {
 	_, _ = in.Close(), process.Wait() // it ends with an error
 	b.await(20*time.Second, "the first instance is out", func() bool { return !holds(1) }, m)
 
-	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "notify scripts wait") {
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "notify scripts are queued") {
 		t.Errorf("while a script waits: %d, %s", code, out)
 	}
 	m.write("go", "", 0o644)

@@ -188,7 +188,8 @@ func TestNotifyAtATakeOver(t *testing.T) {
 	}
 	m.solovip(m.write("a.conf", instance(1)+instance(2), 0o644))
 	b.await(20*time.Second, "both are told", func() bool { return len(told()) == 2 }, m)
-	m.write("a.conf", instance(1)+instance(3), 0o644)
+	// The new instance takes over the old one's address, because an upgrade that would drop a VIP is refused.
+	m.write("a.conf", instance(1)+strings.Replace(instance(3), ".103", ".102", 1), 0o644)
 	m.must("node", "--take-over") // with nothing held it returns before the instances have a state
 	b.await(await.Patience, "the new instance is told", func() bool { return slices.Contains(told(), "VI_3 BACKUP\n") }, m)
 	m.stop()

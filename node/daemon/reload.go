@@ -64,7 +64,7 @@ func (d *daemon) apply(next *settings.Settings) {
 func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	switch {
 	case unfit != nil:
-		return fmt.Errorf("the new solovip process could not run: %w", unfit)
+		return fmt.Errorf("the new program would not be able to start: %w", unfit)
 	case d.claims.Reloading():
 		return errors.New("a reload is under way")
 	case d.notifier.Waiting():
