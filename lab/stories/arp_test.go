@@ -145,7 +145,8 @@ func TestSilentStation(t *testing.T) {
 	b.run("ip", "-n", b.ns("x1"), "addr", "add", contested+"/24", "dev", "eth0")
 	b.await(20*time.Second, "the status says that two have it", func() bool {
 		out, _ := n1.command("status") // the exit code is the verdict
-		return strings.HasPrefix(out, "TWO HOLDERS: ") && strings.Contains(strings.Join(strings.Fields(out), " "), x1.mac()+" uses "+contested)
+		return strings.HasPrefix(out, "TWO HOLDERS: ") && strings.Contains(strings.Join(strings.Fields(out), " "),
+			x1.mac()+" is using the VIP "+contested)
 	}, n1)
 }
 

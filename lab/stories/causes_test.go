@@ -62,7 +62,7 @@ func TestCauseNotifyWaits(t *testing.T) {
 	c.N2.Write("serve", "#!/bin/sh\n", 0o755)
 	c.Start()
 	reloadEdited(c.N1, "s/priority .*/priority 10/")
-	membersName(c, "the notify script for BACKUP waits")
+	membersName(c, "the notify script for BACKUP is waiting")
 	c.N1.Shell("echo >end")
 	c.AwaitReady()
 }
