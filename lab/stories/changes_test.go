@@ -52,7 +52,7 @@ var (
 		{name: "a wrong name in protects", from: "protects VI_1", to: "protects VI1", named: "rejects"},
 	}
 	wrongWithCheck = []wrongEdit{
-		{name: "a mistyped VIP on the holder", from: siteVIP, to: siteNet + ".10", only: "n1", named: "would differ"},
+		{name: "a mistyped VIP on the holder", from: siteVIP, to: siteNet + ".10", only: "n1", named: "would differ", lossToUndo: true},
 		{name: "a mistyped VIP", from: siteVIP, to: siteNet + ".10", named: "STOPS SERVING " + siteVIP, lossToUndo: true},
 		{name: "a VIP that is no address", from: siteVIP, to: siteVIP + "0", named: "rejects"},
 		{name: "a VIP that the holder lacks", from: vipLine, to: vipLine + siteNet + ".101/24\n", only: "n2", named: "lacks"},

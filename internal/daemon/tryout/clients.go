@@ -110,6 +110,8 @@ func (t *trial) noteHolders() {
 			t.loss("this node releases " + c.Name + ", and " + t.successor(c))
 		case t.isReleased(c.Name) && t.isRelieved(c):
 			t.effect("this node releases " + c.Name + " for the change, and " + t.successor(c))
+		case t.isReleased(c.Name) && c.Down: // the VIP comes back by itself, and nothing may hold up the correction of an outage
+			t.effect("this node releases " + c.Name + " for the change, and takes it again")
 		case t.isReleased(c.Name):
 			t.loss("this node releases " + c.Name + " for the change, and no node serves it for a few seconds, until this node takes " +
 				"it again")
