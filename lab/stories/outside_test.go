@@ -313,7 +313,7 @@ func TestDamagedProgram(t *testing.T) {
 	install([]byte("#!/bin/sh\necho 'solovip.conf:1:1: error: unknown keyword'; exit 2\n"))
 	b.await(20*time.Second, "the status warns of the installed program", func() bool {
 		out, _ := m.command("status", "--json")
-		return strings.Contains(out, "the installed program rejects the configuration")
+		return strings.Contains(out, "the installed program refuses the configuration")
 	}, m)
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "unknown keyword") {
 		t.Errorf("a program that refuses the file: %d, %s", code, out)
@@ -328,8 +328,8 @@ func TestDamagedProgram(t *testing.T) {
 	m.stop()
 }
 
-// TestTakeOverWithAnotherService upgrades the program of a node whose file has another command for the guarded service by now.
-// The service that runs is stopped as it was started, and the other one is started.
+// TestTakeOverWithAnotherService upgrades the program of a node whose file has another guard by now. A new start command cannot be tested
+// beforehand, so that upgrade is refused. With only a new pid_file, the service is stopped as it was started, and started again.
 func TestTakeOverWithAnotherService(t *testing.T) {
 	t.Parallel()
 	load.Take(t, load.Exclusive)
@@ -342,6 +342,11 @@ func TestTakeOverWithAnotherService(t *testing.T) {
 	}
 	m.write("serve2", strings.ReplaceAll(serve, "/pid", "/pid2"), 0o644)
 	m.write("solovip.conf", strings.NewReplacer("/serve", "/serve2", "/pid", "/pid2").Replace(string(text)), 0o644)
+	if out, code := m.command("node", "--take-over"); code != 1 || !lives(former) {
+		t.Fatalf("with a new start command: %d, %s", code, out)
+	}
+	m.write("serve", strings.ReplaceAll(serve, "/pid", "/pid2"), 0o644)
+	m.write("solovip.conf", strings.ReplaceAll(string(text), "/pid", "/pid2"), 0o644)
 	if out := m.must("node", "--take-over"); !strings.Contains(out, "this node lost VI_1") {
 		t.Errorf("the command does not say that the claim was released: %s", out)
 	}
