@@ -56,6 +56,8 @@ func TestAddressIsMissingOnTheHolder(t *testing.T) {
 	for i, m := range both {
 		typed(m, "sysctl -w net.ipv6.conf.eth0.disable_ipv6=1")
 		m.solovip(m.write("a.conf", blocks+fmt.Sprintf(lackConf, 150-50*i, lines), 0o644))
+		// If both started together, n2 could reach the witness first and take the claim. n1 is no better, so n2 would keep it.
+		b.await(await.Patience, "n1 holds the claim", func() bool { return n1.has("10.87.0.100", "") }, n1)
 	}
 	allSay(both, "DOWN: VI_1 on n1: nobody serves fd87::100, because IPv6 is disabled on eth0", remedy)
 	b.never(7*time.Second, "the claim moves in vain", func() bool { return !n1.has("10.87.0.100", "") }, both...)
