@@ -45,6 +45,7 @@ func newKillSite(t *testing.T, row killRow) *killSite {
 	}
 	s.W1.StartWitness()
 	s.pid1.must("systemctl", "start", "solovip")
+	s.AwaitHolder(s.N1) // otherwise n2 may be faster, and could never hand over, because its service ignores a clean stop
 	s.N2.StartNode()
 	s.Await("the service runs on n1, and n2 could take over", func() bool {
 		snapshot, answers := s.N1.Status()
