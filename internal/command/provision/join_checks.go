@@ -154,9 +154,10 @@ func lacking(old, next *config.Config) (names []string) {
 	if old == nil {
 		return nil
 	}
-	for _, a := range vipsOf(old) {
-		if !slices.ContainsFunc(vipsOf(next), func(o config.Address) bool { return o.Prefix.Addr() == a.Prefix.Addr() }) {
-			names = append(names, a.Prefix.Addr().String())
+	kept := hostcheck.VIPsOf(next)
+	for _, a := range hostcheck.VIPsOf(old) {
+		if !slices.Contains(kept, a) {
+			names = append(names, a.String())
 		}
 	}
 	for _, v := range old.Virtual.Servers {
@@ -167,18 +168,11 @@ func lacking(old, next *config.Config) (names []string) {
 	return names
 }
 
-func vipsOf(cfg *config.Config) (all []config.Address) {
-	for _, in := range cfg.Instances {
-		all = slices.Concat(all, in.Addresses, in.Excluded)
-	}
-	return all
-}
-
 // checkPeerCanHold returns an error if a start would leave the addresses without a holder: this host holds one now, no other balancer
 // has joined yet, and none holds a VIP. In a split brain, and in a pair in which each holds a VIP, either may go first.
 func (j joiner) checkPeerCanHold(ctx context.Context) error {
-	vips := vipsOf(j.cfg)
-	held := slices.IndexFunc(vips, func(v config.Address) bool { return isLocal(v.Prefix.Addr()) })
+	vips := hostcheck.VIPsOf(j.cfg)
+	held := slices.IndexFunc(vips, isLocal)
 	if held < 0 {
 		return nil
 	}
@@ -195,7 +189,7 @@ func (j joiner) checkPeerCanHold(ctx context.Context) error {
 	return fmt.Errorf("this host holds %v now, and no other node answers at TCP port %d: join %s first, with the same token, then run "+
 		"this again.\n  If that node has already joined, open the port between the nodes.\n"+
 		"  If it prints this same message, stop keepalived on one of the two",
-		vips[held].Prefix.Addr(), j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
+		vips[held], j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
 }
 
 // heldElsewhere reports whether another station answers for the first VIP of some instance.

@@ -11,6 +11,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/internal/core/preset"
+	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	"github.com/solovip/solovip/mesh"
 )
 
@@ -170,7 +171,7 @@ func (j joiner) found(ctx context.Context) error {
 	}
 	j.showConf(files, "will be")
 	j.progress(vetoRisk, j.cluster())
-	if slices.ContainsFunc(vipsOf(j.cfg), func(a config.Address) bool { return isLocal(a.Prefix.Addr()) }) {
+	if slices.ContainsFunc(hostcheck.VIPsOf(j.cfg), isLocal) {
 		j.progress("This host holds a VIP now. If the other node cannot take over, the VIP will be down for a few seconds. It is safer " +
 			"to start with the other node.")
 	}
