@@ -3,6 +3,8 @@ package mesh
 import (
 	"bytes"
 	"fmt"
+	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +34,25 @@ func FuzzDelta(f *testing.F) {
 	})
 }
 
+// shortPacketsIn counts the packets that arrive during the window and are too short for a whole report.
+func (h *labHost) shortPacketsIn(t *testing.T, window time.Duration) (count int) {
+	t.Helper()
+	const ipAndEnvelope = 130
+	rule := fmt.Sprintf("udp length < %d counter", ipAndEnvelope+maxChanges*changeBytes/2)
+	h.do(t, order{Shell: "nft 'table ip short { chain in { type filter hook input priority 0; " + rule + "; }; }'"})
+	pass(window)
+	listed, err := exec.CommandContext(t.Context(), "nsenter", "-n", "-t", h.pid(), "nft", "list table ip short").CombinedOutput()
+	if err != nil {
+		t.Fatalf("read the counter: %v: %s", err, listed)
+	}
+	h.do(t, order{Shell: "nft delete table ip short"})
+	_, counter, _ := strings.Cut(string(listed), "packets ")
+	if _, err := fmt.Sscan(counter, &count); err != nil {
+		t.Fatalf("find the counter: %v: %s", err, listed)
+	}
+	return count
+}
+
 // A calm cluster passes nothing on, and sends only deltas. A link that breaks then is bridged before anybody counts as dead.
 func TestCalmClusterSendsLittle(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
@@ -41,18 +62,16 @@ func TestCalmClusterSendsLittle(t *testing.T) {
 			h.do(t, order{Publish: &calm})
 		}
 		lb01, lb02 := l.hosts["lb01"], l.hosts["lb02"]
-		const ipAndEnvelope = 130
-		count := fmt.Sprintf("udp length < %d counter", ipAndEnvelope+maxChanges*changeBytes/2)
-		lb02.do(t, order{Shell: "nft 'table ip short { chain in { type filter hook input priority 0; " + count + "; }; }'"})
+		// In 3 s the two peers send 30 reports. They send whole reports just after a change, and while an answer is overdue.
+		// So each attempt counts afresh, and the test waits for 3 s in which the cluster is calm.
 		var mark int
-		await.That(t, "lb02 gets the reports of lb01 only directly", func() bool {
+		await.That(t, "lb02 gets the reports of lb01 only directly, and most reports as deltas", func() bool {
 			mark = lb02.mark()
-			pass(3 * time.Second)
+			short := lb02.shortPacketsIn(t, 3*time.Second)
 			_, relayed := longestGap(lb02.since(mark), "lb01", "w1")
 			_, direct := longestGap(lb02.since(mark), "lb01", "")
-			return await.Seen(t, relayed) == 0 && await.Seen(t, direct) > 10
+			return await.Seen(t, relayed) == 0 && await.Seen(t, direct) > 10 && await.Seen(t, short) > 20
 		})
-		lb02.do(t, order{Shell: `test "$(nft list table ip short | sed -n 's/.*packets \([0-9]*\).*/\1/p')" -gt 20`})
 
 		lb02.cut(t, lb01, true)
 		lb02.awaitEvent(t, mark, "w1 passes the reports on", report("lb01", "w1"))
