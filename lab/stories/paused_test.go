@@ -64,19 +64,19 @@ type guest struct {
 // guestShell makes the network, and gives a shell to everybody who connects.
 const guestShell = `ip link set eth0 up && ip addr add $ADDR/24 dev eth0 && exec nc -ll -p 7000 -e /bin/sh`
 
-// guest boots a virtual machine with the last octet, and waits until it takes commands.
-func (b *bench) guest(octet byte, from *machine, files map[string]string) *guest {
+// guest boots the virtual machine n1 with the last octet, and waits until it takes commands. The caller chooses the machine's
+// architecture and files.
+func (b *bench) guest(octet byte, from *machine, machine vm.Machine) *guest {
 	b.t.Helper()
-	needs.Programs(b.t, "keepalived")
 	g := &guest{addr: fmt.Sprintf("%s.%d", b.net, octet), mac: net.HardwareAddr{0x52, 0x54, 0, 0, 0, octet}, from: from}
-	b.run("ip", "-n", b.ns("sw"), "tuntap", "add", "tap0", "mode", "tap")
-	b.run("ip", "-n", b.ns("sw"), "link", "set", "tap0", "master", "br0", "up")
-	machine := vm.Machine{
-		Modules: []string{"virtio_pci", "virtio_net", "nf_tables"}, Programs: []string{"ip", "keepalived"}, Files: files,
-		Live: true, Taps: []vm.Tap{{Name: "tap0", MAC: g.mac}},
-		Under: []string{"nice", "-n", "-15", "ip", "netns", "exec", b.ns("sw")}, // emulation is slow enough on an idle host
-		Env:   []string{"ADDR=" + g.addr}, Command: []string{"sh", "-c", guestShell},
-	}
+	b.run("ip", "-n", b.ns("sw"), "tuntap", "add", "pn1", "mode", "tap")
+	b.run("ip", "-n", b.ns("sw"), "link", "set", "pn1", "master", "br0", "up")
+	machine.Modules = []string{"virtio_pci", "virtio_net", "nf_tables"}
+	machine.Live = true
+	machine.Taps = []vm.Tap{{Name: "pn1", MAC: g.mac}}
+	machine.Under = []string{"nice", "-n", "-15", "ip", "netns", "exec", b.ns("sw")} // emulation is slow enough on an idle host
+	machine.Env = []string{"ADDR=" + g.addr}
+	machine.Command = []string{"sh", "-c", guestShell}
 	ctx, cancel := context.WithCancel(context.Background())
 	var err error
 	if g.Running, err = machine.Start(ctx); err != nil {
@@ -131,11 +131,12 @@ func newDuel(tb testing.TB) *duel {
 		tb.Fatal(err)
 	}
 	d := &duel{b: b, n2: b.machine("n2", 12), w1: b.machine("w1", 13), c1: b.machine("c1", 20)}
-	d.n1 = b.guest(11, d.c1, map[string]string{
+	needs.Programs(tb, "keepalived")
+	d.n1 = b.guest(11, d.c1, vm.Machine{Programs: []string{"ip", "keepalived"}, Files: map[string]string{
 		"/lab/solovip":         bin,
 		"/lab/solovip.conf":    d.n2.write("n1.conf", pausedCluster+fmt.Sprintf(pausedNode, 150), 0o644),
 		"/lab/keepalived.conf": d.n2.write("n1k.conf", fmt.Sprintf(pausedNode, 150), 0o644),
-	})
+	}})
 	theirs, err := net.ParseMAC(d.n2.mac())
 	if err != nil {
 		tb.Fatal(err)

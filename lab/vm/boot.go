@@ -17,10 +17,7 @@ import (
 	"time"
 )
 
-const (
-	emulator      = "qemu-system-x86_64"
-	defaultMemory = 1024
-)
+const defaultMemory = 1024
 
 // Running is a machine that was started.
 type Running struct {
@@ -120,16 +117,16 @@ func (m Machine) arguments(k *kernel) []string {
 	if m.Live {
 		clock = []string{"-rtc", "clock=host"}
 	}
+	board := m.board()
 	args := []string{
-		"-machine", "q35", "-accel", "tcg", "-cpu", "max", "-m", strconv.Itoa(memory),
+		"-accel", "tcg", "-m", strconv.Itoa(memory),
 		"-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
 		"-kernel", filepath.Join(k.dir, "vmlinux"), "-initrd", "/proc/self/fd/5",
-		"-append", "console=ttyS0 quiet loglevel=4 panic=-1 random.trust_cpu=on mitigations=off cryptomgr.notests " + mark,
+		"-append", "console=" + board.console + " quiet loglevel=4 panic=-1 random.trust_cpu=on mitigations=off cryptomgr.notests " + mark,
 		"-qmp", "stdio",
 		"-chardev", "file,id=output,path=/proc/self/fd/3", "-chardev", "file,id=console,path=/proc/self/fd/4",
-		"-serial", "chardev:console", "-serial", "chardev:output",
 	}
-	args = append(args, clock...)
+	args = slices.Concat(args, board.hardware, clock)
 	for i, tap := range m.Taps {
 		id := "tap" + strconv.Itoa(i)
 		args = append(args, "-netdev", "tap,script=no,downscript=no,id="+id+",ifname="+tap.Name,

@@ -19,7 +19,8 @@
 // loads further modules on demand if [Machine.Spare] names them.
 //
 // The kernel comes from the Debian package of the release that runs on this host. kernel.sh, which `make deps`
-// runs, downloads it into the user's cache directory. `make test-all` also downloads the one for [Machine.Oldest].
+// runs, downloads it into the user's cache directory. `make search` also downloads those for [Machine.Oldest] and
+// [Machine.ARM64].
 //
 // Start reading at [Machine].
 package vm

@@ -42,7 +42,7 @@ func (k *kernel) initramfs(m Machine) (_ *os.File, err error) {
 	for _, dir := range []string{"/proc", "/sys", "/dev", "/tmp", "/run", "/var/lib", "/root", "/etc", "/mnt"} {
 		a.dir(dir)
 	}
-	if err := errors.Join(m.addFiles(a), addBusybox(a), k.addModules(a, append(slices.Clone(m.Modules), m.Spare...))); err != nil {
+	if err := errors.Join(m.addFiles(a), m.addShell(a, k), k.addModules(a, slices.Concat(m.Modules, m.Spare))); err != nil {
 		return nil, err
 	}
 	a.bytes("/init", 0o755, m.init())
@@ -103,21 +103,21 @@ func addLibraries(a *archive, program string) error {
 	return nil
 }
 
-// addBusybox adds the small programs that scripts use, and this host's shell. Busybox's shell would prefer its own
-// programs to others of the same name.
-func addBusybox(a *archive) error {
+// addShell adds a shell and the small programs that scripts use. Where possible the shell is this host's, because busybox's
+// shell prefers its own programs to others of the same name.
+func (m Machine) addShell(a *archive, k *kernel) error {
 	path, err := exec.LookPath("busybox")
 	if err != nil {
 		return fmt.Errorf("find the machine's small programs: %w; install the package busybox-static (%w)", err, ErrMissing)
 	}
-	if err := a.file(guestBusybox, path); err != nil {
-		return fmt.Errorf("put busybox into the machine: %w", err)
+	if m.ARM64 {
+		a.link("/bin/sh", guestBusybox)
+		err = a.file(guestBusybox, filepath.Join(k.dir, "busybox"))
+	} else {
+		err = errors.Join(a.file(guestBusybox, path), a.file("/bin/sh", "/bin/sh"), addLibraries(a, "/bin/sh"))
 	}
-	if err := a.file("/bin/sh", "/bin/sh"); err != nil {
-		return fmt.Errorf("put a shell into the machine: %w", err)
-	}
-	if err := addLibraries(a, "/bin/sh"); err != nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("put busybox and a shell into the machine: %w", err)
 	}
 	applets, err := exec.CommandContext(context.Background(), path, "--list").Output()
 	if err != nil {
@@ -148,6 +148,7 @@ func (k *kernel) addModules(a *archive, names []string) error {
 // output on the second serial port, and switches the machine off.
 func (m Machine) init() string {
 	var b strings.Builder
+	output := "/dev/" + m.board().output
 	b.WriteString(`#!` + guestBusybox + ` sh
 export PATH=` + guestPath + ` HOME=/root TERM=dumb
 mount -t proc proc /proc
@@ -161,15 +162,15 @@ mount -t tmpfs run /run
 mount -t cgroup2 cgroup /sys/fs/cgroup
 ln -s /proc/self/fd /dev/fd
 ln -s /run /var/run
-stty -F /dev/ttyS1 raw -echo
+stty -F ` + output + ` raw -echo
 ip link set lo up
 hostname vm
 `)
 	for _, module := range m.Modules {
 		b.WriteString("modprobe " + module + "\n") // errors go to the console
 	}
-	b.WriteString("/command </dev/null >/dev/ttyS1 2>&1\n")
-	b.WriteString("printf '\\n" + ended + "%d\\n' $? >/dev/ttyS1\n")
+	b.WriteString("/command </dev/null >" + output + " 2>&1\n")
+	b.WriteString("printf '\\n" + ended + "%d\\n' $? >" + output + "\n")
 	b.WriteString("poweroff -f\n")
 	return b.String()
 }

@@ -24,15 +24,35 @@ type module struct {
 	needs []string // the paths of all modules that have to be loaded before it
 }
 
-// findKernel returns the kernel that kernel.sh has downloaded last, with the argument "oldest" or without one.
-func findKernel(oldest bool) (*kernel, error) {
+// kernelKind is the argument with which kernel.sh downloads a kernel.
+type kernelKind string
+
+const (
+	hostKernel   kernelKind = ""
+	oldestKernel kernelKind = "oldest"
+	arm64Kernel  kernelKind = "arm64"
+)
+
+func (m Machine) kernelKind() kernelKind {
+	switch {
+	case m.ARM64:
+		return arm64Kernel
+	case m.Oldest:
+		return oldestKernel
+	}
+	return hostKernel
+}
+
+// findKernel returns the kernel of this kind that kernel.sh has downloaded last.
+func findKernel(kind kernelKind) (*kernel, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, fmt.Errorf("find the kernel for virtual machines: %w", err)
 	}
 	dir, script := filepath.Join(cache, "solovip", "vm"), "lab/vm/kernel.sh"
-	if oldest {
-		dir, script = dir+"-oldest", "`"+script+" oldest`"
+	if kind != hostKernel {
+		dir += "-" + string(kind)
+		script = "`" + script + " " + string(kind) + "`"
 	}
 	found, err := filepath.Glob(filepath.Join(dir, "*", "vmlinux"))
 	if err != nil || len(found) == 0 {

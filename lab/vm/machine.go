@@ -47,6 +47,9 @@ type Machine struct {
 	Out io.Writer
 	// Oldest boots the oldest kernel that Debian's packages give, Linux 5.10, instead of that of this host's release.
 	Oldest bool
+	// ARM64 emulates an arm64 machine instead of an amd64 one. This host's programs cannot run there: leave Programs empty, and put
+	// static programs for arm64 into Files. The machine's shell is that of busybox.
+	ARM64 bool
 }
 
 // Tap is a network card of the machine.
@@ -120,11 +123,11 @@ func (m Machine) Run(ctx context.Context) (Result, error) {
 
 // Start boots the machine and does not wait. When ctx ends, the machine is switched off.
 func (m Machine) Start(ctx context.Context) (*Running, error) {
-	qemu, err := exec.LookPath(emulator)
+	qemu, err := exec.LookPath(m.board().emulator)
 	if err != nil {
-		return nil, fmt.Errorf("find the emulator: %w; install the package qemu-system-x86 (%w)", err, ErrMissing)
+		return nil, fmt.Errorf("find the emulator: %w; install the package %s (%w)", err, m.board().debianPackage, ErrMissing)
 	}
-	kernel, err := findKernel(m.Oldest)
+	kernel, err := findKernel(m.kernelKind())
 	if err != nil {
 		return nil, err
 	}
