@@ -45,7 +45,7 @@ DOCUMENT = $(GO) run -trimpath ./cmd/solovip
 # The same source gives the same packages, byte for byte, with or without git: nothing in them has the time or the place
 # of the build. Their files have the date of the last release.
 .PHONY: package
-package: export SOURCE_DATE_EPOCH ?= $(shell date -u +%s -d $(lastword $(shell tail -n 1 RELEASES)))
+package release: export SOURCE_DATE_EPOCH ?= $(shell date -u +%s -d $(lastword $(shell tail -n 1 RELEASES)))
 package: ## build .deb and .rpm packages of solovip and solovip-keepalived for ARCHES (amd64 arm64 arm7) in DIST (dist)
 	rm -rf $(DIST) && mkdir -p $(DIST)
 	$(DOCUMENT) manual | gzip -9n >$(DIST)/solovip.8.gz
@@ -74,11 +74,26 @@ host-package: package ## build the packages for this host's architecture only
 
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
 
+# SIGNING_KEY names a secret key in gpg's keyring, best by its fingerprint.
+SIGNING_KEY ?=
+
 .PHONY: release
-release: package ## build the packages, a software bill of materials (CycloneDX) and checksums
-	ls $(DIST)/solovip-keepalived-*.rpm # a release has all packages
+release: ## build the packages, tar files, images, a bill of materials and checksums; with SIGNING_KEY also a signature and an apt repository
+	SIGNING_KEY='$(SIGNING_KEY)' sh deploy/release/prerequisites.sh
+	$(MAKE) package
+	for arch in $(ARCHES); do sh deploy/release/archive.sh $(DIST) $(PACKAGE_VERSION) $$arch || exit 1; done
+	for arch in $(filter amd64 arm64,$(ARCHES)); do sh deploy/release/image.sh $(DIST) $(PACKAGE_VERSION) $$arch || exit 1; done
 	$(GO) run $(CYCLONEDX) app -json -main cmd/solovip -output $(DIST)/solovip.cdx.json .
-	cd $(DIST) && sha256sum *.deb *.rpm *.cdx.json >SHA256SUMS
+ifneq ($(SIGNING_KEY),)
+	sh deploy/release/repository.sh $(DIST) $(PACKAGE_VERSION) '$(SIGNING_KEY)'
+	gpg --armor --output $(DIST)/solovip-key.asc --export '$(SIGNING_KEY)'
+endif
+	cd $(DIST) && sha256sum *.deb *.rpm *.tar.gz *.cdx.json >SHA256SUMS
+ifneq ($(SIGNING_KEY),)
+	gpg --local-user '$(SIGNING_KEY)' --armor --detach-sign $(DIST)/SHA256SUMS
+else
+	@echo "release: SIGNING_KEY is not set, so the checksums are unsigned and there is no apt repository" >&2
+endif
 
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 VULNDB ?= https://vuln.go.dev
@@ -113,8 +128,9 @@ test-all: deps lint api ## run everything that a release must pass: lint, api an
 	@$(TIERS) all $(TESTFLAGS)
 
 .PHONY: search
-search: deps ## hunt for new bugs: every end-to-end variant, unit tests on arm64, lintian, new random seeds for SEARCHTIME (60m), and `make shake` on ten tests
+search: deps ## hunt for new bugs: every end-to-end variant, a node and unit tests on arm64, lintian, new random seeds for SEARCHTIME (60m), and `make shake` on ten tests
 	sh lab/vm/kernel.sh oldest
+	sh lab/vm/kernel.sh arm64
 	@$(TIERS) -budget $(SEARCHTIME) search $(TESTFLAGS)
 	@$(SHAKE) -only '$(or $(ONLY),$(REAL_CLOCKS))' -sample 10 -rounds 3 shake $(TESTFLAGS)
 

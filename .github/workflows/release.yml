@@ -1,5 +1,5 @@
-# A tag such as v1.2.0 becomes a release with the packages, what is in them, the image, and checksums.
-# The program has to have that version, and the tests have to pass.
+# Publishes the files of `make release` when a tag such as v1.2.0 is pushed. The program has to have that version, and the tests
+# have to pass. "Making a release" in CONTRIBUTING.md says what a maintainer has to supply.
 name: release
 
 on:
@@ -15,6 +15,14 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: .ci/check-tag "$GITHUB_REF_NAME"
+      - name: Check for the signing key before the long tests
+        env:
+          HAS_KEY: ${{ secrets.RELEASE_KEY != '' }}
+        run: |
+          if [ "$HAS_KEY" != true ]; then
+            echo "The repository has no secret RELEASE_KEY. See 'Making a release' in CONTRIBUTING.md." >&2
+            exit 1
+          fi
 
   test:
     needs: version
@@ -38,16 +46,19 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: make vuln release
-      - name: Build the image, and see that it runs
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends apt-utils rpm skopeo umoci
+      - run: make vuln
+      - name: Build and sign
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
         run: |
-          version=${GITHUB_REF_NAME#v}
-          docker build -t "solovip:$version" -f deploy/container/Containerfile .
-          docker run --rm --network none "solovip:$version" --version
-          cd dist
-          docker save -o "solovip-image_${version}_amd64.tar" "solovip:$version"
-          gzip -n solovip-image_*.tar
-          sha256sum solovip-image_*.tar.gz >>SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --generate-notes dist/*.deb dist/*.rpm dist/*.json dist/*.tar.gz dist/SHA256SUMS
+          printf '%s\n' "$RELEASE_KEY" | gpg --batch --import
+          fingerprint=$(gpg --list-secret-keys --with-colons | awk -F : '$1 == "fpr" { print $10; exit }')
+          make release SIGNING_KEY="${fingerprint:?the secret RELEASE_KEY contains no secret key}"
+      - name: Publish
+        working-directory: dist
         env:
           GH_TOKEN: ${{ github.token }}
+        run: |
+          awk '{ print $2 }' SHA256SUMS |
+            xargs gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes SHA256SUMS SHA256SUMS.asc solovip-key.asc

@@ -1,4 +1,4 @@
-# On a balancer: docker compose up -d node. On the third host: docker compose up -d witness.
+# On a node: docker compose up -d node. On the third host: docker compose up -d witness.
 # Both read /etc/solovip/solovip.conf of their host.
 
 x-solovip: &solovip

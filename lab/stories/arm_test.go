@@ -17,7 +17,7 @@ func TestWitnessOnARM(t *testing.T) {
 	needs.Programs(t, "qemu-arm")
 	b := newBench(t, "10.94.0")
 	dist := filepath.Join(b.dir, "dist")
-	b.run("dpkg-deb", "-x", packageForARM(t), dist)
+	b.run("dpkg-deb", "-x", filepath.Join(downloads(t), "solovip_1.1.0_armhf.deb"), dist)
 	n1, n2, w1 := b.machine("n1", 11), b.machine("n2", 12), b.machine("w1", 13)
 	key := b.meshKey()
 	conf := func(m *machine, priority int) string {

@@ -32,17 +32,10 @@ func TestReleasesBuild(t *testing.T) {
 	packageOf(t, newestRelease(t))
 }
 
-func TestPackageForARMBuilds(t *testing.T) {
+func TestDownloadsBuild(t *testing.T) {
 	t.Parallel()
 	load.Take(t, load.Build)
-	packageForARM(t)
-}
-
-// packageForARM returns the path of the .deb for 32-bit ARM.
-func packageForARM(t *testing.T) string {
-	t.Helper()
-	dist := builtBy(t, "package-arm7", `make -C ../.. package ARCHES=arm7 DIST="$0" PACKAGE_VERSION=1.0.0`)
-	return filepath.Join(dist, "solovip_1.0.0_armhf.deb")
+	downloads(t)
 }
 
 // packageOf builds the package of a release by that release's own Makefile.

@@ -37,6 +37,8 @@ var notTyped = []string{
 	"scp ",         // the hosts have no SSH
 
 	"solovip init --vip ", "solovip init --no-witness ", // TestTutorial and TestTwoHosts type them
+
+	"mkdir -p /srv/solovip ", "install -m 644 solovip-key.asc ", "echo 'deb ", // the tests of the apt repository type them
 }
 
 // command finds a line of a block of code that is a command, unlike configuration or output. Examples that have a prompt are

@@ -30,18 +30,31 @@ func composeService(name, command, more string) string {
 	return "  " + name + ":\n    image: localhost/web\n    pull_policy: never\n    network_mode: host\n    stop_grace_period: 1s\n    command: " + command + "\n" + more
 }
 
-// newEngineSite returns a site in which n1 serves from a container.
-func newEngineSite(t *testing.T, e engine) servingSite {
+// enginesArchive returns the path of the tar file with Docker and Podman.
+func enginesArchive(t *testing.T) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	engines := filepath.Join(cache, "solovip", "engines.tar")
 	if _, missing := os.Stat(engines); err != nil || missing != nil {
 		t.Skip("needs Docker and Podman, which `sh lab/outside.sh` fetches")
 	}
+	return engines
+}
+
+// installEngines unpacks Docker and Podman on a host, and configures Docker. It starts nothing.
+func (s *bootedSite) installEngines(name, engines string) {
+	s.t.Helper()
+	s.shell(name, "tar -C / --keep-directory-symlink --no-overwrite-dir -xf "+engines+"; rm -f /usr/local/bin/docker; groupadd -f docker")
+	s.put(name, "/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`)
+}
+
+// newEngineSite returns a site in which n1 serves from a container.
+func newEngineSite(t *testing.T, e engine) servingSite {
+	t.Helper()
+	engines := enginesArchive(t)
 	s := servingSite{bootedSite: newBootedSite(t, "", e.guard)}
 	for _, name := range siteNodes {
-		s.shell(name, "tar -C / --keep-directory-symlink --no-overwrite-dir -xf "+engines+"; rm -f /usr/local/bin/docker; groupadd -f docker")
-		s.put(name, "/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`)
+		s.installEngines(name, engines)
 		s.put(name, "/etc/containers/storage.conf", "[storage]\ndriver = \"vfs\"\nrunroot = \"/run/containers/storage\"\ngraphroot = \"/var/lib/containers/storage\"\n")
 		s.put(name, "/etc/containers/containers.conf", "[containers]\npids_limit = 0\ndefault_ulimits = []\n[engine]\nruntime = \"runc\"\npull_policy = \"never\"\nevents_logger = \"none\"\n")
 		for file, text := range e.files {
