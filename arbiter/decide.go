@@ -158,6 +158,9 @@ func (v Verdict) Reason() Reason {
 	return Because(cmp.Or(v.Code, ReasonOther), v.Why)
 }
 
+// askingARP is the reason of a verdict that waits for the link's answer.
+const askingARP = "waiting for ARP answers, to see whether another host is using the VIP"
+
 // Decide is Explain without the Code. Programs compare its result with verdicts that have none.
 func Decide(in Input) Verdict {
 	v := Explain(in)
@@ -177,11 +180,12 @@ func Explain(in Input) Verdict {
 		switch {
 		case in.Holding:
 		case in.Want == WantNone:
-			return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node still waits for its adverts"}
+			return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node is still waiting for adverts from a MASTER"}
 		case in.Unheard && in.ARP == Yes:
-			return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": that host may be a master whose adverts do not arrive yet, and nopreempt leaves the VIP to it"}
+			return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": that host may be a master whose adverts have not arrived yet, " +
+				"so this node, which has nopreempt, does not take the VIP"}
 		case in.Unheard && in.ARP == Unknown:
-			return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address"}
+			return Verdict{Do: Consult, Code: ReasonUnanswered, Why: askingARP}
 		}
 		return Verdict{Do: Hold, Why: "plain VRRP: no permission is needed"}
 	case ModeVeto:
@@ -189,23 +193,23 @@ func Explain(in Input) Verdict {
 	case ModeQuorum, ModeLease:
 		return decidePermission(in)
 	}
-	return Verdict{Code: ReasonOther, Why: fmt.Sprintf("%v is not a mode", in.Mode)}
+	return Verdict{Code: ReasonOther, Why: fmt.Sprintf("%v is not a valid mode", in.Mode)}
 }
 
 // decideVeto decides without permission, but takes nothing while any path shows a live holder.
 func decideVeto(in Input) Verdict {
 	if in.Holding {
 		if p, ok := outranked(in); ok {
-			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too and wins by fencing token, priority or address, "+
-				"so this node releases it: %s", p.Name, p.rank())}
+			return Verdict{Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP too and wins by fencing token, "+
+				"priority or address, so this node releases the VIP. %[1]s has %[2]s", p.Name, p.rank())}
 		}
 		if in.Dared && in.ARP == Yes {
-			return Verdict{Code: ReasonStation, Why: "adverts of a higher priority arrive, and " + in.ARPFrom}
+			return Verdict{Code: ReasonStation, Why: "adverts with a higher priority are arriving, and " + in.ARPFrom}
 		}
 		return Verdict{Do: Hold, Why: "no live holder outranks this node"}
 	}
 	if in.Want == WantNone {
-		return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node still waits for its adverts"}
+		return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node is still waiting for adverts from a MASTER"}
 	}
 	if p, ok := holder(in); ok {
 		if in.Want == WantPreempt && in.Priority > p.Priority {
@@ -240,19 +244,23 @@ func decideVeto(in Input) Verdict {
 	}
 	switch {
 	case in.ARP == Yes:
-		return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": either another device has the VIP, " +
-			"or a peer that is otherwise unreachable"}
+		return Verdict{Code: ReasonStation, Why: in.ARPFrom + ": the VIP is in use, either by another device or by a peer that is " +
+			"unreachable in the mesh"}
 	case len(gone) > 0 && in.Want == WantPreempt:
-		return Verdict{Code: ReasonIsolated, Why: "adverts of a master arrive, but no path of the mesh reaches " + strings.Join(gone, ", ")}
+		return Verdict{Code: ReasonIsolated, Why: "adverts from a master are arriving, " +
+			"but the mesh has no connection to " + strings.Join(gone, ", ")}
 	case len(gone) > 0 && in.Isolation == IsolationHold:
-		return Verdict{Code: ReasonIsolated, Why: "no path reaches " + strings.Join(gone, ", ") + ", and on_isolation is hold"}
+		return Verdict{Code: ReasonIsolated, Why: "this node cannot reach " + strings.Join(gone, ", ") + ", and does not take over " +
+			"because on_isolation is set to hold"}
 	case len(gone) > 0 && in.Reference == No:
-		return Verdict{Code: ReasonReference, Why: "no path reaches " + strings.Join(gone, ", ") + ", and the reference address does not answer either: this node itself is cut off"}
+		return Verdict{Code: ReasonReference, Why: "this node cannot reach " + strings.Join(gone, ", ") +
+			" or the reference address in the fencing block, " +
+			"so this node itself is cut off"}
 	case len(gone) > 0 && in.Reference == Unknown:
-		return Verdict{Do: Consult, Code: ReasonReference, Why: "no answer yet from the reference address"}
+		return Verdict{Do: Consult, Code: ReasonReference, Why: "no answer yet from the reference address in the fencing block"}
 	case in.ARP == Unknown && in.Want != WantOffered:
 		// For an offered claim there is no need to wait: the previous holder says that its addresses are off.
-		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address"}
+		return Verdict{Do: Consult, Code: ReasonUnanswered, Why: askingARP}
 	case len(gone) > 0:
 		return Verdict{Do: Hold, Why: isolated(in, gone)}
 	}
@@ -288,7 +296,7 @@ func decidePermission(in Input) Verdict {
 	p, held := holder(in)
 	switch {
 	case in.Want == WantNone:
-		return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node still waits for its adverts"}
+		return Verdict{Code: ReasonHeld, Why: "another node is MASTER, or this node is still waiting for adverts from a MASTER"}
 	case held && in.Want == WantPreempt && in.Priority > p.Priority:
 		// This also goes for a node that holds the claim by this node's promise: when it lets go, the promise ends.
 		return Verdict{Do: Handover, Peer: p.Name, Code: ReasonHeld, Why: fmt.Sprintf("%s holds the VIP with the lower priority %d",
@@ -303,17 +311,20 @@ func decidePermission(in Input) Verdict {
 	case in.ARP == Unknown:
 		return Verdict{
 			Do: Consult, Code: ReasonUnanswered,
-			Why: "waiting for ARP answers for the address: " + in.Outside + " takes no part in this cluster, and may hold the VIP",
+			Why: "waiting for ARP answers for the VIP, because " +
+				in.Outside + " takes no part in this cluster, and may hold the VIP",
 		}
 	}
 	switch wary := in.Unmet != "" && !in.Vouched; {
 	case !permitted && in.Mode == ModeLease && in.Lease.State == LeaseWaiting && in.Want != WantOffered:
 		return Verdict{Peer: in.Lease.Holder, Code: ReasonHeld, Why: waiting(in)}
 	case wary && in.Unclaimed == No:
-		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node started: "+
-			"restore the connection; if that host is not a member, remove the VIP from it", in.ARPFrom, in.Unmet)}
+		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node "+
+			"started: restore the connection; if the host that answers is not a member, "+
+			"remove the VIP from it", in.ARPFrom, in.Unmet)}
 	case wary && in.Unclaimed == Unknown && permitted:
-		v := Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the address: " + in.Unmet + " has been unreachable since this node started"}
+		v := Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the VIP, because " +
+			in.Unmet + " has been unreachable since this node started"}
 		if in.By != ByLease {
 			v.Do = Obtain // otherwise the promises would be given back
 		}
@@ -328,8 +339,8 @@ func decidePermission(in Input) Verdict {
 
 // outside says why a member that takes no part in this cluster seems to hold the claim.
 func (in Input) outside() string {
-	return fmt.Sprintf("%s; that is %s, which takes no part in this cluster and may hold the VIP in a different one: run `solovip "+
-		"join` there; if it is off permanently: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
+	return fmt.Sprintf("%s. That host is %s, which takes no part in this cluster and may hold the VIP in a different cluster: "+
+		"run `solovip join` on %[2]s; if %[2]s is permanently powered off: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
 }
 
 // hears reports whether the node has said lately whether it holds the claim.
@@ -340,7 +351,8 @@ func (in Input) hears(name string) bool {
 func waiting(in Input) string {
 	free := quote.Duration(in.Lease.Free.Sub(in.Now))
 	if in.Lease.Holder == "" {
-		return fmt.Sprintf("this node has not watched the leases for long enough, and waits another %v", free)
+		return fmt.Sprintf("this node waits another %v, because it has not watched the witness for long enough to rule out another "+
+			"node's lease", free)
 	}
 	return fmt.Sprintf("%s has the lease, which expires in %v unless it is renewed", in.Lease.Holder, free)
 }
@@ -429,9 +441,9 @@ func (b Bond) String() string {
 	case b.Node != "":
 		return "this node has voted for " + b.Node
 	case b.Forgotten:
-		return "this node has just started, and may have voted for another node before"
+		return "this node has just started, and may have voted for another node before the restart"
 	}
-	return "this node has voted for nobody"
+	return "this node has not voted for any node"
 }
 
 // String returns the name in lower case.

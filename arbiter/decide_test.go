@@ -379,7 +379,10 @@ func TestDecideTwoPeers(t *testing.T) {
 		{"a word does not end a promise to one who lives", vouched, []Peer{says("n2", No), says("n3", No)}, Refuse, "n3", "this node has voted for n3"},
 		{"one silent is enough to consult", veto, []Peer{says("n2", No), silent("n3")}, Consult, "", "no answer yet from n3"},
 		{"silence goes before absence", veto, []Peer{{Name: "n2", Alive: No}, silent("n3")}, Consult, "", "no answer yet from n3"},
-		{"all absent are named", veto, []Peer{{Name: "n2", Alive: No}, {Name: "n3", Alive: No}}, Refuse, "", "no path reaches n2, n3, and on_isolation is hold"},
+		{
+			"all absent are named", veto, []Peer{{Name: "n2", Alive: No}, {Name: "n3", Alive: No}}, Refuse, "",
+			"this node cannot reach n2, n3, and does not take over because on_isolation is set to hold",
+		},
 		{
 			"one holder vetoes for all", veto,
 			[]Peer{says("n2", No), holder("n3", 1, 1, "")},
@@ -407,8 +410,8 @@ func TestDecideTwoPeers(t *testing.T) {
 			"the best holder counts against us", holding,
 			[]Peer{holder("n2", 4, 200, ""), holder("n3", 6, 1, "")},
 			Refuse, "",
-			"n3 holds the VIP too and wins by fencing token, priority or address, so this node releases it: token 6, priority 1 " +
-				"(reported over the mesh, direct, 0 ms ago)",
+			"n3 holds the VIP too and wins by fencing token, priority or address, so this node releases the VIP. " +
+				"n3 has token 6, priority 1 (reported over the mesh, direct, 0 ms ago)",
 		},
 		{"lesser holders do not", holding, []Peer{holder("n2", 4, 200, ""), holder("n3", 5, 99, "")}, Hold, "", "no live holder outranks this node"},
 	} {

@@ -19,13 +19,18 @@ func decideShot(in Input, gone []string) (v Verdict, ok bool) {
 	case len(gone) == 0 || in.Isolation != IsolationFence || in.Want == WantPreempt || in.Off == Yes:
 		return Verdict{}, true
 	case in.Reference == No:
-		return Verdict{Code: ReasonReference, Why: "no path reaches " + strings.Join(gone, ", ") + ", and the reference address does not answer either: this node itself is cut off, and switches no other node off"}, false
+		return Verdict{Code: ReasonReference, Why: "this node cannot reach " + strings.Join(gone, ", ") +
+			" or the reference address in the fencing block, " +
+			"so this node itself is cut off and will not power off any other node"}, false
 	case in.Reference == Unknown:
-		return Verdict{Do: Consult, Code: ReasonReference, Why: "no answer yet from the reference address"}, false
+		return Verdict{Do: Consult, Code: ReasonReference, Why: "no answer yet from the reference address in the " +
+			"fencing block"}, false
 	case in.Off == No:
-		return Verdict{Code: ReasonIsolated, Why: "no path reaches " + strings.Join(gone, ", ") + ", and no fence agent has verified that it is switched off"}, false
+		return Verdict{Code: ReasonIsolated, Why: "this node cannot reach " + strings.Join(gone, ", ") +
+			", and no fence agent has verified the power-off"}, false
 	}
-	return Verdict{Do: Shoot, Peer: gone[0], Code: ReasonIsolated, Why: "no path reaches " + strings.Join(gone, ", ") + ": waiting for a fence agent to verify that it is switched off"}, false
+	return Verdict{Do: Shoot, Peer: gone[0], Code: ReasonIsolated, Why: "this node cannot reach " + strings.Join(gone, ", ") +
+		", and is waiting for a fence agent to verify the power-off"}, false
 }
 
 // isolated explains why a claim is taken although peers are not heard.
@@ -33,5 +38,5 @@ func isolated(in Input, gone []string) string {
 	if in.Isolation == IsolationFence {
 		return "a fence agent has verified that " + strings.Join(gone, ", ") + " is switched off"
 	}
-	return "no path reaches " + strings.Join(gone, ", ") + ", and on_isolation tells this node to take the VIP"
+	return "this node cannot reach " + strings.Join(gone, ", ") + ", and takes the VIP because the on_isolation setting allows it"
 }

@@ -104,15 +104,15 @@ const MaxMembers = 64
 // Check returns an error if m cannot be the members of a cluster.
 func (m Members) Check() error {
 	if len(m.List) == 0 || len(m.List) > MaxMembers {
-		return fmt.Errorf("%d members: a cluster has 1 to %d", len(m.List), MaxMembers)
+		return fmt.Errorf("the cluster would have %d members, but it must have between 1 and %d", len(m.List), MaxMembers)
 	}
 	nodes := 0
 	for i, o := range m.List {
 		switch {
 		case o.Name == "" || !o.Address.IsValid():
-			return fmt.Errorf("member %d has no name or no address", i+1)
+			return fmt.Errorf("entry %d of the member list is missing a name or an address", i+1)
 		case i > 0 && m.List[i-1].Name >= o.Name:
-			return fmt.Errorf("%s is named twice, or out of order", o.Name)
+			return fmt.Errorf("%s appears twice in the member list, or the list is not sorted by name", o.Name)
 		}
 		if j := slices.IndexFunc(m.List, func(p Member) bool { return p.Address == o.Address }); j != i {
 			return fmt.Errorf("%s and %s have the same address %v", m.List[j].Name, o.Name, o.Address)
@@ -172,9 +172,11 @@ func (m Members) With(c Change) (Members, error) {
 	}
 	if c.Remove == "" {
 		if o, there := m.Member(c.Add.Name); there && o.Address != c.Add.Address {
-			return m, fmt.Errorf("%s is a member already, with the address %v; if that machine is gone, or has moved: `solovip member replace %[1]s %[1]s %[3]v`", o.Name, o.Address, c.Add.Address)
+			return m, fmt.Errorf("%s is already a member, with the address %v; "+
+				"if that host has been replaced or has a new address, "+
+				"run `solovip member replace %[1]s %[1]s %[3]v`", o.Name, o.Address, c.Add.Address)
 		} else if there {
-			return m, fmt.Errorf("%s is a member already, with the address %v", o.Name, o.Address)
+			return m, fmt.Errorf("%s is already a member, with the address %v", o.Name, o.Address)
 		}
 		next.List = NewMembers(m.Mode, append(next.List, c.Add)).List
 	} else if len(next.List) == len(m.List) {

@@ -29,7 +29,8 @@ func (m Mode) conduct() conduct {
 	case ModeNone:
 		return conduct{name: "none", consults: true, inWords: "not known yet"}
 	case ModeVRRP:
-		return conduct{name: "vrrp", rests: true, inWords: "plain VRRP, as keepalived: two nodes can hold a VIP at once when adverts are lost"}
+		return conduct{name: "vrrp", rests: true, inWords: "plain VRRP, as in keepalived: two nodes can hold a VIP at once when " +
+			"adverts are lost"}
 	case ModeVeto:
 		return conduct{name: "veto", consults: true, byEvidence: true, inWords: "two nodes without a witness: a backup does not " +
 			"take over while it sees a live holder, but after a complete network split two nodes can hold a VIP at once"}

@@ -16,16 +16,18 @@ const unitConf = "/etc/solovip/solovip.conf"
 func startRemedy() string {
 	switch {
 	case unitname.Unit() == unitname.KeepalivedUnit:
-		return "start it with 'systemctl start keepalived', or name another directory with --run-dir. " +
-			"If it does not start, 'journalctl -u keepalived' says why"
+		return "start it with 'systemctl start keepalived', or choose a different run directory with --run-dir. " +
+			"If it does not start, see 'journalctl -u keepalived'"
 	case unconfigured(unitConf): // solovip would serve nothing in keepalived's place
-		return "nothing is configured in " + unitConf + " yet, so leave keepalived running if it serves. " +
-			"Run 'solovip init NAME=ADDRESS NAME=ADDRESS' on a third host, then run the 'solovip join' that it prints on each node. " +
-			"If solovip has another file, start it with that one, or name another directory with --run-dir"
+		return "nothing is configured in " + unitConf + " yet, so if keepalived is serving your VIPs, leave it running. " +
+			"Run 'solovip init NAME=ADDRESS NAME=ADDRESS' on a third host, then, on each node, " +
+			"run the 'solovip join' command that it prints. If your configuration is in a different file, " +
+			"start solovip with that file. If solovip uses a different run directory, pass it with --run-dir"
 	}
-	return "start it with 'systemctl enable --now solovip', on a witness with 'systemctl enable --now solovip-witness', " +
-		"or name another directory with --run-dir. It does not start beside keepalived: 'systemctl disable --now keepalived' first. " +
-		"If it does not start, 'journalctl -u solovip -u solovip-witness' says why"
+	return "start it with 'systemctl enable --now solovip' (on a witness: 'systemctl enable --now solovip-witness'), " +
+		"or choose a different run directory with --run-dir. solovip does not start while keepalived is running, " +
+		"so run 'systemctl disable --now keepalived' first. If solovip still does not start, " +
+		"see 'journalctl -u solovip -u solovip-witness'"
 }
 
 // unconfigured reports whether the file is missing, or has only comments, as the package installs it.

@@ -84,8 +84,9 @@ func LVSDir(runDir string) string { return filepath.Join(runDir, "lvs") }
 // meant for an operator and wraps ErrUnreachable. It wraps fs.ErrNotExist, too, if the node has no virtual servers
 // or is not running.
 func DialLVS(runDir string) (*Client, error) {
-	return find(LVSDir(runDir), "worker for virtual servers", func() string {
-		return "it runs beside a node that has a virtual_server in its configuration; 'solovip status' asks the node itself"
+	return find(LVSDir(runDir), "IPVS process of solovip", func() string {
+		return "that process runs only on a node with a virtual_server in its configuration; " +
+			"run 'solovip status' to check the node itself"
 	})
 }
 
@@ -217,7 +218,8 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (io.Re
 	if resp.StatusCode == http.StatusConflict || resp.StatusCode == http.StatusForbidden {
 		return nil, errors.New(said.Error) // the reason for refusing the command
 	}
-	return nil, &unreachable{text: fmt.Sprintf("the solovip at %s cannot answer: %s", SocketPath(c.runDir), said.Error), reload: said.Reload}
+	return nil, &unreachable{text: fmt.Sprintf("the solovip daemon at %s cannot "+
+		"answer: %s", SocketPath(c.runDir), said.Error), reload: said.Reload}
 }
 
 // explain returns an error that tells the operator what to do.
@@ -226,19 +228,22 @@ func (c *Client) explain(err error) error {
 	var text string
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		text = fmt.Sprintf("no %s runs with run directory %s (there is no socket %s): %s", c.who, c.runDir, path, (*c.absent)())
+		text = fmt.Sprintf("no %s is running with run directory %s (there is no socket %s): %s", c.who, c.runDir, path, (*c.absent)())
 	case errors.Is(err, unix.ECONNREFUSED):
-		text = fmt.Sprintf("no %s runs with run directory %s (socket %s was left by one that has died): %s",
+		text = fmt.Sprintf("no %s is running with run directory %s (socket %s was left behind by a process that has died): %s",
 			c.who, c.runDir, path, (*c.absent)())
 	case errors.Is(err, fs.ErrPermission):
-		text = fmt.Sprintf("user %d may not use socket %s: run this command as root; to read the status it is enough to be in the group %s", os.Getuid(), path, readers)
+		text = fmt.Sprintf("user %d may not use socket %s: run this command as root; "+
+			"members of the group %s may read the status without root", os.Getuid(), path, readers)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, os.ErrDeadlineExceeded),
 		errors.Is(err, unix.EAGAIN):
-		text = fmt.Sprintf("the solovip at %s does not answer: it hangs or is stopped; look at its log with 'journalctl -u %s'", path, c.unit())
+		text = fmt.Sprintf("the solovip daemon at %s does not answer: it is hung or suspended; "+
+			"look at its log with 'journalctl -u %s'", path, c.unit())
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, unix.ECONNRESET):
-		text = fmt.Sprintf("the solovip at %s has ended or does not answer any more; look at its log with 'journalctl -u %s'", path, c.unit())
+		text = fmt.Sprintf("the solovip daemon at %s has exited or has stopped answering; "+
+			"look at its log with 'journalctl -u %s'", path, c.unit())
 	default:
-		text = fmt.Sprintf("ask the solovip at %s: %v", path, err)
+		text = fmt.Sprintf("cannot query the solovip daemon at %s: %v", path, err)
 	}
 	return &unreachable{text: text, err: err}
 }
@@ -255,11 +260,12 @@ func (c *Client) unit() string {
 func decode[S any](text []byte) (S, error) {
 	var snap S
 	if len(text) > maxSnapshotBytes {
-		return snap, fmt.Errorf("the daemon's snapshot has more than %d bytes", maxSnapshotBytes)
+		return snap, fmt.Errorf("the status that the daemon sent exceeds the limit of %d bytes", maxSnapshotBytes)
 	}
 	if err := json.Unmarshal(text, &snap); err != nil {
 		var none S
-		return none, fmt.Errorf("read the daemon's snapshot: %w; are daemon and command of the same version?", err)
+		return none, fmt.Errorf("cannot parse the status that the daemon sent: %w; "+
+			"check that the daemon and this command are the same version", err)
 	}
 	return snap, nil
 }

@@ -126,7 +126,8 @@ func TestOnlyTheOwnerMayUseTheSocket(t *testing.T) {
 func TestSocketOfALiveDaemonIsRefused(t *testing.T) {
 	dir, _, stop := start(t)
 	_, err := Listen(dir)
-	wantError(t, err, fmt.Sprintf("another solovip (process %d) runs with run directory %s", os.Getpid(), dir), "--run-dir")
+	wantError(t, err, fmt.Sprintf("another solovip (process %d) is already running with run directory %s", os.Getpid(), dir),
+		"--run-dir")
 	if _, err := dial(t, dir).Snapshot(t.Context()); err != nil {
 		t.Errorf("the first daemon lost its socket: %v", err)
 	}
@@ -144,7 +145,7 @@ func TestSocketOfADeadDaemonIsReplaced(t *testing.T) {
 	dir := t.TempDir()
 	leaveDeadSocket(t, dir)
 	_, err := Dial(dir)
-	wantError(t, err, "no solovip runs", "has died", "--run-dir")
+	wantError(t, err, "no solovip is running", "has died", "--run-dir")
 	l, err := Listen(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -209,7 +210,7 @@ func TestStopEndsWatchersAndRemovesTheSocket(t *testing.T) {
 func TestNoDaemonSaysWhatToDo(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Dial(dir)
-	wantError(t, err, "no solovip runs", dir, "control.sock", "start it with", "--run-dir")
+	wantError(t, err, "no solovip is running", dir, "control.sock", "start it with", "--run-dir")
 	if !errors.Is(err, ErrUnreachable) {
 		t.Errorf("%v does not wrap ErrUnreachable", err)
 	}
@@ -218,10 +219,10 @@ func TestNoDaemonSaysWhatToDo(t *testing.T) {
 	}
 	leaveDeadSocket(t, WitnessDir(dir))
 	_, err = Dial(dir)
-	wantError(t, err, "no solovip witness runs", "has died", "systemctl enable --now solovip-witness")
+	wantError(t, err, "no solovip witness is running", "has died", "systemctl enable --now solovip-witness")
 	long := filepath.Join(dir, strings.Repeat("x", 120))
 	_, err = Dial(long)
-	wantError(t, err, "at most 107", "--run-dir")
+	wantError(t, err, "the limit is 107", "--run-dir")
 }
 
 // Root is never refused for lack of permission, so the test calls explain directly.
@@ -310,9 +311,9 @@ func TestDaemonThatIsStoppedIsSaid(t *testing.T) {
 	}
 	defer l.Close()
 	_, err = dial(t, dir).Snapshot(t.Context())
-	wantError(t, err, "does not answer", "hangs or is stopped")
+	wantError(t, err, "does not answer", "is hung or suspended")
 	err = dial(t, dir).Watch(t.Context(), func(status.Snapshot) error { return nil })
-	wantError(t, err, "does not answer", "hangs or is stopped")
+	wantError(t, err, "does not answer", "is hung or suspended")
 }
 
 // Clients that connect and send nothing must not keep an operator out.
@@ -354,7 +355,7 @@ func TestWatchersAreBounded(t *testing.T) {
 		wait(t, told)
 	}
 	err := c.Watch(t.Context(), func(status.Snapshot) error { return nil })
-	wantError(t, err, "16 clients are watching already")
+	wantError(t, err, "the limit of 16 clients watching the status has been reached")
 	if _, err := c.Snapshot(t.Context()); err != nil {
 		t.Errorf("watchers keep out who asks once: %v", err)
 	}

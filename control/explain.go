@@ -13,10 +13,11 @@ const explainPath = "/v1/witness/explain"
 
 func (s *Server) explainRoute() Route {
 	return Route{
-		Method: http.MethodGet, Path: explainPath, Summary: "One resource group as a node sees it. The witness asks the holder first",
+		Method: http.MethodGet, Path: explainPath, Summary: "One resource group as a node sees it. " +
+			"A witness forwards the request to a node, trying the holder first",
 		Query: map[string]string{
 			"cluster": "the cluster's name, if the witness serves several",
-			"id":      "the cluster's id, if several have that name",
+			"id":      "the cluster's ID, if several clusters have the same name",
 			"claim":   "the instance or sync group, if there are several",
 		},
 		Answer: status.Snapshot{},

@@ -24,7 +24,7 @@ func Holder(node func(context.Context) (status.Snapshot, error), witness func(co
 		ctx, cancel := context.WithTimeout(r.Context(), holderWithin)
 		defer cancel()
 		claim := r.PathValue("claim")
-		code, text := http.StatusServiceUnavailable, "solovip does not answer in time on this host"
+		code, text := http.StatusServiceUnavailable, "solovip on this host did not answer in time"
 		if witness != nil {
 			if s, err := witness(ctx); err == nil {
 				code, text = witnessSays(s, claim)
@@ -70,7 +70,8 @@ func witnessSays(s WitnessSnapshot, claim string) (code int, text string) {
 	}
 	switch {
 	case !known:
-		return http.StatusNotFound, fmt.Sprintf("no cluster of this witness has an instance or sync group %q", claim)
+		return http.StatusNotFound, fmt.Sprintf("none of the clusters that this witness serves has an instance or sync "+
+			"group %q", claim)
 	case len(says) == 0:
 		return http.StatusServiceUnavailable, "no node is known to hold " + claim
 	}

@@ -24,7 +24,7 @@ func SocketPath(runDir string) string { return filepath.Join(runDir, "control.so
 
 func checkPath(path string) error {
 	if len(path) > maxSocketPath {
-		return fmt.Errorf("socket path %s has %d bytes, at most %d are possible: choose a shorter run directory with --run-dir",
+		return fmt.Errorf("socket path %s is %d bytes long, but the limit is %d: choose a shorter run directory with --run-dir",
 			path, len(path), maxSocketPath)
 	}
 	return nil
@@ -40,7 +40,7 @@ func Listen(runDir string) (net.Listener, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(runDir, 0o755); err != nil {
-		return nil, fmt.Errorf("create run directory: %w; run this as root, or name another directory with --run-dir", err)
+		return nil, fmt.Errorf("create run directory: %w; run this as root, or choose a different directory with --run-dir", err)
 	}
 	lock, err := lockDir(runDir)
 	if err != nil {

@@ -21,7 +21,7 @@ var balancing = lvs.Snapshot{Known: true, Servers: []lvs.ServerStatus{{
 // Virtual servers have their own socket, which answers no requests about claims.
 func TestVirtualServersAreAskedAndOperated(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := DialLVS(dir); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "no worker for virtual servers") {
+	if _, err := DialLVS(dir); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "no IPVS process of solovip") {
 		t.Errorf("where there is none: %v", err)
 	}
 	socket, err := Listen(LVSDir(dir))

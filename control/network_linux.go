@@ -40,7 +40,8 @@ func LockNetwork() (io.Closer, error) {
 		if err != nil {
 			return nil, fmt.Errorf("lock the network namespace: find the process that has the lock: %w", err)
 		}
-		return nil, fmt.Errorf("another solovip (process %d) holds addresses in this network namespace, with another run directory: stop it first; one daemon serves all instances", who.Pid)
+		return nil, fmt.Errorf("another solovip (process %d) with a different run directory already holds addresses in this "+
+			"network namespace: stop it first, and configure all instances in one daemon", who.Pid)
 	}
 }
 

@@ -38,7 +38,7 @@ func lockDir(runDir string) (*os.File, error) {
 	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock run directory: %w; run this as root, or name another directory with --run-dir", err)
+		return nil, fmt.Errorf("lock run directory: %w; run this as root, or choose a different directory with --run-dir", err)
 	}
 	if err := takeLock(f, runDir); err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -73,7 +73,8 @@ func takeLock(f *os.File, runDir string) error {
 		if err == nil {
 			who = fmt.Sprintf(" (process %d)", pid)
 		}
-		return fmt.Errorf("another solovip%s runs with run directory %s: stop it first, or name another directory with --run-dir", who, runDir)
+		return fmt.Errorf("another solovip%s is already running with run directory %s: stop it first, "+
+			"or choose a different directory with --run-dir", who, runDir)
 	}
 }
 
@@ -92,18 +93,18 @@ func readPID(f *os.File) (int, error) {
 func Owner(runDir string) (pid int, err error) {
 	f, err := os.Open(filepath.Join(runDir, lockFile))
 	if err != nil {
-		return 0, fmt.Errorf("%w: no solovip runs with run directory %s: %w", ErrUnreachable, runDir, err)
+		return 0, fmt.Errorf("%w: no solovip is running with run directory %s: %w", ErrUnreachable, runDir, err)
 	}
 	defer f.Close()
 	lock := wholeFile()
 	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, lock); err != nil {
-		return 0, fmt.Errorf("test the lock of %s: %w", runDir, err)
+		return 0, fmt.Errorf("check the lock on run directory %s: %w", runDir, err)
 	}
 	if lock.Type == unix.F_UNLCK {
-		return 0, fmt.Errorf("%w: no solovip runs with run directory %s", ErrUnreachable, runDir)
+		return 0, fmt.Errorf("%w: no solovip is running with run directory %s", ErrUnreachable, runDir)
 	}
 	if pid, err = readPID(f); err != nil {
-		return 0, fmt.Errorf("read the lock of %s: %w", runDir, err)
+		return 0, fmt.Errorf("read the lock file in run directory %s: %w", runDir, err)
 	}
 	return pid, nil
 }

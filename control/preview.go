@@ -23,7 +23,8 @@ type ReloadPreview struct {
 // previewRoute is a POST although it changes nothing: it costs much, and tells about a file that only root may read.
 func (s *Server) previewRoute() Route {
 	return Route{
-		Method: http.MethodPost, Path: previewPath, Summary: "Check the node's configuration file, and say what a reload would change",
+		Method: http.MethodPost, Path: previewPath, Summary: "Check the node's configuration file, " +
+			"and report what a reload would change",
 		Body: struct{}{}, Answer: ReloadPreview{},
 		handler: offered(s.PreviewReload != nil, func(w http.ResponseWriter, r *http.Request) {
 			if err := readCommand(r.Body, &struct{}{}); err != nil {

@@ -41,7 +41,8 @@ const (
 
 func (s *Server) reloadAllRoute() Route {
 	return Route{
-		Method: http.MethodPost, Path: reloadAllPath, Summary: "Preview the files of all nodes, and reload one node at a time",
+		Method: http.MethodPost, Path: reloadAllPath, Summary: "Check the configuration files of all nodes, " +
+			"then reload one node at a time",
 		Body: ReloadAllRequest{}, Answer: ReloadAllResult{},
 		handler: offered(s.ReloadAll != nil, func(w http.ResponseWriter, r *http.Request) {
 			var request ReloadAllRequest

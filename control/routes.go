@@ -35,16 +35,19 @@ func (s *Server) routes() []Route {
 	return []Route{
 		{
 			Method: http.MethodGet, Path: "/v1/snapshot", Summary: "The status of a node and of its cluster, as `solovip status --json` shows it",
-			Query:  map[string]string{"watch": "1: send a status now, after each change and every second, each as a line of JSON"},
+			Query: map[string]string{"watch": "set to 1 to stream the status as one line of JSON per update: at once, " +
+				"after each change, and every second"},
 			Answer: status.Snapshot{}, handler: offered(s.Snapshot != nil, snapshots(node, essenceOf)),
 		},
 		{
-			Method: http.MethodGet, Path: "/v1/roles", Summary: "Which instances are MASTER on a node, and which BFD sessions are up. With many resource groups it costs much less than the status",
-			Query:  map[string]string{"watch": "1: send it now, after each change and every second, each time as a line of JSON"},
+			Method: http.MethodGet, Path: "/v1/roles", Summary: "Which instances are MASTER on a node, " +
+				"and which BFD sessions are up. With many resource groups, this request is much cheaper than the full status",
+			Query: map[string]string{"watch": "set to 1 to stream the roles as one line of JSON per update: at once, " +
+				"after each change, and every second"},
 			Answer: status.Roles{}, handler: offered(s.Roles != nil, snapshots(&asker[status.Roles]{snapshot: s.Roles}, essenceOfRoles)),
 		},
 		{
-			Method: http.MethodGet, Path: "/v1/healthz", Summary: "Whether the node's loop answers",
+			Method: http.MethodGet, Path: "/v1/healthz", Summary: "Whether the node's main event loop is responding",
 			Answer: Health{}, handler: offered(s.Snapshot != nil, healthz(node)),
 		},
 		{
@@ -52,7 +55,7 @@ func (s *Server) routes() []Route {
 			Answer: "", handler: offered(s.Snapshot != nil || s.Witness != nil, Holder(node.ask, witness)),
 		},
 		question("/v1/lvs", "The virtual servers of a node, with their real servers and checks", s.LVS),
-		question("/v1/lvs/outages", "Which virtual servers serve nobody, and why", s.Outages),
+		question("/v1/lvs/outages", "Which virtual servers cannot serve clients, and why", s.Outages),
 		question("/v1/witness", "The status of a witness and of the clusters that it serves", s.Witness),
 		s.explainRoute(),
 		s.previewRoute(),
@@ -60,24 +63,31 @@ func (s *Server) routes() []Route {
 		order("/v1/handover", "Hand a VIP over to another node", s.Handover != nil, func(ctx context.Context, r HandoverRequest) (string, error) {
 			return s.Handover(ctx, r.Claim, r.To)
 		}),
-		order("/v1/standby", "Hand all VIPs over and take none, or end that", s.Standby != nil, func(ctx context.Context, r StandbyRequest) (string, error) {
-			return s.Standby(ctx, r.On)
-		}),
-		order("/v1/trust-witness", "Accept the present witness in place of a former one", s.TrustWitness != nil, func(ctx context.Context, _ struct{}) (string, error) {
-			return s.TrustWitness(ctx)
-		}),
-		order("/v1/take", "Force a takeover: the operator confirms that the other members are off", s.Take != nil, s.Take),
-		order("/v1/guard/pause", "Pause the guarded services of a VIP, or end that", s.PauseGuards != nil, s.PauseGuards),
-		order("/v1/guard/clear", "Let this node run a guarded service again, with the data that it has", s.ClearGuard != nil, s.ClearGuard),
-		order("/v1/guard/exclude", "Put all other nodes out of a guarded service until they are cleared", s.ExcludeOthers != nil, s.ExcludeOthers),
+		order("/v1/standby", "Turn standby mode on or off. In standby mode, the node hands over all its VIPs and takes none",
+			s.Standby != nil, func(ctx context.Context, r StandbyRequest) (string, error) {
+				return s.Standby(ctx, r.On)
+			}),
+		order("/v1/trust-witness", "Accept the current witness as the replacement for the previous witness",
+			s.TrustWitness != nil, func(ctx context.Context, _ struct{}) (string, error) {
+				return s.TrustWitness(ctx)
+			}),
+		order("/v1/take", "Force a takeover: the operator confirms that the other members are powered off", s.Take != nil, s.Take),
+		order("/v1/guard/pause", "Pause or resume the monitoring of a VIP's guarded services", s.PauseGuards != nil, s.PauseGuards),
+		order("/v1/guard/clear", "Allow this node to run a guarded service again, "+
+			"with its current data", s.ClearGuard != nil, s.ClearGuard),
+		order("/v1/guard/exclude", "Mark the data of all other nodes as stale, "+
+			"so that they do not run a guarded service until they are cleared", s.ExcludeOthers != nil, s.ExcludeOthers),
 		order("/v1/members", "Change the list of the cluster's members", s.Members != nil, s.Members),
-		order("/v1/fence", "Release a VIP by force, and stay out of it", s.Fence != nil, func(ctx context.Context, r FenceRequest) (string, error) {
-			return s.Fence(ctx, r.Claim)
-		}),
-		order("/v1/fence/clear", "Take part again after a fencing, in one resource group or in all", s.ClearFence != nil, func(ctx context.Context, r FenceRequest) (string, error) {
-			return s.ClearFence(ctx, r.Claim)
-		}),
-		order("/v1/lvs/operate", "Override the weight or state of a real server, or end that", s.Operate != nil, s.Operate),
+		order("/v1/fence", "Fence this node: it releases a VIP by force, and does not take it again until the fencing is cleared",
+			s.Fence != nil, func(ctx context.Context, r FenceRequest) (string, error) {
+				return s.Fence(ctx, r.Claim)
+			}),
+		order("/v1/fence/clear", "Clear this node's fencing, for one resource group or for all of them",
+			s.ClearFence != nil, func(ctx context.Context, r FenceRequest) (string, error) {
+				return s.ClearFence(ctx, r.Claim)
+			}),
+		order("/v1/lvs/operate", "Override the weight or state of a real server, "+
+			"or remove the override", s.Operate != nil, s.Operate),
 	}
 }
 
@@ -119,7 +129,8 @@ func snapshots[S any](a *asker[S], essenceOf func(S) essence) http.HandlerFunc {
 				defer func() { <-watchers }()
 				watch(w, r, a, essenceOf)
 			default:
-				refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("%d clients are watching already: end one of them", maxWatchers))
+				refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the limit of %d clients watching the status has been "+
+					"reached: close one of them", maxWatchers))
 			}
 		default:
 			refuse(w, http.StatusBadRequest, "watch must be 0 or 1")

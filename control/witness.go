@@ -112,7 +112,8 @@ func (s WitnessSnapshot) Own() []health.Problem {
 		if p, invalid := c.Invalid(s.At, "the nodes refuse this witness", "solovip renew"); invalid {
 			all = append(all, p)
 		} else if c.Ends.Sub(s.At) < EndsSoon {
-			text := fmt.Sprintf("its certificate %s expires on %s, and from then on the nodes refuse it", c.File, c.Ends.UTC().Format(time.DateOnly))
+			text := fmt.Sprintf("the witness's certificate %s expires on %s, "+
+				"after which the nodes will refuse this witness", c.File, c.Ends.UTC().Format(time.DateOnly))
 			next := "solovip renew"
 			if c.Authority {
 				next = status.AnotherAuthority
@@ -149,7 +150,7 @@ func WitnessDir(runDir string) string { return filepath.Join(runDir, "witness") 
 // wraps ErrUnreachable. It wraps fs.ErrNotExist, too, if there is no witness.
 func DialWitness(runDir string) (*Client, error) {
 	return find(WitnessDir(runDir), witnessDaemon, func() string {
-		return "start it with 'systemctl enable --now solovip-witness', or name another directory with --run-dir"
+		return "start it with 'systemctl enable --now solovip-witness', or choose a different run directory with --run-dir"
 	})
 }
 

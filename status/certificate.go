@@ -18,8 +18,9 @@ func (c Certificate) Invalid(now time.Time, then, replace string) (p health.Prob
 			p.Next = AnotherAuthority
 		}
 	case now.Before(c.Begins):
-		p.Text = fmt.Sprintf("the certificate %s is not valid before %s, which is in the future by the clock of this host", c.File, c.Begins.UTC().Format("2006-01-02 15:04 MST"))
-		p.Next = "timedatectl; set the clock, or if it is right: " + replace
+		p.Text = fmt.Sprintf("the certificate %s is not valid before %s, "+
+			"which is in the future according to this host's clock", c.File, c.Begins.UTC().Format("2006-01-02 15:04 MST"))
+		p.Next = "timedatectl; correct the clock, or if the clock is right: " + replace
 	default:
 		return health.Problem{}, false
 	}

@@ -41,7 +41,7 @@ func (f Formats) Note() string {
 	if len(f.Lagging) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("not upgraded yet: %s. The members use format %d until all understand format %d",
+	return fmt.Sprintf("not upgraded yet: %s. The members keep using data format %d until all of them support format %d",
 		strings.Join(f.Lagging, ", "), f.InUse, f.Newest)
 }
 
@@ -71,9 +71,10 @@ const UpgradeAll = "install the newer release and restart solovip, on all hosts 
 
 // Problem returns the mismatch of a member as a problem.
 func (m Mismatch) Problem(member string) health.Problem {
-	p := health.Problem{Kind: health.Version, Level: health.Degraded, Member: member, Text: "it runs a release of solovip that is too old for this one", Next: UpgradeAll}
+	p := health.Problem{Kind: health.Version, Level: health.Degraded, Member: member, Text: "it runs a release of solovip that is " +
+		"too old for the release on this host", Next: UpgradeAll}
 	if m == TooNew {
-		p.Text = "it runs a release of solovip that is too new for this one"
+		p.Text = "it runs a release of solovip that is too new for the release on this host"
 		p.Next = "reinstall the previous release, or install the newer one on all other hosts: see upgrading.md"
 	}
 	p.Text += ", so the two cannot communicate"

@@ -58,8 +58,8 @@ func keepOff(problems []health.Problem) {
 	forced := slices.IndexFunc(problems, func(p health.Problem) bool { return p.Kind == health.Word })
 	for i, p := range problems {
 		if forced >= 0 && p.MayBeOff {
-			problems[i].Next = "start it only when its network to " + problems[forced].Member +
-				" works; if it is lost, see Members in docs/tasks/cluster.md"
+			problems[i].Next = "do not start this host until its network connection to " + problems[forced].Member +
+				" works; if the host is permanently lost, see Members in docs/tasks/cluster.md"
 		}
 	}
 }
@@ -114,7 +114,7 @@ func Meet(all []Heard) []health.Problem {
 			met = append(met, health.Problem{
 				Kind: health.Disk, Level: health.Degraded, Member: h.Report.Node,
 				Text: "this node cannot store its state, and neither takes a VIP nor votes until it can (" + h.Report.Disk + ")",
-				Next: "df -h; then free the disk, or repair the state directory",
+				Next: "df -h; then free up disk space, or repair the state directory",
 			})
 		}
 		for _, p := range h.Report.Problems {

@@ -118,7 +118,7 @@ func TestForcedTakeoverKeepsOthersOff(t *testing.T) {
 		t.Errorf("without a forced takeover: %s", next)
 	}
 	j.Judge([]health.Problem{{Kind: health.Word, Level: health.Unsafe, Member: "lb02", Claim: "VI_1"}}, "")
-	if next := j.Problems[1].Next; !strings.HasPrefix(next, "start it only when its network to lb02 works") {
+	if next := j.Problems[1].Next; !strings.HasPrefix(next, "do not start this host until its network connection to lb02 works") {
 		t.Errorf("during a forced takeover: %s", next)
 	}
 	j.Judge([]health.Problem{{Kind: health.Unheard, Level: health.Degraded, Member: "lb03", Next: "open the mesh port"}}, "")

@@ -7,9 +7,10 @@ import (
 
 // checks writes the results of health URLs. What was not checked is neither up nor down, so it has no sample.
 func (s scrape) checks(claims []status.Claim) {
-	const values = ": 1, or 0 after health_fall failures in a row. Absent while it is not checked."
-	own := s.gauge("solovip_check_up", "Whether the health URL of a guard without a service answers on this node"+values, "claim", "guard")
-	vip := s.gauge("solovip_vip_up", "Whether the VIP answers the backup that tries it"+values, "claim", "guard", "target", "from")
+	const values = ": 1, or 0 after health_fall failures in a row. Absent while the check is not being run."
+	own := s.gauge("solovip_check_up", "Whether the health URL of a check-only guard answers on this node"+values, "claim", "guard")
+	vip := s.gauge("solovip_vip_up", "Whether the VIP answers the test requests of a backup "+
+		"(try_vip)"+values, "claim", "guard", "target", "from")
 	for _, claim := range claims {
 		written := map[status.Check]bool{} // try_vip may name a VIP twice, and Prometheus refuses two samples with the same labels
 		for _, c := range claim.Checks {

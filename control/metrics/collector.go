@@ -127,7 +127,8 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	if c.node != nil {
 		s.labels["cluster"] = c.cluster
 	}
-	responding := s.gauge("solovip_responding", "Whether the process answers in time: 1 or 0. Without an answer its other metrics are missing.", "worker")
+	responding := s.gauge("solovip_responding", "Whether the solovip process answers in time: 1 or 0. If it does not, "+
+		"its other metrics are absent.", "worker")
 	if c.witness != nil {
 		snap, err := c.witness(context.Background())
 		responding(one(err == nil), "witness")
@@ -160,7 +161,8 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		s.identity(id, members, snap.Members)
 	}
 	beside.Wait()
-	margin := s.gauge("solovip_gate_margin_seconds", "How long before the end of the permission the kernel silences the address, as read back from the kernel. Below 0: too late.", "address")
+	margin := s.gauge("solovip_gate_margin_seconds", "How long before the permission expires the kernel will block the VIP, "+
+		"as read back from the kernel. A negative value means that the VIP would be blocked too late.", "address")
 	for a, m := range margins {
 		margin(m.Seconds(), a.String())
 	}

@@ -15,7 +15,8 @@ func (s scrape) identity(id string, configured []status.Member, agreed *status.M
 	if agreed != nil && len(agreed.List) > 0 {
 		members = agreed.List
 	}
-	info := s.gauge("solovip_cluster_info", "The ID of the cluster's first mesh key, and its nodes' addresses. Always 1.", "id", "nodes")
+	info := s.gauge("solovip_cluster_info", "Identifies the cluster: the labels contain the ID of its first mesh key and the "+
+		"addresses of its nodes. Always 1.", "id", "nodes")
 	info(1, id, nodesLabel(members))
 }
 

@@ -15,13 +15,14 @@ func (s scrape) node(n status.Snapshot) {
 	s.gauge("solovip_node_info", "The name of the node and its mode. Always 1.", "node", "mode")(1, n.Node, n.Mode)
 	s.judgements()(n.Judgement)
 	s.gauge("solovip_uptime_seconds", "Time since the node was started.")(seconds(n.UptimeMS))
-	s.gauge("solovip_standby", "Whether an operator has put the node into standby mode: 1 or 0. It takes no VIP then.")(one(n.Standby))
+	s.gauge("solovip_standby", "Whether an operator has put the node into standby mode: 1 or 0. In standby mode, "+
+		"the node takes no VIP.")(one(n.Standby))
 	if f := n.Failover; f != nil {
-		s.gauge("solovip_failover_ready", "Whether a backup would serve each VIP if its holder failed now, according to the "+
-			"backup's own checks: 1 or 0. Only in a cluster.")(one(f.Ready))
+		s.gauge("solovip_failover_ready", "Whether a backup would serve each VIP if its holder failed now, "+
+			"according to the backup's own checks: 1 or 0. Present only in a cluster.")(one(f.Ready))
 		if f.InMS >= 0 {
-			s.gauge("solovip_failover_seconds", "The longest time that a failover would take, for the slowest resource group. Only "+
-				"while a failover is ready.")(seconds(f.InMS))
+			s.gauge("solovip_failover_seconds", "The longest time that a failover would take, for the slowest resource group. "+
+				"Present only while failover is ready.")(seconds(f.InMS))
 		}
 	}
 	s.claims(n)
@@ -33,7 +34,8 @@ func (s scrape) node(n status.Snapshot) {
 	}
 	if b := n.Bucket; b != nil {
 		s.gauge("solovip_bucket_votes",
-			"Whether this node could hold and take VIPs with the bucket's vote: 1 or 0. Only with a bucket.")(one(b.Votes))
+			"Whether the object-store bucket that acts as the witness can vote for this node: 1 or 0. "+
+				"Present only if a bucket is configured.")(one(b.Votes))
 	}
 	s.host(n)
 	s.upkeep(n)
@@ -45,11 +47,15 @@ func (s scrape) claims(n status.Snapshot) {
 	holders := s.gauge("solovip_claim_holders", "Number of nodes that hold the VIP, as far as this node knows.", "claim")
 	token := s.gauge("solovip_claim_token", "Fencing token with which the VIP is held, or else the highest known one. It grows with each new holder.", "claim")
 	priority := s.gauge("solovip_claim_priority", "Priority of this node for the VIP.", "claim")
-	left := s.gauge("solovip_claim_permission_seconds", "Time until the permission to hold the VIP ends, unless it is renewed. Only on the holder, and only where permissions end.", "claim")
-	fenced := s.gauge("solovip_claim_fenced", "Whether this node had to release the VIP by force and stays out of it: 1 or 0.", "claim")
+	left := s.gauge("solovip_claim_permission_seconds", "Time until the permission to hold the VIP expires, unless it is renewed. "+
+		"Present only on the holder, and only if its permission has a deadline.", "claim")
+	fenced := s.gauge("solovip_claim_fenced", "Whether this node is fenced, which means that it was forced to release the VIP and "+
+		"may not take it again yet: 1 or 0.", "claim")
 	conflicts := s.gauge("solovip_claim_conflicts", "Number of other hosts on the link that use one of the VIPs.", "claim")
 	guards := s.gauge("solovip_claim_services_running", "Whether the guarded services of the VIP run on this node: 1 or 0. Only for resource groups with guarded services.", "claim")
-	gap := s.summary("solovip_claim_gap_seconds", "How long nobody held the VIP when it changed its holder, as this node has seen it. By: handover, if the former holder released it cleanly; take-over, if it failed.", "claim", "by")
+	gap := s.summary("solovip_claim_gap_seconds", "How long the VIP had no holder during each move, as seen by this node. "+
+		"The label 'by' is handover if the previous holder released the VIP cleanly, "+
+		"and take-over if that holder failed.", "claim", "by")
 	for _, c := range n.Claims {
 		gap(uint64(c.Moves.Handovers.Count), seconds(c.Moves.Handovers.MS), c.Name, "handover")  //nolint:gosec // a count
 		gap(uint64(c.Moves.TakeOvers.Count), seconds(c.Moves.TakeOvers.MS), c.Name, "take-over") //nolint:gosec // a count
@@ -107,7 +113,7 @@ func (s scrape) instances(claims []status.Claim) {
 
 // cluster writes what this node knows about the other members.
 func (s scrape) cluster(n status.Snapshot) {
-	heard := s.gauge("solovip_peer_heard", "Whether the member is reachable, directly or through another one: 1 or 0.", "peer")
+	heard := s.gauge("solovip_peer_heard", "Whether the member is reachable, directly or through another member: 1 or 0.", "peer")
 	age := s.gauge("solovip_peer_last_heard_seconds", "Time since the member's last message.", "peer")
 	for _, p := range n.Peers {
 		heard(one(p.Heard), p.Name)
@@ -116,14 +122,15 @@ func (s scrape) cluster(n status.Snapshot) {
 		}
 	}
 	if n.Members != nil {
-		s.gauge("solovip_members_agreed", "Whether the cluster block of this node is the list that the members have agreed on: 1 or 0.")(one(n.Members.Trouble == ""))
+		s.gauge("solovip_members_agreed", "Whether this node's cluster block matches the member list that the cluster has agreed "+
+			"on: 1 or 0.")(one(n.Members.Trouble == ""))
 	}
 }
 
 // witness writes how the witness answers this node.
 func (s scrape) witness(w status.Witness) {
-	s.gauge("solovip_witness_silent", "Whether the witness does not answer this node: 1 or 0.")(one(w.Silent))
-	s.gauge("solovip_witness_hold_seconds", "How long a permission of the witness lasts.")(seconds(w.HoldMS))
+	s.gauge("solovip_witness_silent", "Whether the witness is unreachable from this node: 1 or 0.")(one(w.Silent))
+	s.gauge("solovip_witness_hold_seconds", "How long a permission from the witness lasts after each renewal.")(seconds(w.HoldMS))
 	r := w.Requests
 	if r == nil {
 		return
@@ -153,7 +160,8 @@ func (s scrape) host(n status.Snapshot) {
 	}
 	s.certificates(n.Certificates)
 	if n.Watchdog != nil {
-		s.gauge("solovip_watchdog_working", "Whether the watchdog that the configuration asks for works: 1 or 0.")(one(n.Watchdog.TimeoutMS > 0 && n.Watchdog.Trouble == ""))
+		s.gauge("solovip_watchdog_working", "Whether the configured watchdog "+
+			"works: 1 or 0.")(one(n.Watchdog.TimeoutMS > 0 && n.Watchdog.Trouble == ""))
 	}
 }
 
@@ -163,14 +171,16 @@ func (s scrape) upkeep(n status.Snapshot) {
 	for _, cause := range []fencing.Cause{fencing.Permission, fencing.Outranked, fencing.Lost, fencing.Operator, fencing.Word, fencing.Crash, fencing.Guard, fencing.Isolation} {
 		fencings(float64(n.Fencings[cause]), string(cause))
 	}
-	s.gauge("solovip_ledger_written", "Whether fencings can be written to the fencing history: 1 or 0.")(one(n.LedgerError == ""))
+	s.gauge("solovip_ledger_written", "Whether the fencing history file can be written: 1 or 0.")(one(n.LedgerError == ""))
 	s.gauge("solovip_reload_refused", "Whether the last reload was refused, so that the node uses an older configuration: 1 or 0.")(one(n.Reload != nil && n.Reload.Error != ""))
 	s.gauge("solovip_routes_missing", "Number of routes, rules and static addresses that cannot be added.")(float64(len(n.Missing)))
-	mended := s.counter("solovip_mended_total", "How often something that other programs had changed on this host was repaired.", "what")
+	mended := s.counter("solovip_mended_total", "Number of times that solovip restored something that another program had changed "+
+		"on this host.", "what")
 	for _, m := range n.Mended {
 		mended(float64(m.Count), m.What)
 	}
-	lost := s.counter("solovip_fifo_lines_lost_total", "Lines for a notify FIFO that were dropped, because nobody reads it.", "path")
+	lost := s.counter("solovip_fifo_lines_lost_total", "Lines for a notify FIFO that were dropped, "+
+		"because no program was reading the FIFO.", "path")
 	for _, f := range n.FIFOs {
 		lost(float64(f.Lost), f.Path)
 	}

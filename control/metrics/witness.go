@@ -8,10 +8,12 @@ func (s scrape) site(w control.WitnessSnapshot) {
 	s.certificates(w.Certificates)
 	s.identities(w.Clusters)
 	served := s.gauge("solovip_witness_cluster_served", "Whether the witness takes part in the cluster: 1 or 0.", "cluster", "id")
-	alive := s.gauge("solovip_witness_member_alive", "Whether the witness finds the member of the cluster alive: 1 or 0.", "cluster", "id", "member")
+	alive := s.gauge("solovip_witness_member_alive", "Whether the cluster member is alive, "+
+		"as seen by the witness: 1 or 0.", "cluster", "id", "member")
 	judged := s.judgements("cluster", "id")
 	ready := s.gauge("solovip_witness_failover_ready",
-		"Whether a backup of the cluster would serve each VIP if its holder failed now: 1 or 0. Only if the nodes' reports tell.",
+		"Whether a backup of the cluster would serve each VIP if its holder failed now: 1 or 0. "+
+			"Absent if the nodes' reports are not enough to decide.",
 		"cluster", "id")
 	for _, c := range w.Clusters {
 		if c.Failover != nil {

@@ -214,7 +214,7 @@ func inWords(spells []spell, now time.Time) string {
 	var words []string
 	for _, p := range slices.Backward(spells) {
 		if len(words) == named {
-			words = append(words, fmt.Sprintf("%d more before that", len(spells)-named))
+			words = append(words, fmt.Sprintf("and %d earlier periods", len(spells)-named))
 			break
 		}
 		words = append(words, said(p.holder)+" from "+clock(p.from, now))

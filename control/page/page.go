@@ -75,7 +75,8 @@ func Serve(mux *http.ServeMux, from Source, log *slog.Logger) {
 			// This is not the goroutine of a request, so a panic would end the daemon and all that it holds.
 			err := recover()
 			if err != nil {
-				c = content{Title: "NO ANSWER", Main: "<h1>NO ANSWER</h1><p>This page is broken: its host's log says why. Type: solovip status</p>"}
+				c = content{Title: "NO ANSWER", Main: "<h1>NO ANSWER</h1><p>This page could not be generated. " +
+					"See solovip's log on this host for the reason, and run: solovip status</p>"}
 			}
 			if err != nil && !told {
 				log.Error("the status page is broken by an error in solovip: please report it", "panic", err)

@@ -116,11 +116,14 @@ func TestHolder(t *testing.T) {
 		{"nobody holds, and the name has a slash", node, http.MethodGet, "mail%2Fout", "503 no node is known to hold mail/out"},
 		{"unknown", node, http.MethodGet, "a%0Ab", `404 lb01 has no instance or sync group "a\nb"`},
 		{"nothing can be changed", node, http.MethodPost, "web", "405 Method Not Allowed"},
-		{"it is stopping", stopping, http.MethodGet, "web", "503 solovip does not answer in time on this host"},
-		{"its loop hangs", hung, http.MethodGet, "web", "503 solovip does not answer in time on this host"},
+		{"it is stopping", stopping, http.MethodGet, "web", "503 solovip on this host did not answer in time"},
+		{"its loop hangs", hung, http.MethodGet, "web", "503 solovip on this host did not answer in time"},
 		{"a witness", witness, http.MethodGet, "web", "503 lb01 holds web of cluster edge, c2 holds web of cluster core"},
 		{"a witness, nobody holds", witness, http.MethodGet, "db", "503 no node is known to hold db"},
-		{"a witness, unknown", witness, http.MethodGet, "VI_9", `404 no cluster of this witness has an instance or sync group "VI_9"`},
+		{
+			"a witness, unknown", witness, http.MethodGet, "VI_9",
+			`404 none of the clusters that this witness serves has an instance or sync group "VI_9"`,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := fetch(t, c.method, serve(t, c.from).URL+"/v1/holder/"+c.claim); got != c.want {

@@ -128,7 +128,7 @@ func class(v health.Verdict) string {
 // silent says that the daemon does not answer. unit is its systemd unit.
 func silent(unit string, now time.Time) view {
 	v := newView(status.Judgement{}, "this host", now)
-	v.Known, v.Verdict, v.Class, v.Why = false, "NO ANSWER", "down", "solovip runs on this host, but does not respond"
+	v.Known, v.Verdict, v.Class, v.Why = false, "NO ANSWER", "down", "solovip is running on this host, but does not respond"
 	v.Problems = []problem{{Verdict: v.Verdict, Class: v.Class, Text: v.Why, Next: "journalctl -u " + unit + " -n 50"}}
 	return v
 }
@@ -188,7 +188,7 @@ func claim(c status.Claim, here string, now time.Time) card {
 		add("services", c.Guards+" on "+here)
 	}
 	if c.Fenced != nil {
-		add("fenced", here+" stays out of it: "+c.Fenced.Why)
+		add("fenced", here+" may not take the VIP: "+c.Fenced.Why)
 	}
 	return show
 }
@@ -415,7 +415,7 @@ func realServer(r lvs.RealStatus) string {
 		text = fmt.Sprintf("up, weight %d", r.Weight)
 	}
 	if r.Override != "" {
-		text += ", " + r.Override + " by an operator"
+		text += ", " + r.Override + " (set by an operator)"
 	}
 	if r.Connections != nil {
 		text += fmt.Sprintf(", %d connections", r.Connections.Active)

@@ -36,7 +36,7 @@ func (s *Server) secure() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		api := s.settings.Load()
 		if api == nil {
-			return nil, errors.New("the API is not served")
+			return nil, errors.New("the API is disabled")
 		}
 		c, err := keys(api)
 		if err != nil {
@@ -63,7 +63,7 @@ func keys(api *config.API) (*tls.Config, error) {
 	}
 	c.ClientAuth, c.ClientCAs = tls.VerifyClientCertIfGiven, x509.NewCertPool()
 	if !c.ClientCAs.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("api: ca_file %s has no certificate", api.CAFile)
+		return nil, fmt.Errorf("api: ca_file %s contains no certificate", api.CAFile)
 	}
 	return c, nil
 }
@@ -124,13 +124,14 @@ func tokens(path string) ([]string, error) {
 		switch line = strings.TrimSpace(line); {
 		case line == "" || line[0] == '#':
 		case len(line) < minToken || strings.ContainsAny(line, " \t"):
-			return nil, fmt.Errorf("api: %s:%d: a token has at least %d characters and no blanks: 'solovip keygen' makes one", path, i+1, minToken)
+			return nil, fmt.Errorf("api: %s:%d: a token must have at least %d characters and no spaces: "+
+				"generate one with 'solovip keygen'", path, i+1, minToken)
 		default:
 			all = append(all, line)
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("api: %s has no token: 'solovip keygen' makes one", path)
+		return nil, fmt.Errorf("api: %s contains no token: generate one with 'solovip keygen'", path)
 	}
 	return all, nil
 }

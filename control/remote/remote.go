@@ -67,11 +67,11 @@ func New(dir string, log *slog.Logger) *Server {
 		FlushInterval: -1, // a watch sends line by line
 		ErrorLog:      slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
-			text := "the daemon does not answer: its log says why"
+			text := "the daemon does not answer: see its log for the reason"
 			if strings.HasPrefix(r.URL.Path, "/v1/lvs") {
-				text = "this node has no virtual servers, or the worker for them does not answer"
+				text = "this node has no virtual servers, or the process that manages them does not answer"
 			}
-			log.Debug("the API cannot pass a request on", "path", r.URL.Path, "err", err)
+			log.Debug("the API cannot forward a request to the daemon", "path", r.URL.Path, "err", err)
 			refuse(w, http.StatusServiceUnavailable, text)
 		},
 	}
@@ -101,7 +101,7 @@ func (s *Server) Use(api *config.API, self netip.Addr) {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	api := s.settings.Load()
 	if api == nil { // it was switched off at this moment
-		refuse(w, http.StatusServiceUnavailable, "the API is not served")
+		refuse(w, http.StatusServiceUnavailable, "the API is disabled")
 		return
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -109,20 +109,20 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil:
 		s.refused.Error("the API cannot read a file with tokens", "err", err)
-		refuse(w, http.StatusServiceUnavailable, "the tokens cannot be read: the log says why")
+		refuse(w, http.StatusServiceUnavailable, "the daemon cannot read its API token file: see its log for the reason")
 		return
 	case who.name == "":
-		s.refused.Warn("the API refused a client", "from", from, "why", "neither a known token nor a certificate")
+		s.refused.Warn("the API refused a client", "from", from, "why", "the client sent neither a known token nor a certificate")
 		w.Header().Set("WWW-Authenticate", `Bearer realm="solovip"`)
 		refuse(w, http.StatusUnauthorized, "send a token as in 'Authorization: Bearer TOKEN', or use a client certificate")
 		return
 	case r.Method != http.MethodGet && !who.commands:
-		s.refused.Warn("the API refused a client", "from", from, "why", who.name+" may only read")
-		refuse(w, http.StatusForbidden, who.name+" may only read")
+		s.refused.Warn("the API refused a client", "from", from, "why", who.name+" has read-only access")
+		refuse(w, http.StatusForbidden, who.name+" has read-only access")
 		return
 	}
 	if r.Method != http.MethodGet {
-		s.log.Info("a command came by the API", "path", r.URL.Path, "by", who.name, "from", from)
+		s.log.Info("received a command through the API", "path", r.URL.Path, "by", who.name, "from", from)
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommandBytes))
 	if err != nil {

@@ -234,10 +234,16 @@ func TestCheck(t *testing.T) {
 	}{
 		{config.API{CertFile: cert, CertKeyFile: key, CAFile: ca.File, ReadTokenFile: write(t, "t", reader)}, "fine"},
 		{config.API{CertFile: cert, CertKeyFile: ca.File}, "cert_file"},
-		{config.API{CertFile: cert, CertKeyFile: key, CAFile: key}, "has no certificate"},
+		{config.API{CertFile: cert, CertKeyFile: key, CAFile: key}, "contains no certificate"},
 		{config.API{CertFile: cert, CertKeyFile: key, WriteTokenFile: "/none"}, "/none: no such file"},
-		{config.API{CertFile: cert, CertKeyFile: key, WriteTokenFile: write(t, "t", "# later\n")}, "has no token: 'solovip keygen' makes one"},
-		{config.API{CertFile: cert, CertKeyFile: key, WriteTokenFile: write(t, "t", "\nsecret\n")}, "t:2: a token has at least 16 characters"},
+		{
+			config.API{CertFile: cert, CertKeyFile: key, WriteTokenFile: write(t, "t", "# later\n")},
+			"contains no token: generate one with 'solovip keygen'",
+		},
+		{
+			config.API{CertFile: cert, CertKeyFile: key, WriteTokenFile: write(t, "t", "\nsecret\n")},
+			"t:2: a token must have at least 16 characters",
+		},
 	} {
 		got := "fine"
 		if err := Check(&c.api); err != nil {

@@ -48,7 +48,7 @@ func TestCauseIsNamedOnce(t *testing.T) {
 	for _, claim := range []string{"a", "b", "c"} {
 		snap.Problems = append(snap.Problems, health.Problem{Level: health.Degraded, Claim: claim, Text: "paused", Next: "resume " + claim})
 	}
-	const want = "DEGRADED: a and 2 more: paused\n  next  1. resume a\n        2. likewise for the others\n"
+	const want = "DEGRADED: a and 2 more: paused\n  next  1. resume a\n        2. do the same for the other resource groups\n"
 	if got := Summary(snap, night, 200); !strings.HasPrefix(got, want) {
 		t.Errorf("the summary is\n%s", got)
 	}

@@ -226,7 +226,7 @@ func (p *page) standing(c status.Claim, now time.Time, equals []string) string {
 			parts = append(parts, "last run by "+c.LastRan)
 		}
 		if c.StaysOut {
-			parts = append(parts, "this node STAYS OUT")
+			parts = append(parts, "this node STAYS OUT (it will not take over, because its data may be stale)")
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -253,7 +253,7 @@ func instance(in status.Instance) string {
 }
 
 func conflict(c status.Conflict) string {
-	return fmt.Sprintf("%s has %s too, last seen %s ago, count %d", c.Station, c.Address, span(c.LastMS), c.Count)
+	return fmt.Sprintf("%s is using %s too (last seen %s ago; times seen: %d)", c.Station, c.Address, span(c.LastMS), c.Count)
 }
 
 // leaving is the phase in which a node removes the VIPs and stops the guarded services.

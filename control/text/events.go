@@ -114,11 +114,11 @@ func happenedToMember(e status.Event) (text string) {
 	case status.NoReload:
 		text = "reload refused on " + e.Member
 	case status.Removed:
-		text = "a reload has removed this resource group on " + e.Member + ", which does not hold or watch it any more"
+		text = "a reload has removed this resource group on " + e.Member + ", so that node no longer holds or monitors the group"
 	case status.BucketOut:
-		text = "the bucket cannot vote for " + e.Member
+		text = "the object-store bucket cannot vote for " + e.Member
 	case status.BucketBack:
-		text = "the bucket can vote for " + e.Member + " again"
+		text = "the object-store bucket can vote for " + e.Member + " again"
 	case status.WitnessQuiet:
 		text = "the witness does not answer " + e.Member
 	case status.WitnessBack:

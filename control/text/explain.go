@@ -52,7 +52,7 @@ func Explain(s status.Snapshot, c status.Claim, lost string, width int) string {
 		case n.Refusal() != "":
 			p.line("", fmt.Sprintf("%s will not take the VIP: %s.", n.Name, status.Named(n.Refusal(), n.Name)))
 		case takes:
-			p.line("", fmt.Sprintf("%s comes after that, with priority %d.", n.Name, n.Priority))
+			p.line("", fmt.Sprintf("%s is further down the line, with priority %d.", n.Name, n.Priority))
 		default:
 			takes = true
 			p.line("", fmt.Sprintf("%s is next in line, with priority %d.", n.Name, n.Priority))

@@ -19,7 +19,7 @@ func LVS(s lvs.Snapshot, width int) string {
 			p.line("  sorry     ", v.Sorry+sorryUse(v))
 		}
 		if v.Suspended {
-			p.line("  suspended ", "no checks while none of its addresses is on this host")
+			p.line("  suspended ", "health checks are suspended, because none of this virtual server's addresses is on this host")
 		}
 		rows := [][]string{{"  REAL SERVER", "STATE", "WEIGHT", "CONNECTIONS", "OPERATOR", "WHY"}}
 		for _, r := range v.Reals {
@@ -55,10 +55,11 @@ func LVSStatus(s lvs.Snapshot, width int) string {
 		}
 		for _, r := range v.Reals {
 			if !r.Up && r.Why != "" {
-				p.line("  ", fmt.Sprintf("%s: real server %s is down for %s: %s", v.Name, r.Addr, span(r.SinceMS), r.Why))
+				p.line("  ", fmt.Sprintf("%s: real server %s has been down for %s: %s", v.Name, r.Addr, span(r.SinceMS), r.Why))
 			}
 			if r.Override != "" {
-				p.line("  ", fmt.Sprintf("%s: OPERATOR says %s of real server %s, until 'solovip lvs enable %s'", v.Name, override(r), r.Addr, r.Addr))
+				p.line("  ", fmt.Sprintf("%s: OPERATOR override (%s) on real server %s; to remove it, "+
+					"run 'solovip lvs enable %s'", v.Name, override(r), r.Addr, r.Addr))
 			}
 		}
 	}
@@ -71,10 +72,10 @@ func (p *page) kernel(s lvs.Snapshot) {
 	if s.Trouble != "" {
 		p.line("IPVS     ", "NOT AS SHOWN: "+s.Trouble)
 	} else if !s.Known {
-		p.line("IPVS     ", "its table has not been read yet: this is the wanted state")
+		p.line("IPVS     ", "the kernel's table has not been read yet, so this output shows the intended state")
 	}
 	if s.Repairs > 0 {
-		p.line("repairs  ", "others changed this node's services in the IPVS table "+times(s.Repairs))
+		p.line("repairs  ", "other programs changed this node's services in the IPVS table "+times(s.Repairs))
 	}
 	if len(s.Foreign) > 0 {
 		p.line("others   ", "services in the IPVS table that are not configured here: "+strings.Join(s.Foreign, ", "))

@@ -109,10 +109,10 @@ func Reported(c arbiter.ClaimReport) string {
 	}
 	text += fmt.Sprintf(" prio %d token %d", c.Priority, c.Token)
 	if c.Guards {
-		text += ", services may run"
+		text += ", guarded services may be running"
 	}
 	if c.Barred != "" {
-		text += ", would not take it: " + c.Barred
+		text += ", would not take the VIP: " + c.Barred
 	}
 	return clean(text)
 }
@@ -132,6 +132,8 @@ func (p *page) witness(s status.Snapshot) {
 	text := fmt.Sprintf("answered %s ago", span(w.AnsweredMS))
 	if w.AnsweredMS < 0 {
 		text = "never answered"
+	} else if w.Silent {
+		text = "last " + text
 	}
 	if w.Silent {
 		text = "UNREACHABLE, " + text

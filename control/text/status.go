@@ -57,11 +57,11 @@ func (p *page) status(s status.Snapshot, now time.Time) string {
 func (p *page) daemon(s status.Snapshot) {
 	p.ledger(s)
 	if r := s.Reload; r != nil && r.Done < r.Asked {
-		p.line("reload   ", "the configuration is being read, for "+span(r.AgeMS))
+		p.line("reload   ", "reading the configuration has taken "+span(r.AgeMS))
 	} else if r != nil && r.Error != "" {
 		p.line("reload   ", "REFUSED "+span(r.AgeMS)+" ago: "+r.Error)
 	} else if s.EditedFile != "" {
-		p.line("reload   ", s.EditedFile+" was edited and is not loaded: solovip reload --dry-run")
+		p.line("reload   ", s.EditedFile+" was edited and is not loaded yet. To preview the change: solovip reload --dry-run")
 	}
 	if t := s.TakeOver; t != nil {
 		p.line("program  ", "the PREVIOUS VERSION is still running: "+t.Error+"; once that is fixed: solovip node --take-over")
@@ -83,7 +83,7 @@ func (p *page) host(s status.Snapshot) {
 		p.line("repaired ", mended(s.Mended))
 	}
 	for _, m := range s.Missing {
-		p.line("MISSING  ", fmt.Sprintf("%s lacks %s: %s", cmp.Or(m.Claim, "this host"), m.What, m.Why))
+		p.line("MISSING  ", fmt.Sprintf("%s is missing %s: %s", cmp.Or(m.Claim, "this host"), m.What, m.Why))
 	}
 	for _, b := range s.BFD {
 		p.line("bfd      ", session(b))
@@ -164,5 +164,5 @@ func mended(all []status.Mended) string {
 	for _, m := range all {
 		parts = append(parts, fmt.Sprintf("%s %d x", m.What, m.Count))
 	}
-	return strings.Join(parts, ", ") + ": changed by others and restored; see the log"
+	return strings.Join(parts, ", ") + ": changed by other programs and restored by solovip; see the log"
 }

@@ -21,7 +21,8 @@ func (p *page) verdict(s status.Snapshot) {
 	if s.Failover != nil && !p.onlyIsolation(s) && !contradicts(s.Failover, s.Judgement) {
 		p.line("", failover(s))
 		if p.verbose && slices.Contains(s.Failover.Unchecked, arbiter.CheckLink) {
-			p.line("  link  ", "a dead port shows only if the default router, or a reference in the fencing block, answers on that network")
+			p.line("  link  ", "solovip can detect a dead network port only if the default router, "+
+				"or a reference address from the fencing block, normally answers on that network")
 		}
 	}
 	p.warnings(s.Judgement, s.Node)
@@ -61,7 +62,7 @@ func (p *page) problems(all []health.Problem, here string) {
 	all = counted(all)
 	for i, one := range all {
 		if i == mostProblems {
-			p.line("", fmt.Sprintf("%d more problems: 'solovip status --json' has all", len(all)-i))
+			p.line("", fmt.Sprintf("%d more problems: 'solovip status --json' lists them all", len(all)-i))
 			return
 		}
 		p.problem(strings.ToUpper(one.Level.String()), one, here)
@@ -127,7 +128,7 @@ func counted(all []health.Problem) (shown []health.Problem) {
 		shown[i].More += 1 + one.More
 		if !folded[i] && one.Next != shown[i].Next {
 			folded[i] = true
-			shown[i].Next += "; likewise for the others"
+			shown[i].Next += "; do the same for the other resource groups"
 		}
 	}
 	return shown

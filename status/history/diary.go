@@ -33,7 +33,7 @@ func (d Diary) Look(now time.Time, claim string, holders []string) (e status.Eve
 	if c.any && slices.Equal(c.noted, holders) {
 		return e, false
 	}
-	e = status.Event{Time: c.since, Claim: claim, GapMS: -1, Why: "as the nodes report to the witness"}
+	e = status.Event{Time: c.since, Claim: claim, GapMS: -1, Why: "according to the nodes' reports to the witness"}
 	switch len(holders) {
 	case 0:
 		e.What = status.Nobody

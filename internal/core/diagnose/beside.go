@@ -23,12 +23,12 @@ type Keepalived struct {
 var (
 	keepalivedSharesVIP = Row{
 		health.Program, health.Degraded,
-		"keepalived is running beside solovip (process {1}), and may take the same VIP without asking for permission",
+		"keepalived is running alongside solovip (process {1}), and may take the same VIP without asking for permission",
 		"{2}",
 	}
 	keepalivedRuns = Row{
 		health.Program, health.OK,
-		"keepalived is running beside solovip (process {1}), with different VIPs",
+		"keepalived is running alongside solovip (process {1}), with different VIPs",
 		"if that is not intended: {2}",
 	}
 	drillRuns = Row{

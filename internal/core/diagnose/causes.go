@@ -59,7 +59,7 @@ var (
 	strictDrops = Row{
 		health.Network, health.Degraded,
 		"vrrp_strict drops every packet to the VIP while this node holds it",
-		"remove vrrp_strict and strict_mode; if the VIP is only a gateway, give its instance no_accept; then: solovip reload",
+		"remove vrrp_strict and strict_mode; if the VIP is only a gateway, set no_accept in its instance; then: solovip reload",
 	}
 	serverUnrouted = Row{
 		health.Balancing, health.Degraded,
@@ -74,7 +74,7 @@ var (
 	repliesDropped = Row{
 		health.Balancing, health.Degraded,
 		"with NAT the replies of real server {1} are dropped here, because IP forwarding is off",
-		"sysctl -w {word 2}=1, and write that into /etc/sysctl.d",
+		"sysctl -w {word 2}=1, and add that setting to a file in /etc/sysctl.d",
 	}
 	notifyFailed = Row{
 		health.Unwatched, health.Degraded,
@@ -89,9 +89,10 @@ var (
 	notifyUnrunnable = Row{
 		health.Unwatched, health.Degraded,
 		"notify script {about} cannot be run",
-		"solovip config check, which says why; then repair the script",
+		"solovip config check, which shows the reason; then repair the script",
 	}
-	notifyIgnored = Row{health.Unwatched, health.Degraded, "the notify script at {about} is ignored", checkFile}
+	notifyIgnored = Row{health.Unwatched, health.Degraded, "the notify script configured at {about} is ignored, " +
+		"because it was rejected when the configuration was loaded", checkFile}
 )
 
 // Problem returns the obstacle as a problem with its remedy. o.Servers must not be empty.

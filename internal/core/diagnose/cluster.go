@@ -52,7 +52,7 @@ func (n *Node) whyOK() string {
 	case n.Mode == arbiter.ModeLease:
 		return "protected against split brain; the witness and all nodes are reachable"
 	case n.Bucket != nil:
-		return "protected against split brain; the bucket votes and both nodes are reachable"
+		return "protected against split brain; the object-store bucket can vote, and both nodes are reachable"
 	case !n.Mode.Permits(): // a node with a claim would have been reported as unsafe in this mode
 		return "this node has no vrrp_instance, so it holds no VIP"
 	}

@@ -44,19 +44,19 @@ const (
 	noHolderBecause = "no holder is known, because "
 
 	copyKey = "copy the key_file (/etc/solovip/mesh.key) from {2} to {1}; " +
-		"if the key file on {1} has a higher step number, copy that file to all others instead"
-	finishMove = "write {1} into its line of the cluster block, then: systemctl restart solovip"
+		"if the `step` line in the key file on {1} has the higher number, copy that file to all other members instead"
+	finishMove = "set this node's address to {1} in the cluster block, then: systemctl restart solovip"
 )
 
 //nolint:gochecknoglobals // a table
 var (
 	keyOutOfStep = Row{
 		health.Unheard, health.Degraded,
-		"the mesh key of {1} is older or newer than that of {2}, as after a restore from a backup", copyKey,
+		"the mesh key of {1} is older or newer than that of {2}, which can happen after a restore from a backup", copyKey,
 	}
 	addressChanged = Row{
 		health.Members, health.Degraded,
-		"the members know this node by the address {1}, but it now runs at {2}",
+		"the members know this node by the address {1}, but its address is now {2}",
 		"on a node that has kept its address: solovip member replace {word 3} {word 3} {2}; " +
 			"if all nodes have new addresses, follow \"All nodes have new addresses\" in docs/tasks/cluster.md",
 	}
@@ -68,7 +68,7 @@ var (
 	moveUnfinished = Row{
 		health.Unheard, health.Degraded,
 		"the host still uses the address {2}, but the other members now expect it at {1}",
-		finishMove + "; if another machine replaces it, start solovip there",
+		finishMove + "; if a different machine is replacing this host, start solovip on that machine",
 	}
 )
 

@@ -26,19 +26,20 @@ type Filter struct {
 var (
 	filterHides = Row{
 		health.Network, health.Degraded,
-		"a reverse-path rule in the nftables table {1} drops what clients send to the VIPs on {about}, " +
-			"and solovip cannot route around it ({2})",
+		"a reverse-path rule in the nftables table {1} drops client traffic to the VIPs on {about}, " +
+			"and solovip cannot work around the rule ({2})",
 		"{3}",
 	}
 	filterRouted = Row{
 		health.Network, health.Degraded,
-		"a reverse-path rule in the nftables table {1} drops what clients route through {about}",
+		"a reverse-path rule in the nftables table {1} drops client traffic that is routed through {about}",
 		"{3}",
 	}
 )
 
 func (f Filter) problem() health.Problem {
-	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; take it out of the firewall's files too, or stop using use_vmac",
+	next := fmt.Sprintf("nft delete rule %s %s %s handle %d; remove the rule from the firewall's configuration files too, "+
+		"or stop using use_vmac",
 		f.Family, shellword.Quote(f.Table), shellword.Quote(f.Chain), f.Handle)
 	if f.Table == "firewalld" { // firewalld would put a deleted rule back
 		next = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf; systemctl restart firewalld"

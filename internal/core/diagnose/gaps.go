@@ -51,12 +51,12 @@ const (
 //
 //nolint:gochecknoglobals // a table
 var (
-	addressMissing = Row{health.Network, health.Down, "nobody serves {about}, because {1}", "{2}"}
+	addressMissing = Row{health.Network, health.Down, "{about} is not being served, because {1}", "{2}"}
 	wouldLack      = Row{health.Network, health.Degraded, "{about} would be missing here after a takeover, because {1}", "{2}"}
 	lacked         = Row{
 		health.Network, health.Degraded,
 		"{about} could not be added when this node last held the VIP",
-		"journalctl -u solovip --grep cannot; when the cause is gone: solovip reload",
+		"journalctl -u solovip --grep cannot; once the cause is fixed: solovip reload",
 	}
 	lateAltname = Row{
 		health.Network, health.Degraded,
@@ -86,9 +86,10 @@ func (l Lack) explain() (why, next string) {
 			"sysctl -w " + shellword.Quote("net.ipv6.conf."+strings.ReplaceAll(l.Where, ".", "/")+".disable_ipv6") + "=0"
 	case NoIPv6:
 		return l.Where + " has no IPv6",
-			"ip link show " + shellword.Quote(l.Where) + "; IPv6 needs an MTU of 1280, and a kernel that was not booted with ipv6.disable=1"
+			"ip link show " + shellword.Quote(l.Where) + "; IPv6 needs an MTU of at least 1280, " +
+				"and a kernel that was not booted with ipv6.disable=1"
 	case NoGateway:
-		return "gateway " + l.Where + " is in none of this host's networks",
+		return "gateway " + l.Where + " is not in any of this host's networks",
 			"ip address; give the host an address in that network, or correct the configuration and reload"
 	case NoCause, Refused:
 	}

@@ -110,7 +110,7 @@ func (h Host) Problems() []health.Problem {
 		all.add(arpFilter, subject{about: "arp_filter"})
 	}
 	for _, f := range h.FIFOs {
-		all.add(fifoFails, subject{about: f.Path}, cmp.Or(f.Error, "nobody reads it"))
+		all.add(fifoFails, subject{about: f.Path}, cmp.Or(f.Error, "no program is reading it"))
 	}
 	for _, p := range h.Ports {
 		if p.Error != "" {

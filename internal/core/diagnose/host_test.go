@@ -32,18 +32,18 @@ func TestHostProblems(t *testing.T) {
 		}
 	}
 	want := []string{
-		"network: the host has lost 10.0.0.11, its address in the cluster block, without which the mesh does not work",
+		"network: the host has lost 10.0.0.11, which is its address in the cluster block. The mesh does not work without that address",
 		"certificate: it ends soon",
 		"reload: the last reload was refused (unknown word {2})", // a detail is not a template
-		"reload: VI_2 is left out, because the configuration has an error (a.conf:3)",
-		"reload: VI_3 leaves the VIP to any other node, because the configuration has an error (a.conf:9)",
+		"reload: VI_2 was skipped, because the configuration has an error (a.conf:3)",
+		"reload: VI_3 yields the VIP to any other node, because the configuration has an error (a.conf:9)",
 		"program: the previous version of solovip is still running, because the last live upgrade was refused (it is paused)",
 		"version: the witness stores data that a newer release wrote (format 9)",
 		"network: web: route r is missing (no gateway)",
-		"network: clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
-		"fifo: the notify FIFO /run/f does not work (nobody reads it)",
+		"network: clients get no ARP replies for the use_vmac addresses on this host, because net.ipv4.conf.all.arp_filter is on",
+		"fifo: the notify FIFO /run/f does not work (no program is reading it)",
 		"unwatched: this node cannot listen on :9650 for the metrics or the API (in use)",
-		"balancing: nobody serves virtual server web (no quorum)",
+		"balancing: virtual server web cannot serve clients (no quorum)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

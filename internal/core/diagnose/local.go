@@ -58,7 +58,7 @@ func (c Claim) fencingEnds() string {
 	case c.CutOff:
 		return "stays fenced while it cannot get permission"
 	}
-	return "waits for the fencing to end by itself"
+	return "is waiting for the fencing to clear automatically"
 }
 
 func (all *problems) addClaim(n *Node, c *Claim) {

@@ -27,7 +27,8 @@ func (n *Node) outsiders() problems {
 				all.add(otherKey, subject{member: n.Name}, p.Name)
 			}
 		case p.Stranger && p.Witness:
-			all.add(otherKey.remedy("solovip invite; then run the command that it prints on each node"), subject{member: p.Name}, n.Name)
+			all.add(otherKey.remedy("solovip invite; then, on each node, "+
+				"run the command that it prints"), subject{member: p.Name}, n.Name)
 		case p.Stranger:
 			all.add(otherKey, subject{member: p.Name}, n.Name)
 		case isThisNode: // the list has this very host under another name, which is reported elsewhere

@@ -49,7 +49,7 @@ func TestRemedyForAFencing(t *testing.T) {
 	}{
 		{
 			Claim{Fencing: done},
-			"end by itself",
+			"clear automatically",
 			"wait for the fencing to clear by itself (clear_after), or clear it now: solovip fence clear web",
 		},
 		{Claim{Fencing: done, Manual: true}, "until an operator clears it", "solovip fence clear web"},
@@ -105,7 +105,7 @@ func TestNoChainOfColons(t *testing.T) {
 		"web: no node is known to hold the VIP, because lb01 is in standby mode, and " +
 			"takes no VIP": vacant.Because(standby.of(subject{member: "lb01"})),
 		"web: no node is known to hold the VIP, because lb01's configuration sets mode veto, but the members have agreed " +
-			"on lease": vacant.Because(otherMode.of(subject{member: "lb01"}, "veto", "lease")),
+			"on mode lease": vacant.Because(otherMode.of(subject{member: "lb01"}, "veto", "lease")),
 		"web: no node is known to hold the VIP, because on lb01 the cluster has only two voters, so the VIPs go down if either " +
 			"one fails": vacant.Because(twoVoters.of(subject{member: "lb01"})),
 	} {

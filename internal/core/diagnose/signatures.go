@@ -25,7 +25,7 @@ func (h Host) signatures() (all problems) {
 		case vrrp.FlawAhead, vrrp.FlawBehind:
 			r = clockDiffers
 		case vrrp.FlawRepeated:
-			r = clockDiffers.remedy(compareClocks + "; if the one of {about} was set back, here: solovip reload")
+			r = clockDiffers.remedy(compareClocks + "; if the clock of {about} was set back, run on this node: solovip reload")
 		case vrrp.FlawGains, vrrp.FlawLoses:
 			r = clockDrifts
 			dropped = false

@@ -20,10 +20,16 @@ func TestSignatures(t *testing.T) {
 		text      string
 		problems  int
 	}{
-		{vrrp.FlawWrongKey, false, health.FilesDiffer, health.Degraded, "adverts of 192.0.2.11 are discarded here, because their key 7 differs", 1},
+		{
+			vrrp.FlawWrongKey, false, health.FilesDiffer, health.Degraded,
+			"discards the adverts from 192.0.2.11, because their key 7 differs", 1,
+		},
 		{vrrp.FlawUnknownKey, true, health.FilesDiffer, health.Unsafe, "signed with key 7, which this node lacks", 1},
 		{vrrp.FlawAhead, true, health.Clock, health.Unsafe, "clock is ahead by more than time_window", 1},
-		{vrrp.FlawLoses, true, health.Clock, health.Degraded, "may soon be discarded here, because the sender's clock is behind", 2},
+		{
+			vrrp.FlawLoses, true, health.Clock, health.Degraded,
+			"may soon discard the adverts from 192.0.2.11, because the sender's clock is behind", 2,
+		},
 	} {
 		h := Host{ByAdverts: c.byAdverts, Signatures: []Signature{{"web", vrrp.Trouble{Source: netip.MustParseAddr("192.0.2.11"), Flaw: c.flaw, Key: 7}}}}
 		j := h.Judge("lb02", status.Judgement{Problems: []health.Problem{advertsLost.of(subject{member: "lb02", about: "lb01"})}})

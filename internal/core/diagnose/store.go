@@ -12,7 +12,7 @@ import (
 
 const (
 	noTakeover       = ", so it could not take over if the holder failed"
-	correctEndpoints = "correct endpoints in the witness block, then: systemctl restart solovip"
+	correctEndpoints = "correct the endpoints setting in the witness block, then: systemctl restart solovip"
 )
 
 // The problems of a witness's store that gives no leases. {1} is the witness.
@@ -28,28 +28,30 @@ var (
 	// silenceRemedies are for requests that get no answer from etcd. They apply only while the witness's reports still arrive, because a
 	// witness that is powered off causes the same errors.
 	silenceRemedies = map[contact.Cause]string{
-		contact.Timeout:    "nft list ruleset, on both hosts: something drops TCP to port {2} of {1}",
-		contact.Unroutable: "nft list ruleset, on both hosts: something rejects TCP to port {2} of {1}, or endpoints has a wrong address",
-		contact.Refused:    "ss -ltnp, on {1}: nothing listens at the address in endpoints, or a firewall rejects the port",
-		contact.Unresolved: "repair the name service, or use the address of {1}: " + correctEndpoints,
+		contact.Timeout: "nft list ruleset, on both hosts: something drops TCP to port {2} of {1}",
+		contact.Unroutable: "nft list ruleset, on both hosts: something rejects TCP to port {2} of {1}, " +
+			"or the endpoints setting has the wrong address",
+		contact.Refused: "ss -ltnp, on {1}: nothing is listening at the address in the endpoints setting, " +
+			"or a firewall rejects the port",
+		contact.Unresolved: "fix name resolution, or use the IP address of {1}: " + correctEndpoints,
 	}
 
 	// storeRefusals are for errors which prove that a server has answered.
 	storeRefusals = map[contact.Cause]Row{
 		contact.WrongName: {
 			health.Witness, health.Degraded,
-			"the witness's certificate is for a different address than the one in endpoints, and the nodes refuse it",
+			"the witness's certificate is for a different address than the one in the endpoints setting, so the nodes refuse it",
 			"solovip renew --force; with a CA of your own, give the witness a certificate for that address",
 		},
 		contact.WrongService: refusal("this node finds no usable etcd at the witness's endpoint", correctEndpoints),
 		contact.Untrusted:    refusal("this node does not trust the CA of the witness's certificate", status.Join+"; or correct ca_file"),
 		contact.Rejected:     refusal("this node's certificate is refused by the witness", status.Join+"; or correct cert_file"),
-		contact.Expired: refusal("this node's certificate or the witness's is not valid at this time",
+		contact.Expired: refusal("this node's certificate or the witness's has expired or is not valid yet",
 			"timedatectl, on this node and on {1}; if both clocks are right, on both: solovip renew"),
 		contact.Denied: refusal("this node is denied access to the etcd of the witness",
-			"the witness line of solovip status says which name or membership this node lacks"),
+			"the witness line of solovip status shows which name or membership this node is missing"),
 		contact.Full: refusal("this node cannot write to the etcd of the witness, which is full",
-			"systemctl restart solovip-witness, on {1}; an etcd of your own needs etcdctl compact, defrag and alarm disarm"),
+			"systemctl restart solovip-witness, on {1}; if you run your own etcd, use etcdctl compact, defrag and alarm disarm"),
 		contact.NoLeader: refusal("this node finds that the witness's etcd has no leader", "start the other members of that etcd"),
 	}
 )

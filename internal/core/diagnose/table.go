@@ -17,13 +17,13 @@ const (
 	wait          = "solovip status --watch: this problem clears by itself when the wait is over"
 	sameFiles     = "make the configurations the same, then: solovip reload --all"
 	checkFile     = "solovip config check; correct the configuration, then: solovip reload"
-	compareClocks = "timedatectl, here and on {about}; then have both clocks set by NTP"
-	movesNothing  = "{1} {about} {2}, so its failure would move no VIP ({3})"
-	repairCheck   = "solovip config check, which says more; {4}"
-	ifIntended    = "; if that is intended, name the check after advisory_checks in the cluster block; then: solovip reload --all"
+	compareClocks = "timedatectl, here and on {about}; then synchronise both clocks with NTP"
+	movesNothing  = "{1} {about} {2}, so its failure would not move any VIP ({3})"
+	repairCheck   = "solovip config check, which shows the details; {4}"
+	ifIntended    = "; if that is intended, add the check to advisory_checks in the cluster block; then: solovip reload --all"
 	noLeases      = "there is no automatic failover until it is back"
 	nobody        = "no node is known to hold the VIP"
-	modeText      = "its configuration sets mode {1}, but the members have agreed on {2}"
+	modeText      = "{member}'s configuration sets mode {1}, but the members have agreed on mode {2}"
 	sameNames     = ", so the two configurations have different instances or groups"
 
 	letVRRPPass = "compare virtual_router_id in the two configurations; " +
@@ -36,7 +36,7 @@ const (
 	restartService = "start or restart the service; to see what listens: " + listeners
 	readServiceLog = "read the log of the service; if the service is healthy, correct the URL or its options in the guard"
 	runCheck       = "run the health command of the guard by hand; then repair the service, or the command"
-	nameTheSite    = "write the name of the site into the guard: health {1} virtualhost NAME"
+	nameTheSite    = "add the site's host name to the guard: health {1} virtualhost NAME"
 	orHandOver     = "; to move the VIP to another node instead: solovip handover {claim}"
 	vipFails       = "{5}requests from {4} to the VIP {1} fail ({2}). "
 )
@@ -72,24 +72,25 @@ var (
 	vipUnansweredByUDP = Row{
 		health.CheckFails, health.Down,
 		vipFails + "Either the service answers from the host's own address instead of the VIP, or a firewall blocks the port",
-		listeners + "; if the service listens on 0.0.0.0 or [::], have it bind the VIP, see docs/reference/limits.md; " +
+		listeners + "; if the service listens on 0.0.0.0 or [::], bind it to the VIP instead (see docs/reference/limits.md); " +
 			"otherwise: nft list ruleset",
 	}
 	vipPortOnLoopback = Row{
 		health.CheckFails, health.Down,
 		vipFails + "The service listens on port {3} only on loopback",
-		"if clients do not use port {3}, remove try_vip from the health line on each node, then: solovip reload --all; " +
-			"if they do, have the service listen on all addresses",
+		"if clients do not use port {3}, remove try_vip from the health line on each node, then: solovip reload --all; if they do, " +
+			"make the service listen on all addresses",
 	}
 	vipLosesRequests = Row{
 		health.Check, health.Degraded,
 		"the VIP {1} has not answered some of the requests from {4} ({2}). Packets are probably being lost, on {4} or on the holder",
 		"look for errors and dropped packets on both nodes and on their switch ports: ip -s link",
 	}
-	vipDropped        = Row{health.CheckFails, health.Down, vipFails + "vrrp_strict drops every packet to it", strictDrops.next}
+	vipDropped        = Row{health.CheckFails, health.Down, vipFails + "vrrp_strict drops every packet to the VIP", strictDrops.next}
 	vipAnswersWrongly = Row{
 		health.CheckFails, health.Down,
-		vipFails + "The service treats the VIP or other hosts differently", "check the access rules and the virtual hosts of the service",
+		vipFails + "The service responds differently to requests for the VIP, " +
+			"or to requests from other hosts", "check the access rules and the virtual hosts of the service",
 	}
 )
 
@@ -126,7 +127,7 @@ var (
 	ServiceRejoins = Row{
 		health.SpareService, health.Degraded,
 		"this node does not take over until it has rejoined as a replica, because {2}",
-		"solovip status --watch; if it lasts: journalctl -u solovip",
+		"solovip status --watch; if the problem persists: journalctl -u solovip",
 	}
 	ServiceOrphaned = Row{
 		health.SpareService, health.Degraded,
@@ -154,12 +155,13 @@ var (
 	ServiceDoubted = Row{health.Service, health.Degraded, "{2}", "{3}"}
 	ServiceUnknown = Row{
 		health.Service, health.Degraded,
-		"solovip cannot tell whether {1} runs ({2}). It stays on this node until a stop can be verified",
+		"solovip cannot tell whether {1} is running ({2}). The VIP stays on this node until solovip can verify that the service " +
+			"has stopped",
 		"{3}",
 	}
 	ServiceUnknownOnBackup = Row{
 		health.SpareService, health.Degraded,
-		"solovip cannot tell whether a guarded service runs here ({2})",
+		"solovip cannot tell whether a guarded service is running here ({2})",
 		"{3}",
 	}
 	ServiceNotUpgraded = Row{
@@ -188,11 +190,11 @@ var (
 	ledgerFails = Row{
 		health.Ledger, health.Degraded,
 		"the fencing history cannot be written ({1})",
-		"df -h; then free the disk, or repair the state directory",
+		"df -h; then free up disk space, or repair the state directory",
 	}
 	watchdogFails = Row{
 		health.Watchdog, health.Degraded,
-		"the watchdog is {1}, and would not reset this machine in time ({2})",
+		"the watchdog (set to {1}) would not reset this machine in time ({2})",
 		"wdctl; then load the driver of the watchdog, or change `watchdog` in the fencing block",
 	}
 	addressConflict = Row{
@@ -202,14 +204,15 @@ var (
 	}
 	rivalMember = Row{
 		health.Station, health.TwoHolders,
-		"{member} sends adverts without taking part in this cluster, and uses {1}'s VIP {about} too, so clients may reach either host",
+		"{member} is sending adverts but takes no part in this cluster. It is using the VIP {about}, which {1} holds, " +
+			"so clients may reach either host",
 		"systemctl disable --now keepalived; systemctl enable --now solovip",
 	}
-	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "adverts of {1} are discarded here ({2})", sameFiles}
+	advertsDiscarded = Row{health.FilesDiffer, health.Degraded, "this node discards the adverts from {1} ({2})", sameFiles}
 	fenced           = Row{health.Fenced, health.Degraded, "this node was fenced when {1}, and {2}", "solovip fence clear {claim}"}
 	fault            = Row{health.Fault, health.Degraded, "{1} in FAULT because {2}", "journalctl -u solovip --grep {4}"}
 	interfaceFault   = fault.remedy("ip address show dev {word 3}; if that name is wrong, correct it, then: solovip reload")
-	follower         = Row{health.Fault, health.OK, "{2}", "ask the program that chooses the leader"}
+	follower         = Row{health.Fault, health.OK, "{2}", "check the external program that chooses the leader"}
 	linkDown         = fault.remedy("ip link set {word 3} up; if it stays down, check the cable and the switch")
 	checkDown        = Row{health.Check, health.Degraded, "{1}", "journalctl -u solovip --grep {pattern 2}"}
 	rehearsalFails   = Row{health.NoSpare, health.Degraded, "a takeover would fail here, because {1}", "{2}"}
@@ -224,27 +227,28 @@ var (
 	otherWitness = Row{
 		health.Witness, health.Degraded,
 		"{1} and this node use different witnesses, so there is no automatic failover until all nodes use the same one",
-		"correct the witness block there, then: systemctl restart solovip",
+		"correct the witness block on the node that uses the wrong witness, then: systemctl restart solovip",
 	}
 	bucketMute = Row{
 		health.Witness, health.Degraded,
-		"this node cannot hold a VIP without the other node, because the bucket has no vote ({1})",
+		"this node cannot hold a VIP without the other node, because the object-store bucket cannot vote ({1})",
 		"{2}",
 	}
 	bucketSlow = Row{
 		health.Witness, health.Degraded,
-		"the bucket answers so slowly that this node may lose its VIPs if the other one fails",
-		"check the network path to the store, or use a nearer one: it has to answer within 0.4 s",
+		"the object-store bucket answers so slowly that this node may lose its VIPs if the other node fails",
+		"check the network path to the object store, or use a closer store: the bucket has to answer within 0.4 s",
 	}
 	migrationWaits = Row{
 		health.Version, health.Degraded,
-		"{member} still keeps its leases at the witness in the old format 1, and they can be migrated only after it has stopped",
+		"{member} still keeps its leases at the witness in the old format 1, " +
+			"and they can be migrated only after solovip has stopped on {member}",
 		status.UpgradeAll,
 	}
 	partingEnds = Row{
 		health.Witness, health.Degraded,
-		"this node's majority depends on the vote that {1} gave it at a clean shutdown. That vote expires, " +
-			"and this node releases its VIPs in {2}",
+		"this node's majority depends on the vote that {1} gave it at a clean shutdown. That vote expires in {2}, " +
+			"and this node then releases its VIPs",
 		"start {1} or the witness before then",
 	}
 	warmingUp = Row{
@@ -257,7 +261,7 @@ var (
 	unsafeMode = Row{
 		health.Mode, health.Unsafe,
 		"{1}",
-		"configure a cluster with a third member: `solovip init` on it, `solovip join` here",
+		"set up a cluster with a witness: run `solovip init` on a third host, then `solovip join` on this node",
 	}
 	unsafePeer = Row{
 		health.Mode, health.Unsafe,
@@ -266,12 +270,12 @@ var (
 	}
 	otherMode      = Row{health.Members, health.Degraded, modeText, "{3}, then: systemctl restart {4}"}
 	allInOtherMode = otherMode.remedy("systemctl stop solovip, on all other nodes; then here: solovip member reset")
-	quorumLost     = otherMode.remedy("let the cluster block name all members ({3}), and write `mode quorum` into it; " +
-		"then: systemctl restart solovip")
+	quorumLost     = otherMode.remedy("list all members ({3}) in the cluster block, and add `mode quorum` to that block; then: " +
+		"systemctl restart solovip")
 	blockIgnored = Row{
 		health.Members, health.Degraded,
 		"{1}",
-		"solovip member list; then correct the cluster block, and: solovip reload",
+		"solovip member list; correct the cluster block, then: solovip reload",
 	}
 	excluded  = Row{health.Members, health.Degraded, "{1}", "solovip member list"}
 	blockLost = excluded.remedy(status.IfBlocksLost + status.Rejoin + "restart solovip")
@@ -283,7 +287,7 @@ var (
 	}
 	wrongRole = Row{
 		health.Members, health.Degraded,
-		"{1} runs as a witness, but the list of members has it as a node that can hold VIPs",
+		"{1} runs as a witness, but the member list shows it as a node that can hold VIPs",
 		"solovip member replace --witness {word 1} {word 1} {2}",
 	}
 	twoVoters = Row{
@@ -295,12 +299,12 @@ var (
 	// For peers.go.
 	outsideHolder = Row{
 		health.Mode, health.Unsafe,
-		"{member} has the VIPs, but takes no part in this cluster, so two nodes can hold them at once",
+		"{member} has the VIPs, but takes no part in this cluster, so two nodes could hold those VIPs at once",
 		"{1}",
 	}
 	foreignHolder = Row{
 		health.Mode, health.Unsafe,
-		"{1} has the VIPs, and is not a member of this cluster, so two nodes can hold them at once",
+		"{1} has the VIPs, and is not a member of this cluster, so two nodes could hold those VIPs at once",
 		"stop VRRP on {1}, or run `solovip join` there",
 	}
 	otherKey = Row{
@@ -311,12 +315,12 @@ var (
 	neverJoined = Row{
 		health.Unheard, health.Degraded,
 		"{member} has never taken part in this cluster",
-		status.Join + "; if it is off permanently, on another node: solovip member remove {member}",
+		status.Join + "; if {member} is permanently powered off, on another node: solovip member remove {member}",
 	}
 	relayedOnly = Row{
 		health.Unheard, health.Degraded,
 		"this node reaches {about} only through other members, and would lose contact if they failed",
-		"nft list ruleset, on both: something drops TCP or UDP at mesh_port ({2}) between {about} and {1}",
+		"nft list ruleset, on both hosts: something drops TCP or UDP at mesh_port ({2}) between {about} and {1}",
 	}
 	advertsLost = Row{health.Unheard, health.Degraded, "this node receives no VRRP adverts from {about} ({2})", letVRRPPass}
 	meshBlocked = Row{
@@ -333,57 +337,59 @@ var (
 	advertsOnly = Row{
 		health.Unheard, health.Degraded,
 		"{member} does not answer in the mesh, but adverts for {1} are arriving, so it may still be running keepalived",
-		"start solovip, or open mesh_port ({3}); if that host is powered off, the adverts are forged: on {2}: solovip take {word 1}",
+		"start solovip, or open mesh_port ({3}); if that host is powered off, the adverts are forged, so run on {2}: " +
+			"solovip take {word 1}",
 	}
 
 	// For files.go.
 	otherName    = Row{health.FilesDiffer, health.Degraded, "{1}", sameFiles}
 	checkMissing = Row{
 		health.FilesDiffer, health.Degraded,
-		"the check of {about} is missing in its configuration, but {1} has it. A failure of that service on {member} would move no VIP",
+		"the check of {about} is configured on {1} but not on {member}. A failure of that service on {member} would not move any VIP",
 		sameFiles,
 	}
 	guardMissing = Row{
 		health.FilesDiffer, health.Degraded,
-		"this node's configuration lacks the guard that {about} has, so solovip does not start, stop or monitor that service here",
+		"this node's configuration is missing a guard that is configured on {about}, so solovip does not start, " +
+			"stop or monitor that service here",
 		sameFiles,
 	}
 	groupedThere = Row{health.FilesDiffer, health.Degraded, "{about} holds {1} in resource group {2}" + sameNames, sameFiles}
 	groupedHere  = Row{
 		health.FilesDiffer, health.Degraded,
-		"{about} holds {1} in this resource group, and here it is in {2}" + sameNames,
+		"{about} holds {1} in this resource group, but here it belongs to resource group {2}" + sameNames,
 		sameFiles,
 	}
 	missingHere = Row{
 		health.FilesDiffer, health.Degraded,
-		"this node's configuration lacks {1}, which {about} has, so that would not be served after a failover",
+		"this node's configuration is missing {1}, which is configured on {about}, so {1} would not be served after a failover",
 		sameFiles,
 	}
 	missingThere = Row{
 		health.FilesDiffer, health.Degraded,
-		"{member}'s configuration lacks {1}, which {about} has, so that is not being served",
+		"{member}'s configuration is missing {1}, which is configured on {about}, so no node is serving {1}",
 		sameFiles,
 	}
 	vipReplaced = Row{
 		health.FilesDiffer, health.Down,
-		"nobody serves {1} since {member} has loaded a configuration with {2} instead",
-		"put {1} back into the configuration, then: solovip reload; if the change is intended, make it on {about}, too",
+		"no node is serving {1}, because {member} has loaded a configuration that has {2} instead",
+		"put {1} back into the configuration, then: solovip reload; if the change is intended, make the same change on {about}",
 	}
 	vipsDiffer = Row{
 		health.FilesDiffer, health.Degraded,
-		"this node's configuration lacks {2}, which {about} has, and has {1} instead, which nobody serves",
+		"this node's configuration has {1} where that of {about} has {2}, so no node is serving {1}",
 		"correct the configuration that has the wrong address, then: solovip reload --all",
 	}
 	layoutDiffers = Row{
 		health.FilesDiffer, health.Degraded,
 		"this node's configuration and that of {about} have different addresses or guarded services, " +
-			"so not all would be served after a failover",
+			"so some of them would not be served after a failover",
 		sameFiles,
 	}
 	timingDiffers = Row{
 		health.FilesDiffer, health.Degraded,
-		"this node's timing (advert_int, timing) differs from that of {about}, so after a failure others wait {1} for it, " +
-			"and {2} for {about}",
+		"this node's timing (advert_int, timing) differs from that of {about}, so a takeover waits {1} if this node fails, " +
+			"but {2} if {about} fails",
 		"change advert_int or timing here or on {about}, whichever has the outdated configuration, then: solovip reload --all",
 	}
 
@@ -396,7 +402,7 @@ var (
 	noHolder                = Row{health.NoHolder, health.Down, nobody, "{1}"}
 	noHolderSeenFromOutside = Row{
 		health.NoHolder, health.Down,
-		nobody + ", but the other members do not talk to this node, so it cannot tell",
+		nobody + ", but the other members do not communicate with this node, so it cannot tell whether one of them does",
 		"solovip status, on another member",
 	}
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}
@@ -410,25 +416,26 @@ var (
 
 	// For checks.go.
 	weightTooSmall = Row{
-		health.Unwatched, health.Degraded, "the VIP would stay here if {about} failed, because the priority would be {1}, and {2} has {3}",
-		"make the weight stronger by {4} or more, or remove it" + ifIntended,
+		health.Unwatched, health.Degraded, "the VIP would stay here if {about} failed, " +
+			"because the priority would only drop to {1}, and {2} has priority {3}",
+		"increase the absolute value of the weight by {4} or more, or remove the weight" + ifIntended,
 	}
 	weightWithoutPreemption = Row{
 		health.Unwatched, health.Degraded,
 		"the VIP would stay here if {about} failed, because a weight only lowers the priority, and {2} has nopreempt",
-		"remove the weight, so that a failure gives the VIP up" + ifIntended,
+		"remove the weight, so that the node releases the VIP when the check fails" + ifIntended,
 	}
 
 	// For signatures.go.
 	signatureDiffers = Row{
 		health.FilesDiffer, health.Degraded,
-		"adverts of {about} are discarded here, because {1}",
+		"this node discards the adverts from {about}, because {1}",
 		"compare auth_hmac and its keys here and on {about}, then: solovip reload",
 	}
 	clockDiffers = Row{health.Clock, health.Degraded, signatureDiffers.text, compareClocks}
 	clockDrifts  = Row{
 		health.Clock, health.Degraded,
-		"adverts of {about} may soon be discarded here, because {1}",
+		"this node may soon discard the adverts from {about}, because {1}",
 		compareClocks,
 	}
 
@@ -436,8 +443,8 @@ var (
 	serviceWarns = Row{health.Service, health.Degraded, "guard {about}: {1}", "{2}"}
 	addressLost  = Row{
 		health.Network, health.Degraded,
-		"the host has lost {about}, its address in the cluster block, without which the mesh does not work",
-		"add it again; to give the node another address, see Members in docs/tasks/cluster.md",
+		"the host has lost {about}, which is its address in the cluster block. The mesh does not work without that address",
+		"add the address to the host again; to give the node a different address, see Members in docs/tasks/cluster.md",
 	}
 	notAtBoot = Row{
 		health.Program, health.OK,
@@ -446,7 +453,7 @@ var (
 	}
 	notRenewed = Row{
 		health.Certificate, health.OK,
-		"{about} is not enabled, so the certificate would expire",
+		"{about} is not enabled, so the certificate will not be renewed before it expires",
 		"systemctl enable --now {about}",
 	}
 	pathDead = Row{
@@ -463,17 +470,17 @@ var (
 	reloadRefused   = Row{health.Reload, health.Degraded, "the last reload was refused ({1})", "{2}"}
 	leftOut         = Row{
 		health.Reload, health.Degraded,
-		"{about} is left out, because the configuration has an error ({1})",
+		"{about} was skipped, because the configuration has an error ({1})",
 		checkFile,
 	}
 	editRefused = Row{
 		health.Reload, health.Degraded,
-		"{about} was edited and is not loaded, and the next start would refuse it ({1})",
+		"{about} was edited and is not loaded. At its next start, solovip would reject the file ({1})",
 		checkFile,
 	}
 	editBroken = Row{
 		health.Reload, health.Degraded,
-		"{about} was edited and is not loaded, and the next start would go on without its broken part ({1})",
+		"{about} was edited and is not loaded. At its next start, solovip would skip the part of the file that has an error ({1})",
 		checkFile,
 	}
 	editHarms = Row{
@@ -483,17 +490,18 @@ var (
 	}
 	yields = Row{
 		health.Reload, health.Degraded,
-		"{about} leaves the VIP to any other node, because the configuration has an error ({1})",
+		"{about} yields the VIP to any other node, because the configuration has an error ({1})",
 		checkFile,
 	}
 	formerProgram = Row{
 		health.Program, health.Degraded,
 		"the previous version of solovip is still running, because the last live upgrade was refused ({1})",
-		"remove that cause, unless it is gone already; then: solovip node --take-over",
+		"fix that cause if it still exists; then: solovip node --take-over",
 	}
 	installedRefuses = Row{
 		health.Program, health.Degraded,
-		"the installed program refuses the configuration ({1}). The previous version is still running, but a restart may fail",
+		"the newly installed version of solovip rejects the configuration ({1}). The previous version is still running, " +
+			"but a restart may fail",
 		"correct what `solovip config check` shows, or reinstall the previous version; then: solovip node --take-over",
 	}
 	newerRecord = Row{
@@ -504,18 +512,18 @@ var (
 	routeMissing = Row{
 		health.Network, health.Degraded,
 		"{about} is missing ({1})",
-		"compare it with `ip route` and `ip address`; " +
-			"it is added as soon as that is possible. If the configuration is wrong, correct it, then: solovip reload",
+		"compare the configuration with the output of `ip route` and `ip address`; solovip adds what is missing as soon as it can. " +
+			"If the configuration is wrong, correct it, then: solovip reload",
 	}
 	arpFilter = Row{
 		health.Network, health.Degraded,
-		"clients cannot find addresses with use_vmac here, because net.ipv4.conf.all.arp_filter is on",
-		"sysctl -w net.ipv4.conf.all.arp_filter=0; set it for single interfaces instead",
+		"clients get no ARP replies for the use_vmac addresses on this host, because net.ipv4.conf.all.arp_filter is on",
+		"sysctl -w net.ipv4.conf.all.arp_filter=0; set arp_filter on individual interfaces instead",
 	}
 	fifoFails = Row{
 		health.FIFO, health.Degraded,
 		"the notify FIFO {about} does not work ({1})",
-		"start the program that reads it",
+		"start the program that reads the FIFO",
 	}
 	portFails = Row{
 		health.Unwatched, health.Degraded,
@@ -528,7 +536,8 @@ var (
 		"script {about} cannot be started, so a failure of what it checks would not be noticed",
 		"solovip config check; if that finds nothing: journalctl -u solovip --grep tracked",
 	}
-	misbalanced = Row{health.Balancing, health.Degraded, "the kernel does not balance as configured ({1})", "solovip lvs list"}
-	unserved    = Row{health.Balancing, health.Degraded, "nobody serves virtual server {1} ({2})", "solovip lvs list"}
+	misbalanced = Row{health.Balancing, health.Degraded, "the kernel's IPVS table does not match the " +
+		"configuration ({1})", "solovip lvs list"}
+	unserved    = Row{health.Balancing, health.Degraded, "virtual server {1} cannot serve clients ({2})", "solovip lvs list"}
 	belowQuorum = Row{health.Balancing, health.Degraded, "virtual server {1} has lost its quorum: {2}", "solovip lvs list"}
 )

@@ -55,8 +55,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 	var shown []string
 	for _, n := range networks {
 		if n.Prefix.Addr() == vip {
-			return n, fmt.Errorf("this host has the VIP %v on %s already: remove it from the interface, and from the host's network "+
-				"configuration",
+			return n, fmt.Errorf("this host already has the VIP %v on %s: remove it from the interface, "+
+				"and from the host's network configuration",
 				vip, n.Interface)
 		}
 		if n.Prefix.Contains(vip) {
@@ -65,8 +65,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 		shown = append(shown, fmt.Sprintf("%v on %s", n.Prefix, n.Interface))
 	}
 	if len(fitting) == 0 {
-		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (it has %s): correct the VIP, or give "+
-			"an interface an address in that network",
+		return Network{}, fmt.Errorf("no interface of this host is in the network of the VIP %v (the host has %s): "+
+			"correct the VIP, or give an interface an address in that network",
 			vip, strings.Join(shown, ", "))
 	}
 	best := slices.MaxFunc(fitting, func(a, b Network) int { return a.Prefix.Bits() - b.Prefix.Bits() })
@@ -75,8 +75,8 @@ func networkOf(vip netip.Addr, networks []Network, self netip.Addr) (Network, er
 		return fitting[i], nil
 	}
 	if i := slices.IndexFunc(fitting, func(n Network) bool { return n.Interface != best.Interface }); i >= 0 {
-		return best, fmt.Errorf("both %s and %s are in the network of the VIP %v: write a vrrp_instance with the right interface on "+
-			"each node",
+		return best, fmt.Errorf("both %s and %s are in the network of the VIP %v: "+
+			"add a vrrp_instance with the right interface to the configuration of each node",
 			best.Interface, fitting[i].Interface, vip)
 	}
 	return best, nil
@@ -88,7 +88,8 @@ func (v VIP) within(n Network) (netip.Prefix, error) {
 	network := n.Prefix.Masked()
 	isBroadcast := v.Addr.Is4() && !network.Contains(v.Addr.Next())
 	if v.Addr == network.Addr() || isBroadcast {
-		return network, fmt.Errorf("the VIP %v is reserved in the network %v", v.Addr, network)
+		return network, fmt.Errorf("the VIP %v is the network or broadcast address of %v: "+
+			"choose a different address", v.Addr, network)
 	}
 	switch v.Bits {
 	case 0, network.Bits():
@@ -96,5 +97,6 @@ func (v VIP) within(n Network) (netip.Prefix, error) {
 	case v.Addr.BitLen():
 		return netip.PrefixFrom(v.Addr, v.Bits), nil
 	}
-	return network, fmt.Errorf("the VIP %v/%d does not fit the network %v on %s: leave out /%[2]d", v.Addr, v.Bits, network, n.Interface)
+	return network, fmt.Errorf("the VIP %v/%d has a different prefix length than the network %v on %s: "+
+		"omit the /%[2]d", v.Addr, v.Bits, network, n.Interface)
 }

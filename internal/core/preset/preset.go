@@ -77,7 +77,7 @@ func ParseVIP(text string) (VIP, error) {
 	}
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil || prefix.Bits() == 0 {
-		return VIP{}, fmt.Errorf("--vip %.60q is not an address: write one such as 10.0.0.100 or 2001:db8::100", text)
+		return VIP{}, fmt.Errorf("--vip %.60q is not an IP address: use an address such as 10.0.0.100 or 2001:db8::100", text)
 	}
 	return VIP{Addr: prefix.Addr(), Bits: prefix.Bits()}, nil
 }
@@ -96,7 +96,7 @@ func (p Preset) Addrs() (all []netip.Addr) {
 // Validate returns an error if a value must not go into a configuration file. It never quotes the URL, which may have a password.
 func (p Preset) Validate() error {
 	if len(p.VIPs) > maxVIPs {
-		return fmt.Errorf("--vip takes at most %d addresses: write the others into solovip.conf afterwards", maxVIPs)
+		return fmt.Errorf("--vip accepts at most %d addresses: add the others to solovip.conf afterwards", maxVIPs)
 	}
 	addrs := p.Addrs()
 	for i, addr := range addrs {
@@ -105,7 +105,7 @@ func (p Preset) Validate() error {
 			return fmt.Errorf("--vip %.60q cannot be a VIP: choose a free address in the nodes' network", addr)
 		}
 		if slices.Contains(addrs[:i], addr) {
-			return fmt.Errorf("--vip %v is given twice: name each address once", addr)
+			return fmt.Errorf("--vip %v is given twice: list each address only once", addr)
 		}
 	}
 	if p.Check == "" {
@@ -115,19 +115,20 @@ func (p Preset) Validate() error {
 }
 
 func validateCheck(text string) error {
-	const later = "write such a check into solovip.conf afterwards, as docs/tasks/health.md says"
+	const later = "add such a check to solovip.conf afterwards, as described in docs/tasks/health.md"
 	if len(text) > maxURL {
-		return fmt.Errorf("--check is too long: write at most %d bytes", maxURL)
+		return fmt.Errorf("--check is too long: the limit is %d bytes", maxURL)
 	}
 	if strings.Contains(text, "@") {
-		return errors.New("--check takes no user or password: " + later)
+		return errors.New("--check does not accept a URL with a user name or password: " + later)
 	}
 	if strings.Trim(text, urlLetters) != "" {
-		return errors.New("--check takes one URL without spaces, options or special characters: encode them as %XX, or " + later)
+		return errors.New("--check accepts one URL without spaces, options or special characters: " +
+			"encode special characters as %XX, or " + later)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme == "" || !isLoopback(u.Hostname()) {
-		return errors.New("--check takes a URL with 127.0.0.1 or [::1], since each node checks its own service: for example, " +
+		return errors.New("--check needs a URL with 127.0.0.1 or [::1], since each node checks its own service: for example, " +
 			"http://127.0.0.1/")
 	}
 	return nil

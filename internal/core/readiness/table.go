@@ -80,10 +80,11 @@ type Row struct {
 //
 //nolint:gochecknoglobals // a table
 var Table = map[Code]Row{
-	DeadLink: {Level: Broken, Outage: true, Refuses: true, Text: "{2} does not answer on interface {1}, although it answers {3}"},
+	DeadLink: {Level: Broken, Outage: true, Refuses: true, Text: "{2} does not answer on interface {1}, " +
+		"although it answers the peer {3}"},
 	DeafLink: {
 		Level: Broken, Outage: true, Refuses: true,
-		Text: "{2} has stopped answering on {1}, and the peer {3} became unreachable at the same time",
+		Text: "{2} has stopped answering on interface {1}, and the peer {3} became unreachable at the same time",
 	},
 
 	UnitMasked:    {Level: Broken, OnHolder: Harmless, Refuses: true, Text: "its guarded unit {1} is masked"},
@@ -97,8 +98,8 @@ var Table = map[Code]Row{
 	HealthDoubted: {Level: Doubtful, OnHolder: Stays, Text: "the health check {2} of guard {1} has just failed ({3})"},
 
 	MissingPart:    {Level: Impaired, Text: "{1} is missing"},
-	MissingVIP:     {Level: Impaired, OnHolder: Harmless, Text: "its configuration lacks the VIP {1}"},
-	ServiceUnknown: {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "solovip cannot tell whether {1} runs ({2})"},
+	MissingVIP:     {Level: Impaired, OnHolder: Harmless, Text: "its configuration does not include the VIP {1}"},
+	ServiceUnknown: {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "solovip cannot tell whether {1} is running ({2})"},
 	RoleWarns:      {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "the role command of {1} reports a warning"},
 	RehearsalFails: {Level: Impaired, OnHolder: Harmless, Refuses: true, Text: "{1}"},
 
@@ -112,12 +113,13 @@ var Table = map[Code]Row{
 	},
 	TakeFailed: {Level: Unproven, OnHolder: Harmless, Text: "{1}"},
 
-	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its periodic check of the {1} has stopped running"},
-	VoterLate:      {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
-	VIPFails:       {Level: Weak, OnHolder: Stays, Outage: true, Text: "the VIP {2} does not answer the check of guard {1} ({3})"},
-	CheckFails:     {Level: Weak, OnHolder: Stays, Outage: true, Lowers: true, Text: "{1} {2}"},
-	TrackerLowers:  {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
-	BonusMissing:   {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
+	RehearsalStale: {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "its periodic takeover test (the {1} check) has " +
+		"stopped running"},
+	VoterLate:     {Level: Weak, OnHolder: Harmless, Refuses: true, Text: "{1}"},
+	VIPFails:      {Level: Weak, OnHolder: Stays, Outage: true, Text: "the VIP {2} does not answer the check of guard {1} ({3})"},
+	CheckFails:    {Level: Weak, OnHolder: Stays, Outage: true, Lowers: true, Text: "{1} {2}"},
+	TrackerLowers: {Level: Weak, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
+	BonusMissing:  {Level: Doubtful, OnHolder: Stays, Lowers: true, Text: "{1} {2}"},
 }
 
 // row returns what the code means. An unknown code comes from a newer release. It must not move a VIP during an upgrade, but its node does
@@ -126,5 +128,6 @@ func (c Code) row() Row {
 	if row, known := Table[c]; known {
 		return row
 	}
-	return Row{Level: Weak, OnHolder: Stays, Text: "a later release reports " + string(c)}
+	return Row{Level: Weak, OnHolder: Stays, Text: "a newer solovip release reports a problem that this release does " +
+		"not know: " + string(c)}
 }

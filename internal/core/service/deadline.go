@@ -62,7 +62,7 @@ func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation
 	if now.Before(deadline) {
 		return nil, deadline
 	}
-	why := fmt.Sprintf("%s, %v after its start", m.symptom.Why, budget)
+	why := fmt.Sprintf("%s, even %v after the service was started", m.symptom.Why, budget)
 	return &Observation{Sign: overdue, Why: why, countsAs: countsAs}, time.Time{}
 }
 
@@ -93,7 +93,7 @@ func (o Observation) Final(rules Rules) Observation {
 // CutShort returns the failure to pass to Observe when a start is still unhealthy at its time limit. The failure uses up all restarts,
 // because clients are waiting and another node can take over.
 func (m *Machine) CutShort(rules Rules, limit time.Duration) Observation {
-	why := fmt.Sprintf("%s, %v after its start", m.symptom.Why, limit)
+	why := fmt.Sprintf("%s, even %v after the service was started", m.symptom.Why, limit)
 	return Observation{Sign: overdue, Why: why, countsAs: rules.Tries}
 }
 
@@ -104,7 +104,7 @@ func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observa
 	if now.Before(deadline) {
 		return nil, deadline
 	}
-	why := fmt.Sprintf("%s after %v; a start_timeout can give it longer", m.symptom.Why, promotionBudget)
+	why := fmt.Sprintf("%s after %v; to allow more time, set start_timeout in the guard", m.symptom.Why, promotionBudget)
 	// It uses up all tries, because a restart would only begin it anew.
 	return &Observation{Sign: overdue, Why: why, countsAs: rules.Tries}, time.Time{}
 }

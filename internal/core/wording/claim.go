@@ -87,7 +87,7 @@ func (c Claim) Why() string {
 // whyBackup says why VRRP leaves this node a backup. The text has no times in it, so that the status can merge claims with the same reason.
 func (c Claim) whyBackup() string {
 	if c.Master == nil {
-		return "this node waits for adverts until its master down timer expires"
+		return "this node is waiting for adverts until its master down timer expires"
 	}
 	why := fmt.Sprintf("%s is MASTER, and sends adverts with priority %d", c.Master.Name, c.Master.Priority)
 	if c.Master.NoPreempt {
@@ -114,7 +114,7 @@ func (c Claim) nextChange() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf(format, c.Fenced.WaitsFor, shellword.Quote(c.Name)))
 	case c.Barred.Code != "":
 		why := c.Barred // the status chooses its remedy by the code and the subject
-		why.Text = "this node takes no VIP while " + why.Text
+		why.Text = "this node does not take the VIP, because " + why.Text
 		return why
 	case c.Verdict.Do == arbiter.Refuse:
 		return c.endOfRefusal()
@@ -140,7 +140,7 @@ func (c Claim) endOfStage() string {
 	case c.Mode.ByEvidence(): // mode veto, in which only the answers of the peers and of the link prevent two holders
 		return "this node releases the VIP if another holder has a higher fencing token or priority, or on an operator's command"
 	}
-	return "this node releases the VIP if an advert of a higher priority arrives, or on an operator's command"
+	return "this node releases the VIP if an advert with a higher priority arrives, or on an operator's command"
 }
 
 // nextStepOfTake says what a node waits for that wants the claim, and is not refused.
@@ -153,11 +153,11 @@ func (c Claim) nextStepOfTake() string {
 	case v.Do == arbiter.Handover && c.Postponed != nil:
 		return "the failback is postponed: " + c.Postponed.Why.String()
 	case v.Do == arbiter.Handover:
-		return v.Peer + " has to hand the VIP over, and has been asked to"
+		return v.Peer + " has to hand the VIP over, which this node has requested"
 	case v.Do == arbiter.Consult:
-		return "the other nodes have to answer, or to stay unreachable until they count as down"
+		return "the other nodes have to answer, or stay unreachable for long enough to be considered down"
 	case v.Do == arbiter.Shoot:
-		return "a fence agent has to verify that " + v.Peer + " is switched off, or it has to be reachable again"
+		return "a fence agent has to verify that " + v.Peer + " is powered off, or that node has to become reachable again"
 	}
 	return "nothing: this node is taking the VIP"
 }
@@ -167,7 +167,7 @@ func (c Claim) endOfRefusal() arbiter.Reason {
 	var text string
 	switch {
 	case !c.AllBackup:
-		text = "the instances have to be BACKUP: " + c.State.String()
+		text = "all VRRP instances of the resource group have to be in state BACKUP, but the state is " + c.State.String()
 	case c.Timed:
 		text = "this node has to wait: " + c.Restraint.String()
 	case !c.Restraint.IsZero() && !c.HandedOver: // after an operator's handover nothing is broken
@@ -178,7 +178,8 @@ func (c Claim) endOfRefusal() arbiter.Reason {
 	case c.Verdict.Manual: // the verdict names the command
 		return c.Verdict.Reason()
 	default:
-		text = "the holder's adverts have to be missing for " + quote.Duration(c.MasterDown) + ", or it has to hand over"
+		text = "the holder's adverts have to be missing for " + quote.Duration(c.MasterDown) + ", or the holder has to hand " +
+			"over the VIP"
 	}
 	return arbiter.Because(arbiter.ReasonOther, text)
 }

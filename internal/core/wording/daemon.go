@@ -31,14 +31,14 @@ var (
 		"a reload has changed the sync group of an instance, and the instance has to release its VIPs for that change")
 	SecondReload         = plain("second-reload", "a second reload has changed the sync groups while the instance was moving")
 	NoLongerHeld         = with1[string]("no-longer-held", "%s is not held any more")
-	NewGroupLate         = plain("new-group-late", "the new resource group was not held in time")
+	NewGroupLate         = plain("new-group-late", "this node did not become the holder of the new resource group in time")
 	MovedToGroup         = with2[string, string]("moved-to-group", "moved from resource group %s to %s")
 	ByReload             = plain("by-reload", "a reload")
 	GainedServedInstance = with1[string]("gained-served-instance", "a reload has added %s, for which another node is MASTER")
 	LeftGroup            = with1[string]("left-group", "taken out of sync group %s")
 	ServiceInOtherGroup  = with3[string, string, string]("service-in-other-group",
 		"%s runs %s for resource group %s: use the same guards in both configurations")
-	HeldWithout         = with1[string]("held-without", "held without %s")
+	HeldWithout         = with1[string]("held-without", "holding this resource group without %s")
 	AddressInOtherGroup = with3[string, string, string]("address-in-other-group",
 		"%s holds %s in resource group %s: use the same instances and groups in both configurations")
 	RecordedInOtherGroup = with3[string, string, string]("recorded-in-other-group",
@@ -49,9 +49,10 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	VoterLate        = with2[string, time.Duration]("voter-late", "%s does not answer within %v")
-	PingVoter        = with1[string]("ping-voter", "ping %s; if it is that far away, set a longer advert_int on all nodes")
-	ReadLogOrRestart = plain("read-log-or-restart", "journalctl -u solovip; if it lasts: systemctl restart solovip")
+	VoterLate = with2[string, time.Duration]("voter-late", "%s does not answer within %v")
+	PingVoter = with1[string]("ping-voter",
+		"ping %s; if the round trip really takes that long, set a longer advert_int on all nodes")
+	ReadLogOrRestart = plain("read-log-or-restart", "journalctl -u solovip; if the problem persists: systemctl restart solovip")
 	ReadLog          = plain("read-log", "journalctl -u solovip")
 	CheckCable       = with1[string]("check-cable", "check the cable and the switch port of %s")
 )

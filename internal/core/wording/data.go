@@ -11,33 +11,38 @@ package wording
 //
 //nolint:gochecknoglobals // a table
 var (
-	TwoPrimaries     = with2[string, string]("two-primaries", "%s is a primary here and on %s: stop the one with the older data")
+	TwoPrimaries = with2[string, string]("two-primaries",
+		"%s is running as a primary both on this node and on %s: stop the primary that has the older data")
 	PrimaryElsewhere = with2[string, string]("primary-elsewhere", "this node does not take %s, because its primary is running on %s")
-	ServerNotUp      = with1[string]("server-not-up", "%s does not run here")
+	ServerNotUp      = with1[string]("server-not-up", "%s is not running on this node")
 	HeadStart        = with2[string, string]("head-start",
 		"%s was the last node to run guard %s, so after a start it gets the first chance to take the VIP")
 	RoleUnknown           = with1[string]("role-unknown", "the role of %s on this node is not known yet")
 	PrimaryMayBeElsewhere = with3[string, string, string]("primary-may-be-elsewhere",
-		"%s may have the primary of %s: give it this guard, and run solovip there. Only if %[1]s is off, "+
-			"run `solovip guard clear %[2]s` on %[3]s")
+		"%s may be running the primary of %s: configure the same guard on %[1]s, and start solovip there. "+
+			"Only if %[1]s is powered off, run `solovip guard clear %[2]s` on %[3]s")
 	NoPrimaryYet = with1[string]("no-primary-yet",
-		"no node has a primary of %s yet: run `solovip guard clear %[1]s` on the one with the newest data")
+		"no node has a primary of %s yet: run `solovip guard clear %[1]s` on the node with the newest data")
 )
 
 // The messages about the replicated record of which node last ran a service, and so has the newest data.
 //
 //nolint:gochecknoglobals // a table
 var (
-	OwnRunForgotten    = with1[string]("own-run-forgotten", "this node last ran %s, but its state directory has no record of that")
-	RanAfterThisNode   = with2[string, string]("ran-after-this-node", "%s has run %s after this node")
+	OwnRunForgotten = with1[string]("own-run-forgotten",
+		"this node was the last to run %s, but its state directory has no record of that")
+	RanAfterThisNode   = with2[string, string]("ran-after-this-node", "%s has run %s more recently than this node")
 	RanWithoutThisNode = with2[string, string]("ran-without-this-node", "%s has run %s without this node")
-	OutUntilRejoined   = with1[Phrase]("out-until-rejoined", "%s: it does not take over until its rejoin command has succeeded")
-	OutUntilCleared    = with2[Phrase, string]("out-until-cleared", "%s: it does not take over until `solovip guard clear %s`")
-	RejoinRuns         = with1[string]("rejoin-runs", "the rejoin command of %s still runs")
-	GuardNeedsUpgrade  = with2[string, string]("guard-needs-upgrade", "guard %s needs all members upgraded, and %s is not")
-	RecordUnread       = with2[string, string]("record-unread", "%s may have run %s since this node did")
-	StaysOut           = plain("stays-out", "this node will not take over: its data may be stale")
-	ExclusionUnsure    = with1[string]("exclusion-unsure",
+	OutUntilRejoined   = with1[Phrase]("out-until-rejoined",
+		"%s: this node does not take over until its rejoin command has succeeded")
+	OutUntilCleared = with2[Phrase, string]("out-until-cleared",
+		"%s: this node does not take over until you run `solovip guard clear %s`")
+	RejoinRuns        = with1[string]("rejoin-runs", "the rejoin command of %s is still running")
+	GuardNeedsUpgrade = with2[string, string]("guard-needs-upgrade",
+		"guard %s requires all members to be upgraded (not upgraded yet: %s)")
+	RecordUnread    = with2[string, string]("record-unread", "%s may have run %s more recently than this node")
+	StaysOut        = plain("stays-out", "this node will not take over: its data may be stale")
+	ExclusionUnsure = with1[string]("exclusion-unsure",
 		"this node has released %s, so the other nodes may not have been marked as stale")
 	OthersExcluded = with1[string]("others-excluded", "the other nodes will not take over %s until they are cleared")
 )
@@ -49,17 +54,18 @@ var (
 	RejoinFails     = plain("rejoin-fails", "this node has not rejoined yet")
 	Rejoined        = plain("rejoined", "this node has rejoined as a replica")
 	RejoinSucceeded = with1[string]("rejoin-succeeded", "the rejoin command of %s has succeeded")
-	NoGuardStaysOut = with1[string]("no-guard-stays-out", "no guard of %s has roles or stay_out, so no node stays out of it")
-	GuardCleared    = with1[string]("guard-cleared",
-		"this node no longer stays out of %s: it may take over with the data that it has")
+	NoGuardStaysOut = with1[string]("no-guard-stays-out",
+		"no guard of %s uses roles or stay_out, so no node is ever excluded because of stale data")
+	GuardCleared = with1[string]("guard-cleared",
+		"this node is no longer excluded from %s: it may take over with its current data")
 	StartsUnread = with2[string, Phrase]("starts-unread",
-		"starting %s here, although %s. The other nodes stay out until they are cleared")
+		"starting %s here, although %s. The other nodes will not take over until they are cleared")
 	MayPromoteFirst        = with1[string]("may-promote-first", "this node may now promote %s to the first primary")
-	NotOut                 = with1[string]("not-out", "this node does not stay out of %s")
+	NotOut                 = with1[string]("not-out", "this node is not excluded from %s, so there is nothing to clear")
 	OperatorVouchesForData = plain("operator-vouches-for-data", "an operator says that this node has the newest data")
-	LacksStayOut           = with1[string]("lacks-stay-out", "guard %s lacks stay_out, so no node would stay out")
+	LacksStayOut           = with1[string]("lacks-stay-out", "guard %s does not have stay_out, so the other nodes cannot be excluded")
 	ExcludeOnHolder        = with2[string, string]("exclude-on-holder",
-		"%s does not run on this node: give the command on the holder of %s")
+		"%s is not running on this node: run this command on the holder of %s")
 	ExcludingOthers = plain("excluding-others", "marking the data of the other nodes as stale, so that they do not take over")
 	GoesOnAlone     = with1[string]("goes-on-alone", "%s continues without the other nodes")
 )

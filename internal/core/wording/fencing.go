@@ -15,22 +15,22 @@ import (
 //
 //nolint:gochecknoglobals // a table
 var (
-	HeldSinceFencing      = plain("held-since-fencing", "the previous run held the VIP again after this fencing")
+	HeldSinceFencing      = plain("held-since-fencing", "the previous run of the daemon took the VIP again after this fencing")
 	StepCleanedAtStart    = plain("step-cleaned-at-start", "cleaned up at the next start of the daemon")
 	StillFenced           = plain("still-fenced", "still fenced since a previous run")
-	Crashed               = plain("crashed", "a previous run of the daemon ended without releasing the VIP")
-	StepCleanedAfterCrash = plain("step-cleaned-after-crash", "VIPs removed and guarded services stopped before this start")
-	NoBanAfterCrash       = plain("no-ban-after-crash", "this start may take the VIP at once")
+	Crashed               = plain("crashed", "a previous run of the daemon exited without releasing the VIP")
+	StepCleanedAfterCrash = plain("step-cleaned-after-crash", "VIPs removed and guarded services stopped before the daemon restarted")
+	NoBanAfterCrash       = plain("no-ban-after-crash", "the restarted daemon may take the VIP at once")
 	StepGateShut          = plain("step-gate-shut", "VIP traffic blocked")
 	StepAddressesOff      = plain("step-addresses-off", "VIPs removed")
 	NowFenced             = plain("now-fenced", "fenced: this node stays out of the election for this VIP until the cause is gone")
 	StepServicesStopped   = plain("step-services-stopped", "guarded services stopped")
-	StepAlwaysStopped     = plain("step-always-stopped", "guarded services of every node stopped")
+	StepAlwaysStopped     = plain("step-always-stopped", "stopped the guarded services that normally run on every node")
 	StopUnverified        = with1[string]("stop-unverified", "solovip cannot verify that a guarded service has stopped: %s")
 	AwaitsPermission      = with1[string]("awaits-permission", "a new permission to hold the VIP, which it cannot get while %s")
 	FencingCleared        = plain("fencing-cleared", "no longer fenced")
 	FencedAndReleasing    = with1[string]("fenced-and-releasing", "this node was fenced when %s. It is still releasing the VIP")
-	FencedAndWaiting      = with2[string, string]("fenced-and-waiting", "this node was fenced when %s. It waits for %s")
+	FencedAndWaiting      = with2[string, string]("fenced-and-waiting", "this node was fenced when %s. It is waiting for %s")
 	AwaitsRelease         = plain("awaits-release", "the release to finish")
 )
 
@@ -38,9 +38,9 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	WillSwitchOff   = plain("will-switch-off", "another node will be switched off, because no path reaches it")
+	WillSwitchOff   = plain("will-switch-off", "another node will be switched off, because it is unreachable")
 	NodeIn          = with2[string, string]("node-in", "%s, in %s")
-	StepSwitchOff   = with1[string]("step-switch-off", "switch %s off, and verify it")
+	StepSwitchOff   = with1[string]("step-switch-off", "power off %s, and verify that it is off")
 	SwitchOffFailed = plain("switch-off-failed",
 		"another node could not be switched off, so this node does not take over from it")
 	SwitchedOff = plain("switched-off", "a fence agent has switched another node off")
@@ -58,8 +58,8 @@ var (
 		"this node holds no VIP: the configuration requires a watchdog, and none works")
 	WatchdogFails   = plain("watchdog-fails", "no watchdog would reset this machine in time if it hung")
 	WatchdogTooSlow = with2[time.Duration, time.Duration]("watchdog-too-slow",
-		"its timeout is %v, but the timing and the guards' kill_timeout allow %v at most: "+
-			"otherwise another node could start the guarded services before this machine is reset")
+		"the watchdog's timeout is %v, but the cluster's timing and the guards' kill_timeout allow at most %v. "+
+			"With a longer timeout, another node could start the guarded services before this machine is reset")
 	WatchdogRequired = with1[Phrase]("watchdog-required", "a watchdog is required: %v")
-	WatchdogNotOpen  = plain("watchdog-not-open", "a watchdog is required, and not open yet")
+	WatchdogNotOpen  = plain("watchdog-not-open", "a watchdog is required, but the watchdog device has not been opened yet")
 )

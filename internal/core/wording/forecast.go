@@ -16,12 +16,14 @@ var (
 	NoWitnessToLose    = plain("no-witness-to-lose", "no witness is configured: nothing would change")
 	WouldNotTake       = with2[string, string]("would-not-take", "%s takes no VIP: %s")
 	EvenFromLiveHolder = with1[Phrase]("even-from-live-holder",
-		"%s, even if the peer is alive and holds it, which would cause split brain")
+		"%s, even if the peer is alive and holds the VIP, which would cause split brain")
 	UnlessStillPermitted = with1[Phrase]("unless-still-permitted", "%s, unless the holder still has permission")
 	PeerIsolationDecides = with1[Phrase]("peer-isolation-decides",
-		"%s; on_isolation of the peer decides whether there are two holders")
-	PeerTakesItToo        = with1[Phrase]("peer-takes-it-too", "%s; a peer that is only cut off takes it too, which causes split brain")
-	NotAMember            = plain("not-a-member", "this node is not a member, and cannot tell: ask a member")
+		"%s; the peer's on_isolation setting decides whether the peer takes the VIP too")
+	PeerTakesItToo = with1[Phrase]("peer-takes-it-too",
+		"%s; if the peer is only cut off and still running, it takes the VIP too, which causes split brain")
+	NotAMember = plain("not-a-member",
+		"this node is not a member of the cluster, so it cannot predict the outcome: run this command on a member")
 	NoHolderKnown         = plain("no-holder-known", "no holder of the VIP is known")
 	ButWouldNotServe      = with2[Phrase, string]("but-would-not-serve", "%s, but %s")
 	ReadyOnlyInOtherGroup = plain("ready-only-in-other-group",
@@ -33,7 +35,7 @@ var (
 	NobodyReadyAfterStop = with1[string]("nobody-ready-after-stop", "no other node would be ready to take the VIP from %s")
 	ButNoBackup          = with1[Phrase]("but-no-backup", "%s, but nobody could take over from it")
 	WouldFenceHolder     = with1[string]("would-fence-holder",
-		"%s has a fence agent switch the holder off, and takes the VIP when that is verified (on_isolation fence)")
+		"%s uses a fence agent to power off the holder, and takes the VIP once the power-off is verified (on_isolation fence)")
 	WouldTakeThenStart = with3[string, string, time.Duration]("would-take-then-start",
 		"%s takes the VIP after %s, and starts its guarded services %v later")
 	WouldTake    = with2[string, string]("would-take", "%s takes the VIP after %s")
@@ -53,9 +55,9 @@ var (
 	NobodyServes       = with1[string]("nobody-serves", "no node is known to serve %s")
 	NoBackupKnown      = with1[string]("no-backup-known", "this node holds %s, and knows of no backup")
 	MoveLeaderFirst    = with1[string]("move-leader-first",
-		"this node holds %s: let the program that chooses the leader move it first")
+		"this node holds %s: first move the leader role to another node, using the program that chooses the leader")
 	HandoverWouldBeSlow = with1[string]("handover-would-be-slow",
-		"the witness or %s has just started, so a handover would take seconds")
+		"the witness or %s has just started, so a handover would take several seconds")
 	BackupDoubtful = with2[string, string]("backup-doubtful",
 		"%s. If that is normal on a backup, move the VIP first: solovip handover %s")
 	NoOtherNode = plain("no-other-node", "there is no other node")

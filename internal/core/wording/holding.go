@@ -19,7 +19,7 @@ import (
 var (
 	DaemonStops            = plain("daemon-stops", "the daemon is stopping")
 	InStandby              = plain("in-standby", "this node is in standby mode, until `solovip standby off`")
-	InstancesMovedAway     = plain("instances-moved-away", "a reload has moved its instances to other resource groups")
+	InstancesMovedAway     = plain("instances-moved-away", "a reload has moved the instances of this resource group to other groups")
 	ChangedByReload        = plain("changed-by-reload", "a reload has removed or changed this resource group")
 	StateNotStored         = with1[string]("state-not-stored", "this node's state cannot be stored (%s)")
 	InstanceStillReleasing = with1[string]("instance-still-releasing", "another resource group is still releasing %s")
@@ -41,11 +41,11 @@ var (
 		"leaving the VIP to its holder for now, although this node has the higher priority")
 	AskingForHandover = plain("asking-for-handover", "asking for a handover")
 	KeptByOperator    = with2[string, string]("kept-by-operator",
-		"an operator has moved the VIP, so %s keeps it, although the priority is higher here: "+
-			"`solovip handover %s` on %[1]s gives it back")
+		"%s keeps the VIP because an operator has moved it, although this node has the higher priority. To move it back, "+
+			"run `solovip handover %s` on %[1]s")
 	KeptForFinding = with2[string, readiness.Finding]("kept-for-finding", "%s keeps the VIP, because on this node %v")
 	KeptForLink    = with2[string, string]("kept-for-link",
-		"%s keeps the VIP, because nothing shows that clients reach this node on %s")
+		"%s keeps the VIP, because solovip cannot confirm that clients can reach this node on %s")
 	KeptForStart = with1[string]("kept-for-start", "%s keeps the VIP, because the guarded services are not up yet on this node")
 	KeptForNow   = with4[string, time.Duration, Phrase, Phrase]("kept-for-now",
 		"%s keeps the VIP for another %v, because %s. `%s` ends the wait")
@@ -57,7 +57,7 @@ var (
 			"After a repair, `solovip guard resume %s` on this node ends the wait")
 	HandoverTo         = with2[string, string]("handover-to", "solovip handover %s --to %s")
 	NotHealthyForLong  = plain("not-healthy-for-long", "this node has not been healthy for long enough")
-	TakeHasFailed      = with1[string]("take-has-failed", "this node has failed to take it (%s)")
+	TakeHasFailed      = with1[string]("take-has-failed", "this node failed to take the VIP earlier (%s)")
 	ProbablyOverloaded = plain("probably-overloaded", "the service is probably overloaded")
 
 	LinkOf = with1[string]("link-of", "the link of %s")
@@ -80,12 +80,12 @@ var (
 //nolint:gochecknoglobals // a table
 var (
 	WouldDependOnHolder = with2[string, string]("would-depend-on-holder",
-		"%s would lose the VIP if %s failed, while %[2]s can keep it alone")
+		"after a move, %s would lose the VIP if %s failed, whereas %[2]s can keep the VIP on its own")
 	ReleasedInVain    = plain("released-in-vain", "the last holder has released the VIP, but this node got no permission")
 	TokenNotStored    = plain("token-not-stored", "the fencing token cannot be stored")
 	PeerServesBetter  = with2[readiness.Finding, string]("peer-serves-better", "%v, and %s would serve better")
 	PriorityNotHigher = with2[uint8, uint8]("priority-not-higher",
-		"the asking node's priority %d is not higher than the holder's %d")
+		"the requesting node's priority (%d) is not higher than the holder's (%d)")
 	NotANode         = with1[string]("not-a-node", "%s cannot hold the VIP")
 	WitnessCatchesUp = plain("witness-catches-up", "the witness has just come back, and is still learning who holds which VIP")
 	LeaseInDoubt     = plain("lease-in-doubt",

@@ -19,7 +19,7 @@ var (
 	TakesDespiteARP   = plain("takes-despite-arp", "this node takes the VIP anyway once it has permission")
 	WaitsWhileARP     = plain("waits-while-arp", "this node does not take the VIP while that host answers for it")
 	WaitsForARPAtMost = with1[time.Duration]("waits-for-arp-at-most",
-		"with nopreempt this node waits until that host stops answering, but %v at most")
+		"with nopreempt this node waits until that host stops answering, but for at most %v")
 	WaitsForARPOrPeer = with1[string]("waits-for-arp-or-peer",
 		"this node waits until that host stops answering, or %s is reachable")
 	StrangerAnswersARP = plain("stranger-answers-arp", "another host answers for the VIP although no holder is known")
@@ -27,11 +27,12 @@ var (
 	AddressConflict    = plain("address-conflict", "another host uses the VIP")
 	ConflictIgnored    = with2[string, netip.Addr]("conflict-ignored", "%s is using %s too: plain VRRP does not resolve address conflicts")
 	ConflictPersists   = with2[string, netip.Addr]("conflict-persists",
-		"%s has %s too: it keeps coming back, so this node sends no more gratuitous ARP against it. If it is a peer, "+
-			"the node with the lower fencing token releases. Any other device has to be found and stopped")
-	ConflictOpposed = with2[string, netip.Addr]("conflict-opposed",
-		"%s has %s too: this node sends gratuitous ARP again. If it is a peer, the node with the lower fencing token releases. "+
+		"%s is using %s too. The conflict keeps recurring, so this node has stopped sending gratuitous ARP in response. "+
+			"If that host is a peer, the node with the lower fencing token releases the VIP. "+
 			"Any other device has to be found and stopped")
+	ConflictOpposed = with2[string, netip.Addr]("conflict-opposed",
+		"%s is using %s too, so this node sends gratuitous ARP again. If that host is a peer, "+
+			"the node with the lower fencing token releases the VIP. Any other device has to be found and stopped")
 )
 
 // The messages about VRRP adverts and changes of state.
@@ -54,8 +55,8 @@ var (
 	MemberUnreachable = plain("member-unreachable", "member unreachable")
 	MemberReachable   = plain("member-reachable", "member reachable")
 	UnknownClaim      = plain("unknown-claim", "no such instance or sync group here")
-	NotHeldHere       = with1[string]("not-held-here", "this node does not hold it (%s)")
-	UnknownRequest    = with1[arbiter.RequestKind]("unknown-request", "request kind %d is not known to this version")
+	NotHeldHere       = with1[string]("not-held-here", "this node does not hold the VIP (phase: %s)")
+	UnknownRequest    = with1[arbiter.RequestKind]("unknown-request", "this version of solovip does not support requests of type %d")
 	VoterWithoutDisk  = with1[string]("voter-without-disk", "%s (it cannot store its state)")
 )
 
@@ -67,7 +68,7 @@ var (
 	AnswersFor       = with1[string]("answers-for", "answers for %s")
 	ReferenceAnswers = with1[string]("reference-answers", "answers: %s")
 	PeerHolds        = with2[arbiter.Token, uint8]("peer-holds", "holds the VIP, token %d, priority %d")
-	PeerDoesNotHold  = with2[arbiter.Token, uint8]("peer-does-not-hold", "does not hold the VIP, knows token %d, priority %d")
-	PeerUnreachable  = plain("peer-unreachable", "unreachable by every path")
+	PeerDoesNotHold  = with2[arbiter.Token, uint8]("peer-does-not-hold", "does not hold the VIP, highest known token %d, priority %d")
+	PeerUnreachable  = plain("peer-unreachable", "unreachable, both directly and through other members")
 	PeerUnreported   = plain("peer-unreported", "has not reported on this VIP yet")
 )

@@ -14,41 +14,44 @@ import (
 var (
 	StartedUnseen = plain("started-unseen", "the guarded services have started, but solovip would not notice if they crashed")
 	ServiceUnseen = with1[string]("service-unseen",
-		"solovip cannot see the service of %s, which has no process, member unit or status command")
+		"solovip cannot monitor the service of %s, because there is no process, member unit or status command to watch")
 	ServicesStarted    = plain("services-started", "the guarded services have started")
 	ServicesNotStopped = plain("services-not-stopped", "solovip cannot verify that the guarded services have stopped")
 	ServicesUnknown    = plain("services-unknown", "solovip cannot tell whether the guarded services run")
 	StrayServices      = plain("stray-services", "somebody else has started the guarded services on this node: stopping them")
-	ServiceFailed      = plain("service-failed", "a guarded service has ended by itself, or is not healthy")
+	ServiceFailed      = plain("service-failed", "a guarded service has exited unexpectedly, or is not healthy")
 	ServicesNotStarted = plain("services-not-started", "the guarded services cannot be started")
-	EarlyGuardFailed   = with1[string]("early-guard-failed", "a guard that comes before the address has failed (%s)")
+	EarlyGuardFailed   = with1[string]("early-guard-failed", "a guard with before_address has failed (%s)")
 	GivingUp           = plain("giving-up", "giving the VIP up: its guarded services fail here")
 	MayRunElsewhere    = plain("may-run-elsewhere",
 		"this node has the VIP, but does not start its guarded services: they might still be running on another node")
-	PermissionExpired    = plain("permission-expired", "the permission has expired")
-	KillTimeoutOver      = plain("kill-timeout-over", "this node must not hold the VIP any more, and kill_timeout is over")
-	KillingServices      = plain("killing-services", "the guarded services have not stopped yet: killing them")
-	ServicesFailedHere   = with1[string]("services-failed-here", "its guarded services failed on this node (%s)")
-	FailedUntilSteady    = with1[string]("failed-until-steady", "%s; again when its guarded services have run for 30 s")
-	StopUnverifiable     = with1[string]("stop-unverifiable", "solovip could not verify a stop of its guarded services (%s)")
+	PermissionExpired  = plain("permission-expired", "the permission has expired")
+	KillTimeoutOver    = plain("kill-timeout-over", "this node may no longer hold the VIP, and kill_timeout has expired")
+	KillingServices    = plain("killing-services", "the guarded services have not stopped yet: killing them")
+	ServicesFailedHere = with1[string]("services-failed-here", "its guarded services failed on this node (%s)")
+	FailedUntilSteady  = with1[string]("failed-until-steady",
+		"%s; this node can take the VIP again once the services have been running for 30 s")
+	StopUnverifiable     = with1[string]("stop-unverifiable", "solovip could not verify that its guarded services would stop (%s)")
 	NotShownStopped      = plain("not-shown-stopped", "solovip cannot verify that its guarded services have stopped")
 	AwaitsFormerServices = with2[string, time.Duration]("awaits-former-services",
-		"%s: they may still be running on the previous holder; they start here in %v at the latest")
+		"%s: the services may still be running on the previous holder, and will start on this node in %v at the latest")
 	EndedWhilePaused = plain("ended-while-paused", "ended while paused")
-	AgainWhenSteady  = plain("again-when-steady", "again when its guarded services have run for 30 s")
-	StaysUnstopped   = with2[string, string]("stays-unstopped", "%s; it stays on this node, because it %s")
+	AgainWhenSteady  = plain("again-when-steady", "again once they have been running for 30 s")
+	StaysUnstopped   = with2[string, string]("stays-unstopped", "%s; the VIP stays on this node, because the service %s")
 )
 
 // The messages of a new holder that delays its services, because the previous holder may still be stopping its own.
 //
 //nolint:gochecknoglobals // a table
 var (
-	StartDelayed        = plain("start-delayed", "the start of the guarded services is delayed")
-	TheyStart           = with1[Phrase]("they-start", "they start %s")
-	FormerMember        = plain("former-member", "a former member")
-	StartsAtLatest      = with2[time.Duration, string]("starts-at-latest", "in %v at the latest: %s may still be stopping its copy")
+	StartDelayed   = plain("start-delayed", "the start of the guarded services is delayed")
+	TheyStart      = with1[Phrase]("they-start", "the services will start %s")
+	FormerMember   = plain("former-member", "a former member")
+	StartsAtLatest = with2[time.Duration, string]("starts-at-latest",
+		"in %v at the latest, because %s may still be stopping its own instance of the service")
 	AwaitedAreReachable = with2[string, Phrase]("awaited-are-reachable",
-		"this node has %s already, and some of the nodes that it waits for are reachable; its guarded services start %s")
+		"this node already holds %s. The wait cannot be skipped, because some of the nodes that it is waiting for are reachable. "+
+			"The guarded services will start %s")
 	StartingWithoutProof = plain("starting-without-proof",
 		"starting the guarded services without proof that they have stopped on the previous holder")
 	StartingConfirmed = with2[string, Phrase]("starting-confirmed", "starting the guarded services of %s: %s")
@@ -59,16 +62,18 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	HealthFails        = plain("health-fails", "a health check fails")
-	HealthPasses       = plain("health-passes", "a health check passes again")
-	HealthError        = with3[string, string, string]("health-error", "guard %s, %s: %s")
-	HealthOf           = with2[string, string]("health-of", "guard %s, %s")
-	FirstRunUnderWay   = plain("first-run-under-way", "the first check is still running")
-	HolderLostOnLink   = with1[string]("holder-lost-on-link", "the holder cannot reach %s on that link either")
-	OwnRequestMisleads = plain("own-request-misleads", "the holder's own request fails even when a backup's request succeeds")
-	NoResultOf         = with1[string]("no-result-of", "%s has no result yet")
-	InstanceAtFault    = with2[string, string]("instance-at-fault", "%s is in FAULT, because %s")
-	StillChanges       = with1[string]("still-changes", "%s is still being released, taken or started")
-	NoBackupAsks       = plain("no-backup-asks",
+	HealthFails      = plain("health-fails", "a health check fails")
+	HealthPasses     = plain("health-passes", "a health check passes again")
+	HealthError      = with3[string, string, string]("health-error", "guard %s, %s: %s")
+	HealthOf         = with2[string, string]("health-of", "guard %s, %s")
+	FirstRunUnderWay = plain("first-run-under-way", "the first check is still running")
+	HolderLostOnLink = with1[string]("holder-lost-on-link",
+		"the holder cannot reach %s on the VIP's network either, so the failed request is ignored")
+	OwnRequestMisleads = plain("own-request-misleads",
+		"the holder's own request to the VIP is ignored, because it fails even when a backup's request succeeds")
+	NoResultOf      = with1[string]("no-result-of", "%s has no result yet")
+	InstanceAtFault = with2[string, string]("instance-at-fault", "%s is in FAULT, because %s")
+	StillChanges    = with1[string]("still-changes", "%s is still being released, taken or started")
+	NoBackupAsks    = plain("no-backup-asks",
 		"no backup is up, or none has tested the VIP since it last moved or its holder failed a check")
 )

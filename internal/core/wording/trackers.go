@@ -20,7 +20,7 @@ var (
 	trackerDown      = with1[tracking.ID]("tracker-down", "%v is down")
 	trackerUp        = with1[tracking.ID]("tracker-up", "%v is up")
 	notLeader        = with1[tracking.ID]("not-leader", "this node is not the leader, according to %v")
-	fileSays         = with2[tracking.ID, int]("file-says", "%v says %d")
+	fileSays         = with2[tracking.ID, int]("file-says", "%v contains the value %d")
 	interfaceMissing = with1[tracking.ID]("interface-missing", "%v does not exist, or that name is only an alternative name (altname)")
 )
 
@@ -62,11 +62,11 @@ func TrackerState(r tracking.Reading) string {
 	add, _ := r.Effect()
 	switch {
 	case add == 0 && r.IsBonus():
-		return fmt.Sprintf("is down (its %+d is not added)", r.Weight)
+		return fmt.Sprintf("is down (its weight of %+d is not added)", r.Weight)
 	case add == 0:
 		return ""
 	case r.Kind == tracking.File:
-		return fmt.Sprintf("says %d (%+d)", r.Value, add)
+		return fmt.Sprintf("contains the value %d (%+d)", r.Value, add)
 	case r.Value == tracking.Down:
 		return fmt.Sprintf("is down (%+d)", add)
 	}

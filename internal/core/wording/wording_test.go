@@ -73,7 +73,7 @@ func TestNeeds(t *testing.T) {
 		"asking the holder":     {Claim{Verdict: arbiter.Verdict{Do: arbiter.Handover, Peer: "lb02"}}, "lb02", "postponed", false},
 		"asking all":            {Claim{Verdict: consult, Postponed: &Postponed{}}, "answer", "postponed", false},
 		"cut off":               {Claim{CutOff: &CutOff{Silent: silent}}, take, removed, true},
-		"perhaps removed":       {Claim{CutOff: &CutOff{AllSilent: true}}, removed, "adverts of", true},
+		"perhaps removed":       {Claim{CutOff: &CutOff{AllSilent: true}}, removed, "adverts from", true},
 		"a store would tell":    {Claim{ThirdVoter: "bucket", CutOff: &CutOff{AllSilent: true}}, take, removed, true},
 		"a host answers":        {Claim{CutOff: &CutOff{Station: "a host"}}, "a host", take, true},
 		"another mesh key":      {Claim{CutOff: &CutOff{Silent: silent, Stranger: "lb02"}}, "solovip join", take, true},
